@@ -23,7 +23,6 @@ constexpr size_t kBatchBytesMax = 1 << 20;
 constexpr size_t kRowsMax = 10'000;
 // So many changes are in memory alone: a start after a crash takes them from the log again, which is a second's work.
 constexpr int64_t kUnsyncedMax = 50'000;
-constexpr int64_t kGarbageRevisions = 1024;
 constexpr uint64_t kStretchesPerUnit = 64;
 
 // The engine's own rows: how many keys a stretch has, what compactions free of a stretch of revisions, and numbers.
@@ -112,12 +111,11 @@ void DiskEngine::AddRows() {
     if (stretch != nullptr && stretch->gone > 0) AppendVarint(row, static_cast<uint64_t>(stretch->gone));
     SetRow(std::string(kCountRow) + first, row);
   });
-  for (const int64_t stretch : std::exchange(garbage_changed_, {})) {
+  garbage_.TakeChanged([this](int64_t stretch, std::optional<int64_t> bytes) {
     std::string row;
-    if (stretch >= garbage_first_)
-      AppendVarint(row, static_cast<uint64_t>(garbage_[static_cast<size_t>(stretch - garbage_first_)]));
+    if (bytes.has_value()) AppendVarint(row, static_cast<uint64_t>(*bytes));
     SetRow(std::string(kGarbageRow) + ChangePlace(0, {stretch, 0}), row);
-  }
+  });
   std::string numbers;
   for (const int64_t number :
        {bytes_, compacted_, last_change_.revision, int64_t{last_change_.sub}, collector_->changes_begin()}) {
@@ -173,10 +171,7 @@ absl::Status DiskEngine::Load() {
     counts_.Load(stretch);
   });
   ScanRows(kGarbageRow, [&](std::string_view name, std::string_view row) {
-    const int64_t stretch = PositionOfChange(name).revision;
-    if (garbage_.empty()) garbage_first_ = stretch;
-    garbage_.resize(static_cast<size_t>(stretch - garbage_first_ + 1));
-    garbage_.back() = take(row);
+    garbage_.Load(PositionOfChange(name).revision, take(row));
   });
   std::string collected;
   ScanRows(Collector::kRow, [&](std::string_view, std::string_view row) { collected = row; });
@@ -389,13 +384,13 @@ void DiskEngine::Measure(const VersionView& version) {
   const int64_t bytes = BytesOf(version);
   last_change_ = {version.mod_revision, version.sub};
   bytes_ += bytes;
-  if (garbage_.empty()) garbage_first_ = version.mod_revision / kGarbageRevisions;
+  garbage_.BeginAt(version.mod_revision);
   // A version goes with the compaction that its successor survives, a deletion one revision later than that.
-  if (version.is_deletion()) AddGarbage(version.mod_revision + 1, bytes);
+  if (version.is_deletion()) garbage_.Add(version.mod_revision + 1, bytes);
 }
 
 void DiskEngine::MeasureReplaced(Revision revision, const Predecessor& before) {
-  AddGarbage(before.position.revision == revision ? revision + 1 : revision, before.bytes);
+  garbage_.Add(before.position.revision == revision ? revision + 1 : revision, before.bytes);
 }
 
 void DiskEngine::Enter(const std::string& prefix, const VersionView& version, const Predecessor& before) {
@@ -419,7 +414,7 @@ void DiskEngine::Append(const VersionView& version) {
   if (loader_ != nullptr) {
     Measure(version);
     // It is heard later what the first ones have replaced.
-    if (garbage_.empty()) AddGarbage(version.mod_revision, 0);
+    if (garbage_.empty()) garbage_.Add(version.mod_revision, 0);
     return loader_->AddChange(version);
   }
   const std::string prefix = KeyPrefix(state_, version.key);
@@ -507,31 +502,17 @@ absl::Status DiskEngine::EndLoad(Visitor visitor) {
 
 // ---- Forgetting.
 
-void DiskEngine::AddGarbage(Revision revision, int64_t bytes) {
-  const int64_t stretch = revision / kGarbageRevisions;
-  LOCKSTEP_CHECK(stretch >= garbage_first_);
-  const auto at = static_cast<size_t>(stretch - garbage_first_);
-  if (at >= garbage_.size()) garbage_.resize(at + 1);
-  garbage_[at] += bytes;
-  garbage_changed_.insert(stretch);
-}
-
 // Whole stretches of revisions are subtracted at once; of the last one the changes tell what belongs to which revision.
 bool DiskEngine::CompactSome(Revision revision, const Slice& slice) {
   LOCKSTEP_CHECK(revision >= compacted_);
   if (revision == compacted_) return false;
-  while (!garbage_.empty() && (garbage_first_ + 1) * kGarbageRevisions <= revision + 1) {
+  while (garbage_.FirstEndsBy(revision)) {
     if (slice.is_over()) return true;
-    for (uint64_t i = 0; i < kStretchesPerUnit; ++i) {
-      if (garbage_.empty() || (garbage_first_ + 1) * kGarbageRevisions > revision + 1) break;
-      bytes_ -= garbage_.front();
-      garbage_.pop_front();
-      garbage_changed_.insert(garbage_first_++);
-    }
+    for (uint64_t i = 0; i < kStretchesPerUnit && garbage_.FirstEndsBy(revision); ++i) bytes_ -= garbage_.TakeFirst();
     work().Spend(1);
   }
-  if (!garbage_.empty() && garbage_first_ == revision / kGarbageRevisions) {
-    const Revision after = std::max(compacted_, garbage_first_ * kGarbageRevisions - 1);
+  if (garbage_.FirstContains(revision)) {
+    const Revision after = std::max(compacted_, garbage_.first_revision() - 1);
     if (!compacting_.has_value()) compacting_ = ChangePosition{std::max<Revision>(0, after), 0};
     Flush();
     for (ChangeCursor changes = ChangesFrom(*compacting_); !changes.is_over(); changes.Next()) {
@@ -544,8 +525,7 @@ bool DiskEngine::CompactSome(Revision revision, const Slice& slice) {
       const auto free = [&](Revision at, int64_t bytes) {
         if (at <= after || at > revision) return;
         bytes_ -= bytes;
-        garbage_.front() -= bytes;
-        garbage_changed_.insert(garbage_first_);
+        garbage_.Add(at, -bytes);
       };
       if (before.exists) free(change.mod_revision + (before.position.revision == change.mod_revision), before.bytes);
       if (change.is_deletion()) free(change.mod_revision + 1, BytesOf(change));

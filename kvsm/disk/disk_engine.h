@@ -7,16 +7,15 @@
 #ifndef LOCKSTEP_KVSM_DISK_DISK_ENGINE_H_
 #define LOCKSTEP_KVSM_DISK_DISK_ENGINE_H_
 
-#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 
 #include "kvsm/disk/collector.h"
 #include "kvsm/disk/cursors.h"
 #include "kvsm/disk/database.h"
+#include "kvsm/disk/garbage.h"
 #include "kvsm/disk/key_cache.h"
 #include "kvsm/disk/key_counts.h"
 #include "kvsm/disk/loader.h"
@@ -96,7 +95,6 @@ class DiskEngine final : public Engine {
   void SplitStretch(std::string_view key);
   int64_t CountWithin(std::string_view begin, std::string_view end) const;
   int64_t CountBefore(std::string_view key) const;
-  void AddGarbage(Revision revision, int64_t bytes);
   // Of this turn: something is not in the files yet; what is not is in the cache.
   bool has_unwritten() const;
   bool holds_all() const;
@@ -120,10 +118,7 @@ class DiskEngine final : public Engine {
   Revision compacted_ = 0;
   Revision compacted_before_ = 0;  // As of the last turn that has ended.
   std::map<Revision, int> pins_;
-  // How many bytes compactions set free, by stretches of revisions, from number garbage_first_ on.
-  std::deque<int64_t> garbage_;
-  int64_t garbage_first_ = 0;
-  std::set<int64_t> garbage_changed_;         // Numbers of stretches, in this turn.
+  Garbage garbage_;
   std::optional<ChangePosition> compacting_;  // Where the compaction under way goes on.
 
   std::unique_ptr<Collector> collector_;  // Null once it is dismantled.

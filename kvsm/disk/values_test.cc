@@ -7,6 +7,7 @@
 #include <string>
 
 #include "kvsm/disk/database.h"
+#include "kvsm/disk/garbage.h"
 #include "kvsm/engine.h"
 
 namespace lockstep::kvsm {
@@ -102,6 +103,21 @@ TEST_F(ValuesTest, ACompactionMovesThemAndMayBeCutShortAnywhere) {
     Check();
     while (engine->Collect(3)) Check();
     Check();
+  }
+}
+
+TEST_F(ValuesTest, ACompactionFreesTheSameBytesWithinAndAcrossStretchesAndStarts) {
+  const auto bytes_of = [](Revision at) { return BytesOf({Name(0), "value " + std::to_string(at)}); };
+  constexpr Revision kStretch = Garbage::kRevisions;
+  while (revision < 6 * kStretch) Put(static_cast<int>(revision % kKeys));
+  for (const Revision at : {Revision{100}, kStretch - 2, kStretch - 1, kStretch, 4 * kStretch + 7, 6 * kStretch}) {
+    engine->Compact(at);
+    // What each key was then, and all later versions.
+    int64_t expected = 0;
+    for (Revision kept = at - kKeys + 1; kept <= revision; ++kept) expected += bytes_of(kept);
+    EXPECT_EQ(engine->bytes(), expected) << at;
+    ASSERT_TRUE(engine->EndTurn().ok());
+    Crash();
   }
 }
 
