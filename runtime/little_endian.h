@@ -27,7 +27,11 @@ Number LoadLittle(const char* from) {
 template <typename Number>
 void StoreLittle(char* to, Number value) {
   static_assert(std::is_unsigned_v<Number>);
-  for (size_t i = 0; i < sizeof value; ++i) to[i] = static_cast<char>(value >> (8 * i));
+  if constexpr (std::endian::native == std::endian::little) {
+    std::memcpy(to, &value, sizeof value);
+  } else {
+    for (size_t i = 0; i < sizeof value; ++i) to[i] = static_cast<char>(value >> (8 * i));
+  }
 }
 
 template <typename Number>

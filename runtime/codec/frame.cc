@@ -19,8 +19,9 @@ constexpr size_t kBlockBytes = 64 << 10;
 
 SharedBytes EncodeFrameHead(FrameKind kind, std::string_view header, uint64_t payload_bytes) {
   LOCKSTEP_CHECK(payload_bytes <= UINT32_MAX && header.size() <= UINT32_MAX);
-  std::string bytes(kFramePrefixBytes, '\0');
+  std::string bytes;
   bytes.reserve(kFramePrefixBytes + header.size());
+  bytes.resize(kFramePrefixBytes);
   bytes[4] = static_cast<char>(kind);
   StoreLittle(&bytes[8], static_cast<uint32_t>(header.size()));
   StoreLittle(&bytes[12], static_cast<uint32_t>(payload_bytes));

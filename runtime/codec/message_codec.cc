@@ -210,8 +210,9 @@ std::vector<SharedBytes> EncodeMessage(const Envelope& envelope) {
   header.set_group(envelope.group);
   if (!envelope.checkpoint_form.empty()) header.set_checkpoint_form(envelope.checkpoint_form);
   std::visit(PutBody{header}, envelope.message.body);
-  std::vector<SharedBytes> parts(1);
+  std::vector<SharedBytes> parts;
   parts.reserve(1 + envelope.payloads.size());
+  parts.emplace_back();
   uint64_t payload_bytes = 0;
   for (const Payload& payload : envelope.payloads) {
     header.add_payload_crc32c(payload.crc32c);

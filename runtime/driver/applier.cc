@@ -41,6 +41,7 @@ void Applier::ApplySlice() {
     return;
   }
   std::vector<Payload> payloads;
+  payloads.reserve(last - next_ + 1);
   for (Index index = next_; index <= last; ++index) {
     if (log_->At(index).kind == EntryKind::kCommand) payloads.push_back(*cache_.Find(index));
   }
@@ -50,6 +51,7 @@ void Applier::ApplySlice() {
 void Applier::ApplyCommands(Index last, std::vector<Payload> payloads) {
   auto batch = std::make_shared<Batch>();
   batch->payloads = std::move(payloads);
+  batch->commands.reserve(batch->payloads.size());
   for (Index index = next_; index <= last; ++index) {
     const EntryMeta& entry = log_->At(index);
     if (entry.kind != EntryKind::kCommand) continue;

@@ -120,7 +120,10 @@ std::shared_ptr<MemoryDisk::Inode> MemoryDisk::DurableInode(const std::string& p
 }
 
 std::optional<std::string> MemoryDisk::DurableContent(const std::string& path) const {
-  const std::shared_ptr<Inode> inode = DurableInode(path);
+  return DurableContentOf(DurableInode(path).get());
+}
+
+std::optional<std::string> MemoryDisk::DurableContentOf(const Inode* inode) {
   if (inode == nullptr) return std::nullopt;
   std::string bytes(inode->bytes, 0, std::min<uint64_t>(inode->bytes.size(), inode->synced_size));
   bytes.resize(inode->synced_size, '\0');
@@ -146,13 +149,14 @@ std::optional<SharedBytes> MemoryDisk::DurableBytes(const std::string& path) con
 MemoryDisk MemoryDisk::Durable() const {
   MemoryDisk durable;
   durable.directories_ = directories_;
-  std::set<std::string> paths;
-  for (const auto& [path, inode] : names_) paths.insert(path);
+  // As in DurableInode, the oldest change of a name knows what it stands for.
+  std::map<std::string_view, const Inode*> inodes;
   for (const NameChange& change : unsynced_names_) {
-    for (const auto& [path, before] : change.before) paths.insert(path);
+    for (const auto& [path, before] : change.before) inodes.try_emplace(path, before.get());
   }
-  for (const std::string& path : paths) {
-    if (std::optional<std::string> content = DurableContent(path)) durable.SetContent(path, *std::move(content));
+  for (const auto& [path, inode] : names_) inodes.try_emplace(path, inode.get());
+  for (const auto& [path, inode] : inodes) {
+    if (auto content = DurableContentOf(inode)) durable.SetContent(std::string(path), *std::move(content));
   }
   return durable;
 }

@@ -92,6 +92,7 @@ class MemoryDisk {
 
   void ChangeNames(const std::string& directory, const std::vector<std::string>& paths);
   static void CrashInode(Inode& inode, const Keep& keep);
+  static std::optional<std::string> DurableContentOf(const Inode* inode);
   std::shared_ptr<Inode> DurableInode(const std::string& path) const;
 
   std::map<std::string, std::shared_ptr<Inode>> names_;

@@ -306,7 +306,9 @@ class Replayer {
 
 }  // namespace
 
-std::string SegmentName(uint32_t segment) { return absl::StrFormat("%s%016x", std::string(kSegmentPrefix), segment); }
+std::string SegmentName(uint32_t segment) {
+  return absl::StrCat(std::string(kSegmentPrefix), absl::Hex(segment, absl::kZeroPad16));
+}
 
 std::string SpareName(uint32_t number) { return absl::StrFormat("%s%016x", std::string(kSparePrefix), number); }
 

@@ -12,19 +12,16 @@ std::string Text(bool value) { return value ? "true" : "false"; }
 std::string Text(NodeId id) { return ToString(id); }
 std::string Text(Role role) { return ToString(role); }
 
+// Apart from the comparison, of which each step makes dozens.
 template <typename T>
-bool Differs(const char* variable, const T& expected, const T& found, std::optional<Difference>& difference) {
-  if (expected == found) [[likely]]
-    return false;
-  difference = Difference{variable, Text(expected), Text(found)};
-  return true;
+[[gnu::cold, gnu::noinline]] std::optional<Difference> Describe(const char* variable, T expected, T found) {
+  return Difference{variable, Text(expected), Text(found)};
 }
 
 #define LOCKSTEP_COMPARE(variable, expected, found) \
-  if (Differs(variable, expected, found, difference)) return difference
+  if ((expected) != (found)) return Describe(variable, expected, found)
 
 std::optional<Difference> CompareDurability(const model::Node& n, const State& s) {
-  std::optional<Difference> difference;
   LOCKSTEP_COMPARE("durableTerm", n.durable_term, s.storage.durable_term);
   LOCKSTEP_COMPARE("durableVote", n.durable_vote, s.storage.durable_vote);
   LOCKSTEP_COMPARE("durableIndex", n.durable_index, s.storage.durable_index);
@@ -45,22 +42,20 @@ std::optional<Difference> CompareDurability(const model::Node& n, const State& s
   LOCKSTEP_COMPARE("base.term", n.log.base().position.term, s.log.base().term);
   LOCKSTEP_COMPARE("log (last index)", n.log.last_index(), s.log.last_index());
   LOCKSTEP_COMPARE("log (last term)", n.log.last_term(), s.log.last_term());
-  return difference;
+  return std::nullopt;
 }
 
 std::optional<Difference> CompareVotes(const model::Node& n, const State& s) {
-  std::optional<Difference> difference;
   LOCKSTEP_COMPARE("granted and refused (number)", uint64_t{n.granted.size() + n.refused.size()},
                    uint64_t{s.candidacy.votes.size()});
   for (const Vote& vote : s.candidacy.votes) {
     LOCKSTEP_COMPARE(vote.granted ? "granted" : "refused", true,
                      model::Contains(vote.granted ? n.granted : n.refused, vote.voter));
   }
-  return difference;
+  return std::nullopt;
 }
 
 std::optional<Difference> CompareLeader(const model::Node& n, const State& s) {
-  std::optional<Difference> difference;
   const LeaderState& leading = s.leading;
   LOCKSTEP_COMPARE("termStart", n.term_start, leading.term_start_index);
   LOCKSTEP_COMPARE("round", n.round, leading.round);
@@ -81,11 +76,10 @@ std::optional<Difference> CompareLeader(const model::Node& n, const State& s) {
     LOCKSTEP_COMPARE("reads (round)", n.reads[i].round, found.round);
     LOCKSTEP_COMPARE("reads (index)", n.reads[i].index, found.read_index);
   }
-  return difference;
+  return std::nullopt;
 }
 
 std::optional<Difference> CompareRequests(const model::Node& n, const State& s) {
-  std::optional<Difference> difference;
   LOCKSTEP_COMPARE("forwarded (number)", uint64_t{n.forwarded.size()}, uint64_t{s.following.reads.size()});
   for (size_t i = 0; i < n.forwarded.size(); ++i) {
     LOCKSTEP_COMPARE("forwarded", n.forwarded[i].request, s.following.reads[i].request_id);
@@ -111,15 +105,14 @@ std::optional<Difference> CompareRequests(const model::Node& n, const State& s) 
     LOCKSTEP_COMPARE("incoming.snapshot.configuration", true,
                      Same(*n.incoming->snapshot.configuration, s.incoming->configuration.configuration));
   }
-  return difference;
+  return std::nullopt;
 }
 
 }  // namespace
 
 std::optional<Difference> CompareState(const model::Node& n, const State& s) {
-  std::optional<Difference> difference;
   LOCKSTEP_COMPARE("halted", n.halted, s.halted);
-  if (s.halted) return difference;  // What a halted node still holds matters to nobody.
+  if (s.halted) return std::nullopt;  // What a halted node still holds matters to nobody.
   LOCKSTEP_COMPARE("currentTerm", n.current_term, s.current_term);
   LOCKSTEP_COMPARE("votedFor", n.voted_for, s.voted_for);
   LOCKSTEP_COMPARE("role", n.role, s.role);
@@ -129,9 +122,9 @@ std::optional<Difference> CompareState(const model::Node& n, const State& s) {
   LOCKSTEP_COMPARE("voteWithheld", n.vote_withheld, s.vote_withheld);
   LOCKSTEP_COMPARE("verifiedIndex", n.verified_index, s.following.verified_index);
   LOCKSTEP_COMPARE("ackedIndex", n.acked_index, s.following.acked_index);
-  if ((difference = CompareDurability(n, s))) return difference;
-  if ((difference = CompareVotes(n, s))) return difference;
-  if ((difference = CompareLeader(n, s))) return difference;
+  if (auto difference = CompareDurability(n, s)) return difference;
+  if (auto difference = CompareVotes(n, s)) return difference;
+  if (auto difference = CompareLeader(n, s)) return difference;
   return CompareRequests(n, s);
 }
 
