@@ -74,12 +74,14 @@ void HttpConnection::Send() {
     parts.emplace_back(std::move(out));
     connection_->Write(std::move(parts));
   }
+  is_held_back_ = connection_->unsent_bytes() >= service_.options.unsent_bytes_max;
   if (done() && connection_->unsent_bytes() == 0) End(broken_);
 }
 
 void HttpConnection::OnProgress() {
   if (http2_ == nullptr) heard_micros_ = service_.clock.ReadMonotonic().micros;
-  WantSend();
+  // A session of HTTP/2 says by itself when it has something new.
+  if (http2_ == nullptr || is_held_back_ || done()) WantSend();
 }
 
 bool HttpConnection::done() const {

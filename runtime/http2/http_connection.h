@@ -59,6 +59,7 @@ class HttpConnection final : public ConnectionHandler {
   std::unique_ptr<Http2Session> http2_;
   std::unique_ptr<Http1Session> http1_;
   bool asked_ = false;  // wants_send_ was called.
+  bool is_held_back_ = false;  // Send may have left something, since too much was unsent.
   bool shutdown_ = false;
   bool is_ended_ = false;
   absl::Status broken_;        // What arrived made no sense: to be closed once that is said.

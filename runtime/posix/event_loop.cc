@@ -15,6 +15,7 @@ namespace {
 
 constexpr int kEventsMax = 64;
 constexpr int kTasksPerLook = 16;  // At the clock.
+constexpr int64_t kTasksMicros = LoopTurns::kLongMicros / 4;
 constexpr int64_t kTellAgainMicros = 50'000;
 
 }  // namespace
@@ -51,7 +52,13 @@ Now EventLoop::ReadMonotonic() const { return {ReadMicros(clock_), 0}; }
 int64_t EventLoop::ReadWallMillis() const { return ReadMicros(CLOCK_REALTIME) / 1000; }
 
 TaskId EventLoop::RunAfter(int64_t delay_micros, Task task) {
-  return tasks_.Add(ReadMicros(clock_) + std::max<int64_t>(0, delay_micros), std::move(task));
+  const int64_t now = ReadMicros(clock_);
+  return delay_micros > 0 ? tasks_.Add(now + delay_micros, std::move(task)) : tasks_.AddDue(now, std::move(task));
+}
+
+void EventLoop::RunWhenIdle(Task task) {
+  if (idle_tasks_.empty()) idle_tasks_due_ = turn_begun_ + kGatherMicros;
+  idle_tasks_.push_back(std::move(task));
 }
 
 void EventLoop::Post(Task task) {
@@ -116,7 +123,7 @@ int EventLoop::Wait(epoll_event* events, int64_t timeout_micros) {
 }
 
 void EventLoop::WaitForEvents(int64_t timeout_micros) {
-  std::array<epoll_event, kEventsMax> events{};
+  std::array<epoll_event, kEventsMax> events;
   const int count = Wait(events.data(), timeout_micros);
   LOCKSTEP_CHECK(count >= 0 || errno == EINTR);
   turn_begun_ = ReadMicros(clock_);
@@ -142,27 +149,55 @@ void EventLoop::RunDue() {
   const int64_t now = ReadMicros(clock_);
   for (int i = 1; tasks_.next_due().value_or(now + 1) <= now; ++i) {
     // Many short tasks are a long turn, too: the others are due in the next one, behind what has arrived meanwhile.
-    if (i % kTasksPerLook == 0 && ReadMicros(clock_) - turn_begun_ > LoopTurns::kLongMicros / 4) return;
+    if (i % kTasksPerLook == 0 && ReadMicros(clock_) - turn_begun_ > kTasksMicros) return;
     tasks_.TakeFirst()();
   }
 }
 
-void EventLoop::EndTurn() {
-  const int64_t micros = ReadMicros(clock_) - turn_begun_;
+bool EventLoop::IsTimeForIdleTasks(int64_t now) const {
+  if (idle_tasks_.empty()) return false;
+  return now >= idle_tasks_due_ || tasks_.next_due().value_or(now + 1) > now ||
+         stopped_.load(std::memory_order_acquire);
+}
+
+// Those that they ask for wait for the next turn; so do the last ones of very many.
+void EventLoop::RunIdleTasks() {
+  const size_t count = idle_tasks_.size();
+  int64_t until = 0;
+  for (size_t i = 1; i <= count; ++i) {
+    if (i % kTasksPerLook == 0) {
+      const int64_t now = ReadMicros(clock_);
+      if (until == 0) until = now + kTasksMicros;
+      if (now > until) return;
+    }
+    const Task task = std::move(idle_tasks_.front());
+    idle_tasks_.pop_front();
+    task();
+  }
+}
+
+void EventLoop::EndTurn(int64_t now) {
+  const int64_t micros = now - turn_begun_;
   ++turns_.count;
   if (micros > LoopTurns::kLongMicros) ++turns_.long_count;
   turns_.longest_micros = std::max(turns_.longest_micros, micros);
 }
 
 void EventLoop::Run() {
+  int64_t now = ReadMicros(clock_);
   while (!stopped_.load(std::memory_order_acquire)) {
     const auto due = tasks_.next_due();
     int64_t timeout = -1;
-    if (due.has_value()) timeout = std::max<int64_t>(0, *due - ReadMicros(clock_));
-    WaitForEvents(timeout);
+    if (due.has_value()) timeout = std::max<int64_t>(0, *due - now);
+    WaitForEvents(idle_tasks_.empty() ? timeout : 0);
     RunPosted();
     RunDue();
-    EndTurn();
+    now = ReadMicros(clock_);
+    if (IsTimeForIdleTasks(now)) {
+      RunIdleTasks();
+      now = ReadMicros(clock_);
+    }
+    EndTurn(now);
   }
   stopped_.store(false, std::memory_order_relaxed);
 }

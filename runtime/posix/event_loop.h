@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -43,6 +44,12 @@ class EventLoop final : public Clock, public Scheduler {
   TaskId RunAfter(int64_t delay_micros, Task task) override;
   void Cancel(TaskId id) override { tasks_.Cancel(id); }
 
+  // Runs `task` once no other task is due, before the loop waits or stops. While the loop stays busy, it runs at the
+  // end of the first turn that ends kGatherMicros or more after this one began. For work that is cheaper in larger
+  // pieces.
+  static constexpr int64_t kGatherMicros = 500;
+  void RunWhenIdle(Task task);
+
   // Runs `task` on the loop's thread. From any thread, at any time; tasks posted after the end are dropped.
   void Post(Task task);
 
@@ -76,7 +83,9 @@ class EventLoop final : public Clock, public Scheduler {
   void WaitForEvents(int64_t timeout_micros);
   void RunPosted();
   void RunDue();
-  void EndTurn();
+  bool IsTimeForIdleTasks(int64_t now) const;
+  void RunIdleTasks();
+  void EndTurn(int64_t now);
 
   SystemCalls& calls_;
   absl::Status status_;
@@ -86,6 +95,8 @@ class EventLoop final : public Clock, public Scheduler {
   bool waits_finely_ = true;  // By epoll_pwait2; else in milliseconds.
   std::map<int, std::shared_ptr<Watched>> watched_;
   TaskQueue tasks_;
+  std::deque<Task> idle_tasks_;
+  int64_t idle_tasks_due_ = 0;  // Even if the loop is busy then.
   int64_t turn_begun_ = 0;
   LoopTurns turns_;
   std::atomic<bool> stopped_{false};

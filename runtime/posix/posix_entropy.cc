@@ -3,24 +3,32 @@
 #include <fcntl.h>
 
 #include <cerrno>
+#include <utility>
 
 #include "core/check.h"
 
 namespace lockstep::runtime {
 
 uint64_t PosixEntropy::Draw() {
-  constexpr auto kAll = static_cast<ssize_t>(sizeof(uint64_t));
-  uint64_t bits = 0;
+  const std::lock_guard lock(mutex_);
+  if (left_ == 0) {
+    Refill();
+    left_ = stock_.size();
+  }
+  return std::exchange(stock_[--left_], 0);
+}
+
+void PosixEntropy::Refill() {
+  constexpr auto kAll = static_cast<ssize_t>(sizeof stock_);
   ssize_t count = 0;
   do {
-    count = calls_.GetRandom(&bits, sizeof bits, 0);
+    count = calls_.GetRandom(stock_.data(), sizeof stock_, 0);
   } while (count < 0 && errno == EINTR);
-  if (count == kAll) return bits;
+  if (count == kAll) return;
   // Linux before 3.17, or a sandbox.
   const int fd = calls_.Open("/dev/urandom", O_RDONLY | O_CLOEXEC, 0);
-  LOCKSTEP_CHECK(fd >= 0 && calls_.Read(fd, &bits, sizeof bits) == kAll);
+  LOCKSTEP_CHECK(fd >= 0 && calls_.Read(fd, stock_.data(), sizeof stock_) == kAll);
   calls_.Close(fd);
-  return bits;
 }
 
 }  // namespace lockstep::runtime

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <climits>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -15,7 +16,8 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr size_t kPiecesMax = 64;
+constexpr size_t kPiecesMax = IOV_MAX;
+constexpr size_t kTlsRecordBytes = 16 << 10;
 // Others have their turn after so many reads.
 constexpr int kReadsMax = 16;
 
@@ -28,6 +30,8 @@ absl::Status SocketStatus(int error, std::string_view what) {
 
 TcpConnection::~TcpConnection() {
   lifetime_.End();
+  // Last words that only waited for the loop.
+  if (flush_scheduled_ && stage_ == Stage::kUp) WriteAll().IgnoreError();
   CloseSocket();
 }
 
@@ -143,11 +147,12 @@ void TcpConnection::Write(std::vector<SharedBytes> parts) {
   FlushSoon();
 }
 
-// Once what is under way has ended, so that whatever one turn says leaves together.
+// Once the loop has nothing else to do, so that all that follows from one event leaves together: a call to the kernel
+// for each message would cost more than making it.
 void TcpConnection::FlushSoon() {
   if (flush_scheduled_ || watching_write_) return;
   flush_scheduled_ = true;
-  loop_.RunAfter(0, lifetime_.Guard([this] {
+  loop_.RunWhenIdle(lifetime_.Guard([this] {
     flush_scheduled_ = false;
     Flush();
   }));
@@ -155,21 +160,42 @@ void TcpConnection::FlushSoon() {
 
 void TcpConnection::Flush() {
   if (stage_ != Stage::kUp) return;
-  size_t total = 0;
+  const size_t before = unsent_;
+  if (const absl::Status status = WriteAll(); !status.ok()) return End(status);
+  WatchFor(!out_.empty());
+  if (unsent_ < before && handler_ != nullptr) handler_->OnProgress();
+}
+
+// As much as the socket takes.
+absl::Status TcpConnection::WriteAll() {
   bool more = true;
   while (more && !out_.empty()) {
     const auto sent = WriteSome(&more);
-    if (!sent.ok()) return End(sent.status());
+    if (!sent.ok()) return sent.status();
     Sent(*sent);
-    total += *sent;
   }
-  WatchFor(!out_.empty());
-  if (total > 0 && handler_ != nullptr) handler_->OnProgress();
+  return absl::OkStatus();
+}
+
+// TLS makes a record, and a call to the kernel, of each piece that it is given. What it was given before and has not
+// sent yet stays the beginning of what it is given next, as it demands.
+void TcpConnection::JoinSmallPieces() {
+  size_t bytes = out_.front().size() - sent_of_first_;
+  auto end = out_.begin() + 1;
+  for (; end != out_.end() && bytes + end->size() <= kTlsRecordBytes; ++end) bytes += end->size();
+  if (end == out_.begin() + 1) return;
+  std::string joined;
+  joined.reserve(bytes);
+  for (auto piece = out_.begin(); piece != end; ++piece)
+    joined += piece->view().substr(std::exchange(sent_of_first_, 0));
+  out_.erase(out_.begin(), end - 1);
+  out_.front() = SharedBytes(std::move(joined));
 }
 
 // Sends some of what waits. `more` becomes false if the socket takes no more at present.
 absl::StatusOr<size_t> TcpConnection::WriteSome(bool* more) {
   if (tls_ != nullptr) {
+    JoinSmallPieces();
     const auto written = tls_->Write(out_.front().view().substr(sent_of_first_));
     if (!written.ok()) return written.status();
     *more = written->bytes > 0;

@@ -53,6 +53,8 @@ class TcpConnection final : public Connection {
   void Read();
   void FlushSoon();
   void Flush();
+  absl::Status WriteAll();
+  void JoinSmallPieces();
   absl::StatusOr<size_t> WriteSome(bool* more);
   void Sent(size_t bytes);
   void WatchFor(bool writing);

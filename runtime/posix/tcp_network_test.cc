@@ -17,6 +17,7 @@ class Collector final : public ConnectionHandler {
   }
   std::span<char> SpaceForBytes() override { return space; }
   void OnBytes(size_t count) override {
+    ++reads;
     received.append(space.data(), count);
     if (changed) changed();
   }
@@ -29,6 +30,7 @@ class Collector final : public ConnectionHandler {
   std::array<char, 50'000> space{};
   bool connected = false;
   std::string received;
+  int reads = 0;
   absl::Status closed;
   std::function<void()> changed;
 };
@@ -97,6 +99,33 @@ TEST_P(TcpNetworkTest, BytesArriveInOrderInBothDirections) {
   EXPECT_EQ(at_two.received, sent);
   EXPECT_EQ(at_one.received, "back");
   EXPECT_EQ(connection->unsent_bytes(), 0u);
+}
+
+// A read of TLS gives one record at most.
+TEST_P(TcpNetworkTest, SmallPiecesTravelTogether) {
+  auto connection = Connect();
+  for (int i = 0; i < 500; ++i) connection->Write({SharedBytes("ten bytes.")});
+  RunUntil([&] { return at_two.received.size() >= 5000; });
+  EXPECT_LE(at_two.reads, 5);
+}
+
+TEST_P(TcpNetworkTest, SmallPiecesKeepTheirOrderBehindAFullSocket) {
+  auto connection = Connect();
+  std::string sent;
+  int times_full = 0;
+  for (int round = 0; round < 20; ++round) {
+    for (int i = 0; i < 20'000; ++i) {
+      const std::string piece = std::to_string(sent.size()) + std::string(i % 1000 == 0 ? 20'000 : i % 100, ' ');
+      connection->Write({SharedBytes(piece)});
+      sent += piece;
+    }
+    const size_t before = at_two.received.size();
+    RunUntil([&] { return at_two.received.size() > before; });
+    if (connection->unsent_bytes() > 0) ++times_full;
+  }
+  RunUntil([&] { return at_two.received.size() >= sent.size(); });
+  EXPECT_GT(times_full, 0);
+  EXPECT_TRUE(at_two.received == sent);
 }
 
 TEST_P(TcpNetworkTest, ClosingIsTold) {

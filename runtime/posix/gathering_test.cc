@@ -1,0 +1,131 @@
+// What is gathered for one call to the kernel, and for how long.
+#include <gtest/gtest.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <array>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "runtime/posix/event_loop.h"
+#include "runtime/posix/posix_entropy.h"
+#include "runtime/posix/tcp_connection.h"
+
+namespace lockstep::runtime {
+namespace {
+
+// The kernel, with a clock that only the test moves.
+struct CountedCalls final : SystemCalls {
+  int ClockGetTime(clockid_t /*clock*/, timespec* time) override {
+    *time = {micros / 1'000'000, micros % 1'000'000 * 1000};
+    return 0;
+  }
+  ssize_t SendMsg(int fd, const msghdr* message, int flags) override {
+    ++sends;
+    return SystemCalls::SendMsg(fd, message, flags);
+  }
+  ssize_t GetRandom(void* out, size_t bytes, unsigned flags) override {
+    ++draws;
+    return SystemCalls::GetRandom(out, bytes, flags);
+  }
+
+  int64_t micros = 1'000'000;
+  int sends = 0;
+  int draws = 0;
+};
+
+class GatheringTest : public testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, sockets_.data()), 0);
+    connection->Begin(sockets_[0], nullptr, [this](const absl::Status&) { loop.Stop(); });
+    loop.Run();
+  }
+  void TearDown() override { close(sockets_[1]); }
+
+  // Writes a letter in each of so many turns, which take `micros` each. Then the loop stops.
+  void WriteInTurns(int turns, int64_t micros) {
+    loop.RunAfter(0, [this, turns, micros] {
+      calls.micros += micros;
+      connection->Write({SharedBytes("x")});
+      if (turns == 1) return loop.Stop();
+      WriteInTurns(turns - 1, micros);
+    });
+  }
+  std::string Arrived() const {
+    std::array<char, 100> bytes{};
+    const ssize_t count = read(sockets_[1], bytes.data(), bytes.size());
+    return {bytes.data(), count < 0 ? 0 : static_cast<size_t>(count)};
+  }
+
+  CountedCalls calls;
+  EventLoop loop{calls};
+  std::unique_ptr<TcpConnection> connection = std::make_unique<TcpConnection>(loop, nullptr);
+
+ private:
+  std::array<int, 2> sockets_{};
+};
+
+TEST_F(GatheringTest, WhatShortTurnsInARowWriteLeavesInOneCall) {
+  WriteInTurns(5, 10);
+  loop.Run();
+  EXPECT_EQ(Arrived(), "xxxxx");
+  EXPECT_EQ(calls.sends, 1);
+}
+
+TEST_F(GatheringTest, ALoopThatStaysBusySendsAllTheSame) {
+  WriteInTurns(20, EventLoop::kGatherMicros / 5);
+  loop.Run();
+  EXPECT_EQ(calls.sends, 4);
+}
+
+TEST_F(GatheringTest, NothingWaitsForASecondLongTurn) {
+  WriteInTurns(3, 4'000);
+  loop.Run();
+  EXPECT_EQ(calls.sends, 3);
+}
+
+TEST_F(GatheringTest, AnIdleLoopSendsBeforeAnyTimeHasPassed) {
+  connection->Write({SharedBytes("now")});
+  loop.RunAfter(1, [] { ADD_FAILURE() << "the clock stands still"; });
+  loop.RunWhenIdle([this] { loop.Stop(); });
+  loop.Run();
+  EXPECT_EQ(Arrived(), "now");
+}
+
+TEST_F(GatheringTest, LastWordsLeaveBeforeTheConnectionCloses) {
+  connection->Write({SharedBytes("bye")});
+  loop.RunAfter(0, [this] {
+    connection.reset();
+    loop.Stop();
+  });
+  loop.Run();
+  EXPECT_EQ(Arrived(), "bye");
+}
+
+TEST_F(GatheringTest, VeryManyIdleTasksMakeNoLongTurn) {
+  constexpr int kTasks = 10'000;
+  int done = 0;
+  for (int i = 0; i < kTasks; ++i) {
+    loop.RunWhenIdle([this, &done, i] {
+      calls.micros += 20;
+      EXPECT_EQ(done++, i);
+      if (done == kTasks) loop.Stop();
+    });
+  }
+  loop.Run();
+  EXPECT_EQ(loop.turns().long_count, 0U);
+}
+
+TEST_F(GatheringTest, RandomNumbersAreFetchedTogetherAndGivenOnce) {
+  PosixEntropy entropy(calls);
+  std::set<uint64_t> drawn = {entropy.Draw()};
+  PosixEntropy copy = entropy;
+  for (int i = 0; i < 100; ++i) drawn.insert({entropy.Draw(), copy.Draw()});
+  EXPECT_EQ(drawn.size(), 201U);
+  EXPECT_EQ(calls.draws, 8);
+}
+
+}  // namespace
+}  // namespace lockstep::runtime
