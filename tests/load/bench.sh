@@ -2,8 +2,9 @@
 # ./run bench etcd: compares lockstepd with Debian's etcd on this machine, with the same client, in turns; prints ratios.
 #
 #   bench.sh [--rounds=N] [--seconds=N] [--only=put,range,memory,failover,check,large,join] [--million=KEYS] [--large=KEYS]
-#           [--beside=PROGRAM]
+#           [--beside=PROGRAM] [--turns=N]
 #
+# A round of puts or ranges begins with fresh clusters, which are then loaded in turns: each --turns times, for --seconds.
 # PROGRAM is compared with instead of etcd: lockstepd as it was before a change, for instance.
 # LOCKSTEPD names the program. Three members on loopback, data on disk, synced, values of 256 bytes. Needs Go and Debian's
 # golang-etcd-server-dev and etcd-server; `quiet` figures want a machine that does nothing else.
@@ -11,17 +12,18 @@ set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 source "$here/../etcdctl/cluster.sh"
 
-rounds=2 seconds=4 only=put,range,memory,failover,check million=1000000 large=10000000 beside=etcd
+rounds=2 turns=1 seconds=4 only=put,range,memory,failover,check million=1000000 large=10000000 beside=etcd
 for argument in "$@"; do
   case "$argument" in
     --rounds=*) rounds="${argument#*=}" ;;
+    --turns=*) turns="${argument#*=}" ;;
     --seconds=*) seconds="${argument#*=}" ;;
     --only=*) only="${argument#*=}" ;;
     --million=*) million="${argument#*=}" ;;
     --large=*) large="${argument#*=}" ;;
     --beside=*) beside="$(readlink -f "${argument#*=}")" ;;
-    -h | --help) sed -n '2,9s/^# \?//p' "${BASH_SOURCE[0]}" && exit 0 ;;
-    *) sed -n '2,9s/^# \?//p' "${BASH_SOURCE[0]}" >&2 && exit 2 ;;
+    -h | --help) sed -n '2,10s/^# \?//p' "${BASH_SOURCE[0]}" && exit 0 ;;
+    *) sed -n '2,10s/^# \?//p' "${BASH_SOURCE[0]}" >&2 && exit 2 ;;
   esac
 done
 
@@ -40,11 +42,23 @@ field() { sed -E "s/.*(^| )$1=([^ ]*).*/\2/"; }
 mean() { awk '{ for (i = 1; i <= NF; i++) s += $i; printf "%.1f", s / NF }' <<<"$1"; }
 ratio() { awk -v a="$1" -v b="$2" 'BEGIN { if (b > 0) printf "%.2f", a / b; else printf "-" }'; }
 
-# Microseconds of CPU that the members have used.
+# FIGURES OTHERS, measured in pairs: two standard errors of the ratio of their means. Few pairs tell nothing of that.
+margin() {
+  awk -v ours="$1" -v others="$2" 'BEGIN {
+    n = split(ours, a); split(others, b)
+    for (i = 1; i <= n; i++) { sum_a += a[i]; sum_b += b[i] }
+    if (n < 10 || sum_b == 0) exit
+    for (i = 1; i <= n; i++) squares += (a[i] - b[i] * sum_a / sum_b) ^ 2
+    printf " +-%.2f", 2 * sqrt(squares * n / (n - 1)) / sum_b
+  }'
+}
+
+# Microseconds of CPU that the members have used; with SYSTEM, those of its cluster that was set aside.
 cpu_micros() {
-  local pid total=0 ticks
-  for pid in "${member_pid[@]}"; do
-    ticks="$(sed 's/.*) //' "/proc/$pid/stat" | awk '{ print $12 + $13 }')"
+  local name total=0 ticks
+  for name in "${!member_pid[@]}"; do
+    [[ $name == "${1:-}"* ]] || continue
+    ticks="$(sed 's/.*) //' "/proc/${member_pid[$name]}/stat" | awk '{ print $12 + $13 }')"
     total=$((total + ticks))
   done
   echo $((total * 1000000 / $(getconf CLK_TCK)))
@@ -61,28 +75,53 @@ begin() { # SYSTEM NAME [FLAGS...]
 begin_ours() { begin lockstepd "$1" --log-level=info "${@:2}"; }
 begin_other() { begin other "$1" --log-level=info "${@:2}"; }
 
-# WHAT CLIENTS: runs both systems in turns, `rounds` times, each on a fresh cluster that holds some keys.
+# SYSTEM: its members go on under other names, so that a second cluster can start. stop_cluster ends both.
+set_aside() {
+  local number
+  for number in 1 2 3; do
+    member_pid[$1$number]="${member_pid[$number]}"
+    unset "member_pid[$number]"
+  done
+}
+make_leader() { # NUMBER
+  local id
+  id="$(ETCDCTL_API=3 etcdctl --endpoints="$ENDPOINTS" member list | awk -F', ' -v name="m$1" '$3 == name { print $1 }')"
+  [[ $(leader_number) == "$1" ]] || ETCDCTL_API=3 etcdctl --endpoints="$ENDPOINTS" move-leader "$id" >/dev/null
+}
+
+# WHAT CLIENTS: in each round both systems get a fresh cluster that holds some keys, and are loaded in turns. Neither is
+# always the first, and the same member leads in both: a single client is served faster by the leader.
 compare() {
-  local what="$1" clients="$2" round system before after line
-  declare -A rate=() p99=() cpu=()
+  local what="$1" clients="$2" round turn system before after line order=(other ours)
+  declare -A rate=() p99=() cpu=() endpoints=()
   for ((round = 0; round < rounds; round++)); do
-    for system in other ours; do
+    for system in "${order[@]}"; do
       "begin_$system" "$system"
+      make_leader $((round % 3 + 1))
       "$load" -endpoints "$ENDPOINTS" -do fill -keys 10000 -clients 64 >/dev/null 2>&1
-      before="$(cpu_micros)"
-      line="$("$load" -endpoints "$ENDPOINTS" -do "$what" -keys 10000 -clients "$clients" -seconds "$seconds")"
-      after="$(cpu_micros)"
-      stop_cluster
-      rate[$system]+=" $(field rate <<<"$line")"
-      p99[$system]+=" $(field p99_ms <<<"$line")"
-      cpu[$system]+=" $(ratio $((after - before)) "$(field operations <<<"$line")")"
+      endpoints[$system]="$ENDPOINTS"
+      set_aside "$system"
     done
+    for ((turn = 0; turn < turns; turn++)); do
+      for system in "${order[@]}"; do
+        before="$(cpu_micros "$system")"
+        line="$("$load" -endpoints "${endpoints[$system]}" -do "$what" -keys 10000 -clients "$clients" -seconds "$seconds")"
+        after="$(cpu_micros "$system")"
+        rate[$system]+=" $(field rate <<<"$line")"
+        p99[$system]+=" $(field p99_ms <<<"$line")"
+        cpu[$system]+=" $(ratio $((after - before)) "$(field operations <<<"$line")")"
+      done
+      order=("${order[1]}" "${order[0]}")
+    done
+    stop_cluster
   done
   local a b
   a="$(mean "${rate[other]}")" b="$(mean "${rate[ours]}")"
   printf '%-6s %5s clients | per second: %s %8s  lockstepd %8s  ratio %5s' "$what" "$clients" "$label" "$a" "$b" "$(ratio "$b" "$a")"
+  margin "${rate[ours]}" "${rate[other]}"
   a="$(mean "${cpu[other]}")" b="$(mean "${cpu[ours]}")"
   printf ' | server CPU, us: %7s %7s  ratio %5s' "$a" "$b" "$(ratio "$b" "$a")"
+  margin "${cpu[ours]}" "${cpu[other]}"
   a="$(mean "${p99[other]}")" b="$(mean "${p99[ours]}")"
   printf ' | p99 ms: %7s %7s  ratio %5s\n' "$a" "$b" "$(ratio "$b" "$a")"
 }
@@ -259,7 +298,7 @@ check_perf() {
 }
 
 [[ $only == *put* ]] && for clients in ${CLIENTS:-1 64 512 1000}; do compare put "$clients"; done
-[[ $only == *range* ]] && for clients in 1 64 512; do compare range "$clients"; done
+[[ $only == *range* ]] && for clients in ${CLIENTS:-1 64 512}; do compare range "$clients"; done
 [[ $only == *memory* ]] && compare_memory
 # The shell has something to say of each member that is killed.
 [[ $only == *failover* ]] && compare_failover 2>/dev/null

@@ -50,6 +50,12 @@ func main() {
 			fmt.Fprintln(os.Stderr, "load:", err)
 			os.Exit(1)
 		}
+		if *do == "put" || *do == "range" {
+			// Connecting is not measured. If this fails, so will what is.
+			limited, stop := context.WithTimeout(context.Background(), time.Second)
+			client.Get(limited, key(0), clientv3.WithSerializable())
+			stop()
+		}
 		pool = append(pool, client)
 	}
 	// Values are pieces of a text without a pattern, so that they compress no better than people's own.
