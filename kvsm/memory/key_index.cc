@@ -224,11 +224,11 @@ void KeyIndex::InsertSlot(Leaf& leaf, int at, Versions versions) {
 
 const Version* KeyIndex::Add(Version* version) {
   Path path = Seek(version->key());
-  const bool is_there = version->version != 0;
+  const bool is_there = !version->is_deletion;
   if (path.found) {
     Versions& versions = path.leaf->slots[path.slot];
     const Version* const before = versions.newest();
-    const bool was_there = before->version != 0;
+    const bool was_there = !before->is_deletion;
     versions.Add(version);
     if (is_there != was_there) AddCount(path, is_there ? 1 : -1);
     return before;

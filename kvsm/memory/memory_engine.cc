@@ -23,7 +23,7 @@ void MemoryEngine::Append(const VersionView& version) {
   Version* const made = Version::Make(version);
   const Version* const before = keys_.Add(made);
   // A version goes with the compaction that its successor survives, a deletion one revision later than that.
-  if (before != nullptr && before->version != 0) {
+  if (before != nullptr && !before->is_deletion) {
     AddGarbage(before->mod_revision == revision ? revision + 1 : revision, BytesOf(before->view()));
   }
   if (version.is_deletion()) AddGarbage(revision + 1, bytes);
@@ -78,7 +78,7 @@ bool MemoryEngine::Find(std::string_view key, Revision at, VersionView& found) c
   work().Spend(1);
   const Versions* const versions = keys_.Find(key);
   const Version* const version = versions == nullptr ? nullptr : versions->At(at);
-  if (version == nullptr || version->version == 0) return false;
+  if (version == nullptr || version->is_deletion) return false;
   found = version->view();
   return true;
 }
@@ -105,7 +105,7 @@ bool MemoryEngine::ScanSome(const KeyRange& range, Revision at, const Slice& sli
       }
       work().Spend(1);
       const Version* const version = versions.At(at);
-      if (version != nullptr && version->version != 0) {
+      if (version != nullptr && !version->is_deletion) {
         gone = 0;
         enough = !visitor(version->view());
         return !enough || next != nullptr;
@@ -197,8 +197,8 @@ bool MemoryEngine::Collect(size_t versions_max) {
 // Frees what `change` has made invisible from collected_at_ on: the version before it and, once it is not even seen as
 // a change, a deletion itself. Of its key nothing older is left: that went with the changes before.
 void MemoryEngine::CollectBefore(const Version& change) {
-  const bool goes_too = change.version == 0 && change.mod_revision < collected_at_;
-  if (change.version == 1 && !goes_too) {
+  const bool goes_too = change.is_deletion && change.mod_revision < collected_at_;
+  if (change.view().version == 1 && !goes_too) {
     // It has come into being: what was before was a deletion, and went by itself unless it is as new as this.
     return;
   }

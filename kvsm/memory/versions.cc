@@ -7,15 +7,24 @@
 namespace lockstep::kvsm {
 
 Version* Version::Make(const VersionView& view) {
-  void* const block = ::operator new(sizeof(Version) + view.key.size() + view.value.size());
-  auto* const version = new (block) Version{view.create_revision,
-                                            view.mod_revision,
-                                            view.version,
-                                            view.lease,
-                                            view.sub,
-                                            static_cast<uint32_t>(view.key.size()),
-                                            static_cast<uint32_t>(view.value.size())};
-  char* const bytes = reinterpret_cast<char*>(version + 1);
+  const bool goes_without_saying =
+      view.is_deletion() ? view.create_revision == 0 : view.version == 1 && view.create_revision == view.mod_revision;
+  const Version head{.mod_revision = view.mod_revision,
+                     .sub = view.sub,
+                     .key_bytes = static_cast<uint32_t>(view.key.size()),
+                     .value_bytes = static_cast<uint32_t>(view.value.size()),
+                     .is_deletion = view.is_deletion(),
+                     .has_origin = !goes_without_saying,
+                     .has_lease = view.lease != 0};
+  const size_t size = sizeof head + head.number_count() * sizeof(int64_t) + view.key.size() + view.value.size();
+  auto* const version = new (::operator new(size)) Version(head);
+  auto* number = reinterpret_cast<int64_t*>(version + 1);
+  if (head.has_origin) {
+    *number++ = view.create_revision;
+    *number++ = view.version;
+  }
+  if (head.has_lease) *number++ = view.lease;
+  char* const bytes = reinterpret_cast<char*>(number);
   std::copy(view.key.begin(), view.key.end(), bytes);
   std::copy(view.value.begin(), view.value.end(), bytes + view.key.size());
   return version;

@@ -14,23 +14,33 @@
 
 namespace lockstep::kvsm {
 
+// Numbers that go without saying take no space: most versions have no lease, and many are the first of their key.
 struct Version {
-  Revision create_revision;
   Revision mod_revision;
-  int64_t version;
-  int64_t lease;
   uint32_t sub;
   uint32_t key_bytes;
   uint32_t value_bytes;
-  // The bytes of key and value follow.
+  bool is_deletion;
+  bool has_origin;  // Else it is version 1, created at mod_revision; or a deletion, where both are 0.
+  bool has_lease;
+  // There follow, as far as it has them: create_revision and version; the lease. Then the bytes of key and value.
 
-  std::string_view key() const { return {reinterpret_cast<const char*>(this + 1), key_bytes}; }
-  std::string_view value() const { return {reinterpret_cast<const char*>(this + 1) + key_bytes, value_bytes}; }
-  VersionView view() const { return {key(), value(), create_revision, mod_revision, version, lease, sub}; }
+  std::string_view key() const { return {reinterpret_cast<const char*>(numbers() + number_count()), key_bytes}; }
+  std::string_view value() const { return {key().data() + key_bytes, value_bytes}; }
+  VersionView view() const {
+    const int64_t lease = has_lease ? numbers()[number_count() - 1] : 0;
+    if (has_origin) return {key(), value(), numbers()[0], mod_revision, numbers()[1], lease, sub};
+    return {key(), value(), is_deletion ? 0 : mod_revision, mod_revision, is_deletion ? 0 : 1, lease, sub};
+  }
 
   static Version* Make(const VersionView& view);
   static void Free(Version* version);
+
+ private:
+  const int64_t* numbers() const { return reinterpret_cast<const int64_t*>(this + 1); }
+  size_t number_count() const { return (has_origin ? 2 : 0) + (has_lease ? 1 : 0); }
 };
+static_assert(sizeof(Version) == 24);
 
 class Versions {
  public:
@@ -43,7 +53,7 @@ class Versions {
   size_t size() const { return is_list() ? list()->items.size() - list()->first : (word_ == 0 ? 0 : 1); }
   // The newest of those up to `at`; null if there is none.
   const Version* At(Revision at) const;
-  bool is_there() const { return newest()->version != 0; }
+  bool is_there() const { return !newest()->is_deletion; }
 
   // What is read, one after the other, to find the newest version: each place is written in the one before.
   static constexpr int kSteps = 3;
