@@ -7,9 +7,12 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"flag"
 	"fmt"
+	"io"
 	"os"
+	"os/exec"
 	"sort"
 	"strings"
 	"sync"
@@ -25,6 +28,7 @@ var (
 	watches   = flag.Int("watches", 100000, "made at once")
 	seconds   = flag.Float64("seconds", 5, "of quiet, and at least of each kind of request")
 	only      = flag.String("only", "range,count,sorted,txn,watches,delete,compact,lease", "kinds of requests")
+	isPutter  = flag.Bool("putter", false, "be the client who puts; this program starts it by itself")
 )
 
 const value = "0123456789abcdef0123456789abcdef"
@@ -89,29 +93,56 @@ func fill(client *clientv3.Client, prefix string, count int, lease clientv3.Leas
 	wait.Wait()
 }
 
-// during puts one key after the other while `work` goes on, and for -seconds at least.
-func during(putter *clientv3.Client, work func()) (took []time.Duration, failed int) {
-	ended := make(chan struct{})
+// puts is what the client who puts has seen.
+type puts struct {
+	Took   []time.Duration
+	Failed int
+}
+
+// putUntilTold is that client, in a process of its own: in one with the large answers it would wait for Go's garbage
+// collector. It says when it is connected, puts until its input ends, and then prints what it has seen.
+func putUntilTold() {
+	putter, out := connect(), json.NewEncoder(os.Stdout)
+	_, err := putter.Put(context.Background(), "small", value)
+	check(err)
+	check(out.Encode(puts{}))
+	told, stop := context.WithCancel(context.Background())
 	go func() {
-		work()
-		close(ended)
+		io.Copy(io.Discard, os.Stdin)
+		stop()
 	}()
-	least := time.Now().Add(time.Duration(*seconds * float64(time.Second)))
-	for working := true; working || time.Now().Before(least); {
-		select {
-		case <-ended:
-			working = false
-		default:
-		}
+	var seen puts
+	for told.Err() == nil || len(seen.Took) == 0 {
 		begun := time.Now()
 		_, err := putter.Put(context.Background(), "small", value)
-		took = append(took, time.Since(begun))
+		seen.Took = append(seen.Took, time.Since(begun))
 		if err != nil {
-			failed++
+			seen.Failed++
 		}
 	}
-	sort.Slice(took, func(a, b int) bool { return took[a] < took[b] })
-	return took, failed
+	check(out.Encode(seen))
+}
+
+// during has one key put after the other while `work` goes on, and for -seconds at least.
+func during(work func()) (took []time.Duration, failed int) {
+	putter := exec.Command(os.Args[0], "-endpoints", *endpoints, "-putter")
+	putter.Stderr = os.Stderr
+	input, err := putter.StdinPipe()
+	check(err)
+	output, err := putter.StdoutPipe()
+	check(err)
+	check(putter.Start())
+	var seen puts
+	said := json.NewDecoder(output)
+	check(said.Decode(&seen))
+	least := time.After(time.Duration(*seconds * float64(time.Second)))
+	work()
+	<-least
+	check(input.Close())
+	check(said.Decode(&seen))
+	check(putter.Wait())
+	sort.Slice(seen.Took, func(a, b int) bool { return seen.Took[a] < seen.Took[b] })
+	return seen.Took, seen.Failed
 }
 
 func at(took []time.Duration, part float64) float64 {
@@ -138,7 +169,11 @@ func watchAll(client *clientv3.Client, count int) {
 func main() {
 	flag.Parse()
 	where = strings.Split(*endpoints, ",")
-	putter, other := connect(), connect()
+	if *isPutter {
+		putUntilTold()
+		return
+	}
+	other := connect()
 	ctx := context.Background()
 	repeated := func(ask func() error) func() {
 		return func() {
@@ -203,7 +238,7 @@ func main() {
 			continue
 		}
 		before := term(other)
-		took, failed := during(putter, w.work)
+		took, failed := during(w.work)
 		if usual == 0 {
 			usual = at(took, 0.99)
 		}
