@@ -1,9 +1,10 @@
-// What is gathered for one call to the kernel, and for how long.
+// How much is gathered for one call to the kernel or one turn, and for how long.
 #include <gtest/gtest.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <array>
+#include <functional>
 #include <memory>
 #include <set>
 #include <string>
@@ -52,6 +53,9 @@ class GatheringTest : public testing::Test {
       if (turns == 1) return loop.Stop();
       WriteInTurns(turns - 1, micros);
     });
+  }
+  void Say(const std::string& bytes) const {
+    ASSERT_EQ(write(sockets_[1], bytes.data(), bytes.size()), static_cast<ssize_t>(bytes.size()));
   }
   std::string Arrived() const {
     std::array<char, 100> bytes{};
@@ -116,6 +120,32 @@ TEST_F(GatheringTest, VeryManyIdleTasksMakeNoLongTurn) {
   }
   loop.Run();
   EXPECT_EQ(loop.turns().long_count, 0U);
+}
+
+struct Reader final : ConnectionHandler {
+  void OnConnected() override {}
+  std::span<char> SpaceForBytes() override { return space; }
+  void OnBytes(size_t count) override { take(count); }
+  void OnProgress() override {}
+  void OnClosed(const absl::Status& why) override { ADD_FAILURE() << why; }
+
+  std::array<char, 100> space{};
+  std::function<void(size_t)> take;
+};
+
+TEST_F(GatheringTest, AFloodOfRequestsOnOneConnectionMakesNoLongTurn) {
+  size_t left = 20'000;
+  Reader reader;
+  reader.take = [&](size_t count) {
+    calls.micros += 3'000;
+    left -= count;
+    if (left == 0) loop.Stop();
+  };
+  connection->SetHandler(reader);
+  Say(std::string(left, 'x'));
+  loop.Run();
+  EXPECT_LE(loop.turns().longest_micros, 6'000);
+  connection.reset();
 }
 
 TEST_F(GatheringTest, RandomNumbersAreFetchedTogetherAndGivenOnce) {

@@ -18,8 +18,9 @@ namespace {
 
 constexpr size_t kPiecesMax = IOV_MAX;
 constexpr size_t kTlsRecordBytes = 16 << 10;
-// Others have their turn after so many reads.
+// Others have their turn after so many reads, or once these have taken so long: each may bring a thousand requests.
 constexpr int kReadsMax = 16;
+constexpr int64_t kReadMicrosMax = 2'000;
 
 absl::Status SocketStatus(int error, std::string_view what) {
   const absl::Status status = ErrnoStatus(error, "connection", what);
@@ -113,7 +114,9 @@ bool TcpConnection::FindOutWhetherPlain() {
 }
 
 void TcpConnection::Read() {
+  if (read_scheduled_) return;
   const std::shared_ptr<const bool> alive = lifetime_.alive();
+  const int64_t until_micros = loop_.ReadMonotonic().micros + kReadMicrosMax;
   for (int i = 0; i < kReadsMax; ++i) {
     if (stage_ != Stage::kUp || handler_ == nullptr) return;
     const std::span<char> space = handler_->SpaceForBytes();
@@ -133,8 +136,13 @@ void TcpConnection::Read() {
     handler_->OnBytes(count);
     if (!*alive) return;
     if (tls_ == nullptr && count < space.size()) return;  // There is no more at present.
+    if (loop_.ReadMonotonic().micros >= until_micros) break;
   }
-  loop_.RunAfter(0, lifetime_.Guard([this] { Read(); }));
+  read_scheduled_ = true;
+  loop_.RunAfter(0, lifetime_.Guard([this] {
+    read_scheduled_ = false;
+    Read();
+  }));
 }
 
 void TcpConnection::Write(std::vector<SharedBytes> parts) {

@@ -73,6 +73,7 @@ class TcpConnection final : public Connection {
   std::deque<SharedBytes> out_;
   size_t sent_of_first_ = 0;
   size_t unsent_ = 0;
+  bool read_scheduled_ = false;
   bool flush_scheduled_ = false;
   bool watching_write_ = false;
 };
