@@ -31,11 +31,42 @@ bool TouchesData(CommandKind kind) { return kind <= CommandKind::kLeaseRevoke; }
 class Machine::Rest {
  public:
   virtual ~Rest() = default;
-  // Goes on until `slice` is over; true: there is more to do.
-  virtual bool Step(Machine& machine, const Slice& slice) = 0;
+  // Goes on until `slice` is over; true: there is more to do. Else the body has been appended to `reply`.
+  bool GoOn(Machine& machine, const Slice& slice, std::string& reply) {
+    if (pieces_.empty()) {
+      if (Step(machine, slice)) return true;
+      if (error != Error::kNone) return false;
+      if (body.size() <= Encoded::kPieceBytes) {
+        body.AppendTo(reply);
+        return false;
+      }
+      joined_.reserve(reply.size() + body.size());
+      head_bytes_ = reply.size();
+      joined_.resize(head_bytes_);
+      pieces_ = body.Take();
+    }
+    // To copy a million keys is long work, too.
+    for (; next_piece_ < pieces_.size(); ++next_piece_) {
+      if (slice.is_over()) return true;
+      const std::string piece = std::move(pieces_[next_piece_]);
+      machine.work().SpendBytes(piece.size());
+      joined_ += piece;
+    }
+    reply = std::move(joined_.replace(0, head_bytes_, reply));
+    return false;
+  }
   // Once it has ended.
   Error error = Error::kNone;
   Encoded body;
+
+ private:
+  // The command's own work; true: there is more to do.
+  virtual bool Step(Machine& machine, const Slice& slice) = 0;
+
+  std::vector<std::string> pieces_;  // Of a long body.
+  size_t next_piece_ = 0;
+  std::string joined_;  // Room for what `reply` holds already, then the pieces so far.
+  size_t head_bytes_ = 0;
 };
 
 class Machine::DeletionRest final : public Rest {
@@ -120,12 +151,11 @@ bool Machine::ApplySome(std::string_view bytes, const Slice& slice, std::string&
     }
   }
   if (rest_ != nullptr) {
-    if (rest_->Step(*this, slice)) {
+    if (rest_->GoOn(*this, slice, reply)) {
       reply.resize(at);
       return true;
     }
     error = rest_->error;
-    if (error == Error::kNone) rest_->body.AppendTo(reply);
     rest_ = nullptr;
   }
   store_.End();

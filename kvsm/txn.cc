@@ -121,9 +121,11 @@ bool RangeDeletion::Step(Store& store, const Slice& slice) {
   if (!from.empty()) range.begin = from;
   return store.DeleteSome(
       range, slice,
-      [this](const VersionView& version) {
+      [this, &store](const VersionView& version) {
         ++deleted_;
-        if (request_.prev_kv()) before_.AppendKeyValue(kPreviousPairs, version);
+        if (!request_.prev_kv()) return true;
+        store.engine().work().SpendBytes(version.key.size() + version.value.size());
+        before_.AppendKeyValue(kPreviousPairs, version);
         return true;
       },
       next_);

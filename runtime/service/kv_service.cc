@@ -27,6 +27,25 @@ bool IsSerializable(const TxnRequest& request) {
          std::all_of(request.failure().begin(), request.failure().end(), is);
 }
 
+// A write may answer with any number of keys. `kept` holds the body of `reply`.
+void ReplyInSlices(ServiceContext& context, const kvsm::Reply& reply, const SharedBytes& kept,
+                   const std::shared_ptr<RpcCall>& call) {
+  std::vector<std::string> pieces = {context.Headed(reply.revision, std::string_view())};
+  context.turns.Later(
+      [&context, kept, call, left = reply.body, pieces = std::move(pieces)](const kvsm::Slice& slice) mutable {
+        if (call->ended()) return false;
+        while (!left.empty()) {
+          if (slice.is_over()) return true;
+          const size_t bytes = pieces.emplace_back(left.substr(0, kvsm::Encoded::kPieceBytes)).size();
+          left.remove_prefix(bytes);
+          context.machine.state()->work().SpendBytes(bytes);
+        }
+        call->SendPieces(std::move(pieces));
+        call->Finish({});
+        return false;
+      });
+}
+
 }  // namespace
 
 void KvService::Register(RpcMethods& methods) {
@@ -102,11 +121,13 @@ void KvService::Reply(kvsm::Query& query, RpcCall& call) {
 
 void KvService::Write(CommandKind kind, std::string_view bytes, Call call) {
   const kvsm::Asker asker = context_.access.Of(*call);
-  context_.submitter.Submit(asker, kind, bytes,
-                            [this, call = std::move(call)](const RpcStatus& status, const kvsm::Reply& reply) {
-                              if (!status.ok()) return call->Finish(status);
-                              call->Reply(context_.Headed(reply.revision, reply.body));
-                            });
+  context_.submitter.SubmitAndKeep(
+      asker, kind, bytes,
+      [this, call = std::move(call)](const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes& kept) {
+        if (!status.ok()) return call->Finish(status);
+        if (reply.body.size() > kvsm::Encoded::kPieceBytes) return ReplyInSlices(context_, reply, kept, call);
+        call->Reply(context_.Headed(reply.revision, reply.body));
+      });
 }
 
 bool KvService::HasRoom(int64_t cost, RpcCall& call) {

@@ -89,6 +89,32 @@ TEST_F(KvServiceTest, ALongReplyComesFromTheLeaderInPieces) {
   for (const auto& kv : erased.prev_kvs()) EXPECT_EQ(kv.value(), std::string(1'400'000, kv.key()[1]));
 }
 
+// Values are copied three times: from their keys, into one reply, and for the client. Each time counts as work.
+TEST_F(KvServiceTest, TheLongReplyOfAWriteIsCopiedInSlices) {
+  Begin(1);
+  constexpr uint64_t kKeys = 200;
+  constexpr uint64_t kKibibytes = 100;
+  for (uint64_t i = 0; i < kKeys; ++i)
+    ASSERT_TRUE(Put(leader, "k" + std::to_string(i), std::string(kKibibytes << 10, 'v')).ok());
+  etcdserverpb::DeleteRangeRequest erase;
+  erase.set_key("k");
+  erase.set_range_end("l");
+  erase.set_prev_kv(true);
+  const kvsm::Work& work = cluster->keys(leader).work();
+  const uint64_t begun = work.done();
+  const auto call = cluster->Begin(leader, "/etcdserverpb.KV/DeleteRange");
+  call->Write(erase.SerializeAsString());
+  for (int tasks = 0; tasks < 1000 && !call->ended(); ++tasks) {
+    const uint64_t before = work.done();
+    cluster->clock().RunNext();
+    EXPECT_LE(work.done() - before, 2 * work.slice());
+  }
+  EXPECT_GE(work.done() - begun, 3 * kKeys * kKibibytes);
+  etcdserverpb::DeleteRangeResponse erased;
+  ASSERT_TRUE(cluster->Await(*call, &erased).ok());
+  EXPECT_EQ(erased.prev_kvs_size(), kKeys);
+}
+
 TEST_F(KvServiceTest, RequestsThatAreNoneAreRefusedWithEtcdsErrors) {
   Begin(1);
   const struct {

@@ -2,9 +2,50 @@
 
 #include <utility>
 
+#include "kvsm/varint.h"
 #include "runtime/service/peer_request.pb.h"
 
 namespace lockstep::runtime {
+namespace {
+
+// A reply's body may hold a million keys, which protobuf would copy at once. It is the last field, so it is put behind
+// the others, and taken from there, as it is.
+constexpr uint64_t kVarint = 0;  // The lowest three bits of a field's tag.
+constexpr uint64_t kBytes = 2;
+constexpr uint64_t kReplyTag = proto::PeerMessage::kReplyFieldNumber << 3 | kBytes;
+constexpr uint64_t kBodyTag = proto::PeerReply::kBodyFieldNumber << 3 | kBytes;
+
+// All that a PeerMessage with this reply has before the bytes of the body.
+std::string EncodeHead(const proto::PeerReply& reply, size_t body_bytes) {
+  std::string fields = reply.SerializeAsString();
+  kvsm::AppendVarint(fields, kBodyTag);
+  kvsm::AppendVarint(fields, body_bytes);
+  std::string head;
+  kvsm::AppendVarint(head, kReplyTag);
+  kvsm::AppendVarint(head, fields.size() + body_bytes);
+  return head + fields;
+}
+
+// The body of `message`, with the other fields in `reply`. Nothing, unless it is a reply that ends with its body.
+std::optional<SharedBytes> SplitReply(const SharedBytes& message, proto::PeerReply& reply) {
+  std::string_view left = message.view();
+  uint64_t tag = 0;
+  uint64_t number = 0;  // The field's value, or its length.
+  const auto take_field = [&] { return kvsm::TakeVarint(left, tag) && kvsm::TakeVarint(left, number); };
+  if (!take_field() || tag != kReplyTag || number != left.size()) return std::nullopt;
+  const char* const begin = left.data();
+  for (const char* end = begin; take_field(); end = left.data()) {
+    if (tag % 8 == kVarint) continue;
+    if (tag % 8 != kBytes || number > left.size()) break;
+    if (tag == kBodyTag && number == left.size() && reply.ParseFromArray(begin, static_cast<int>(end - begin))) {
+      return message.Part(message.size() - number, number);
+    }
+    left.remove_prefix(number);
+  }
+  return std::nullopt;
+}
+
+}  // namespace
 
 void PeerCalls::Attach(SideChannel& channel, uint64_t start) {
   pieces_.Attach(channel, start);
@@ -21,7 +62,7 @@ void PeerCalls::Ask(NodeId leader, uint64_t id, const LeaderRequest& request) {
   asked.set_body(request.body);
   asked.set_user(request.asker.user);
   asked.set_user_since(request.asker.since);
-  pieces_.Send(leader, message);
+  pieces_.Send(leader, message.SerializeAsString());
 }
 
 void PeerCalls::Reply(const Source& source, const LeaderReply& reply) {
@@ -32,23 +73,32 @@ void PeerCalls::Reply(const Source& source, const LeaderReply& reply) {
   told.set_not_leader(reply.not_leader);
   told.set_code(static_cast<uint32_t>(reply.status.code));
   told.set_text(reply.status.text);
-  told.set_body(reply.body.data(), reply.body.size());
-  pieces_.Send(source.node, message);
+  if (reply.body.size() > Pieces::kPieceBytes) {
+    return pieces_.Send(source.node, EncodeHead(told, reply.body.size()), reply.body);
+  }
+  if (!reply.body.empty()) told.set_body(reply.body.data(), reply.body.size());
+  pieces_.Send(source.node, message.SerializeAsString());
+}
+
+void PeerCalls::TakeReply(NodeId source, const proto::PeerReply& reply, SharedBytes body) {
+  if (reply.start() != start_) return;
+  const RpcStatus status{static_cast<RpcCode>(reply.code()), reply.text()};
+  callbacks_.answered(source, reply.id(), {reply.not_leader(), status, std::move(body)});
 }
 
 void PeerCalls::Receive(NodeId source, std::string_view bytes) {
   proto::PeerMessage message;
   if (!message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return;
   if (message.has_piece()) {
-    proto::PeerMessage whole;
-    if (!pieces_.Take(source, message.piece(), &whole)) return;
-    message = std::move(whole);
+    const std::optional<SharedBytes> whole = pieces_.Take(source, message.piece());
+    if (!whole.has_value()) return;
+    proto::PeerReply reply;
+    if (auto body = SplitReply(*whole, reply)) return TakeReply(source, reply, *std::move(body));
+    if (!message.ParseFromArray(whole->data(), static_cast<int>(whole->size())) || message.has_piece()) return;
   }
   if (!message.has_request()) {
-    const auto& reply = message.reply();
-    if (reply.start() != start_) return;
-    const RpcStatus status{static_cast<RpcCode>(reply.code()), reply.text()};
-    return callbacks_.answered(source, reply.id(), {reply.not_leader(), status, reply.body()});
+    proto::PeerReply& reply = *message.mutable_reply();
+    return TakeReply(source, reply, SharedBytes(std::move(*reply.mutable_body())));
   }
   auto& request = *message.mutable_request();
   kvsm::Asker asker;

@@ -27,7 +27,7 @@ struct LeaderRequest {
 struct LeaderReply {
   bool not_leader = false;  // Nothing has been done: ask whoever leads.
   RpcStatus status;
-  std::string_view body;  // The machine's reply, or the method's response; as long as the call.
+  SharedBytes body;  // The machine's reply, or the method's response.
 };
 
 class PeerCalls {
@@ -45,8 +45,8 @@ class PeerCalls {
     std::function<void(NodeId source, uint64_t id, const LeaderReply& reply)> answered;
   };
   // Long messages of which not all arrives are given up after `patience_micros`.
-  PeerCalls(Clock& clock, int64_t patience_micros, Callbacks callbacks)
-      : pieces_(clock, patience_micros), callbacks_(std::move(callbacks)) {}
+  PeerCalls(Clock& clock, Scheduler& scheduler, int64_t patience_micros, Callbacks callbacks)
+      : pieces_(clock, scheduler, patience_micros), callbacks_(std::move(callbacks)) {}
 
   // `start` is drawn anew at each start of this node: an answer to an earlier one is none.
   void Attach(SideChannel& channel, uint64_t start);
@@ -56,6 +56,8 @@ class PeerCalls {
   void Receive(NodeId source, std::string_view bytes);
 
  private:
+  void TakeReply(NodeId source, const proto::PeerReply& reply, SharedBytes body);
+
   uint64_t start_ = 0;
   Pieces pieces_;
   const Callbacks callbacks_;

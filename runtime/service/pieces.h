@@ -1,16 +1,21 @@
 // Pieces: sends messages of any size over a side channel that takes only short ones.
 //
-// A long message is sent in pieces and put together again where it arrives, in whatever order the pieces come. If a
-// piece is lost, the message never arrives. Unfinished messages are limited in size, and dropped after a while.
+// A long message is sent in pieces, one in each turn, and put together again where it arrives, in whatever order the
+// pieces come. If a piece is lost, the message never arrives. Unfinished messages are limited in size, and dropped
+// after a while.
 #ifndef LOCKSTEP_RUNTIME_SERVICE_PIECES_H_
 #define LOCKSTEP_RUNTIME_SERVICE_PIECES_H_
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
+#include <memory>
+#include <optional>
 #include <string>
 #include <tuple>
 
+#include "runtime/bytes.h"
 #include "runtime/clock.h"
 #include "runtime/service/peer_request.pb.h"
 #include "runtime/service/side_channel.h"
@@ -19,26 +24,38 @@ namespace lockstep::runtime {
 
 class Pieces {
  public:
-  static constexpr size_t kPieceBytes = 1 << 20;
+  static constexpr size_t kPieceBytes = 256 << 10;
   static constexpr uint64_t kUnfinishedBytesMax = 1 << 30;  // Of all that is being put together.
 
   // Unfinished messages are given up after `patience_micros`.
-  Pieces(Clock& clock, int64_t patience_micros) : clock_(clock), patience_micros_(patience_micros) {}
+  Pieces(Clock& clock, Scheduler& scheduler, int64_t patience_micros)
+      : clock_(clock), patience_micros_(patience_micros), next_piece_(scheduler) {}
 
   // `start` is drawn anew at each start of this node.
   void Attach(SideChannel& channel, uint64_t start);
-  void Send(NodeId dest, const proto::PeerMessage& message);
-  // Takes a piece in; true: `message` is now whole.
-  bool Take(NodeId source, const proto::Piece& piece, proto::PeerMessage* message);
+  // An encoded PeerMessage: `head`, and then `rest`.
+  void Send(NodeId dest, std::string head, SharedBytes rest = {});
+  // Takes a piece in. Returns the message, if it is now whole.
+  std::optional<SharedBytes> Take(NodeId source, const proto::Piece& piece);
 
   uint64_t unfinished_bytes() const { return unfinished_bytes_; }
 
  private:
+  struct Unsent {
+    NodeId dest;
+    uint64_t number = 0;
+    std::string head;
+    SharedBytes rest;
+    size_t offset = 0;
+  };
   struct Unfinished {
-    std::string bytes;
+    std::shared_ptr<char[]> bytes;  // Not cleared: that would be long work.
+    uint64_t total = 0;
+    std::map<uint64_t, uint64_t> arrived;  // Where pieces end, and where they begin.
     uint64_t missing = 0;
     int64_t until_micros = 0;
   };
+  void SendNextPiece();
   void GiveUpOld(int64_t now_micros);
 
   Clock& clock_;
@@ -46,6 +63,8 @@ class Pieces {
   SideChannel* channel_ = nullptr;
   uint64_t start_ = 0;
   uint64_t sent_ = 0;
+  std::deque<Unsent> unsent_;
+  Timer next_piece_;
   std::map<std::tuple<NodeId, uint64_t, uint64_t>, Unfinished> unfinished_;  // By source, start, number.
   uint64_t unfinished_bytes_ = 0;
 };

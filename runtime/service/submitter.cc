@@ -28,7 +28,7 @@ Submitter::Submitter(Clock& clock, Scheduler& scheduler, const LeaseClock& lease
       lease_clock_(lease_clock),
       options_(options),
       peers_(
-          clock, options.request_timeout_micros,
+          clock, scheduler, options.request_timeout_micros,
           {.asked = [this](const LeaderRequest& request, const PeerCalls::Source& source) { Serve(request, source); },
            .answered = [this](NodeId source, uint64_t id,
                               const LeaderReply& reply) { OnPeerAnswered(source, id, reply); }}),
@@ -43,17 +43,24 @@ void Submitter::Attach(Consensus& consensus, SideChannel& channel, uint64_t star
 // ---- Callers.
 
 void Submitter::Submit(const kvsm::Asker& asker, CommandKind kind, std::string_view body, Done done) {
+  SubmitAndKeep(asker, kind, body,
+                [done = std::move(done)](const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes&) {
+                  done(status, reply);
+                });
+}
+
+void Submitter::SubmitAndKeep(const kvsm::Asker& asker, CommandKind kind, std::string_view body, KeepingDone done) {
   if (IsClients(kind) && body.size() > options_.request_bytes_max) {
-    scheduler_.RunAfter(0, [done = std::move(done)] { done(StatusOf(Error::kRequestTooLarge), {}); });
+    scheduler_.RunAfter(0, [done = std::move(done)] { done(StatusOf(Error::kRequestTooLarge), {}, {}); });
     return;
   }
   LeaderRequest request{.kind = kind, .body = std::string(body)};
   kvsm::AddAsker(asker, request.kind, request.body);
-  Add(std::move(request), [done = std::move(done)](const RpcStatus& status, std::string_view bytes) {
-    if (!status.ok()) return done(status, {});
-    const auto reply = kvsm::DecodeReply(bytes);
-    if (!reply.has_value()) return done({RpcCode::kInternal, "a reply that no machine gives"}, {});
-    done(StatusOf(reply->error), *reply);
+  Add(std::move(request), [done = std::move(done)](const RpcStatus& status, const SharedBytes& bytes) {
+    if (!status.ok()) return done(status, {}, {});
+    const auto reply = kvsm::DecodeReply(bytes.view());
+    if (!reply.has_value()) return done({RpcCode::kInternal, "a reply that no machine gives"}, {}, {});
+    done(StatusOf(reply->error), *reply, bytes);
   });
 }
 
@@ -62,10 +69,13 @@ void Submitter::CallLeader(const kvsm::Asker& asker, std::string method, std::st
     scheduler_.RunAfter(0, [done = std::move(done)] { done(StatusOf(Error::kRequestTooLarge), ""); });
     return;
   }
-  Add({.method = std::move(method), .body = std::string(request), .asker = asker}, std::move(done));
+  Add({.method = std::move(method), .body = std::string(request), .asker = asker},
+      [done = std::move(done)](const RpcStatus& status, const SharedBytes& response) {
+        done(status, response.view());
+      });
 }
 
-void Submitter::Add(LeaderRequest request, CallDone done) {
+void Submitter::Add(LeaderRequest request, Ended done) {
   const uint64_t id = ++last_id_;
   open_.emplace(id, Open{std::move(request), std::move(done), kNoNode});
   deadlines_.emplace_back(clock_.ReadMonotonic().micros + options_.request_timeout_micros, id);
@@ -87,13 +97,15 @@ void Submitter::Try(uint64_t id) {
   if (!request.method.empty()) {
     scheduler_.RunAfter(0, [this, id, request] {
       local_call_(request.asker, request.method, request.body,
-                  [this, id](const RpcStatus& status, std::string_view response) { End(id, status, response); });
+                  [this, id](const RpcStatus& status, std::string_view response) {
+                    End(id, status, SharedBytes(std::string(response)));
+                  });
     });
     return;
   }
-  const auto asked = Propose(request, [this, id](const Answer& answer) { OnAnswer(id, answer); });
+  const auto asked = Propose(request, [this, id](Answer answer) { OnAnswer(id, std::move(answer)); });
   if (asked.ok()) return;
-  scheduler_.RunAfter(0, [this, id, error = ErrorOf(asked.status())] { End(id, StatusOf(error), ""); });
+  scheduler_.RunAfter(0, [this, id, error = ErrorOf(asked.status())] { End(id, StatusOf(error), {}); });
 }
 
 absl::StatusOr<RequestId> Submitter::Propose(const LeaderRequest& request, AnswerDone done) {
@@ -101,15 +113,15 @@ absl::StatusOr<RequestId> Submitter::Propose(const LeaderRequest& request, Answe
                              std::move(done));
 }
 
-void Submitter::OnAnswer(uint64_t id, const Answer& answer) {
+void Submitter::OnAnswer(uint64_t id, Answer answer) {
   const auto at = open_.find(id);
   if (at == open_.end()) return;
-  if (answer.status.ok()) return End(id, {}, answer.reply);
+  if (answer.status.ok()) return End(id, {}, SharedBytes(std::move(answer.reply)));
   if (MayRetry(answer)) return Wait(id, at->second);
-  End(id, StatusOf(ErrorOf(answer)), "");
+  End(id, StatusOf(ErrorOf(answer)), {});
 }
 
-void Submitter::End(uint64_t id, const RpcStatus& status, std::string_view reply) {
+void Submitter::End(uint64_t id, const RpcStatus& status, const SharedBytes& reply) {
   const auto node = open_.extract(id);
   if (node.empty()) return;
   if (!status.ok()) ++failed_;
@@ -162,7 +174,7 @@ void Submitter::OnTimeout() {
     const bool may_be_done = !at->second.waits;
     End(id,
         may_be_done ? StatusOf(Error::kTimeout) : RpcStatus{RpcCode::kDeadlineExceeded, "context deadline exceeded"},
-        "");
+        {});
   }
   SetTimeout();
 }
@@ -184,7 +196,7 @@ void Submitter::OnRoleChanged(const State& state) {
 }
 
 // Its leader is gone.
-void Submitter::Lose(uint64_t id) { End(id, StatusOf(Error::kTimeoutDueToLeaderFail), ""); }
+void Submitter::Lose(uint64_t id) { End(id, StatusOf(Error::kTimeoutDueToLeaderFail), {}); }
 
 void Submitter::OnPeerAnswered(NodeId source, uint64_t id, const LeaderReply& reply) {
   const auto at = open_.find(id);
@@ -194,18 +206,18 @@ void Submitter::OnPeerAnswered(NodeId source, uint64_t id, const LeaderReply& re
 }
 
 void Submitter::Serve(const LeaderRequest& request, const PeerCalls::Source& source) {
-  if (!leads()) return peers_.Reply(source, {.not_leader = true, .status = {}, .body = ""});
+  if (!leads()) return peers_.Reply(source, {.not_leader = true, .status = {}, .body = {}});
   if (!request.method.empty()) {
     return local_call_(request.asker, request.method, request.body,
                        [this, source](const RpcStatus& status, std::string_view response) {
-                         peers_.Reply(source, {.status = status, .body = response});
+                         peers_.Reply(source, {.status = status, .body = SharedBytes(std::string(response))});
                        });
   }
-  const auto asked = Propose(request, [this, source](const Answer& answer) {
-    if (answer.status.ok()) return peers_.Reply(source, {.status = {}, .body = answer.reply});
-    peers_.Reply(source, {.not_leader = MayRetry(answer), .status = StatusOf(ErrorOf(answer)), .body = ""});
+  const auto asked = Propose(request, [this, source](Answer answer) {
+    if (answer.status.ok()) return peers_.Reply(source, {.status = {}, .body = SharedBytes(std::move(answer.reply))});
+    peers_.Reply(source, {.not_leader = MayRetry(answer), .status = StatusOf(ErrorOf(answer)), .body = {}});
   });
-  if (!asked.ok()) peers_.Reply(source, {.status = StatusOf(ErrorOf(asked.status())), .body = ""});
+  if (!asked.ok()) peers_.Reply(source, {.status = StatusOf(ErrorOf(asked.status())), .body = {}});
 }
 
 }  // namespace lockstep::runtime

@@ -43,6 +43,9 @@ class Submitter {
   // have been done), kTooManyRequests, kStopped, kNoLeader; RpcCode::kDeadlineExceeded, if no leader was there to take
   // it.
   void Submit(const kvsm::Asker& asker, kvsm::CommandKind kind, std::string_view body, Done done);
+  // The same for a caller who may need more than one turn for the reply: its body lies in `bytes`, and lasts with them.
+  using KeepingDone = std::function<void(const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes& bytes)>;
+  void SubmitAndKeep(const kvsm::Asker& asker, kvsm::CommandKind kind, std::string_view body, KeepingDone done);
 
   // Calls a method where the leader is: here by `local`, or there. `response` lasts as long as the call.
   using CallDone = std::function<void(const RpcStatus& status, std::string_view response)>;
@@ -59,20 +62,21 @@ class Submitter {
   uint64_t failed() const { return failed_; }
 
  private:
+  using Ended = std::function<void(const RpcStatus& status, const SharedBytes& reply)>;
   // What is not yet done. It is in one place: with this node, with a peer, or waiting for a leader.
   struct Open {
     LeaderRequest request;
-    CallDone done;
+    Ended done;
     NodeId sent_to;  // kNoNode: not with a peer.
     bool waits = false;
   };
 
   bool leads() const { return consensus_ != nullptr && consensus_->state().role == Role::kLeader; }
-  void Add(LeaderRequest request, CallDone done);
+  void Add(LeaderRequest request, Ended done);
   void Try(uint64_t id);
   absl::StatusOr<RequestId> Propose(const LeaderRequest& request, AnswerDone done);
-  void OnAnswer(uint64_t id, const Answer& answer);
-  void End(uint64_t id, const RpcStatus& status, std::string_view reply);
+  void OnAnswer(uint64_t id, Answer answer);
+  void End(uint64_t id, const RpcStatus& status, const SharedBytes& reply);
   void Wait(uint64_t id, Open& open);
   void RetryWaiting();
   void SetTimeout();

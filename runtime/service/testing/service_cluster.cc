@@ -12,6 +12,9 @@ class Borrowed final : public StateMachine {
   void Apply(std::span<const Command> commands, std::vector<std::string>& replies) override {
     machine_.Apply(commands, replies);
   }
+  size_t ApplySome(std::span<const Command> commands, std::vector<std::string>& replies) override {
+    return machine_.ApplySome(commands, replies);
+  }
   absl::StatusOr<std::string> Lookup(std::string_view query) override { return machine_.Lookup(query); }
   std::unique_ptr<SnapshotSource> Freeze() override { return machine_.Freeze(); }
   absl::Status Restore(SnapshotSource& source) override { return machine_.Restore(source); }
