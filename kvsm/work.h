@@ -30,7 +30,7 @@ class Work {
   void SetSlice(uint64_t units) { slice_ = std::max<uint64_t>(1, units); }
 
   // A slice is over after kSliceMicros, too, by a clock that only goes forward. Null: there is none.
-  static constexpr int64_t kSliceMicros = 4000;
+  static constexpr int64_t kSliceMicros = 1000;
   void SetClock(std::function<int64_t()> clock_micros) { clock_micros_ = std::move(clock_micros); }
   const std::function<int64_t()>& clock_micros() const { return clock_micros_; }
 

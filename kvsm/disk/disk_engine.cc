@@ -20,6 +20,8 @@ namespace {
 // So many keys in a row that are there no more, and a scan of what is there now leaps over stretches without any.
 constexpr int kGoneMax = 64;
 constexpr size_t kBatchBytesMax = 1 << 20;
+// RocksDB takes about a millisecond to write so many records, however small they are.
+constexpr uint32_t kBatchRecordsMax = 512;
 constexpr size_t kRowsMax = 10'000;
 // So many changes are in memory alone: a start after a crash takes them from the log again, which is a second's work.
 constexpr int64_t kUnsyncedMax = 50'000;
@@ -417,6 +419,8 @@ void DiskEngine::Append(const VersionView& version) {
     if (garbage_.empty()) garbage_.Add(version.mod_revision, 0);
     return loader_->AddChange(version);
   }
+  // What a full disk refuses now stays for the end of the turn, which can wait for space.
+  if (turn_->batch.Count() >= kBatchRecordsMax && database_->Write(turn_->batch, /*may_refuse=*/true).ok()) Flush();
   const std::string prefix = KeyPrefix(state_, version.key);
   const OwnVersion* const found =
       version.version == 1 ? nullptr : Look(version.key, prefix, kNewest, /*wants_value=*/false);

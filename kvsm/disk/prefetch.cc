@@ -8,12 +8,22 @@
 #include "kvsm/disk/disk_engine.h"
 
 namespace lockstep::kvsm {
+namespace {
+
+// A batch of transactions may name a hundred thousand keys. The member's thread looks for so many, others for the rest.
+constexpr size_t kLookedForMax = 512;
+
+bool Serves(const HeldVersion& held, bool wants_value) {
+  return held.get() != nullptr && (held.get()->has_value || !wants_value);
+}
+
+}  // namespace
 
 bool DiskEngine::IsAtHand(const WantedKey& wanted) const {
   LOCKSTEP_CHECK(snapshot_ == nullptr);  // What it finds goes into the cache, which knows what is newest.
   const std::string prefix = KeyPrefix(state_, wanted.key);
   HeldVersion held(*database_->keys_, prefix);
-  if (held.get() != nullptr && (held.get()->has_value || !wanted.wants_value)) return true;
+  if (Serves(held, wanted.wants_value)) return true;
   // Files in memory stand for files on disk, of which no block is ever in the cache.
   if (database_->options_.memory != nullptr) return false;
   if (held.get() != nullptr) return AddValue(prefix, held, /*may_wait=*/false);
@@ -65,7 +75,8 @@ std::function<void()> DiskEngine::Prefetch(std::vector<WantedKey> keys) const {
 
 // What is read stays the newest, so it goes into the cache, and whoever applies the commands finds it there.
 std::function<void()> DiskEngine::PrefetchForCommands(std::vector<WantedKey> keys) const {
-  std::erase_if(keys, [this](const WantedKey& wanted) { return IsAtHand(wanted); });
+  size_t looked_for = 0;
+  std::erase_if(keys, [&](const WantedKey& wanted) { return ++looked_for <= kLookedForMax && IsAtHand(wanted); });
   if (keys.empty()) return nullptr;
   if (has_unwritten()) Flush();
   return [database = database_, state = state_, keys = std::move(keys)] {
@@ -75,6 +86,7 @@ std::function<void()> DiskEngine::PrefetchForCommands(std::vector<WantedKey> key
       for (size_t i = 0; next(i);) {
         const auto& [key, wants_value] = keys[i];
         const std::string prefix = KeyPrefix(state, key);
+        if (Serves(HeldVersion(*database->keys_, prefix), wants_value)) continue;
         files->Seek(VersionPlace(prefix, kNewest, kLastSub));
         if (!files->status().ok()) continue;  // Whoever asks next hears of it.
         std::unique_ptr<OwnVersion> version =

@@ -81,6 +81,17 @@ class PrefetchTest : public testing::Test {
   std::shared_ptr<DiskDatabase> database_;
 };
 
+TEST_F(PrefetchTest, OtherThreadsLookForTheLastOfVeryManyKeys) {
+  engine->Append({"hot", "new", kKeys + 2, kKeys + 2, 1, 0, 0});
+  EXPECT_EQ(engine->PrefetchForCommands(std::vector<WantedKey>(100, {"hot", true})), nullptr);
+  const auto work = engine->PrefetchForCommands(std::vector<WantedKey>(10'000, {"hot", true}));
+  ASSERT_NE(work, nullptr);
+  work();
+  VersionView found;
+  ASSERT_TRUE(engine->Find("hot", kNewest, found));
+  EXPECT_EQ(found.value, "new");
+}
+
 TEST_F(PrefetchTest, WhatWasReadBeforehandIsAtHand) {
   const std::vector<WantedKey> keys = SomeKeys(/*with_values=*/true);
   EXPECT_LT(AtHand(keys), 10) << "they lie in files that nobody has read";

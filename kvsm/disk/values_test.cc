@@ -121,6 +121,17 @@ TEST_F(ValuesTest, ACompactionFreesTheSameBytesWithinAndAcrossStretchesAndStarts
   }
 }
 
+// Most of its versions have been written by then.
+TEST_F(ValuesTest, ALongTurnThatDoesNotEndLeavesNothing) {
+  for (int i = 0; i < kKeys; ++i) Put(i);
+  ASSERT_TRUE(engine->EndTurn().ok());
+  const auto before = keys;
+  for (int i = 0; i < 2000; ++i) Put(i % kKeys);
+  Crash();
+  keys = before;
+  Check();
+}
+
 // What the last compaction has left to nobody need not be gone when the next one comes.
 TEST_F(ValuesTest, TheNextCompactionMayComeBeforeTheLastIsCollected) {
   for (int i = 0; i < 30; ++i) Put(i);
@@ -153,7 +164,7 @@ TEST_F(ValuesTest, SlowFilesEndASliceEarly) {
     return count;
   };
   EXPECT_EQ(slices(1), 1);
-  EXPECT_EQ(slices(1000), kKeys / 4);
+  EXPECT_EQ(slices(Work::kSliceMicros / 4), kKeys / 4);
   EXPECT_EQ(slices(1'000'000), kKeys);
 }
 
