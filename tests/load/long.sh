@@ -2,6 +2,7 @@
 # ./run bench long: how much one client's large requests slow down another client: p99 beside that of quiet times.
 #
 #   long.sh [--keys=N] [--watches=N] [--seconds=N] [--only=range,count,sorted,txn,watches,lease,delete,compact]
+#           [--storage-engine=disk]
 #
 # LOCKSTEPD names the program. Three members on loopback; a million keys and 100,000 watches if nothing else is said. Needs Go
 # and Debian's golang-etcd-server-dev.
@@ -11,12 +12,13 @@ set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 source "$here/../etcdctl/cluster.sh"
 
-arguments=()
+arguments=() flags=()
 for argument in "$@"; do
   case "$argument" in
     --keys=* | --watches=* | --seconds=* | --only=*) arguments+=("$argument") ;;
-    -h | --help) sed -n '2,7s/^# \?//p' "${BASH_SOURCE[0]}" && exit 0 ;;
-    *) sed -n '2,7s/^# \?//p' "${BASH_SOURCE[0]}" >&2 && exit 2 ;;
+    --storage-engine=*) flags+=("$argument") ;;
+    -h | --help) sed -n '2,8s/^# \?//p' "${BASH_SOURCE[0]}" && exit 0 ;;
+    *) sed -n '2,8s/^# \?//p' "${BASH_SOURCE[0]}" >&2 && exit 2 ;;
   esac
 done
 
@@ -29,7 +31,7 @@ trap finish EXIT
 long="${LONG:-$work/long}"
 [[ -x $long ]] || (cd "$here/long" && GO111MODULE=off GOPATH=/usr/share/gocode GOCACHE="${GOCACHE:-$work/go}" go build -o "$long" long.go)
 
-start_cluster "$LOCKSTEPD" "$work/cluster" 3 --log-level=info --quota-backend-bytes=8000000000
+start_cluster "$LOCKSTEPD" "$work/cluster" 3 --log-level=info --quota-backend-bytes=8000000000 "${flags[@]}"
 "$long" -endpoints "$ENDPOINTS" "${arguments[@]}"
 for number in "${!client_url[@]}"; do
   curl -s "${client_url[$number]}/metrics" | awk -v member="m$number" '/^lockstep_turn/ { line = line " " $1 "=" $2 } END { print member ":" line }'

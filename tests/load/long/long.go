@@ -11,6 +11,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"os/exec"
 	"sort"
@@ -145,8 +146,9 @@ func during(work func()) (took []time.Duration, failed int) {
 	return seen.Took, seen.Failed
 }
 
+// at rounds up: where few puts got through, the p99 is the slowest of them.
 func at(took []time.Duration, part float64) float64 {
-	return took[int(part*float64(len(took)-1))].Seconds() * 1000
+	return took[int(math.Ceil(part*float64(len(took))))-1].Seconds() * 1000
 }
 
 // watchAll makes so many watches over one stream at once, and waits until all are there.
