@@ -14,6 +14,11 @@ namespace {
 // Of a healthy cluster that nobody disturbs, within its calm.
 constexpr Term kElectionsMax = 1;
 
+uint64_t ElectionsBegun(const Counters& counters) {
+  return counters.transitions[static_cast<size_t>(Transition::kFollowerToCandidate)] +
+         counters.transitions[static_cast<size_t>(Transition::kPreCandidateToCandidate)];
+}
+
 }  // namespace
 
 void Simulation::Heal() {
@@ -131,6 +136,8 @@ std::string Simulation::Missing() {
 void Simulation::BeginCalm() {
   phase_ = Phase::kCalm;
   calm_term_ = Leader()->state().current_term;
+  for (const Server& node : servers_) calm_highest_term_ = std::max(calm_highest_term_, node.state().current_term);
+  calm_elections_ = ElectionsBegun(world_.counters);
   deadline_ = world_.now + world_.scenario.calm_timeouts * world_.scenario.election_timeout_micros;
 }
 
@@ -141,6 +148,10 @@ std::string Simulation::Unrest() const {
   // Without these, one that has been left out may rightly unseat every leader.
   const Options& options = world_.scenario.options;
   if (!options.pre_vote || !options.check_quorum || term <= calm_term_ + kElectionsMax) return "";
+  // The term of an election from before the calm may arrive within it, in a message that a fault has delayed.
+  const bool is_old_news =
+      term <= calm_highest_term_ + kElectionsMax && ElectionsBegun(world_.counters) <= calm_elections_ + kElectionsMax;
+  if (is_old_news) return "";
   return std::to_string(term - calm_term_) + " elections without a reason, up to term " + std::to_string(term);
 }
 

@@ -43,6 +43,11 @@ TEST(StackRunTest, TheSameChoicesGiveTheSameRun) {
   }
 }
 
+// With this seed, the request for votes of a transfer is held back for four election timeouts, into the calm.
+TEST(StackRunTest, ATermThatArrivesLateIsNoElectionWithoutAReason) {
+  EXPECT_EQ(Text(RunOf(DrawScenario(866'917'169'651, {.stack = Stack::kFull, .servers = {}, .faults = {}}))), "");
+}
+
 // Each fault that only whole nodes know, alone and at full strength.
 TEST(StackRunTest, EachFaultStrikesAndIsSurvived) {
   for (Fault fault : FaultsOf(Stack::kFull)) {
