@@ -14,7 +14,7 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr int kEventsMax = 64;
-constexpr int kTasksPerLook = 16;  // At the clock.
+// For each of the three parts of a turn: descriptors that are ready, tasks that are due, and idle tasks.
 constexpr int64_t kTasksMicros = LoopTurns::kLongMicros / 4;
 constexpr int64_t kTellAgainMicros = 50'000;
 
@@ -98,10 +98,11 @@ void EventLoop::Tell(int fd, const std::shared_ptr<Watched>& watched) {
   // No memory, or as many as a user may watch (/proc/sys/fs/epoll/max_user_watches): both pass.
   LOCKSTEP_CHECK(errno == ENOMEM || errno == ENOSPC);
   watched->waits = true;
-  RunAfter(kTellAgainMicros, [this, fd, watched] {
-    watched->waits = false;
-    const auto at = watched_.find(fd);
-    if (at != watched_.end() && at->second == watched) Tell(fd, watched);
+  RunAfter(kTellAgainMicros, [this, fd, weak = std::weak_ptr(watched)] {
+    const std::shared_ptr<Watched> still = weak.lock();
+    if (still == nullptr) return;
+    still->waits = false;
+    Tell(fd, still);
   });
 }
 
@@ -126,13 +127,21 @@ void EventLoop::WaitForEvents(int64_t timeout_micros) {
   std::array<epoll_event, kEventsMax> events;
   const int count = Wait(events.data(), timeout_micros);
   LOCKSTEP_CHECK(count >= 0 || errno == EINTR);
-  turn_begun_ = ReadMicros(clock_);
   for (int i = 0; i < count; ++i) {
-    // An earlier handler of this round may have ended this one.
-    const auto at = watched_.find(events[static_cast<size_t>(i)].data.fd);
-    if (at == watched_.end()) continue;
-    const std::shared_ptr<Watched> watched = at->second;
-    watched->handler(events[static_cast<size_t>(i)].events);
+    const epoll_event& event = events[static_cast<size_t>(i)];
+    const auto at = watched_.find(event.data.fd);
+    if (at != watched_.end()) ready_.push_back({at->second, event.events});
+  }
+}
+
+// Many busy connections are a long turn, too: the last of them come first in the next one.
+void EventLoop::RunReady() {
+  while (!ready_.empty()) {
+    const Event event = std::move(ready_.front());
+    ready_.pop_front();
+    // An earlier handler or task may have ended this one.
+    if (const std::shared_ptr<Watched> watched = event.watched.lock()) watched->handler(event.events);
+    if (!ready_.empty() && ReadMicros(clock_) - turn_begun_ > kTasksMicros) return;
   }
 }
 
@@ -149,7 +158,7 @@ void EventLoop::RunDue() {
   const int64_t now = ReadMicros(clock_);
   for (int i = 1; tasks_.next_due().value_or(now + 1) <= now; ++i) {
     // Many short tasks are a long turn, too: the others are due in the next one, behind what has arrived meanwhile.
-    if (i % kTasksPerLook == 0 && ReadMicros(clock_) - turn_begun_ > kTasksMicros) return;
+    if (i > 1 && ReadMicros(clock_) - now > kTasksMicros) return;
     tasks_.TakeFirst()();
   }
 }
@@ -161,15 +170,10 @@ bool EventLoop::IsTimeForIdleTasks(int64_t now) const {
 }
 
 // Those that they ask for wait for the next turn; so do the last ones of very many.
-void EventLoop::RunIdleTasks() {
+void EventLoop::RunIdleTasks(int64_t now) {
   const size_t count = idle_tasks_.size();
-  int64_t until = 0;
   for (size_t i = 1; i <= count; ++i) {
-    if (i % kTasksPerLook == 0) {
-      const int64_t now = ReadMicros(clock_);
-      if (until == 0) until = now + kTasksMicros;
-      if (now > until) return;
-    }
+    if (i > 1 && ReadMicros(clock_) - now > kTasksMicros) return;
     const Task task = std::move(idle_tasks_.front());
     idle_tasks_.pop_front();
     task();
@@ -189,12 +193,14 @@ void EventLoop::Run() {
     const auto due = tasks_.next_due();
     int64_t timeout = -1;
     if (due.has_value()) timeout = std::max<int64_t>(0, *due - now);
-    WaitForEvents(idle_tasks_.empty() ? timeout : 0);
+    if (ready_.empty()) WaitForEvents(idle_tasks_.empty() ? timeout : 0);
+    turn_begun_ = ReadMicros(clock_);
+    RunReady();
     RunPosted();
     RunDue();
     now = ReadMicros(clock_);
     if (IsTimeForIdleTasks(now)) {
-      RunIdleTasks();
+      RunIdleTasks(now);
       now = ReadMicros(clock_);
     }
     EndTurn(now);

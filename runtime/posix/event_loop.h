@@ -75,16 +75,21 @@ class EventLoop final : public Clock, public Scheduler {
     bool is_known = false;  // To the kernel.
     bool waits = false;     // To be told to the kernel again.
   };
+  struct Event {
+    std::weak_ptr<Watched> watched;
+    uint32_t events = 0;
+  };
 
   int64_t ReadMicros(clockid_t clock) const;
   void Tell(int fd, const std::shared_ptr<Watched>& watched);
   void Wake();
   int Wait(epoll_event* events, int64_t timeout_micros);
   void WaitForEvents(int64_t timeout_micros);
+  void RunReady();
   void RunPosted();
   void RunDue();
   bool IsTimeForIdleTasks(int64_t now) const;
-  void RunIdleTasks();
+  void RunIdleTasks(int64_t now);
   void EndTurn(int64_t now);
 
   SystemCalls& calls_;
@@ -94,6 +99,7 @@ class EventLoop final : public Clock, public Scheduler {
   clockid_t clock_ = CLOCK_BOOTTIME;
   bool waits_finely_ = true;  // By epoll_pwait2; else in milliseconds.
   std::map<int, std::shared_ptr<Watched>> watched_;
+  std::deque<Event> ready_;
   TaskQueue tasks_;
   std::deque<Task> idle_tasks_;
   int64_t idle_tasks_due_ = 0;  // Even if the loop is busy then.

@@ -1,5 +1,6 @@
 // How much is gathered for one call to the kernel or one turn, and for how long.
 #include <gtest/gtest.h>
+#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -8,6 +9,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "runtime/posix/event_loop.h"
 #include "runtime/posix/posix_entropy.h"
@@ -120,6 +122,28 @@ TEST_F(GatheringTest, VeryManyIdleTasksMakeNoLongTurn) {
   }
   loop.Run();
   EXPECT_EQ(loop.turns().long_count, 0U);
+}
+
+TEST_F(GatheringTest, ManyBusyDescriptorsAndTasksMakeNoLongTurnAndNoneIsPassedOver) {
+  constexpr size_t kBusy = 40;
+  std::vector<int> fds;
+  std::vector<int> served;
+  for (size_t i = 0; i < kBusy; ++i) {
+    const int fd = fds.emplace_back(eventfd(1, EFD_NONBLOCK));
+    loop.RunAfter(0, [this] { calls.micros += 2'000; });
+    loop.Watch(fd, EPOLLIN, [this, fd, &served](uint32_t) {
+      calls.micros += 2'000;
+      served.push_back(fd);
+      if (served.size() == kBusy - 1) loop.Stop();
+    });
+  }
+  // It is ready, and still waits for its turn.
+  loop.Post([this, &fds] { loop.Unwatch(fds[kBusy / 2]); });
+  loop.Run();
+  EXPECT_EQ(loop.turns().long_count, 0U);
+  for (const int fd : fds) close(fd);
+  fds.erase(fds.begin() + kBusy / 2);
+  EXPECT_EQ(served, fds);
 }
 
 struct Reader final : ConnectionHandler {
