@@ -177,8 +177,9 @@ absl::StatusOr<std::unique_ptr<Daemon>> Daemon::Start(EventLoop& loop, const Set
 }
 
 JsonGateway::Aside Daemon::Aside(Worker& worker) {
-  return [this, &worker](const std::function<void()>& work, const std::function<void()>& done) {
-    worker.Add([this, work, done] {
+  // `work` may hold a million keys: it is not copied.
+  return [this, &worker](std::function<void()> work, std::function<void()> done) {
+    worker.Add([this, work = std::move(work), done = std::move(done)] {
       work();
       loop_.Post(lifetime_.Guard([done] { done(); }));
     });
