@@ -1,14 +1,9 @@
 #include "kvsm/encoded.h"
 
-#include "kvsm/varint.h"
+#include "kvsm/fields.h"
 
 namespace lockstep::kvsm {
 namespace {
-
-// Protobuf's, for numbers of fields below 16.
-void AppendTag(std::string& to, int number, int type) { to.push_back(static_cast<char>(number << 3 | type)); }
-constexpr int kVarint = 0;
-constexpr int kBytes = 2;
 
 size_t VarintBytes(uint64_t number) {
   size_t bytes = 1;
@@ -21,15 +16,12 @@ size_t NumberField(int64_t value) { return value == 0 ? 0 : 1 + VarintBytes(stat
 
 void AppendBytes(std::string& to, int number, std::string_view value) {
   if (value.empty()) return;
-  AppendTag(to, number, kBytes);
-  AppendVarint(to, value.size());
+  AppendFieldHead(to, number, value.size());
   to.append(value);
 }
 
 void AppendNumberTo(std::string& to, int number, int64_t value) {
-  if (value == 0) return;
-  AppendTag(to, number, kVarint);
-  AppendVarint(to, static_cast<uint64_t>(value));
+  AppendNumberField(to, number, static_cast<uint64_t>(value));
 }
 
 }  // namespace
@@ -65,16 +57,13 @@ void Encoded::Append(Encoded other) {
 }
 
 void Encoded::AppendField(int number, Encoded value) {
-  std::string& end = End();
-  AppendTag(end, number, kBytes);
-  AppendVarint(end, value.size());
+  AppendFieldHead(End(), number, value.size());
   Append(std::move(value));
 }
 
 void Encoded::AppendField(int number, std::string_view value) {
   std::string& end = End();
-  AppendTag(end, number, kBytes);
-  AppendVarint(end, value.size());
+  AppendFieldHead(end, number, value.size());
   end.append(value);
 }
 
@@ -82,8 +71,7 @@ void Encoded::AppendNumber(int number, int64_t value) { AppendNumberTo(End(), nu
 
 void Encoded::AppendKeyValue(int number, const VersionView& version) {
   std::string& end = End();
-  AppendTag(end, number, kBytes);
-  AppendVarint(end, KeyValueBytes(version));
+  AppendFieldHead(end, number, KeyValueBytes(version));
   kvsm::AppendKeyValue(end, version);
 }
 

@@ -113,7 +113,8 @@ class Engine {
   // there, but for deletions at the compacted revision itself.
   virtual void Append(const VersionView& version) = 0;
   // Deletes what is there in `range`, by key, each by the next change of `revision`, from `sub` on, until `slice` is
-  // over. `before` hears of each what it was. True: there may be more, from `next` on. Requires: as Append.
+  // over. `before` hears of each what it was; if the range wants no values, maybe only of those with a lease. True:
+  // there may be more, from `next` on. Requires: as Append.
   virtual bool DeleteSome(const KeyRange& range, Revision revision, uint32_t& sub, const Slice& slice, Visitor before,
                           std::string& next) = 0;
   // A whole state is about to be added, by LoadBase and Append. Until EndLoad nothing is asked.

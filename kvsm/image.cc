@@ -24,24 +24,11 @@ bool TakeNumber(std::string_view& rest, int64_t& number) {
   return true;
 }
 
-void AppendBytes(std::string& to, std::string_view bytes) {
-  AppendVarint(to, bytes.size());
-  to.append(bytes);
-}
-
-bool TakeBytes(std::string_view& rest, std::string_view& bytes) {
-  uint64_t size = 0;
-  if (!TakeVarint(rest, size) || size > rest.size()) return false;
-  bytes = rest.substr(0, size);
-  rest.remove_prefix(size);
-  return true;
-}
-
 }  // namespace
 
 void AppendImageHead(std::string& image, const proto::SnapshotHead& head) {
   image += kMagic;
-  AppendBytes(image, head.SerializeAsString());
+  AppendSized(image, head.SerializeAsString());
 }
 
 void AppendImageLease(std::string& image, LeaseId id, int64_t ttl_seconds, int64_t deadline_millis) {
@@ -53,8 +40,8 @@ void AppendImageLease(std::string& image, LeaseId id, int64_t ttl_seconds, int64
 
 void AppendImageVersion(std::string& image, const VersionView& version, bool is_base) {
   image.push_back(is_base ? kBaseTag : kChangeTag);
-  AppendBytes(image, version.key);
-  AppendBytes(image, version.value);
+  AppendSized(image, version.key);
+  AppendSized(image, version.value);
   AppendNumber(image, version.create_revision);
   AppendNumber(image, version.mod_revision);
   AppendNumber(image, version.version);
@@ -150,7 +137,7 @@ bool ImageReader::TakeNext(std::string_view& rest, absl::Status& status) {
 bool ImageReader::TakeHead(std::string_view& rest, absl::Status& status) {
   std::string_view body = rest;
   std::string_view bytes;
-  if (!TakeBytes(body, bytes)) return false;
+  if (!TakeSized(body, bytes)) return false;
   proto::SnapshotHead head;
   if (!head.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) || head.compact_revision() > head.revision()) {
     status = Damaged("its head");
@@ -178,7 +165,7 @@ bool ImageReader::TakeLease(std::string_view& rest, absl::Status& status) {
 bool ImageReader::TakeVersion(std::string_view& rest, bool is_base, absl::Status& status) {
   VersionView version;
   uint64_t sub = 0;
-  const bool whole = TakeBytes(rest, version.key) && TakeBytes(rest, version.value) &&
+  const bool whole = TakeSized(rest, version.key) && TakeSized(rest, version.value) &&
                      TakeNumber(rest, version.create_revision) && TakeNumber(rest, version.mod_revision) &&
                      TakeNumber(rest, version.version) && TakeNumber(rest, version.lease) && TakeVarint(rest, sub);
   if (!whole) return false;

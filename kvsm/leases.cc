@@ -78,6 +78,7 @@ Lease Leases::Take(LeaseId id) {
   LOCKSTEP_CHECK(at != leases_.end());
   by_deadline_.erase({at->second.deadline_millis, id});
   if (engine_ != nullptr) engine_->SetRow(RowName(kLeaseRow, id), {});
+  for (LeaseKeys* const reader : readers_) reader->is_lost_ |= reader->id_ == id;
   Lease taken = std::move(at->second);
   leases_.erase(at);
   return taken;
@@ -87,6 +88,7 @@ void Leases::Attach(LeaseId id, std::string_view key) {
   const auto at = leases_.find(id);
   LOCKSTEP_CHECK(at != leases_.end());
   at->second.keys.emplace(key);
+  for (LeaseKeys* const reader : readers_) reader->OnChange(id, key, /*was_attached=*/false);
   if (engine_ != nullptr) engine_->SetRow(RowName(kKeyRow, id, key), "1");
 }
 
@@ -96,6 +98,7 @@ void Leases::Detach(LeaseId id, std::string_view key) {
   if (at == leases_.end()) return;
   const auto held = at->second.keys.find(std::string(key));
   if (held != at->second.keys.end()) at->second.keys.erase(held);
+  for (LeaseKeys* const reader : readers_) reader->OnChange(id, key, /*was_attached=*/true);
 }
 
 bool Leases::Dismantle(const Slice& slice, Work& work) {
@@ -120,6 +123,29 @@ std::vector<LeaseId> Leases::Expired(int64_t log_millis, size_t leases_max) cons
     expired.push_back(id);
   }
   return expired;
+}
+
+void LeaseKeys::OnChange(LeaseId id, std::string_view key, bool was_attached) {
+  if (id == id_ && key >= next_) changed_.try_emplace(std::string(key), was_attached);
+}
+
+bool LeaseKeys::Read(const Slice& slice, Work& work, absl::FunctionRef<void(std::string_view)> visitor) {
+  const absl::btree_set<std::string>& keys = leases_.Find(id_)->keys;
+  for (auto now = keys.lower_bound(next_); now != keys.end() || !changed_.empty();) {
+    const auto changed = changed_.begin();
+    const bool has_changed = !changed_.empty() && (now == keys.end() || changed->first <= *now);
+    const std::string& key = has_changed ? changed->first : *now;
+    if (slice.is_over()) {
+      next_ = key;
+      return true;
+    }
+    work.Spend(1);
+    work.SpendBytes(key.size());
+    if (!has_changed || changed->second) visitor(key);
+    if (now != keys.end() && *now == key) ++now;
+    if (has_changed) changed_.erase(changed);
+  }
+  return false;
 }
 
 }  // namespace lockstep::kvsm

@@ -30,6 +30,8 @@ struct Lease {
   absl::btree_set<std::string> keys;
 };
 
+class LeaseKeys;
+
 class Leases {
  public:
   // Null: there is no such lease.
@@ -61,11 +63,40 @@ class Leases {
   bool Dismantle(const Slice& slice, Work& work);
 
  private:
+  friend class LeaseKeys;
+
   void Keep(LeaseId id, const Lease& lease);
 
   absl::btree_map<LeaseId, Lease> leases_;
   absl::btree_set<std::pair<int64_t, LeaseId>> by_deadline_;
   Engine* engine_ = nullptr;
+  mutable std::vector<LeaseKeys*> readers_;
+};
+
+// The keys that a lease has at one moment, read in slices while later commands change them.
+class LeaseKeys {
+ public:
+  // `leases` outlives it. Requires: there is such a lease.
+  LeaseKeys(const Leases& leases, LeaseId id) : leases_(leases), id_(id) { leases_.readers_.push_back(this); }
+  ~LeaseKeys() { std::erase(leases_.readers_, this); }
+  LeaseKeys(const LeaseKeys&) = delete;
+  LeaseKeys& operator=(const LeaseKeys&) = delete;
+
+  // The lease has ended meanwhile: no more can be read.
+  bool is_lost() const { return is_lost_; }
+  // Goes on, by key, until `slice` is over; true: there is more. Requires: !is_lost().
+  bool Read(const Slice& slice, Work& work, absl::FunctionRef<void(std::string_view key)> visitor);
+
+ private:
+  friend class Leases;
+
+  void OnChange(LeaseId id, std::string_view key, bool was_attached);
+
+  const Leases& leases_;
+  const LeaseId id_;
+  std::string next_;
+  absl::btree_map<std::string, bool> changed_;  // Keys from `next_` on, and whether the lease had them at that moment.
+  bool is_lost_ = false;
 };
 
 }  // namespace lockstep::kvsm

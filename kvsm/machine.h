@@ -103,6 +103,8 @@ class Machine {
   // Of all keys, versions included that are not compacted; the same on every node.
   int64_t bytes() const { return store_.engine().bytes(); }
   int64_t key_count() const { return store_.engine().key_count(); }
+  // With what a command under way has done so far.
+  int64_t CountNewest(const KeyRange& range) const { return store_.engine().Count(range, kNewest); }
 
   // Forgets what is compacted, some versions at a time. False: there is nothing to do. Changes no state.
   bool Collect(size_t versions_max) { return store_.engine().Collect(versions_max); }

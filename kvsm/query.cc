@@ -39,15 +39,15 @@ Query::Query(std::shared_ptr<Machine> machine, const etcdserverpb::TxnRequest& r
   Hold(earliest);
 }
 
-Query::~Query() {
-  if (pinned_.has_value()) machine_->Unpin(*pinned_);
+Query::Query(std::shared_ptr<Machine> machine, const etcdserverpb::RangeRequest& request, Revision revision)
+    : machine_(std::move(machine)), holds_(false), moment_{revision, revision}, range_(request) {
+  error_ = range_->Begin(machine_->store_, moment_);
 }
 
 void Query::Hold(Revision revision) {
   if (!holds_) return;
-  pinned_ = revision <= 0 ? moment_.revision
-                          : std::clamp(revision, std::max<Revision>(0, moment_.compact_revision), moment_.revision);
-  machine_->Pin(*pinned_);
+  const Revision oldest = std::max<Revision>(0, moment_.compact_revision);
+  pinned_.emplace(machine_, revision <= 0 ? moment_.revision : std::clamp(revision, oldest, moment_.revision));
 }
 
 bool Query::Step(const Slice& slice) {

@@ -18,6 +18,24 @@
 
 namespace lockstep::kvsm {
 
+// Keeps a machine, and all that can be seen there from a revision on.
+class PinnedRevision {
+ public:
+  PinnedRevision(std::shared_ptr<Machine> machine, Revision revision)
+      : machine_(std::move(machine)), revision_(revision) {
+    machine_->Pin(revision_);
+  }
+  ~PinnedRevision() { machine_->Unpin(revision_); }
+  PinnedRevision(const PinnedRevision&) = delete;
+  PinnedRevision& operator=(const PinnedRevision&) = delete;
+
+  const std::shared_ptr<Machine>& machine() const { return machine_; }
+
+ private:
+  const std::shared_ptr<Machine> machine_;
+  const Revision revision_;
+};
+
 class Query {
  public:
   // `request` outlives it. Without `holds` it is of no more use once anything is applied. What `asker` may see is what
@@ -25,7 +43,8 @@ class Query {
   Query(std::shared_ptr<Machine> machine, const etcdserverpb::RangeRequest& request, const Asker& asker, bool holds);
   // Requires: IsReadOnly(request).
   Query(std::shared_ptr<Machine> machine, const etcdserverpb::TxnRequest& request, const Asker& asker, bool holds);
-  ~Query();
+  // A range that has been permitted already, as of a revision that the caller has pinned.
+  Query(std::shared_ptr<Machine> machine, const etcdserverpb::RangeRequest& request, Revision revision);
   Query(const Query&) = delete;
   Query& operator=(const Query&) = delete;
 
@@ -48,7 +67,7 @@ class Query {
   const bool holds_;
   const Moment moment_;
   Error error_ = Error::kNone;
-  std::optional<Revision> pinned_;
+  std::optional<PinnedRevision> pinned_;
   std::optional<RangeScan> range_;
   std::optional<TxnRun> txn_;
   Encoded response_;

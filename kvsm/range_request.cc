@@ -60,6 +60,11 @@ VersionView Copy(VersionView version, std::deque<std::string>& copies) {
 
 }  // namespace
 
+bool IsShort(const RangeRequest& request) {
+  const bool is_page = request.limit() > 0 && static_cast<uint64_t>(request.limit()) <= Work::kSliceDefault;
+  return request.range_end().empty() || request.count_only() || (is_page && !IsSorted(request) && !IsFiltered(request));
+}
+
 void ToKeyValue(const VersionView& version, mvccpb::KeyValue& pair) {
   pair.set_key(version.key.data(), version.key.size());
   pair.set_create_revision(version.create_revision);

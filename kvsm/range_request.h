@@ -69,6 +69,9 @@ class RangeScan {
 // Sets `response` but for its header. Errors: as RangeScan::Begin.
 Error Range(const Store& store, const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse& response);
 
+// Whether it takes a slice or less at the newest revision, however many keys there are.
+bool IsShort(const etcdserverpb::RangeRequest& request);
+
 void ToKeyValue(const VersionView& version, mvccpb::KeyValue& pair);
 
 }  // namespace lockstep::kvsm

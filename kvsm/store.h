@@ -58,11 +58,12 @@ class Store {
   // ---- Writes.
   // Requires: the lease is there, if not 0. The previous version's lease lets the key go.
   void Put(std::string_view key, std::string_view value, LeaseId lease);
-  // Deletes keys of `range`, from its beginning on, until `slice` is over; `before` hears of each what it was. True:
-  // there may be more, from `next` on.
+  // Deletes keys of `range`, from its beginning on, until `slice` is over; as Engine::DeleteSome.
   bool DeleteSome(const KeyRange& range, const Slice& slice, Engine::Visitor before, std::string& next);
   // Nothing, if the key is not there.
   void Delete(std::string_view key);
+  // How many keys the write under way has put or deleted so far.
+  uint32_t changes() const { return changes_; }
   // Ends the write. True: it has changed something, and taken a revision.
   bool End();
 

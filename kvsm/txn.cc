@@ -119,16 +119,18 @@ bool RangeDeletion::Step(Store& store, const Slice& slice) {
   KeyRange range = KeyRange::Of(request_.key(), request_.range_end()).WithValues(request_.prev_kv());
   const std::string from = next_;
   if (!from.empty()) range.begin = from;
-  return store.DeleteSome(
+  const uint32_t changes = store.changes();
+  const bool more = store.DeleteSome(
       range, slice,
       [this, &store](const VersionView& version) {
-        ++deleted_;
         if (!request_.prev_kv()) return true;
         store.engine().work().SpendBytes(version.key.size() + version.value.size());
         before_.AppendKeyValue(kPreviousPairs, version);
         return true;
       },
       next_);
+  deleted_ += store.changes() - changes;
+  return more;
 }
 
 void RangeDeletion::AppendResponse(Encoded& response) {

@@ -10,6 +10,8 @@ namespace {
 
 // So many versions are passed one by one before the files are asked for a place.
 constexpr int kStepsMax = 8;
+// Removed versions stay in the files until these are merged. One step passes so many.
+constexpr uint64_t kSkippedMax = 500;
 constexpr size_t kAheadMin = 8;
 constexpr size_t kAheadMax = 64;
 
@@ -25,13 +27,15 @@ VersionView VersionAt(const rocksdb::Iterator& files, std::string_view key, Valu
 // ---- Keys.
 
 KeyCursor::KeyCursor(const DiskDatabase& database, StateNumber state, const rocksdb::Snapshot* snapshot,
-                     const KeyRange& range)
+                     const Tombstones& tombstones, const KeyRange& range)
     : database_(database),
       state_(state),
       snapshot_(snapshot),
+      tombstones_(tombstones),
       wants_values_(range.wants_values),
       bound_(range.kind == KeyRange::Kind::kBetween ? KeyPrefix(state, range.end) : EndOfState(state)),
-      files_(database.Iterate(database.versions_, /*is_point=*/false, snapshot)),
+      files_(
+          database.files_->Iterate(database.versions_, /*is_point=*/false, snapshot, /*may_wait=*/true, kSkippedMax)),
       ahead_(range.goes_on ? kAheadMax : kAheadMin) {
   Seek(range.begin);
 }
@@ -43,11 +47,16 @@ void KeyCursor::Seek(std::string_view key) {
 
 bool KeyCursor::Find(Revision at, VersionView& found) {
   for (int steps = 0; IsAtKey(); ++steps) {
+    if (!files_->Valid()) {
+      files_->Seek(stopped_);
+      continue;
+    }
     const ChangePosition position = PositionOfVersion(View(files_->key()));
     if (position.revision <= at) {
       found.key = key_;
       found.mod_revision = position.revision;
       found.sub = position.sub;
+      if (tombstones_.Hide(found, at)) return false;
       ValueNote value;
       LOCKSTEP_CHECK(ReadVersion(View(files_->value()), found, value));
       if (value.is_elsewhere && wants_values_) {
@@ -76,7 +85,8 @@ std::string_view KeyCursor::TakeValue(ChangePosition position) {
 // A disk gives several values in the time of one, and those of the keys that come next will be wanted, too.
 void KeyCursor::ReadAhead() {
   std::vector<std::string> places;
-  const std::unique_ptr<rocksdb::Iterator> next = database_.Iterate(database_.versions_, /*is_point=*/false, snapshot_);
+  const std::unique_ptr<rocksdb::Iterator> next =
+      database_.files_->Iterate(database_.versions_, /*is_point=*/false, snapshot_, /*may_wait=*/true, kSkippedMax);
   next->Seek(files_->key());
   for (size_t i = 0; i < ahead_ && next->Valid() && View(next->key()) < bound_; ++i, next->Next()) {
     VersionView version;
@@ -90,7 +100,7 @@ void KeyCursor::ReadAhead() {
 
 void KeyCursor::Next() {
   for (int steps = 0; IsAtKey(); ++steps) {
-    if (steps < kStepsMax) {
+    if (steps < kStepsMax && files_->Valid()) {
       files_->Next();
     } else {
       std::string behind = prefix_;
@@ -101,17 +111,23 @@ void KeyCursor::Next() {
   Settle();
 }
 
-bool KeyCursor::IsAtKey() const {
-  if (!files_->Valid()) return false;
-  const std::string_view place = View(files_->key());
+std::string_view KeyCursor::Place() {
+  if (files_->Valid()) return View(files_->key());
+  stopped_.clear();
+  const rocksdb::Status status = files_->status();
+  database_.Check(status.IsIncomplete() ? files_->GetProperty("rocksdb.iterator.internal-key", &stopped_) : status);
+  return stopped_;
+}
+
+bool KeyCursor::IsAtKey() {
+  const std::string_view place = Place();
   return place.size() == prefix_.size() + kPlaceBytes && place.starts_with(prefix_);
 }
 
 void KeyCursor::Settle() {
-  if (!files_->Valid()) database_.Check(files_->status());
-  is_over_ = !files_->Valid() || View(files_->key()) >= bound_;
+  const std::string_view place = Place();
+  is_over_ = place.empty() || place >= bound_;
   if (is_over_) return;
-  const std::string_view place = View(files_->key());
   prefix_.assign(place.substr(0, place.size() - kPlaceBytes));
   key_ = KeyIn(prefix_, space_);
 }
@@ -121,9 +137,14 @@ void KeyCursor::Settle() {
 ChangeCursor::ChangeCursor(const DiskDatabase& database, StateNumber state, const rocksdb::Snapshot* snapshot,
                            ChangePosition first)
     : database_(database),
+      state_(state),
       bound_(EndOfState(state)),
       files_(database.Iterate(database.changes_, /*is_point=*/false, snapshot)) {
-  files_->Seek(ChangePlace(state, first));
+  Seek(first);
+}
+
+void ChangeCursor::Seek(ChangePosition position) {
+  files_->Seek(ChangePlace(state_, position));
   Read();
 }
 

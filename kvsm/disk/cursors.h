@@ -13,6 +13,7 @@
 
 #include "kvsm/disk/database.h"
 #include "kvsm/disk/records.h"
+#include "kvsm/disk/tombstones.h"
 #include "kvsm/engine.h"
 
 namespace lockstep::kvsm {
@@ -25,10 +26,12 @@ inline std::string_view View(const rocksdb::Slice& slice) { return {slice.data()
 // The version where `files` is, without its value if that lies elsewhere.
 VersionView VersionAt(const rocksdb::Iterator& files, std::string_view key, ValueNote& value);
 
-// Keys in their order. `snapshot`: the files as they were then; null: as they are now.
+// Keys in their order. `snapshot`: the files as they were then; null: as they are now. No step is long: among very
+// many keys that the collector has removed, it stops at one now and then, which has no versions.
 class KeyCursor {
  public:
-  KeyCursor(const DiskDatabase& database, StateNumber state, const rocksdb::Snapshot* snapshot, const KeyRange& range);
+  KeyCursor(const DiskDatabase& database, StateNumber state, const rocksdb::Snapshot* snapshot,
+            const Tombstones& tombstones, const KeyRange& range);
 
   void Seek(std::string_view key);
   void Next();
@@ -47,16 +50,20 @@ class KeyCursor {
   // The value of the version at hand, which lies with its change.
   std::string_view TakeValue(ChangePosition position);
   void ReadAhead();
-  bool IsAtKey() const;
+  // Where the files are, or where they have stopped among removed versions. Empty: at their end.
+  std::string_view Place();
+  bool IsAtKey();
   void Settle();
 
   const DiskDatabase& database_;
   const StateNumber state_;
   const rocksdb::Snapshot* const snapshot_;
+  const Tombstones& tombstones_;
   const bool wants_values_;
   const std::string bound_;
   const std::unique_ptr<rocksdb::Iterator> files_;
   bool is_over_ = false;
+  std::string stopped_;
   std::string prefix_;
   std::string space_;
   std::string_view key_;
@@ -71,6 +78,7 @@ class ChangeCursor {
   ChangeCursor(const DiskDatabase& database, StateNumber state, const rocksdb::Snapshot* snapshot,
                ChangePosition first);
 
+  void Seek(ChangePosition position);
   void Next();
   bool is_over() const { return is_over_; }
   const VersionView& change() const { return change_; }
@@ -80,6 +88,7 @@ class ChangeCursor {
   void Read();
 
   const DiskDatabase& database_;
+  const StateNumber state_;
   const std::string bound_;
   const std::unique_ptr<rocksdb::Iterator> files_;
   bool is_over_ = false;

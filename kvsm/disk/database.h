@@ -55,6 +55,7 @@ class DiskDatabase final : public Storage, public std::enable_shared_from_this<D
   friend class DiskEngine;
   friend class KeyCursor;
   friend class Loader;
+  friend class Rows;
 
   DiskDatabase(const DiskOptions& options, std::unique_ptr<runtime::StateFiles> files,
                std::shared_ptr<rocksdb::Cache> keys);

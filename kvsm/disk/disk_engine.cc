@@ -9,48 +9,25 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
 #include "core/check.h"
-#include "kvsm/varint.h"
 
 namespace lockstep::kvsm {
 
 namespace {
 
-// So many keys in a row that are there no more, and a scan of what is there now leaps over stretches without any.
+// So many keys in a row that are there no more, and a scan leaps over stretches without any.
 constexpr int kGoneMax = 64;
-constexpr size_t kBatchBytesMax = 1 << 20;
-// RocksDB takes about a millisecond to write so many records, however small they are.
-constexpr uint32_t kBatchRecordsMax = 512;
-constexpr size_t kRowsMax = 10'000;
-// So many changes are in memory alone: a start after a crash takes them from the log again, which is a second's work.
-constexpr int64_t kUnsyncedMax = 50'000;
+// The collector writes so many by itself, so that the end of a client's turn need not.
+constexpr uint32_t kCollectedRecordsMax = 128;
 constexpr uint64_t kStretchesPerUnit = 64;
 
-// The engine's own rows: how many keys a stretch has, what compactions free of a stretch of revisions, and numbers.
-constexpr std::string_view kCountRow = "\1c";
-constexpr std::string_view kGarbageRow = "\1g";
-constexpr std::string_view kNumbersRow = "\1n";
-constexpr std::string_view kFormatRow = "\1f";  // DiskEngine::kFormat
-
 }  // namespace
-
-struct DiskEngine::Turn {
-  rocksdb::WriteBatch batch;
-  // Keys that it changes are held in the cache until it is written; false: not all of them.
-  std::vector<HeldVersion> held;
-  bool holds_all = true;
-  std::map<std::string, std::string, std::less<>> rows;  // To be written at its end.
-
-  // What was asked for last.
-  HeldVersion found;
-  std::unique_ptr<OwnVersion> found_in_the_past;
-};
 
 DiskEngine::DiskEngine(std::shared_ptr<DiskDatabase> database, StateNumber state)
     : database_(std::move(database)),
       state_(state),
       turn_(std::make_unique<Turn>()),
+      rows_(*database_, state_, turn_->batch),
       counts_(database_->options_.counted_keys_max),
       collector_(std::make_unique<Collector>(*database_, state_, turn_->batch, [this] { Flush(); })) {
   work().SetClock(database_->options_.clock_micros);
@@ -61,143 +38,13 @@ DiskEngine::~DiskEngine() {
   if (snapshot_ == nullptr && !(serves_ && lasts())) Dismantle(Slice::Whole(work()));
 }
 
-// ---- Turns.
-
-void DiskEngine::Flush() const {
-  if (turn_->batch.Count() > 0) database_->Write(turn_->batch, /*may_refuse=*/false).IgnoreError();
-  turn_->held.clear();
-  turn_->holds_all = true;
-}
-
-bool DiskEngine::has_unwritten() const { return turn_->batch.Count() > 0; }
-bool DiskEngine::holds_all() const { return turn_->holds_all; }
-
-absl::Status DiskEngine::EndTurn() {
-  if (lasts()) AddRows();
-  if (turn_->batch.Count() > 0) {
-    // Whoever has loaded a state rather waits than do all of it again.
-    absl::Status status = database_->Write(turn_->batch, /*may_refuse=*/serves_);
-    if (!status.ok()) return status;
-  }
-  Flush();
-  serves_ = true;
-  compacted_before_ = compacted_;
-  if (lasts() && unsynced_ >= kUnsyncedMax) {
-    unsynced_ = 0;
-    database_->files_->BeginSync();
-  }
-  return absl::OkStatus();
-}
-
-void DiskEngine::SetRow(std::string_view name, std::string_view value) {
-  turn_->rows.insert_or_assign(std::string(name), std::string(value));
-  // Nobody sees a state that does not serve yet: it need not wait for the end.
-  if (serves_ || turn_->rows.size() < kRowsMax) return;
-  WriteRows();
-  Flush();
-}
-
-void DiskEngine::WriteRows() {
-  for (const auto& [name, value] : turn_->rows) {
-    const std::string place = RowPlace(state_, name);
-    database_->Check(value.empty() ? turn_->batch.Delete(database_->rows_, place)
-                                   : turn_->batch.Put(database_->rows_, place, value));
-  }
-  turn_->rows.clear();
-}
-
-void DiskEngine::AddRows() {
-  counts_.TakeChanged([this](const std::string& first, const KeyCounts::Stretch* stretch) {
-    std::string row;
-    if (stretch != nullptr) AppendVarint(row, static_cast<uint64_t>(stretch->count));
-    if (stretch != nullptr && stretch->gone > 0) AppendVarint(row, static_cast<uint64_t>(stretch->gone));
-    SetRow(std::string(kCountRow) + first, row);
-  });
-  garbage_.TakeChanged([this](int64_t stretch, std::optional<int64_t> bytes) {
-    std::string row;
-    if (bytes.has_value()) AppendVarint(row, static_cast<uint64_t>(*bytes));
-    SetRow(std::string(kGarbageRow) + ChangePlace(0, {stretch, 0}), row);
-  });
-  std::string numbers;
-  for (const int64_t number :
-       {bytes_, compacted_, last_change_.revision, int64_t{last_change_.sub}, collector_->changes_begin()}) {
-    AppendVarint(numbers, static_cast<uint64_t>(number));
-  }
-  SetRow(kNumbersRow, numbers);
-  WriteRows();
-  if (serves_) return;
-  database_->Check(turn_->batch.Put(database_->rows_, RowPlace(state_, kFormatRow), kFormat));
-  database_->SetServing(state_, turn_->batch);
-}
-
-void DiskEngine::ScanRows(std::string_view begin, RowVisitor visitor) const {
-  const std::string from = RowPlace(state_, begin);
-  const std::unique_ptr<rocksdb::Iterator> files = Iterate(database_->rows_, /*is_point=*/false);
-  for (files->Seek(from); files->Valid() && View(files->key()).starts_with(from); files->Next()) {
-    visitor(View(files->key()).substr(from.size() - begin.size()), View(files->value()));
-  }
-  database_->Check(files->status());
-}
-
-absl::Status DiskEngine::Load() {
-  serves_ = true;
-  bool is_whole = true;
-  const auto take = [&is_whole](std::string_view& row) {
-    uint64_t number = 0;
-    is_whole = TakeVarint(row, number) && is_whole;
-    return static_cast<int64_t>(number);
-  };
-  std::string format = "1";
-  ScanRows(kFormatRow, [&format](std::string_view, std::string_view row) { format = row; });
-  if (format != kFormat) {
-    return absl::FailedPreconditionError(
-        absl::StrCat(database_->options_.folder, ": the keys lie there in format ", format,
-                     ", and this program knows format ", kFormat,
-                     " alone: start the program that wrote them, or remove this member and add it again with an empty "
-                     "folder"));
-  }
-  bool has_numbers = false;
-  Revision changes_begin = 0;
-  ScanRows(kNumbersRow, [&](std::string_view, std::string_view row) {
-    has_numbers = true;
-    bytes_ = take(row);
-    compacted_ = compacted_before_ = take(row);
-    last_change_.revision = take(row);
-    last_change_.sub = static_cast<uint32_t>(take(row));
-    changes_begin = take(row);
-  });
-  ScanRows(kCountRow, [&](std::string_view name, std::string_view row) {
-    KeyCounts::Stretch stretch{std::string(name.substr(kCountRow.size())), take(row)};
-    if (!row.empty()) stretch.gone = take(row);
-    stretch.last_gone = last_change_.revision;  // At the latest.
-    counts_.Load(stretch);
-  });
-  ScanRows(kGarbageRow, [&](std::string_view name, std::string_view row) {
-    garbage_.Load(PositionOfChange(name).revision, take(row));
-  });
-  std::string collected;
-  ScanRows(Collector::kRow, [&](std::string_view, std::string_view row) { collected = row; });
-  if (!has_numbers || !is_whole || !collector_->Load(changes_begin, collected)) {
-    return absl::DataLossError(database_->options_.folder + ": its numbers are damaged");
-  }
-  for (ChangeCursor later = ChangesFrom({last_change_.revision, last_change_.sub + 1}); !later.is_over();
-       later.Next()) {
-    const VersionView& change = later.change();
-    const std::string place = VersionPlace(KeyPrefix(state_, change.key), change.mod_revision, change.sub);
-    database_->Check(turn_->batch.Delete(database_->versions_, place));
-    const ChangePosition position{change.mod_revision, change.sub};
-    database_->Check(turn_->batch.Delete(database_->changes_, ChangePlace(state_, position)));
-  }
-  Flush();
-  return absl::OkStatus();
-}
-
 std::unique_ptr<Engine> DiskEngine::Freeze() const {
   Flush();
   auto frozen = std::make_unique<DiskEngine>(database_, state_);
   frozen->snapshot_ = {database_->db_->GetSnapshot(), [database = database_](const rocksdb::Snapshot* snapshot) {
                          database->db_->ReleaseSnapshot(snapshot);
                        }};
+  frozen->tombstones_ = tombstones_;
   return frozen;
 }
 
@@ -227,6 +74,12 @@ bool DiskEngine::AddValue(const std::string& prefix, HeldVersion& held, bool may
 
 const OwnVersion* DiskEngine::Look(std::string_view key, const std::string& prefix, Revision at,
                                    bool wants_value) const {
+  const OwnVersion* const version = LookBelow(key, prefix, at, wants_value);
+  return version != nullptr && tombstones_.Hide(version->view, at) ? nullptr : version;
+}
+
+const OwnVersion* DiskEngine::LookBelow(std::string_view key, const std::string& prefix, Revision at,
+                                        bool wants_value) const {
   LOCKSTEP_CHECK(snapshot_ == nullptr);  // The cache knows what is newer.
   HeldVersion held(*database_->keys_, prefix);
   const OwnVersion* newest = held.get();
@@ -293,11 +146,12 @@ bool DiskEngine::ScanSome(const KeyRange& range, Revision at, const Slice& slice
       gone = 0;
       enough = !visitor(found);
       if (enough && next == nullptr) return false;
-    } else if (at == kNewest && ++gone >= kGoneMax) {
+    } else if (snapshot_ == nullptr && ++gone >= kGoneMax) {
       gone = 0;
       KeyCounts::Place place = counts_.Find(walk.key());
-      if (counts_[place].count == 0) {
-        while (counts_[place].count == 0) {
+      const auto is_empty = [&] { return counts_[place].count == 0 && counts_[place].last_gone <= at; };
+      if (is_empty()) {
+        while (is_empty()) {
           if (!counts_.Next(place)) return false;
         }
         walk.Seek(counts_[place].first);
@@ -311,10 +165,18 @@ bool DiskEngine::ScanSome(const KeyRange& range, Revision at, const Slice& slice
 
 void DiskEngine::ScanChanges(ChangePosition first, Revision last, Visitor visitor) const {
   Flush();
-  for (ChangeCursor changes = ChangesFrom(first); !changes.is_over() && changes.change().mod_revision <= last;
-       changes.Next()) {
+  const Tombstone* tombstone = tombstones_.FirstFrom(first);
+  for (ChangeCursor changes = ChangesFrom(first);; changes.Next()) {
+    const VersionView& change = changes.change();
+    const bool is_over = changes.is_over() || change.mod_revision > last;
+    const auto next = is_over ? std::pair(last, kLastSub) : std::pair(change.mod_revision, change.sub);
+    while (tombstone != nullptr && std::pair(tombstone->revision, tombstone->sub) < next) {
+      if (!ScanTombstone(*tombstone, tombstone->revision == first.revision ? first.sub : 0, visitor)) return;
+      tombstone = tombstones_.FirstFrom({tombstone->revision, tombstone->end_sub});
+    }
+    if (is_over) return;
     work().Spend(1);
-    if (!visitor(changes.change())) return;
+    if (!visitor(change)) return;
   }
 }
 
@@ -357,27 +219,29 @@ int64_t DiskEngine::Count(const KeyRange& range, Revision at) const {
 
 // In the middle; or before `key`, which has just come, if it is the last one: then they come in their order, and there
 // is nothing to be counted.
-void DiskEngine::SplitStretch(std::string_view key) {
+void DiskEngine::SplitStretch(std::string_view key, const KeyWeight& weight) {
   Flush();
   const KeyCounts::Place place = counts_.Find(key);
   const KeyCounts::Stretch& stretch = counts_[place];
-  KeyCounts::Place next = place;
-  const std::string end = counts_.Next(next) ? counts_[next].first : std::string();
+  const std::string end = counts_.EndOf(place);
   const auto is_within = [&end](const KeyCursor& walk) { return !walk.is_over() && (end.empty() || walk.key() < end); };
   KeyCursor behind = KeysOf(KeyRange::From(key).WithValues(false));
   behind.Next();
-  if (stretch.first < key && !is_within(behind)) return counts_.Split(key, 1, 0);
+  if (stretch.first < key && !is_within(behind)) return counts_.Split(key, 1, 0, weight);
   const int64_t lower = (stretch.count + stretch.gone) / 2;
   int64_t passed = 0;
   int64_t there = 0;
+  KeyWeight below;
   VersionView found;
   KeyCursor walk = KeysOf(KeyRange::From(stretch.first).WithValues(false));
   for (; passed < lower && is_within(walk); walk.Next(), ++passed) {
-    if (walk.Find(kNewest, found)) ++there;
+    if (!walk.Find(kNewest, found)) continue;
+    ++there;
+    below += WeightOf(found, walk.bytes_found());
   }
   if (!is_within(walk)) return counts_.SetGone(place, passed - there);
   const int64_t gone_below = std::min(stretch.gone, passed - there);
-  counts_.Split(walk.key(), stretch.count - there, stretch.gone - gone_below);
+  counts_.Split(walk.key(), stretch.count - there, stretch.gone - gone_below, stretch.weight - below);
 }
 
 // ---- Changes.
@@ -387,20 +251,20 @@ void DiskEngine::Measure(const VersionView& version) {
   last_change_ = {version.mod_revision, version.sub};
   bytes_ += bytes;
   garbage_.BeginAt(version.mod_revision);
+  if (version.sub == counts_.keys_max()) garbage_.Summarize();
   // A version goes with the compaction that its successor survives, a deletion one revision later than that.
-  if (version.is_deletion()) garbage_.Add(version.mod_revision + 1, bytes);
+  if (version.is_deletion()) garbage_.AddOf(version.mod_revision, {.later = bytes});
 }
 
 void DiskEngine::MeasureReplaced(Revision revision, const Predecessor& before) {
-  garbage_.Add(before.position.revision == revision ? revision + 1 : revision, before.bytes);
+  using Freed = Garbage::Freed;
+  garbage_.AddOf(revision,
+                 before.position.revision == revision ? Freed{.later = before.bytes} : Freed{.at_once = before.bytes});
 }
 
-void DiskEngine::Enter(const std::string& prefix, const VersionView& version, const Predecessor& before) {
+void DiskEngine::WriteChange(const std::string& prefix, const VersionView& version, const Predecessor& before) {
   const Revision revision = version.mod_revision;
   ++unsynced_;
-  Measure(version);
-  if (before.exists) MeasureReplaced(revision, before);
-
   std::string record;
   record.reserve(version.key.size() + version.value.size() + 40);
   AppendVersion(version, /*with_value=*/version.is_deletion(), record);
@@ -419,56 +283,26 @@ void DiskEngine::Append(const VersionView& version) {
     if (garbage_.empty()) garbage_.Add(version.mod_revision, 0);
     return loader_->AddChange(version);
   }
-  // What a full disk refuses now stays for the end of the turn, which can wait for space.
-  if (turn_->batch.Count() >= kBatchRecordsMax && database_->Write(turn_->batch, /*may_refuse=*/true).ok()) Flush();
   const std::string prefix = KeyPrefix(state_, version.key);
   const OwnVersion* const found =
       version.version == 1 ? nullptr : Look(version.key, prefix, kNewest, /*wants_value=*/false);
+  Measure(version);
   Predecessor before;
-  if (found != nullptr) before = {true, {found->view.mod_revision, found->view.sub}, found->counted};
-  Enter(prefix, version, before);
+  KeyWeight more = WeightOf(version, BytesOf(version));
+  if (found != nullptr) {
+    before = {true, {found->view.mod_revision, found->view.sub}, found->counted};
+    more = more - WeightOf(found->view, found->counted);
+    MeasureReplaced(version.mod_revision, before);
+  }
+  WriteChange(prefix, version, before);
+  counts_.Weigh(version.key, more, version.mod_revision);
   turn_->held.emplace_back(*database_->keys_, prefix, std::make_unique<OwnVersion>(version));
   if (version.is_deletion()) {
     if (before.exists) counts_.Remove(version.key, version.mod_revision);
   } else if (!before.exists && counts_.Add(version.key)) {
-    SplitStretch(version.key);
+    SplitStretch(version.key, more);
   }
-  if (turn_->batch.GetDataSize() > kBatchBytesMax) Flush();
-}
-
-bool DiskEngine::DeleteSome(const KeyRange& range, Revision revision, uint32_t& sub, const Slice& slice, Visitor before,
-                            std::string& next) {
-  if (range.kind == KeyRange::Kind::kOne) {
-    if (slice.is_over()) {
-      next.assign(range.begin);
-      return true;
-    }
-    VersionView found;
-    if (!LookUp(range.begin, kNewest, range.wants_values, found)) return false;
-    before(found);
-    Append({range.begin, {}, 0, revision, 0, 0, sub++});
-    return false;
-  }
-  Flush();
-  for (KeyCursor walk = KeysOf(range); !walk.is_over(); walk.Next()) {
-    if (slice.is_over()) {
-      next.assign(walk.key());
-      return true;
-    }
-    work().Spend(1);
-    VersionView found;
-    if (!walk.Find(kNewest, found)) continue;
-    work().Spend(1);
-    before(found);
-    // What there will be many of is not worth a place in the cache.
-    database_->keys_->Erase(walk.prefix());
-    turn_->holds_all = false;
-    const Predecessor predecessor{true, {found.mod_revision, found.sub}, walk.bytes_found()};
-    Enter(walk.prefix(), {walk.key(), {}, 0, revision, 0, 0, sub++}, predecessor);
-    counts_.Remove(walk.key(), revision);
-    if (turn_->batch.GetDataSize() > kBatchBytesMax) Flush();
-  }
-  return false;
+  WriteEarly();
 }
 
 // ---- A whole state.
@@ -496,6 +330,7 @@ absl::Status DiskEngine::EndLoad(Visitor visitor) {
     if (passed > 0 && passed % enough == 0) counts_.Split(walk.key(), 0, 0);
     counts_.Add(walk.key());
     if (walk.Find(kNewest, found)) {
+      counts_.Weigh(walk.key(), WeightOf(found, walk.bytes_found()), found.mod_revision);
       goes_on = goes_on && visitor(found);
     } else {
       counts_.Remove(walk.key(), found.mod_revision);
@@ -519,22 +354,32 @@ bool DiskEngine::CompactSome(Revision revision, const Slice& slice) {
     const Revision after = std::max(compacted_, garbage_.first_revision() - 1);
     if (!compacting_.has_value()) compacting_ = ChangePosition{std::max<Revision>(0, after), 0};
     Flush();
-    for (ChangeCursor changes = ChangesFrom(*compacting_); !changes.is_over(); changes.Next()) {
+    const auto free = [&](Revision at, int64_t bytes) {
+      if (at <= after || at > revision) return;
+      bytes_ -= bytes;
+      garbage_.Add(at, -bytes);
+    };
+    for (ChangeCursor changes = ChangesFrom(*compacting_); !changes.is_over();) {
       const VersionView& change = changes.change();
       const Predecessor& before = changes.before();
       if (change.mod_revision > revision) break;
       compacting_ = {change.mod_revision, change.sub};
       if (slice.is_over()) return true;
       work().Spend(1);
-      const auto free = [&](Revision at, int64_t bytes) {
-        if (at <= after || at > revision) return;
-        bytes_ -= bytes;
-        garbage_.Add(at, -bytes);
-      };
+      if (garbage_.summaries().contains(change.mod_revision)) {
+        changes.Seek({change.mod_revision + 1, 0});
+        continue;
+      }
       if (before.exists) free(change.mod_revision + (before.position.revision == change.mod_revision), before.bytes);
       if (change.is_deletion()) free(change.mod_revision + 1, BytesOf(change));
+      changes.Next();
+    }
+    for (const auto& [large, freed] : garbage_.summaries()) {
+      free(large, freed.at_once);
+      free(large + 1, freed.later);
     }
   }
+  garbage_.DropSummariesBefore(revision);
   compacting_.reset();
   compacted_ = revision;
   return false;
@@ -547,10 +392,17 @@ void DiskEngine::Unpin(Revision revision) {
 }
 
 bool DiskEngine::Collect(size_t versions_max) {
+  // They come first: the collector goes by the changes in the files, and removes what tombstones refer to.
+  if (!tombstones_.empty()) {
+    ExpandTombstone(versions_max);
+    return true;
+  }
   const Revision horizon = pins_.empty() ? compacted_before_ : std::min(compacted_before_, pins_.begin()->first);
   const Revision before = collector_->changes_begin();
   const bool more = collector_->Collect(horizon, versions_max, work());
-  if (collector_->changes_begin() != before) counts_.Join(collector_->changes_begin());
+  if (more && turn_->batch.Count() >= kCollectedRecordsMax) TryFlush();
+  // One compaction late: until their files are merged, removed keys take as long to pass as any.
+  if (collector_->changes_begin() != before) counts_.Join(before);
   return more;
 }
 

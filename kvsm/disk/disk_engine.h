@@ -1,16 +1,19 @@
 // DiskEngine: the engine on disk: one state in a DiskDatabase, which may be larger than memory.
 //
-// What a turn changes is written in one piece at its end. Versions alone may be written earlier, when something must be
-// read that memory does not know: after a crash those that no ended turn knows of are removed. A value is written once,
-// where its revision is; where its key is stands how large it is. A compaction moves the values that it leaves to their
-// keys.
+// What a turn changes is written in one piece at its end. Some of it is written earlier, if it is much, or when
+// something must be read that memory does not know: after a crash that is taken back, unless its turn has ended. A
+// value is written once, where its revision is; where its key is stands how large it is. A compaction moves the values
+// that it leaves to their keys.
 #ifndef LOCKSTEP_KVSM_DISK_DISK_ENGINE_H_
 #define LOCKSTEP_KVSM_DISK_DISK_ENGINE_H_
+
+#include <rocksdb/write_batch.h>
 
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "kvsm/disk/collector.h"
 #include "kvsm/disk/cursors.h"
@@ -20,6 +23,8 @@
 #include "kvsm/disk/key_counts.h"
 #include "kvsm/disk/loader.h"
 #include "kvsm/disk/records.h"
+#include "kvsm/disk/rows.h"
+#include "kvsm/disk/tombstones.h"
 #include "kvsm/engine.h"
 
 namespace lockstep::kvsm {
@@ -27,7 +32,7 @@ namespace lockstep::kvsm {
 class DiskEngine final : public Engine {
  public:
   // How versions and changes are written; another number stands for other records.
-  static constexpr const char* kFormat = "2";
+  static constexpr const char* kFormat = "3";
 
   DiskEngine(std::shared_ptr<DiskDatabase> database, StateNumber state);
   ~DiskEngine() override;
@@ -66,14 +71,29 @@ class DiskEngine final : public Engine {
 
   bool lasts() const override { return database_->lasts(); }
   void SetRow(std::string_view name, std::string_view value) override;
-  void ScanRows(std::string_view begin, RowVisitor visitor) const override;
+  void ScanRows(std::string_view begin, RowVisitor visitor) const override { rows_.Scan(begin, visitor); }
   absl::Status EndTurn() override;
   std::unique_ptr<Engine> Freeze() const override;
 
  private:
-  struct Turn;  // What has been changed and is not written yet.
+  // What has been changed and is not written yet.
+  struct Turn {
+    rocksdb::WriteBatch batch;
+    // Keys that it changes are held in the cache until it is written; false: not all of them.
+    std::vector<HeldVersion> held;
+    bool holds_all = true;
 
-  KeyCursor KeysOf(const KeyRange& range) const { return {*database_, state_, snapshot_.get(), range}; }
+    // What was asked for last.
+    HeldVersion found;
+    std::unique_ptr<OwnVersion> found_in_the_past;
+  };
+
+  // `bytes`: what the version counts for with its value.
+  static KeyWeight WeightOf(const VersionView& version, int64_t bytes) {
+    return version.is_deletion() ? KeyWeight{}
+                                 : KeyWeight{bytes, BytesOf({version.key, {}}), version.lease != 0 ? 1 : 0};
+  }
+  KeyCursor KeysOf(const KeyRange& range) const { return {*database_, state_, snapshot_.get(), tombstones_, range}; }
   ChangeCursor ChangesFrom(ChangePosition first) const { return {*database_, state_, snapshot_.get(), first}; }
   std::unique_ptr<rocksdb::Iterator> Iterate(rocksdb::ColumnFamilyHandle* family, bool is_point) const {
     return database_->Iterate(family, is_point, snapshot_.get());
@@ -81,39 +101,67 @@ class DiskEngine final : public Engine {
   bool LookUp(std::string_view key, Revision at, bool wants_value, VersionView& found) const;
   // What the key was at a revision; null if it was not there. It lasts until the next call.
   const OwnVersion* Look(std::string_view key, const std::string& prefix, Revision at, bool wants_value) const;
+  // The same as if there were no tombstones.
+  const OwnVersion* LookBelow(std::string_view key, const std::string& prefix, Revision at, bool wants_value) const;
   // The version where `files` is. Any thread.
   static std::unique_ptr<OwnVersion> Read(const DiskDatabase& database, StateNumber state,
                                           const rocksdb::Iterator& files, std::string_view key, bool wants_value,
                                           bool may_wait);
   // Adds the value to a version in the cache. False: it must be looked for at its key; or as ReadValue.
   bool AddValue(const std::string& prefix, HeldVersion& held, bool may_wait) const;
-  // Enters a change.
-  void Enter(const std::string& prefix, const VersionView& version, const Predecessor& before);
+  // Adds the records of a change to what the turn writes.
+  void WriteChange(const std::string& prefix, const VersionView& version, const Predecessor& before);
   // Adds the newest change to bytes() and to what compactions set free; `before`: a version whose place one has taken.
   void Measure(const VersionView& version);
   void MeasureReplaced(Revision revision, const Predecessor& before);
-  void SplitStretch(std::string_view key);
+  void SplitStretch(std::string_view key, const KeyWeight& weight);
   int64_t CountWithin(std::string_view begin, std::string_view end) const;
   int64_t CountBefore(std::string_view key) const;
-  // Of this turn: something is not in the files yet; what is not is in the cache.
-  bool has_unwritten() const;
-  bool holds_all() const;
+
+  // ---- deletions.cc
+  bool DeleteEach(const KeyRange& range, Revision revision, uint32_t& sub, const Slice& slice, Visitor before,
+                  std::string& next);
+  // Of the version that `walk` has just found.
+  Predecessor WriteDeletion(const KeyCursor& walk, const VersionView& found, const VersionView& deletion);
+  void DeleteStretch(KeyCounts::Place place, const Tombstone& tombstone);
+  // Its deletions from sub `first` on. False: the visitor wants no more.
+  bool ScanTombstone(const Tombstone& tombstone, uint32_t first, Visitor visitor) const;
+  // Goes on with the oldest one.
+  void ExpandTombstone(size_t keys_max);
+
+  // ---- turns.cc
   // Writes versions before the turn ends, for whoever reads the files.
   void Flush() const;
+  // The same, unless the disk is full or far behind: then false.
+  bool TryFlush() const;
+  // Writes what the turn has changed so far if it is much, so that its end is short.
+  void WriteEarly();
   // Adds the engine's own rows, and those of others, to what the turn writes.
   void AddRows();
-  void WriteRows();
+  void SetCountRows();
+  // False: a row is damaged.
+  bool LoadRows();
+  // Removes the versions of a turn that never ended.
+  void RemoveUnended();
+  // Format 2 did not say what stretches weigh.
+  void WeighAll();
 
   const std::shared_ptr<DiskDatabase> database_;
   const StateNumber state_;
   std::shared_ptr<const rocksdb::Snapshot> snapshot_;  // Of a frozen one.
   const std::unique_ptr<Turn> turn_;
+  Rows rows_;
   bool serves_ = false;             // It is the state that the next start finds.
   std::unique_ptr<Loader> loader_;  // From BeginLoad until EndLoad.
   KeyCounts counts_;
   int64_t bytes_ = 0;
   ChangePosition last_change_;
   int64_t unsynced_ = 0;  // Changes since files were last asked to keep them.
+
+  Tombstones tombstones_;
+  uint64_t expansion_owed_ = 0;      // Keys that Collect was asked for, while they were too few.
+  mutable ChangePosition scanned_;   // Where a reader of a tombstone has stopped last,
+  mutable std::string scanned_key_;  // and at which key.
 
   Revision compacted_ = 0;
   Revision compacted_before_ = 0;  // As of the last turn that has ended.

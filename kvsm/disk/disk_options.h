@@ -32,8 +32,9 @@ struct DiskOptions {
   // For tests and the simulator: where the files lie instead of on the disk. Nothing is done in the background while
   // there is little.
   std::shared_ptr<rocksdb::Env> memory;
-  bool is_killed = false;           // At its end, without a chance to write what is not in a file yet.
-  int64_t counted_keys_max = 2048;  // Of a stretch (key_counts.h).
+  bool is_killed = false;              // At its end, without a chance to write what is not in a file yet.
+  int64_t counted_keys_max = 2048;     // Of a stretch (key_counts.h).
+  uint64_t unwritten_rows_max = 1024;  // Of a turn (rows.h).
   // What is sorted at a time while a state is loaded (loader.h); never more than a quarter of `cache_bytes`.
   uint64_t loaded_bytes_max = 64 << 20;
 };

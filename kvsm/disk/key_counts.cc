@@ -50,20 +50,40 @@ void KeyCounts::Remove(std::string_view key, int64_t revision) {
   --group.count;
   --total_;
   ++stretch.gone;
-  stretch.last_gone = revision;
+  stretch.last_gone = std::max(stretch.last_gone, revision);
   Change(stretch);
   LOCKSTEP_CHECK(stretch.count >= 0);
 }
 
-void KeyCounts::Split(std::string_view first, int64_t count, int64_t gone) {
+KeyWeight KeyCounts::RemoveAll(Place place, int64_t revision) {
+  Group& group = groups_[place.group];
+  Stretch& stretch = group.stretches[place.at];
+  group.count -= stretch.count;
+  total_ -= stretch.count;
+  stretch.gone += std::exchange(stretch.count, 0);
+  stretch.last_gone = stretch.last_changed = revision;
+  Change(stretch);
+  return std::exchange(stretch.weight, {});
+}
+
+void KeyCounts::Weigh(std::string_view key, const KeyWeight& more, int64_t revision) {
+  const Place place = Find(key);
+  Stretch& stretch = groups_[place.group].stretches[place.at];
+  stretch.last_changed = std::max(stretch.last_changed, revision);
+  stretch.weight += more;
+  if (more != KeyWeight{}) Change(stretch);
+}
+
+void KeyCounts::Split(std::string_view first, int64_t count, int64_t gone, const KeyWeight& weight) {
   const Place place = Find(first);
   Group& group = groups_[place.group];
   Stretch& stretch = group.stretches[place.at];
   LOCKSTEP_CHECK(stretch.first < first && count <= stretch.count && gone <= stretch.gone);
   stretch.count -= count;
   stretch.gone -= gone;
+  stretch.weight = stretch.weight - weight;
   Change(stretch);
-  Stretch upper{std::string(first), count, gone, stretch.last_gone};
+  Stretch upper{std::string(first), count, gone, stretch.last_gone, weight, stretch.last_changed};
   Change(upper);
   group.stretches.insert(group.stretches.begin() + static_cast<ptrdiff_t>(place.at) + 1, std::move(upper));
   SplitGroup(place.group);
@@ -122,6 +142,8 @@ void KeyCounts::Join(int64_t horizon) {
         stretches[last].count += stretches[at].count;
         stretches[last].gone += stretches[at].gone;
         stretches[last].last_gone = std::max(stretches[last].last_gone, stretches[at].last_gone);
+        stretches[last].weight += stretches[at].weight;
+        stretches[last].last_changed = std::max(stretches[last].last_changed, stretches[at].last_changed);
         Change(stretches[last]);
         changed_.push_back(std::move(stretches[at].first));
       } else if (++last != at) {

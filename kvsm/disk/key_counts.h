@@ -17,6 +17,21 @@
 
 namespace lockstep::kvsm {
 
+// All that must be known of keys to delete them without a look at them.
+struct KeyWeight {
+  int64_t bytes = 0;           // What their newest versions count for (BytesOf),
+  int64_t deletion_bytes = 0;  // and what their deletions would.
+  int64_t leased = 0;          // How many have a lease.
+
+  KeyWeight& operator+=(const KeyWeight& more) {
+    return *this = {bytes + more.bytes, deletion_bytes + more.deletion_bytes, leased + more.leased};
+  }
+  KeyWeight operator-(const KeyWeight& less) const {
+    return {bytes - less.bytes, deletion_bytes - less.deletion_bytes, leased - less.leased};
+  }
+  bool operator==(const KeyWeight&) const = default;
+};
+
 class KeyCounts {
  public:
   // A stretch with more than `keys_max` keys is to be split, or with twice as many, those that are gone included.
@@ -25,9 +40,11 @@ class KeyCounts {
   struct Stretch {
     std::string first;  // No key of it is below; the first stretch has "".
     int64_t count = 0;
-    int64_t gone = 0;         // Keys that lie there and are gone: at most so many.
-    int64_t last_gone = 0;    // The revision by which the latest of them has.
-    bool is_changed = false;  // Since TakeChanged.
+    int64_t gone = 0;          // Keys that lie there and are gone: at most so many.
+    int64_t last_gone = 0;     // The revision by which the latest of them has.
+    KeyWeight weight;          // Of the keys that are there.
+    int64_t last_changed = 0;  // No key of it has changed after this revision, since the start.
+    bool is_changed = false;   // Since TakeChanged.
   };
   struct Place {
     size_t group = 0;
@@ -39,13 +56,19 @@ class KeyCounts {
   const Stretch& operator[](Place place) const { return groups_[place.group].stretches[place.at]; }
   // False: there is none behind it.
   bool Next(Place& place) const;
+  // Where the next one begins; empty: there is none.
+  std::string EndOf(Place place) const { return Next(place) ? (*this)[place].first : std::string(); }
 
   // A key has come. True: its stretch is to be split.
   bool Add(std::string_view key);
   // A key has gone, by a change of `revision`.
   void Remove(std::string_view key, int64_t revision);
-  // Cuts the stretch of `first` there; `count` and `gone`: how many of its keys are not below that.
-  void Split(std::string_view first, int64_t count, int64_t gone);
+  // All keys of the stretch have. Returns what they weighed.
+  KeyWeight RemoveAll(Place place, int64_t revision);
+  // A key has come, changed or gone at `revision`, and weighs so much more for it.
+  void Weigh(std::string_view key, const KeyWeight& more, int64_t revision);
+  // Cuts the stretch of `first` there; `count`, `gone` and `weight` are of its keys that are not below that.
+  void Split(std::string_view first, int64_t count, int64_t gone, const KeyWeight& weight = {});
   // So many keys lie in the stretch and are gone: one that has come and gone several times was counted as often.
   void SetGone(Place place, int64_t gone);
   // Keys that have gone before `horizon` lie there no more. Joins small neighbours.
@@ -53,6 +76,7 @@ class KeyCounts {
 
   // Tells the stretches that have changed since the last call; null: there is none any more that begins so.
   void TakeChanged(absl::FunctionRef<void(const std::string& first, const Stretch* stretch)> visitor);
+  size_t changed() const { return changed_.size(); }
   // Adds one as it was told, behind all others. Requires: the first one is "".
   void Load(const Stretch& stretch);
 

@@ -10,7 +10,7 @@
 namespace lockstep::kvsm {
 namespace {
 
-// A batch of transactions may name a hundred thousand keys. The member's thread looks for so many, others for the rest.
+// A batch of transactions may name a hundred thousand keys. Other threads look for more than so many.
 constexpr size_t kLookedForMax = 512;
 
 bool Serves(const HeldVersion& held, bool wants_value) {
@@ -31,7 +31,7 @@ bool DiskEngine::IsAtHand(const WantedKey& wanted) const {
       database_->Iterate(database_->versions_, /*is_point=*/true, nullptr, /*may_wait=*/false);
   files->Seek(VersionPlace(prefix, kNewest, kLastSub));
   if (!files->status().ok()) return false;
-  if (!holds_all()) return true;
+  if (!turn_->holds_all) return true;
   // Whoever asks next need not look there again.
   std::unique_ptr<OwnVersion> version =
       files->Valid() ? Read(*database_, state_, *files, wanted.key, wanted.wants_value, /*may_wait=*/false)
@@ -75,10 +75,11 @@ std::function<void()> DiskEngine::Prefetch(std::vector<WantedKey> keys) const {
 
 // What is read stays the newest, so it goes into the cache, and whoever applies the commands finds it there.
 std::function<void()> DiskEngine::PrefetchForCommands(std::vector<WantedKey> keys) const {
-  size_t looked_for = 0;
-  std::erase_if(keys, [&](const WantedKey& wanted) { return ++looked_for <= kLookedForMax && IsAtHand(wanted); });
+  // Not so under a tombstone, which may be expanded meanwhile.
+  std::erase_if(keys, [this](const WantedKey& wanted) { return tombstones_.Over(wanted.key) != nullptr; });
+  if (keys.size() <= kLookedForMax) std::erase_if(keys, [this](const WantedKey& wanted) { return IsAtHand(wanted); });
   if (keys.empty()) return nullptr;
-  if (has_unwritten()) Flush();
+  if (turn_->batch.Count() > 0) Flush();
   return [database = database_, state = state_, keys = std::move(keys)] {
     database->files_->SideBySide(keys.size(), [&](runtime::StateFiles::Next next) {
       const std::unique_ptr<rocksdb::Iterator> files =

@@ -22,6 +22,7 @@ inline DiskOptions DiskOptionsOfTests(std::shared_ptr<rocksdb::Env> memory) {
           .cache_bytes = DiskOptions::kCacheBytesMin,
           .memory = std::move(memory),
           .counted_keys_max = 20,
+          .unwritten_rows_max = 3,
           .loaded_bytes_max = 2000};
 }
 

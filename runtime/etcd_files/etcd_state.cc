@@ -7,8 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "kvsm/api/maintenance.pb.h"
 #include "kvsm/api/permission.pb.h"
+#include "kvsm/fields.h"
 #include "kvsm/image.h"
-#include "kvsm/varint.h"
 #include "runtime/etcd_files/etcd_files.pb.h"
 #include "runtime/etcd_files/etcd_form.h"
 
@@ -39,25 +39,16 @@ bool Parse(std::string_view bytes, Message& message) {
 
 // An mvccpb.KeyValue, without copying what is in it.
 bool ParseKeyValue(std::string_view bytes, VersionView& version) {
-  constexpr uint64_t kVarint = 0;
-  constexpr uint64_t kBytes = 2;
   while (!bytes.empty()) {
-    uint64_t tag = 0;
-    uint64_t number = 0;
-    if (!kvsm::TakeVarint(bytes, tag) || !kvsm::TakeVarint(bytes, number)) return false;
-    const uint64_t field = tag >> 3;
-    if ((tag & 7) == kVarint) {
-      const auto value = static_cast<int64_t>(number);
-      if (field == 2) version.create_revision = value;
-      if (field == 3) version.mod_revision = value;
-      if (field == 4) version.version = value;
-      if (field == 6) version.lease = value;
-      continue;
-    }
-    if ((tag & 7) != kBytes || number > bytes.size()) return false;
-    if (field == 1) version.key = bytes.substr(0, number);
-    if (field == 5) version.value = bytes.substr(0, number);
-    bytes.remove_prefix(number);
+    kvsm::Field field;
+    if (!kvsm::TakeField(bytes, field)) return false;
+    const auto value = static_cast<int64_t>(field.value);
+    if (field.number == 1) version.key = field.bytes;
+    if (field.number == 2) version.create_revision = value;
+    if (field.number == 3) version.mod_revision = value;
+    if (field.number == 4) version.version = value;
+    if (field.number == 5) version.value = field.bytes;
+    if (field.number == 6) version.lease = value;
   }
   return true;
 }

@@ -34,7 +34,7 @@ constexpr std::string_view kLast = "last";
 // What files begin with that are not the database's yet.
 constexpr std::string_view kUnfinished = "unfinished-";
 constexpr int kBackgroundJobs = 2;  // One merges files, one writes new ones.
-constexpr int kMergingNiceness = 10;
+constexpr int kBackgroundNiceness = 10;
 // Threads that read beside the one that wants it, and for how many keys one more is worth it.
 constexpr size_t kReadersMax = 7;
 constexpr size_t kKeysOfReader = 8;
@@ -219,7 +219,7 @@ absl::Status StateFiles::OpenFiles() {
   // Merging files can wait for whoever asks, but not for good: writes wait for it if too many files have piled up.
   // There is one thread for it, and on Linux this is of the thread alone.
   if (!in_memory) {
-    const auto wait = [](void*) { setpriority(PRIO_PROCESS, 0, kMergingNiceness); };
+    const auto wait = [](void*) { setpriority(PRIO_PROCESS, 0, kBackgroundNiceness); };
     rocksdb::Env::Default()->Schedule(wait, nullptr, rocksdb::Env::Priority::LOW);
   }
   return absl::OkStatus();
@@ -289,10 +289,12 @@ absl::Status StateFiles::Write(rocksdb::WriteBatch& batch, bool may_refuse) {
 }
 
 std::unique_ptr<rocksdb::Iterator> StateFiles::Iterate(rocksdb::ColumnFamilyHandle* family, bool is_point,
-                                                       const rocksdb::Snapshot* snapshot, bool may_wait) const {
+                                                       const rocksdb::Snapshot* snapshot, bool may_wait,
+                                                       uint64_t skipped_max) const {
   rocksdb::ReadOptions options;
   if (!may_wait) options.read_tier = rocksdb::kBlockCacheTier;
   options.snapshot = snapshot;
+  options.max_skippable_internal_keys = skipped_max;
   options.total_order_seek = !is_point;
   options.prefix_same_as_start = is_point;
   options.fill_cache = snapshot == nullptr;
@@ -308,7 +310,11 @@ void StateFiles::SideBySide(size_t count, absl::FunctionRef<void(Next next)> rea
   std::vector<std::jthread> others;
   try {
     while (options_.memory == nullptr && others.size() < std::min(kReadersMax, count / kKeysOfReader)) {
-      others.emplace_back([&] { read(next); });
+      others.emplace_back([&] {
+        // Where the files are in memory these never wait, and would take the cores from the node's thread.
+        setpriority(PRIO_PROCESS, 0, kBackgroundNiceness);
+        read(next);
+      });
     }
   } catch (const std::system_error&) {  // The system has no more threads: so many must do.
   }

@@ -111,9 +111,11 @@ class StateFiles final {
   // The same in the background: whoever dies later has less to do again.
   void BeginSync();
   // `is_point`: for one part of keys that filters know. Of the moment of `snapshot`, if there is one: for
-  // whoever reads all of it, once. Without `may_wait` its status is an error where it had to read a file.
+  // whoever reads all of it, once. Without `may_wait` its status is an error where it had to read a file. It is
+  // Incomplete where one step has passed `skipped_max` rows that are removed but still in the files; 0: never.
   std::unique_ptr<rocksdb::Iterator> Iterate(rocksdb::ColumnFamilyHandle* family, bool is_point,
-                                             const rocksdb::Snapshot* snapshot, bool may_wait = true) const;
+                                             const rocksdb::Snapshot* snapshot, bool may_wait = true,
+                                             uint64_t skipped_max = 0) const;
   // Calls `read` on several threads at once, and ends when all have. Each takes what is next of `count` things, until
   // `next` says that none is left.
   using Next = absl::FunctionRef<bool(size_t& next)>;

@@ -83,6 +83,14 @@ std::string ServiceContext::Headed(int64_t revision, const google::protobuf::Mes
   return bytes;
 }
 
+void ServiceContext::Reply(RpcCall& call, int64_t revision, kvsm::Encoded body) const {
+  std::vector<std::string> pieces = body.Take();
+  if (pieces.size() <= 1) return call.Reply(Headed(revision, pieces.empty() ? std::string_view() : pieces.front()));
+  pieces.insert(pieces.begin(), Headed(revision, std::string_view()));
+  call.SendPieces(std::move(pieces));
+  call.Finish({});
+}
+
 bool ParseRequest(std::string_view bytes, google::protobuf::MessageLite& request, RpcCall& call) {
   if (request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return true;
   call.Finish({RpcCode::kInternal, "grpc: the request is no " + request.GetTypeName()});

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "kvsm/encoded.h"
 #include "kvsm/machine.h"
 #include "runtime/clock.h"
 #include "runtime/driver/consensus.h"
@@ -49,6 +50,8 @@ struct ServiceContext {
   // A response: the header, with that revision, and the rest as it is encoded.
   std::string Headed(int64_t revision, std::string_view body) const;
   std::string Headed(int64_t revision, const google::protobuf::MessageLite& body) const;
+  // Ends a call with such a response, which may be long.
+  void Reply(RpcCall& call, int64_t revision, kvsm::Encoded body) const;
 
   Clock& clock;
   OwnTasks scheduler;

@@ -16,7 +16,8 @@ namespace {
 
 // Versions forgotten after a batch, and in a turn that does nothing else; fewer, where slices are smaller.
 constexpr uint64_t kCollectedPerBatch = 64;
-constexpr uint64_t kCollectedPerTurn = 300;
+constexpr uint64_t kCollectedPerTurn = 128;
+constexpr uint64_t kUnitsOfFewKeys = 3 * kvsm::kCollectedPerCommand;  // What each command forgets is enough for these.
 constexpr size_t kPieceBytes = 1 << 20;
 // The keys of so many commands are looked for side by side: each may cost a few waits for memory.
 constexpr size_t kExpected = 16;
@@ -61,6 +62,7 @@ size_t KvMachine::ApplySome(std::span<const Command> commands, std::vector<std::
   OnRestored();  // A machine around this one may not have passed it on.
   kvsm::Machine& machine = *state();
   const kvsm::Slice slice(machine.work());
+  const uint64_t begun = machine.work().done();
   size_t applied = 0;
   for (; applied < commands.size() && !slice.is_over(); ++applied) {
     if (applied % kExpected == 0 && machine.is_in_memory()) ExpectKeys(machine, commands.subspan(applied));
@@ -72,7 +74,12 @@ size_t KvMachine::ApplySome(std::span<const Command> commands, std::vector<std::
     replies.pop_back();
     break;
   }
-  machine.Collect(std::min(kCollectedPerBatch, machine.work().slice()));
+  if (machine.is_in_memory()) {
+    machine.Collect(std::min(kCollectedPerBatch, machine.work().slice()));
+  } else if (const uint64_t units = machine.work().done() - begun; applied > 0 && units > kUnitsOfFewKeys) {
+    // On disk a version takes as long to forget as to write: the collector keeps pace with the commands, no more.
+    machine.Collect(std::min(units, machine.work().slice()));
+  }
   // What waits for the disk goes with the next turn.
   if (!storage_->lasts()) machine.EndTurn().IgnoreError();
   if (!old_.empty()) EndOld();

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "kvsm/api/maintenance.pb.h"
 #include "kvsm/txn.h"
+#include "runtime/service/long_writes.h"
 #include "runtime/service/range_stream.h"
 #include "runtime/service/request_checks.h"
 
@@ -25,25 +25,6 @@ bool IsSerializable(const TxnRequest& request) {
   const auto is = [](const RequestOp& operation) { return operation.request_range().serializable(); };
   return std::all_of(request.success().begin(), request.success().end(), is) &&
          std::all_of(request.failure().begin(), request.failure().end(), is);
-}
-
-// A write may answer with any number of keys. `kept` holds the body of `reply`.
-void ReplyInSlices(ServiceContext& context, const kvsm::Reply& reply, const SharedBytes& kept,
-                   const std::shared_ptr<RpcCall>& call) {
-  std::vector<std::string> pieces = {context.Headed(reply.revision, std::string_view())};
-  context.turns.Later(
-      [&context, kept, call, left = reply.body, pieces = std::move(pieces)](const kvsm::Slice& slice) mutable {
-        if (call->ended()) return false;
-        while (!left.empty()) {
-          if (slice.is_over()) return true;
-          const size_t bytes = pieces.emplace_back(left.substr(0, kvsm::Encoded::kPieceBytes)).size();
-          left.remove_prefix(bytes);
-          context.machine.state()->work().SpendBytes(bytes);
-        }
-        call->SendPieces(std::move(pieces));
-        call->Finish({});
-        return false;
-      });
 }
 
 }  // namespace
@@ -108,13 +89,7 @@ void KvService::Answer(const std::shared_ptr<const Request>& request, const kvsm
 
 void KvService::Reply(kvsm::Query& query, RpcCall& call) {
   if (query.error() != Error::kNone) return Refuse(call, query.error());
-  std::vector<std::string> pieces = query.TakeResponse().Take();
-  if (pieces.size() <= 1) {
-    return call.Reply(context_.Headed(query.revision(), pieces.empty() ? std::string_view() : pieces.front()));
-  }
-  pieces.insert(pieces.begin(), context_.Headed(query.revision(), std::string_view()));
-  call.SendPieces(std::move(pieces));
-  call.Finish({});
+  context_.Reply(call, query.revision(), query.TakeResponse());
 }
 
 // ---- Writes.
@@ -167,7 +142,8 @@ void KvService::Txn(std::string_view bytes, Call call) {
   if (error != Error::kNone) return Refuse(*call, error);
   if (!kvsm::IsReadOnly(*request)) {
     const int64_t cost = CostOf(*request);
-    if (cost == 0 || HasRoom(cost, *call)) Write(CommandKind::kTxn, bytes, std::move(call));
+    if (cost != 0 && !HasRoom(cost, *call)) return;
+    if (!WriteAndReadLater(context_, request, call)) Write(CommandKind::kTxn, bytes, std::move(call));
     return;
   }
   const kvsm::Asker asker = context_.access.Of(*call);

@@ -115,6 +115,25 @@ TEST_F(KvServiceTest, TheLongReplyOfAWriteIsCopiedInSlices) {
   EXPECT_EQ(erased.prev_kvs_size(), kKeys);
 }
 
+TEST_F(KvServiceTest, OnlyTheNodeThatWasAskedReadsTheLongRangeOfAWrite) {
+  Begin();
+  constexpr int kKeys = 5000;
+  for (int i = 0; i < kKeys; ++i) ASSERT_TRUE(Put(leader, "k" + std::to_string(i), "old").ok());
+  etcdserverpb::TxnRequest txn;
+  auto& range = *txn.add_success()->mutable_request_range();
+  range.set_key("k");
+  range.set_range_end("l");
+  txn.add_success()->mutable_request_put()->set_key("k0");
+  const uint64_t before = cluster->keys(leader).work().done();
+  etcdserverpb::TxnResponse response;
+  ASSERT_TRUE(cluster->Call(follower, "/etcdserverpb.KV/Txn", txn, &response).ok());
+  EXPECT_LT(cluster->keys(leader).work().done() - before, 100u);
+  ASSERT_EQ(response.responses_size(), 2);
+  ASSERT_EQ(response.responses(0).response_range().kvs_size(), kKeys);
+  EXPECT_EQ(response.responses(0).response_range().kvs(0).value(), "old");
+  EXPECT_EQ(Get(leader, "k0"), "");
+}
+
 TEST_F(KvServiceTest, RequestsThatAreNoneAreRefusedWithEtcdsErrors) {
   Begin(1);
   const struct {

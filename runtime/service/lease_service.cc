@@ -1,6 +1,7 @@
 #include "runtime/service/lease_service.h"
 
 #include <algorithm>
+#include <deque>
 #include <string>
 
 #include "kvsm/api/lease.pb.h"
@@ -14,6 +15,67 @@ namespace {
 
 // Of one command: more come with the next.
 constexpr size_t kKeptMax = 1000;
+
+// Requires: no command is half applied.
+void TellTimeToLive(ServiceContext& context, const etcdserverpb::LeaseTimeToLiveRequest& request,
+                    const std::shared_ptr<RpcCall>& call) {
+  using Response = etcdserverpb::LeaseTimeToLiveResponse;
+  const kvsm::Machine& keys = context.keys();
+  const kvsm::Lease* const lease = keys.FindLease(request.id());
+  Response response;
+  response.set_id(request.id());
+  response.set_ttl(-1);
+  if (lease != nullptr) {
+    // The leader knows the time better than its log.
+    const int64_t now = std::max(keys.log_millis(), context.lease_clock.Millis());
+    response.set_ttl(std::max<int64_t>(0, (lease->deadline_millis - now) / 1000));
+    response.set_grantedttl(lease->ttl_seconds);
+  }
+  if (lease == nullptr || !request.keys()) return call->Reply(context.Headed(keys.revision(), response));
+  const kvsm::Error denied = keys.auth().MayReadAll(context.access.Of(*call), lease->keys);
+  if (denied != kvsm::Error::kNone) return Refuse(*call, denied);
+  kvsm::Encoded body;
+  response.AppendToString(&body.End());
+  const auto reader = std::make_shared<kvsm::LeaseKeys>(keys.leases(), request.id());
+  context.turns.Later([=, &context, &keys, revision = keys.revision()](const kvsm::Slice& slice) mutable {
+    if (call->ended()) return false;
+    if (reader->is_lost()) {
+      context.WhenWhole([=, &context] { TellTimeToLive(context, request, call); });
+      return false;
+    }
+    const auto add = [&body](std::string_view key) { body.AppendField(Response::kKeysFieldNumber, key); };
+    if (reader->Read(slice, keys.work(), add)) return true;
+    context.Reply(*call, revision, std::move(body));
+    return false;
+  });
+}
+
+// The same. Only their ids are copied at once, eight bytes each.
+void TellLeases(ServiceContext& context, const std::shared_ptr<RpcCall>& call) {
+  const kvsm::Machine& keys = context.keys();
+  // As in etcd, a lease of closed keys is as closed as they are, and the list is whole or refused.
+  if (const kvsm::Asker asker = context.access.Of(*call); keys.auth().IsRoot(asker) != kvsm::Error::kNone) {
+    for (const auto& [id, lease] : keys.leases().all()) {
+      const kvsm::Error denied = keys.auth().MayReadAll(asker, lease.keys);
+      if (denied != kvsm::Error::kNone) return Refuse(*call, denied);
+    }
+  }
+  // The one that ends first comes first.
+  std::deque<kvsm::LeaseId> ids;
+  for (const auto& [deadline, id] : keys.leases().by_deadline()) ids.push_back(id);
+  context.turns.Later([&context, &keys, call, revision = keys.revision(), ids = std::move(ids),
+                       body = kvsm::Encoded()](const kvsm::Slice& slice) mutable {
+    if (call->ended()) return false;
+    for (etcdserverpb::LeaseStatus lease; !ids.empty(); ids.pop_front()) {
+      if (slice.is_over()) return true;
+      keys.work().Spend(1);
+      lease.set_id(ids.front());
+      body.AppendField(etcdserverpb::LeaseLeasesResponse::kLeasesFieldNumber, lease.SerializeAsString());
+    }
+    context.Reply(*call, revision, std::move(body));
+    return false;
+  });
+}
 
 }  // namespace
 
@@ -76,29 +138,7 @@ void LeaseService::Revoke(std::string_view bytes, Call call) {
 void LeaseService::TimeToLive(std::string_view bytes, Call call) {
   etcdserverpb::LeaseTimeToLiveRequest request;
   if (!ParseRequest(bytes, request, *call)) return;
-  const auto answer = [this, call, request] {
-    const kvsm::Machine& keys = context_.keys();
-    const kvsm::Asker asker = context_.access.Of(*call);
-    etcdserverpb::LeaseTimeToLiveResponse response;
-    response.set_id(request.id());
-    const kvsm::Lease* const lease = keys.FindLease(request.id());
-    if (lease != nullptr && request.keys()) {
-      const kvsm::Error denied = keys.auth().MayReadAll(asker, lease->keys);
-      if (denied != kvsm::Error::kNone) return Refuse(*call, denied);
-    }
-    if (lease == nullptr) {
-      response.set_ttl(-1);
-    } else {
-      // The leader knows the time better than its log.
-      const int64_t now = std::max(keys.log_millis(), context_.lease_clock.Millis());
-      response.set_ttl(std::max<int64_t>(0, (lease->deadline_millis - now) / 1000));
-      response.set_grantedttl(lease->ttl_seconds);
-      if (request.keys()) {
-        for (const std::string& key : lease->keys) response.add_keys(key);
-      }
-    }
-    call->Reply(context_.Headed(keys.revision(), response));
-  };
+  const auto answer = [this, call, request] { TellTimeToLive(context_, request, call); };
   context_.reads.Await([this, call, answer](const RpcStatus& status) {
     if (!status.ok()) return call->Finish(status);
     context_.WhenWhole(answer);
@@ -108,19 +148,7 @@ void LeaseService::TimeToLive(std::string_view bytes, Call call) {
 void LeaseService::List(std::string_view bytes, Call call) {
   etcdserverpb::LeaseLeasesRequest request;
   if (!ParseRequest(bytes, request, *call)) return;
-  const auto answer = [this, call] {
-    const kvsm::Machine& keys = context_.keys();
-    const kvsm::Asker asker = context_.access.Of(*call);
-    // As in etcd, a lease of closed keys is as closed as they are, and the list is whole or refused.
-    for (const auto& [id, lease] : keys.leases().all()) {
-      const kvsm::Error denied = keys.auth().MayReadAll(asker, lease.keys);
-      if (denied != kvsm::Error::kNone) return Refuse(*call, denied);
-    }
-    // The one that ends first comes first.
-    etcdserverpb::LeaseLeasesResponse response;
-    for (const auto& [deadline, id] : keys.leases().by_deadline()) response.add_leases()->set_id(id);
-    call->Reply(context_.Headed(keys.revision(), response));
-  };
+  const auto answer = [this, call] { TellLeases(context_, call); };
   context_.reads.Await([this, call, answer](const RpcStatus& status) {
     if (!status.ok()) return call->Finish(status);
     context_.WhenWhole(answer);

@@ -19,6 +19,7 @@ namespace {
 using kvsm::CommandKind;
 using kvsm::Error;
 
+constexpr int64_t kDefragmentMicros = 10'000;  // Between two looks.
 constexpr uint64_t kBackupBlockBytes = 512;  // etcd's clients want whole ones before the digest.
 constexpr size_t kBlobBytes = 32 << 10;
 constexpr size_t kUnsentBytesMax = 1 << 20;
@@ -66,14 +67,13 @@ void MaintenanceService::Alarm(std::string_view bytes, Call call) {
 
 // Nothing is fragmented: what compaction has let go is freed as time goes by. Who asks waits until all of it is.
 void MaintenanceService::Defragment(std::string_view, Call call) {
-  context_.turns.Later([this, call = std::move(call)](const kvsm::Slice& slice) {
-    while (!slice.is_over()) {
-      if (context_.machine.state()->Collect(slice.left())) continue;
-      call->Reply(context_.Headed(context_.keys().revision(), std::string_view()));
-      return false;
-    }
-    return true;
-  });
+  if (call->ended()) return;
+  // It waits for the collector, which goes at its own pace.
+  if (context_.machine.state()->Collect(1)) {
+    context_.scheduler.RunAfter(kDefragmentMicros, [this, call = std::move(call)] { Defragment({}, call); });
+    return;
+  }
+  call->Reply(context_.Headed(context_.keys().revision(), std::string_view()));
 }
 
 // ---- Hashes.
@@ -167,21 +167,25 @@ class MaintenanceService::SnapshotStream final : public RpcStream {
   }
   // As much as the client takes; the rest when it has taken that.
   void Pump() {
-    while (!ended_ && source_ != nullptr && call_->unsent_bytes() < kUnsentBytesMax) {
-      if (source_->Seek()) {
-        context_.scheduler.RunAfter(0, lifetime_.Guard([this] { Pump(); }));
-        return;
-      }
-      const auto read = source_->Read(kBlobBytes);
-      if (!read.ok()) return Refuse({RpcCode::kInternal, std::string(read.status().message())});
-      if (read->empty()) return End();
-      Sum(*read);
-      for (size_t at = 0; at < read->size(); at += kBlobBytes) {
-        const std::string piece = read->substr(at, kBlobBytes);
-        // How much is left is an estimate: what is sent is encoded differently from what is kept.
-        remaining_ = std::max<uint64_t>(1, remaining_ - std::min<uint64_t>(remaining_, piece.size()));
-        SendPiece(piece, remaining_);
-      }
+    if (!MaySend() || std::exchange(is_pumping_, true)) return;
+    context_.turns.Later([this, alive = lifetime_.alive(), &work = context_.keys().work()](const kvsm::Slice&) {
+      if (*alive && MaySend()) SendSome(work);
+      return *alive && (is_pumping_ = MaySend());
+    });
+  }
+  bool MaySend() const { return !ended_ && source_ != nullptr && call_->unsent_bytes() < kUnsentBytesMax; }
+  void SendSome(kvsm::Work& work) {
+    if (source_->Seek()) return;
+    const auto read = source_->Read(kBlobBytes);
+    if (!read.ok()) return Refuse({RpcCode::kInternal, std::string(read.status().message())});
+    if (read->empty()) return End();
+    work.SpendBytes(read->size());
+    Sum(*read);
+    for (size_t at = 0; at < read->size(); at += kBlobBytes) {
+      const std::string piece = read->substr(at, kBlobBytes);
+      // How much is left is an estimate: what is sent is encoded differently from what is kept.
+      remaining_ = std::max<uint64_t>(1, remaining_ - std::min<uint64_t>(remaining_, piece.size()));
+      SendPiece(piece, remaining_);
     }
   }
   void SendPiece(const std::string& piece, uint64_t remaining) {
@@ -223,6 +227,7 @@ class MaintenanceService::SnapshotStream final : public RpcStream {
   uint64_t remaining_ = 0;
   uint64_t sent_ = 0;
   bool is_asked_ = false;
+  bool is_pumping_ = false;
   bool ended_ = false;
   Lifetime lifetime_;
 };

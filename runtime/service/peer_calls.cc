@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "kvsm/varint.h"
+#include "kvsm/fields.h"
 #include "runtime/service/peer_request.pb.h"
 
 namespace lockstep::runtime {
@@ -10,37 +10,29 @@ namespace {
 
 // A reply's body may hold a million keys, which protobuf would copy at once. It is the last field, so it is put behind
 // the others, and taken from there, as it is.
-constexpr uint64_t kVarint = 0;  // The lowest three bits of a field's tag.
-constexpr uint64_t kBytes = 2;
-constexpr uint64_t kReplyTag = proto::PeerMessage::kReplyFieldNumber << 3 | kBytes;
-constexpr uint64_t kBodyTag = proto::PeerReply::kBodyFieldNumber << 3 | kBytes;
+constexpr int kReply = proto::PeerMessage::kReplyFieldNumber;
+constexpr int kBody = proto::PeerReply::kBodyFieldNumber;
 
 // All that a PeerMessage with this reply has before the bytes of the body.
 std::string EncodeHead(const proto::PeerReply& reply, size_t body_bytes) {
   std::string fields = reply.SerializeAsString();
-  kvsm::AppendVarint(fields, kBodyTag);
-  kvsm::AppendVarint(fields, body_bytes);
+  kvsm::AppendFieldHead(fields, kBody, body_bytes);
   std::string head;
-  kvsm::AppendVarint(head, kReplyTag);
-  kvsm::AppendVarint(head, fields.size() + body_bytes);
+  kvsm::AppendFieldHead(head, kReply, fields.size() + body_bytes);
   return head + fields;
 }
 
 // The body of `message`, with the other fields in `reply`. Nothing, unless it is a reply that ends with its body.
 std::optional<SharedBytes> SplitReply(const SharedBytes& message, proto::PeerReply& reply) {
   std::string_view left = message.view();
-  uint64_t tag = 0;
-  uint64_t number = 0;  // The field's value, or its length.
-  const auto take_field = [&] { return kvsm::TakeVarint(left, tag) && kvsm::TakeVarint(left, number); };
-  if (!take_field() || tag != kReplyTag || number != left.size()) return std::nullopt;
+  kvsm::Field field;
+  if (!kvsm::TakeField(left, field) || field.number != kReply || !left.empty()) return std::nullopt;
+  left = field.bytes;
   const char* const begin = left.data();
-  for (const char* end = begin; take_field(); end = left.data()) {
-    if (tag % 8 == kVarint) continue;
-    if (tag % 8 != kBytes || number > left.size()) break;
-    if (tag == kBodyTag && number == left.size() && reply.ParseFromArray(begin, static_cast<int>(end - begin))) {
-      return message.Part(message.size() - number, number);
+  for (const char* end = begin; kvsm::TakeField(left, field); end = left.data()) {
+    if (field.number == kBody && left.empty() && reply.ParseFromArray(begin, static_cast<int>(end - begin))) {
+      return message.Part(message.size() - field.bytes.size(), field.bytes.size());
     }
-    left.remove_prefix(number);
   }
   return std::nullopt;
 }

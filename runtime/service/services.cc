@@ -1,5 +1,6 @@
 #include "runtime/service/services.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -17,7 +18,12 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr int64_t kCollectMicros = 1000;
+// The collector rests between its steps; while commands are applied, several times as long as a step takes.
+constexpr int64_t kCollectMicros = 1000;  // Before its first one.
+constexpr int64_t kRestMicrosMin = 400;
+constexpr int64_t kRestMicrosMax = 20'000;
+constexpr int64_t kBusyMicros = 20'000;  // After a command.
+constexpr int64_t kRestPerStep = 5;
 
 }  // namespace
 
@@ -53,12 +59,15 @@ struct Services::Parts {
   uint64_t members_told = 0;  // Of kvsm::Members::changes.
   // The state, and kvsm::Auth::changes.
   std::pair<uint64_t, uint64_t> auth_told;
+  bool has_applied = false;    // Since the collector's last step.
+  int64_t applied_micros = 0;  // When it last saw that.
   Timer collect;  // Of what compaction has set free, while nothing else does.
   Timer tell_members;
 };
 
 void Services::Parts::OnApplied() {
   hub.OnApplied();
+  has_applied = true;
   if (!collect.is_set()) collect.Set(kCollectMicros, [this] { Collect(); });
   const std::pair<uint64_t, uint64_t> auth(context.machine.restores(), context.keys().auth().changes());
   if (std::exchange(auth_told, auth) != auth) watch.OnAuthChanged();
@@ -72,7 +81,12 @@ void Services::Parts::OnApplied() {
 }
 
 void Services::Parts::Collect() {
-  if (context.machine.Collect()) collect.Set(kCollectMicros, [this] { Collect(); });
+  const int64_t begun = context.clock.ReadMonotonic().micros;
+  if (!context.machine.Collect()) return;
+  const int64_t took = context.clock.ReadMonotonic().micros - begun;
+  if (std::exchange(has_applied, false)) applied_micros = begun;
+  const int64_t rest = begun - applied_micros < kBusyMicros ? kRestPerStep * took : 0;
+  collect.Set(std::clamp(rest, kRestMicrosMin, kRestMicrosMax), [this] { Collect(); });
 }
 
 Services::Services(Clock& clock, Scheduler& scheduler, KvMachine& machine, const ServiceOptions& options)

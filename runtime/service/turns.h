@@ -3,6 +3,9 @@
 //     turn 1   a b c.      a and b are short, and answered at once; c is long, or came when the turn's part was used up
 //     turn 2   c.          all that waits shares one slice a turn, so that votes, heartbeats and the log wait for that
 //     turn 3   .c d.       and not for whatever clients ask
+//
+// A write takes several turns, and would wait for a slice in each. So while other clients are served, work that has
+// proved long rests after each slice.
 #ifndef LOCKSTEP_RUNTIME_SERVICE_TURNS_H_
 #define LOCKSTEP_RUNTIME_SERVICE_TURNS_H_
 
@@ -20,24 +23,38 @@ namespace lockstep::runtime {
 
 class Turns {
  public:
+  // Work is long once it has had so many slices.
+  static constexpr int kLongSlices = 8;
+
   Turns(Scheduler& scheduler, const KvMachine& machine) : machine_(machine), next_turn_(scheduler), go_on_(scheduler) {}
 
   // What may still be done in this turn, by whoever asks. It lasts as long as the turn.
   const kvsm::Slice& Now();
   // Goes on until the slice is over; true: there is more to do.
   using Step = std::function<bool(const kvsm::Slice& slice)>;
-  // Runs `step` in later turns, as often as it takes.
+  // Runs `step` in later turns, as often as it takes. The state that there is now outlives it, and its slices count
+  // that state's work, also when a snapshot has taken its place.
   void Later(Step step);
 
   size_t waiting() const { return waiting_.size(); }
 
  private:
+  struct Waiting {
+    std::shared_ptr<kvsm::Machine> counted;
+    Step step;
+    int slices = 0;  // That it has had.
+  };
+
   void GoOn();
+  int64_t RestMicros();
 
   const KvMachine& machine_;
   std::shared_ptr<kvsm::Machine> counted_;  // Whose work `now_` counts.
   std::optional<kvsm::Slice> now_;
-  std::deque<Step> waiting_;
+  std::deque<Waiting> waiting_;
+  size_t long_ = 0;              // Of those that wait.
+  kvsm::Revision revision_ = 0;  // After the last slice.
+  int rests_left_ = 0;           // Until nobody else counts as being served.
   Timer next_turn_;
   Timer go_on_;
 };

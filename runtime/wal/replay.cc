@@ -310,7 +310,9 @@ std::string SegmentName(uint32_t segment) {
   return absl::StrCat(std::string(kSegmentPrefix), absl::Hex(segment, absl::kZeroPad16));
 }
 
-std::string SpareName(uint32_t number) { return absl::StrFormat("%s%016x", std::string(kSparePrefix), number); }
+std::string SpareName(uint32_t number) {
+  return absl::StrCat(std::string(kSparePrefix), absl::Hex(number, absl::kZeroPad16));
+}
 
 absl::StatusOr<Replayed> ReplayLog(Files& files, const std::string& directory, const LogIdentity& identity) {
   return Replayer(files, directory, identity).Run();

@@ -246,6 +246,7 @@ void KeyClients::SendTxn(uint32_t number, const TxnRequest& request, bool plain)
   calls_.Open(number, OperationKind::kWrite, absl::StrCat("txn ", request.ShortDebugString()));
   const uint32_t server = calls_.ChooseServer();
   if (plain) plain = plain_.Txn(number, request);
+  judge_.Expect(request);
   const Asked asked = judge_.Ask(server, request.SerializeAsString(), true);
   calls_.Call(number, server, "/etcdserverpb.KV/Txn", asked.request, calls_.Patience(),
               [=, this](const CallOutcome& outcome) {

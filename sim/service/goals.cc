@@ -10,6 +10,7 @@ constexpr const char* kNames[] = {
     "range",
     "range of the past",
     "range in parts",
+    "range of a write, deferred",
     "serializable read",
     "serializable read behind",
     "delete",

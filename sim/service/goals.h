@@ -13,6 +13,7 @@ enum class ServiceGoal : uint8_t {
   kRange,
   kRangeInThePast,
   kRangeInParts,
+  kDeferredRange,
   kSerializable,
   kSerializableBehind,  // Older than what is committed.
   kDeleted,

@@ -106,6 +106,7 @@ class Judge {
   // A write was refused: there is no room, by the server's count or by an alarm in the log; it is larger than this.
   void NoRoom(const Asked& asked, kvsm::CommandKind kind);
   void TooLarge(const Asked& asked, uint64_t bytes_max);
+  void Expect(const etcdserverpb::TxnRequest& request) { ledger_.Expect(request); }
   // A turn of this server ends with a command that is applied in part.
   void IsHalfway(uint32_t server);
   // A request of its own certainly was not done; may have been done.
@@ -202,11 +203,11 @@ void Judge::Wrote(const Asked& asked, kvsm::CommandKind kind, Response response)
   const Ledger::Entry* const entry = Claim(asked, kind, [&](const Ledger::Entry& candidate) {
     if (candidate.error != kvsm::Error::kNone || candidate.revision != revision) return false;
     if (kind != kvsm::CommandKind::kLeaseGrant && candidate.body != asked.request) return false;
-    const std::string_view body = kvsm::DecodeReply(candidate.reply)->body;
     Response expected;
-    expected.ParseFromArray(body.data(), static_cast<int>(body.size()));
+    expected.ParseFromString(candidate.response);
     return expected.SerializeAsString() == told;
   });
+  if (entry != nullptr && entry->is_deferred) Reached(ServiceGoal::kDeferredRange);
   if (entry == nullptr) {
     Fail("LogOrderProp", "a write was answered at revision " + std::to_string(revision) +
                              ", and no such command with that reply lies in the log behind what was answered before (" +

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "kvsm/api/lease.pb.h"
 #include "kvsm/command.pb.h"
+#include "kvsm/deferred_ranges.h"
 
 namespace lockstep::sim {
 namespace {
@@ -22,6 +23,11 @@ Message Read(std::string_view bytes) {
 }
 
 }  // namespace
+
+void Ledger::Expect(const etcdserverpb::TxnRequest& request) {
+  if (kvsm::DeferrableRanges(request).empty()) return;
+  asked_as_[kvsm::WithCounts(request).SerializeAsString()] = request.SerializeAsString();
+}
 
 std::string Ledger::Apply(Index index, Term term, std::string_view command, std::string_view reply, int64_t now) {
   just_expired_.clear();
@@ -53,11 +59,21 @@ std::string Ledger::Apply(Index index, Term term, std::string_view command, std:
   entry.reply.assign(reply);
   const auto told = kvsm::DecodeReply(reply);
   entry.error = told->error;
+  entry.response = told->body;
+  if (const auto asked = asked_as_.find(entry.body); entry.kind == CommandKind::kTxn && asked != asked_as_.end()) {
+    entry.is_deferred = true;
+    entry.body = asked->second;
+  }
   const bool compacts = entry.error == Error::kNone && entry.kind == CommandKind::kCompact;
   if (compacts || entry.error != Error::kNone) {
     // To the archive only the time goes on.
     const int64_t millis = decoded.has_value() ? decoded->log_millis : 0;
     archive_.Apply(kvsm::EncodeCommand(CommandKind::kAlarm, millis, ""));
+  } else if (entry.is_deferred) {
+    // The archive takes it as it was asked, and so tells what the client must hear.
+    const std::string whole =
+        archive_.Apply(std::string(command.substr(0, command.size() - decoded->body.size())) + entry.body);
+    entry.response = kvsm::DecodeReply(whole)->body;
   } else {
     archive_.Apply(command);
   }

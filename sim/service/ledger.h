@@ -42,6 +42,8 @@ class Ledger {
     std::string reply;  // Whole, as machines give it.
     kvsm::Error error = kvsm::Error::kNone;
     int64_t revision = 0;  // Of the state after it.
+    bool is_deferred = false;  // Of a transaction: `body` and `response` have ranges where the log has counts.
+    std::string response;      // What its client is to be told, if it succeeded.
     bool claimed = false;  // A client has been told of it.
   };
   // From when to when a lease was there.
@@ -55,6 +57,8 @@ class Ledger {
   // The members, by id.
   using Table = std::map<uint64_t, etcdserverpb::Member>;
 
+  // A client asks for this, and its server may log it without its long ranges (kvsm/deferred_ranges.h).
+  void Expect(const etcdserverpb::TxnRequest& request);
   // A node has applied this, and replied so. Returns what is wrong with that; empty: nothing.
   std::string Apply(Index index, Term term, std::string_view command, std::string_view reply, int64_t now);
 
@@ -122,6 +126,7 @@ class Ledger {
   kvsm::model::Model model_;
   kvsm::model::Model archive_;  // Never compacted.
   std::vector<Entry> entries_;
+  std::map<std::string, std::string> asked_as_;  // Transactions, by what they are with counts.
   std::map<int64_t, size_t> first_{{1, 0}};  // Positions, by the revision that begins there.
   std::map<size_t, int64_t> compactions_;    // By position.
   std::vector<Change> changes_;

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # ./run bench long: how much one client's large requests slow down another client: p99 beside that of quiet times.
 #
-#   long.sh [--keys=N] [--watches=N] [--seconds=N] [--only=range,count,sorted,txn,watches,lease,delete,compact]
-#           [--storage-engine=disk]
+#   long.sh [--keys=N] [--watches=N] [--seconds=N] [--storage-engine=disk]
+#           [--only=range,count,sorted,txn,json,hash,snapshot,history,ttl,watches,lease,delete,compact,emptied]
 #
 # LOCKSTEPD names the program. Three members on loopback; a million keys and 100,000 watches if nothing else is said. Needs Go
 # and Debian's golang-etcd-server-dev.

@@ -1,6 +1,6 @@
 // Long measures what one client's large requests cost another one, who puts a small key again and again. One line comes out
 // for each kind of request: the puts' p50, p99 and longest in milliseconds while it went on, the p99 as a multiple of what it
-// was before, and how many elections there were.
+// was before, how many elections there were, and how many turns of the members' threads took more than 20 ms.
 //
 //	long -endpoints A,B,C [-keys N] [-watches N] [-seconds N] [-only range,delete,...]
 package main
@@ -12,9 +12,12 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"net/http"
 	"os"
 	"os/exec"
+	"regexp"
 	"sort"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -28,7 +31,7 @@ var (
 	keys      = flag.Int("keys", 1000000, "that large requests are about")
 	watches   = flag.Int("watches", 100000, "made at once")
 	seconds   = flag.Float64("seconds", 5, "of quiet, and at least of each kind of request")
-	only      = flag.String("only", "range,count,sorted,txn,watches,delete,compact,lease", "kinds of requests")
+	only      = flag.String("only", "", "kinds of requests, by commas; none: all")
 	isPutter  = flag.Bool("putter", false, "be the client who puts; this program starts it by itself")
 )
 
@@ -61,6 +64,46 @@ func term(client *clientv3.Client) uint64 {
 		}
 	}
 	return latest
+}
+
+// body is that of a response over HTTP.
+func body(response *http.Response, err error) io.ReadCloser {
+	check(err)
+	if response.StatusCode != http.StatusOK {
+		check(fmt.Errorf("%s: %s", response.Request.URL, response.Status))
+	}
+	return response.Body
+}
+
+func url(endpoint, path string) string {
+	return "http://" + strings.TrimPrefix(endpoint, "http://") + path
+}
+
+func discard(all io.ReadCloser, err error) error {
+	if err == nil {
+		defer all.Close()
+		_, err = io.Copy(io.Discard, all)
+	}
+	return err
+}
+
+// longTurns is their number so far, of all members together.
+func longTurns() (sum int) {
+	for _, endpoint := range where {
+		page := body(http.Get(url(endpoint, "/metrics")))
+		text, err := io.ReadAll(page)
+		check(discard(page, err))
+		if found := regexp.MustCompile(`\nlockstep_turns_long_total (\d+)`).FindSubmatch(text); found != nil {
+			count, err := strconv.Atoi(string(found[1]))
+			check(err)
+			sum += count
+		}
+	}
+	return sum
+}
+
+func isWanted(name string) bool {
+	return *only == "" || strings.Contains(","+*only+",", ","+name+",")
 }
 
 // fill puts `keys` keys below prefix, a hundred at a time.
@@ -194,7 +237,7 @@ func main() {
 	}
 	fill(other, "many", *keys, 0)
 	lease := clientv3.LeaseID(0)
-	if strings.Contains(*only, "lease") {
+	if isWanted("lease") || isWanted("ttl") {
 		granted, err := other.Grant(ctx, 3600)
 		check(err)
 		lease = granted.ID
@@ -203,6 +246,12 @@ func main() {
 	status, err := other.Get(ctx, "many")
 	check(err)
 	revision := status.Header.Revision - 1
+	compact := func() {
+		now, err := other.Get(ctx, "many")
+		check(err)
+		_, err = other.Compact(ctx, now.Header.Revision)
+		check(err)
+	}
 	works := []struct {
 		name string
 		work func()
@@ -216,6 +265,31 @@ func main() {
 				clientv3.OpPut("other", value)).Commit()
 			return err
 		})},
+		{"json", repeated(func() error {
+			const many = `{"key":"bWFueQ==","range_end":"bWFueg=="}`
+			return discard(body(http.Post(url(where[0], "/v3/kv/range"), "application/json", strings.NewReader(many))), nil)
+		})},
+		{"hash", repeated(func() error {
+			_, err := other.HashKV(ctx, where[0], 0)
+			return err
+		})},
+		{"snapshot", repeated(func() error { return discard(other.Snapshot(ctx)) })},
+		{"history", func() {
+			watching, stop := context.WithCancel(ctx)
+			defer stop()
+			events := other.Watch(watching, "many", clientv3.WithPrefix(), clientv3.WithRev(1))
+			for seen := 0; seen < *keys; {
+				response, open := <-events
+				if !open {
+					check(fmt.Errorf("the watch ended after %d events", seen))
+				}
+				seen += len(response.Events)
+			}
+		}},
+		{"ttl", repeated(func() error {
+			_, err := other.TimeToLive(ctx, lease, clientv3.WithAttachedKeys())
+			return err
+		})},
 		{"watches", func() { watchAll(other, *watches) }},
 		{"lease", func() {
 			if _, err := other.Revoke(ctx, lease); err != nil {
@@ -227,24 +301,24 @@ func main() {
 				fmt.Fprintln(os.Stderr, "long: deleted, and told:", err)
 			}
 		}},
-		{"compact", func() {
-			now, err := other.Get(ctx, "many")
+		{"compact", compact},
+		{"emptied", func() {
+			_, err := other.Defragment(ctx, where[0])
 			check(err)
-			_, err = other.Compact(ctx, now.Header.Revision)
-			check(err)
+			repeated(get())()
 		}},
 	}
 	usual := 0.0
 	for _, w := range works {
-		if w.name != "quiet" && !strings.Contains(","+*only+",", ","+w.name+",") {
+		if w.name != "quiet" && !isWanted(w.name) {
 			continue
 		}
-		before := term(other)
+		before, turns := term(other), longTurns()
 		took, failed := during(w.work)
 		if usual == 0 {
 			usual = at(took, 0.99)
 		}
-		fmt.Printf("work=%s puts=%d failed=%d p50_ms=%.2f p99_ms=%.2f max_ms=%.1f p99_ratio=%.2f elections=%d\n", w.name,
-			len(took), failed, at(took, 0.5), at(took, 0.99), at(took, 1), at(took, 0.99)/usual, term(other)-before)
+		fmt.Printf("work=%s puts=%d failed=%d p50_ms=%.2f p99_ms=%.2f max_ms=%.1f p99_ratio=%.2f elections=%d long_turns=%d\n", w.name,
+			len(took), failed, at(took, 0.5), at(took, 0.99), at(took, 1), at(took, 0.99)/usual, term(other)-before, longTurns()-turns)
 	}
 }

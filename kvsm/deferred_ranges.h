@@ -1,0 +1,62 @@
+// Deferred ranges: long reads of a transaction that also writes, taken out of the log's order.
+//
+//     asked:    get [a, z)     put k         In the log a million keys would be read by every member, while all later
+//     logged:   count [a, z)   put k         writes wait. A count is short, needs the same permission, and tells at
+//     later:    get [a, z) as of the count   which revision the member that was asked is to read the keys.
+//
+// A revision shows the state before a transaction or after it, nothing in between. So a range is deferred only if no
+// write comes before it, or none behind it touches its keys.
+#ifndef LOCKSTEP_KVSM_DEFERRED_RANGES_H_
+#define LOCKSTEP_KVSM_DEFERRED_RANGES_H_
+
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "kvsm/api/kv.pb.h"
+#include "kvsm/encoded.h"
+#include "kvsm/machine.h"
+#include "kvsm/query.h"
+
+namespace lockstep::kvsm {
+
+// Those of both branches that may be long, and can be deferred.
+std::vector<KeyRange> DeferrableRanges(const etcdserverpb::TxnRequest& request);
+// `request` with a count in the place of each of them.
+etcdserverpb::TxnRequest WithCounts(etcdserverpb::TxnRequest request);
+
+// Makes the response to a write from the body of its reply, in slices.
+class WriteResponse {
+ public:
+  // A copy of `body`. What the arguments refer to outlives it.
+  explicit WriteResponse(std::string_view body) : parts_{{body}} {}
+  // `body` answers WithCounts(request); the response answers `request`.
+  WriteResponse(std::string_view body, const etcdserverpb::TxnRequest& request);
+
+  // The earliest at which keys are still to be read; kNewest: none are.
+  Revision first_revision() const;
+  // Goes on until `slice` is over; true: there is more to do. Requires: `machine` is the same each time, has applied
+  // the write, and keeps first_revision().
+  bool Step(const std::shared_ptr<Machine>& machine, const Slice& slice);
+  // Once it has ended. But for the header.
+  Encoded Take() { return std::move(response_); }
+
+ private:
+  // Bytes to be copied, or a range to be read.
+  struct Part {
+    std::string_view bytes;
+    const etcdserverpb::RangeRequest* range = nullptr;
+    Revision revision = kNewest;
+  };
+
+  std::deque<Part> parts_;
+  std::optional<Query> query_;  // Of the first one.
+  Encoded response_;
+};
+
+}  // namespace lockstep::kvsm
+
+#endif  // LOCKSTEP_KVSM_DEFERRED_RANGES_H_

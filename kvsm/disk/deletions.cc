@@ -1,0 +1,146 @@
+// How the engine on disk deletes ranges: key by key, or whole stretches by tombstones (tombstones.h).
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "core/check.h"
+#include "kvsm/disk/disk_engine.h"
+
+namespace lockstep::kvsm {
+namespace {
+
+// Each step of an expansion looks for its place in the files. That is worth it for this part of a slice or more.
+constexpr uint64_t kExpansionsPerSlice = 32;
+
+}  // namespace
+
+bool DiskEngine::DeleteSome(const KeyRange& range, Revision revision, uint32_t& sub, const Slice& slice, Visitor before,
+                            std::string& next) {
+  std::string from(range.begin);
+  while (range.Contains(from)) {
+    if (slice.is_over()) {
+      next = std::move(from);
+      return true;
+    }
+    if (range.kind == KeyRange::Kind::kOne) {
+      VersionView found;
+      if (!LookUp(from, kNewest, range.wants_values, found)) break;
+      before(found);
+      Append({from, {}, 0, revision, 0, 0, sub++});
+      break;
+    }
+    work().Spend(1);
+    const KeyCounts::Place place = counts_.Find(from);
+    const KeyCounts::Stretch& stretch = counts_[place];
+    const Tombstone whole{stretch.first, counts_.EndOf(place), revision, sub,
+                          sub + static_cast<uint32_t>(stretch.count)};
+    const bool reaches_end = range.kind == KeyRange::Kind::kFrom || (!whole.end.empty() && whole.end <= range.end);
+    const bool wants_each = range.wants_values || stretch.weight.leased > 0 || stretch.last_changed == revision;
+    if (stretch.count == 0) {
+      // Nothing is there.
+    } else if (from == whole.begin && reaches_end && !wants_each && !tombstones_.Overlap(whole)) {
+      DeleteStretch(place, whole);
+      sub = whole.end_sub;
+    } else {
+      const KeyRange part = reaches_end ? whole.From(from) : KeyRange::Between(from, range.end);
+      if (DeleteEach(part.WithValues(range.wants_values), revision, sub, slice, before, next)) return true;
+    }
+    if (whole.end.empty()) break;
+    from = whole.end;
+  }
+  return false;
+}
+
+bool DiskEngine::DeleteEach(const KeyRange& range, Revision revision, uint32_t& sub, const Slice& slice, Visitor before,
+                            std::string& next) {
+  Flush();
+  for (KeyCursor walk = KeysOf(range); !walk.is_over();) {
+    work().Spend(1);
+    if (VersionView found; walk.Find(kNewest, found)) {
+      work().Spend(1);
+      before(found);
+      const VersionView deletion{walk.key(), {}, 0, revision, 0, 0, sub++};
+      Measure(deletion);
+      MeasureReplaced(revision, WriteDeletion(walk, found, deletion));
+      counts_.Remove(walk.key(), revision);
+      counts_.Weigh(walk.key(), KeyWeight{} - WeightOf(found, walk.bytes_found()), revision);
+      WriteEarly();
+    }
+    walk.Next();
+    if (!walk.is_over() && slice.is_over()) {
+      next.assign(walk.key());
+      return true;
+    }
+  }
+  return false;
+}
+
+Predecessor DiskEngine::WriteDeletion(const KeyCursor& walk, const VersionView& found, const VersionView& deletion) {
+  // What there will be many of is not worth a place in the cache.
+  database_->keys_->Erase(walk.prefix());
+  turn_->holds_all = false;
+  const Predecessor before{true, {found.mod_revision, found.sub}, walk.bytes_found()};
+  WriteChange(walk.prefix(), deletion, before);
+  return before;
+}
+
+void DiskEngine::DeleteStretch(KeyCounts::Place place, const Tombstone& tombstone) {
+  const Revision revision = tombstone.revision;
+  const KeyWeight weight = counts_.RemoveAll(place, revision);
+  last_change_ = {revision, tombstone.end_sub - 1};
+  bytes_ += weight.deletion_bytes;
+  garbage_.BeginAt(revision);
+  garbage_.Summarize();
+  garbage_.AddOf(revision, {weight.bytes, weight.deletion_bytes});
+  tombstones_.Add(tombstone);
+  rows_.WriteOne(tombstone.RowName(), tombstone.ToRow());
+  WriteEarly();
+}
+
+bool DiskEngine::ScanTombstone(const Tombstone& tombstone, uint32_t first, Visitor visitor) const {
+  // Readers come back for more: they go on where the last one has stopped.
+  const bool goes_on =
+      scanned_.revision == tombstone.revision && scanned_.sub >= tombstone.sub && scanned_.sub <= first;
+  uint32_t sub = goes_on ? scanned_.sub : tombstone.sub;
+  for (KeyCursor walk = KeysOf(tombstone.From(goes_on ? scanned_key_ : tombstone.begin)); sub < tombstone.end_sub;
+       walk.Next()) {
+    LOCKSTEP_CHECK(!walk.is_over());
+    work().Spend(1);
+    if (VersionView found; !walk.Find(tombstone.revision - 1, found)) continue;
+    if (sub >= first && !visitor({walk.key(), {}, 0, tombstone.revision, 0, 0, sub})) {
+      scanned_ = {tombstone.revision, sub};
+      scanned_key_ = walk.key();
+      return false;
+    }
+    ++sub;
+  }
+  return true;
+}
+
+// The deletions and what is left of the tombstone are written in one piece.
+void DiskEngine::ExpandTombstone(size_t keys_max) {
+  expansion_owed_ += std::min<uint64_t>(keys_max, work().slice());
+  if (expansion_owed_ <= work().slice() / kExpansionsPerSlice) return;
+  const uint64_t enough = work().done() + std::exchange(expansion_owed_, 0);
+  if (!TryFlush()) return;
+  const Slice slice(work());
+  Tombstone left = tombstones_.TakeFirst();
+  KeyCursor walk = KeysOf(left.From(left.begin));
+  for (; left.sub < left.end_sub && work().done() < enough && !slice.is_over(); walk.Next()) {
+    LOCKSTEP_CHECK(!walk.is_over());
+    work().Spend(1);
+    if (VersionView found; walk.Find(left.revision - 1, found)) {
+      WriteDeletion(walk, found, {walk.key(), {}, 0, left.revision, 0, 0, left.sub++});
+    }
+  }
+  if (left.sub == left.end_sub) {
+    rows_.WriteOne(left.RowName(), {});
+  } else {
+    left.begin = walk.key();
+    rows_.WriteOne(left.RowName(), left.ToRow());
+    tombstones_.Add(std::move(left));
+  }
+  TryFlush();
+}
+
+}  // namespace lockstep::kvsm

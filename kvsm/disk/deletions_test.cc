@@ -1,0 +1,257 @@
+// Ranges that are deleted by tombstones, and turns with very many rows, against a machine in memory.
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <random>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "kvsm/disk/database.h"
+#include "kvsm/image.h"
+#include "kvsm/machine.h"
+#include "kvsm/testing/engines.h"
+#include "kvsm/varint.h"
+
+namespace lockstep::kvsm {
+namespace {
+
+constexpr LeaseId kLease = 7;
+
+std::string Name(int key) { return "key" + std::to_string(100'000 + key); }
+
+std::string Rest(Image& image) {
+  std::string bytes;
+  for (std::string piece = image.Read(300); !piece.empty(); piece = image.Read(300)) bytes += piece;
+  return bytes;
+}
+
+std::string ImageOf(const std::shared_ptr<Machine>& machine) {
+  Image image(machine);
+  return Rest(image);
+}
+
+etcdserverpb::TxnRequest Puts(int first, int end, LeaseId lease = 0, const std::string& value = "value") {
+  etcdserverpb::TxnRequest txn;
+  for (int key = first; key < end; ++key) {
+    etcdserverpb::PutRequest& put = *txn.add_success()->mutable_request_put();
+    put.set_key(Name(key));
+    put.set_value(value);
+    put.set_lease(lease);
+  }
+  return txn;
+}
+
+// No `end`: all from `first` on.
+etcdserverpb::TxnRequest Deletion(int first, int end = 0) {
+  etcdserverpb::TxnRequest txn;
+  etcdserverpb::DeleteRangeRequest& deletion = *txn.add_success()->mutable_request_delete_range();
+  deletion.set_key(Name(first));
+  deletion.set_range_end(end == 0 ? std::string(1, '\0') : Name(end));
+  return txn;
+}
+
+class DeletionsTest : public testing::Test {
+ protected:
+  void SetUp() override { Begin(); }
+  void Begin() {
+    machine = nullptr;
+    files_ = MakeFilesInMemory();
+    Open();
+    machine = std::make_shared<Machine>(database_->MakeEngine());
+    witness = std::make_shared<Machine>(MakeEngine(EngineKind::kMemory));
+    etcdserverpb::LeaseGrantRequest grant;
+    grant.set_id(kLease);
+    Apply(grant, CommandKind::kLeaseGrant);
+  }
+  // What is written is there afterwards, whether its turn has ended or not.
+  void Crash() {
+    LOCKSTEP_CHECK(database_->Sync()().ok());
+    machine = nullptr;
+    Open();
+    machine = Machine::Open(database_->OpenEngine().value()).value();
+  }
+  // Returns the work that it took.
+  uint64_t Apply(const google::protobuf::MessageLite& request, CommandKind kind = CommandKind::kTxn) {
+    const std::string command = EncodeCommand(kind, 0, request.SerializeAsString());
+    const uint64_t before = machine->work().done();
+    std::string reply;
+    std::string expected;
+    while (machine->ApplySome(command, Slice(machine->work()), reply)) machine->Collect(2);
+    witness->Apply(command, expected);
+    EXPECT_EQ(reply, expected);
+    EXPECT_TRUE(machine->EndTurn().ok());
+    return machine->work().done() - before;
+  }
+  void ApplyAndCrash(const etcdserverpb::TxnRequest& request) {
+    std::string reply;
+    machine->Apply(EncodeCommand(CommandKind::kTxn, 0, request.SerializeAsString()), reply);
+    machine->Collect(30);
+    Crash();
+  }
+  uint64_t Compact(Revision revision) {
+    etcdserverpb::CompactionRequest request;
+    request.set_revision(revision);
+    return Apply(request, CommandKind::kCompact);
+  }
+  void CollectAll() const {
+    while (machine->Collect(1000)) {
+    }
+  }
+  void CheckRange(const std::string& key, const std::string& end, Revision at, int64_t limit = 0) const {
+    etcdserverpb::RangeRequest request;
+    request.set_key(key);
+    request.set_range_end(end);
+    request.set_revision(at);
+    request.set_limit(limit);
+    etcdserverpb::RangeResponse response;
+    etcdserverpb::RangeResponse expected;
+    EXPECT_EQ(machine->Range(request, response), witness->Range(request, expected));
+    EXPECT_TRUE(response.SerializeAsString() == expected.SerializeAsString()) << key << " to " << end << " at " << at;
+  }
+  void CheckChanges(ChangePosition first, size_t count) const {
+    const auto changes = [&](const Machine& of) {
+      std::vector<std::string> seen;
+      of.ScanChanges(first, of.revision(), [&](const VersionView& change) {
+        AppendImageVersion(seen.emplace_back(), change, /*is_base=*/false);
+        return seen.size() < count;
+      });
+      return seen;
+    };
+    EXPECT_EQ(changes(*machine), changes(*witness));
+  }
+  void CheckAll() const {
+    EXPECT_TRUE(ImageOf(machine) == ImageOf(witness));
+    EXPECT_EQ(machine->bytes(), witness->bytes());
+    EXPECT_EQ(machine->key_count(), witness->key_count());
+    EXPECT_TRUE(machine->FindLease(kLease)->keys == witness->FindLease(kLease)->keys);
+  }
+
+  std::shared_ptr<Machine> machine;
+  std::shared_ptr<Machine> witness;
+
+ private:
+  void Open() {
+    database_ = nullptr;
+    DiskOptions options = DiskOptionsOfTests(files_);
+    options.is_killed = true;
+    database_ = DiskDatabase::Open(options).value();
+  }
+
+  std::shared_ptr<rocksdb::Env> files_;
+  std::shared_ptr<DiskDatabase> database_;
+};
+
+TEST_F(DeletionsTest, DeletingAndCompactingCostStretchesAndNotKeys) {
+  Apply(Puts(0, 10'000));
+  EXPECT_LT(Apply(Deletion(3, 9990)), 700U) << "there are 500 stretches";
+  CheckAll();
+  CollectAll();
+  EXPECT_LT(Compact(machine->revision()), 20U);
+  CheckAll();
+}
+
+TEST_F(DeletionsTest, NobodyCanTellATombstoneFromItsDeletions) {
+  constexpr int kKeys = 300;
+  for (uint32_t seed = 1; seed <= 20; ++seed) {
+    Begin();
+    std::mt19937 random(seed);
+    const auto below = [&random](int end) { return static_cast<int>(random() % static_cast<uint32_t>(end)); };
+    const auto any_write = [&] {
+      etcdserverpb::TxnRequest txn;
+      for (int parts = 1 + below(4) / 2; parts > 0; --parts) {
+        const int first = below(kKeys);
+        const int kind = below(8);
+        if (kind == 0) txn.MergeFrom(Puts(first, first + 5, kLease));
+        if (kind >= 1 && kind <= 4) txn.MergeFrom(Puts(first, first + below(200), 0, std::to_string(below(200))));
+        if (kind >= 5) txn.MergeFrom(Deletion(first, kind == 5 ? 0 : first + below(200)));
+      }
+      return txn;
+    };
+    for (int step = 0; step < 60; ++step) {
+      machine->work().SetSlice(1 + static_cast<uint64_t>(below(100)));
+      Apply(any_write());
+      if (below(5) == 0) Compact(machine->revision() - below(3));
+      if (below(3) == 0) machine->Collect(static_cast<size_t>(below(100)));
+      if (below(12) == 0) CollectAll();
+      if (below(15) == 0) Crash();
+      if (below(15) == 0) ApplyAndCrash(any_write());
+      for (int i = 0; i < 6; ++i) {
+        const Revision at = std::max({Revision{1}, machine->compact_revision(), machine->revision() - below(3)});
+        CheckRange(Name(below(kKeys)), "", at);
+        CheckRange(Name(below(kKeys)), Name(below(2 * kKeys)), at, below(3));
+        CheckChanges({at, static_cast<uint32_t>(below(100))}, static_cast<size_t>(below(40)));
+      }
+      CheckAll();
+      ASSERT_FALSE(HasFailure()) << "seed " << seed << ", step " << step;
+    }
+  }
+}
+
+TEST_F(DeletionsTest, AnImageKeepsTombstonesThatAreExpandedAndCollectedMeanwhile) {
+  Apply(Puts(0, 6000));
+  Apply(Deletion(0));
+  const std::string expected = ImageOf(witness);
+  Image image(machine);
+  Apply(Puts(0, 1));
+  Compact(machine->revision());
+  CollectAll();
+  EXPECT_TRUE(Rest(image) == expected);
+}
+
+TEST_F(DeletionsTest, AKeyThatIsPrefetchedWhileItsTombstoneIsExpandedStaysDeleted) {
+  Apply(Puts(0, 100));
+  Apply(Deletion(0));
+  Crash();
+  EXPECT_EQ(machine->PrefetchForCommands({{Name(90)}}), nullptr) << "it could put an old version into the cache";
+  CheckRange(Name(90), "", 0);
+  CollectAll();
+  CheckRange(Name(90), "", 0);
+}
+
+TEST_F(DeletionsTest, TheRowsOfManyLeasedKeysAreWrittenAsTheyComeAndTakenBackAfterACrash) {
+  Apply(Puts(0, 2000, kLease));
+  std::string reply;
+  machine->Apply(EncodeCommand(CommandKind::kTxn, 0, Deletion(0).SerializeAsString()), reply);
+  int left = 0;
+  machine->ScanRows("K", [&left](std::string_view, std::string_view) { ++left; });
+  EXPECT_LT(left, 10) << "for the end of the turn";
+  Crash();
+  CheckAll();
+}
+
+TEST_F(DeletionsTest, AScanPassesManyRemovedVersionsInSteps) {
+  Apply(Puts(0, 10'000));
+  for (int i = 0; i < 3000; ++i) Apply(Puts(0, 1));
+  Apply(Deletion(2, 9998));
+  Apply(Puts(1, 2));
+  Compact(machine->revision());
+  CollectAll();
+  const uint64_t before = machine->work().done();
+  CheckRange(Name(0), Name(10'000), 0);
+  EXPECT_GT(machine->work().done() - before, 15U) << "4 keys, and 40,000 records that are not merged yet";
+  CheckRange(Name(5000), Name(9999), 0, 1);
+  CheckAll();
+}
+
+TEST_F(DeletionsTest, AFolderOfFormat2IsWeighedAtItsFirstStart) {
+  Apply(Puts(0, 500));
+  Apply(Puts(200, 205, kLease));
+  machine->ScanRows("\1c", [this](std::string_view name, std::string_view row) {
+    uint64_t count = 0;
+    std::string_view rest = row;
+    EXPECT_TRUE(TakeVarint(rest, count));
+    machine->SetRow(name, row.substr(0, row.size() - rest.size()));
+  });
+  machine->ScanRows("\1s", [this](std::string_view name, std::string_view) { machine->SetRow(name, {}); });
+  machine->SetRow("\1f", "2");
+  ASSERT_TRUE(machine->EndTurn().ok());
+  Crash();
+  Crash();
+  EXPECT_LT(Apply(Deletion(0)), 200U);
+  Compact(machine->revision());
+  CheckAll();
+}
+
+}  // namespace
+}  // namespace lockstep::kvsm

@@ -1,0 +1,197 @@
+// What the engine on disk writes when, and how a start finds the state as the last whole turn has left it.
+#include <initializer_list>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "kvsm/disk/disk_engine.h"
+#include "kvsm/varint.h"
+
+namespace lockstep::kvsm {
+namespace {
+
+constexpr size_t kBatchBytesMax = 1 << 20;
+// RocksDB takes about a millisecond to write so many records, however small they are.
+constexpr uint32_t kBatchRecordsMax = 512;
+constexpr size_t kRowsMax = 10'000;
+// So many changes are in memory alone: a start after a crash takes them from the log again, which is a second's work.
+constexpr int64_t kUnsyncedMax = 50'000;
+
+// The engine's own rows: how many keys a stretch has, what compactions free of a stretch of revisions and of a large
+// revision, and numbers.
+constexpr std::string_view kCountRow = "\1c";
+constexpr std::string_view kGarbageRow = "\1g";
+constexpr std::string_view kSummaryRow = "\1s";
+constexpr std::string_view kNumbersRow = "\1n";
+constexpr std::string_view kFormatRow = "\1f";  // DiskEngine::kFormat
+
+std::string RowOf(std::initializer_list<int64_t> numbers) {
+  std::string row;
+  for (const int64_t number : numbers) AppendVarint(row, static_cast<uint64_t>(number));
+  return row;
+}
+
+}  // namespace
+
+void DiskEngine::Flush() const {
+  if (turn_->batch.Count() > 0) database_->Write(turn_->batch, /*may_refuse=*/false).IgnoreError();
+  turn_->held.clear();
+  turn_->holds_all = true;
+}
+
+bool DiskEngine::TryFlush() const {
+  if (turn_->batch.Count() > 0 && !database_->Write(turn_->batch, /*may_refuse=*/true).ok()) return false;
+  Flush();
+  return true;
+}
+
+// What a full disk refuses now stays for the end of the turn, which can wait for space.
+void DiskEngine::WriteEarly() {
+  if (lasts() && rows_.unwritten() + counts_.changed() >= database_->options_.unwritten_rows_max && TryFlush()) {
+    SetCountRows();
+    rows_.WriteUndoably();
+  }
+  if (turn_->batch.Count() >= kBatchRecordsMax) TryFlush();
+  if (turn_->batch.GetDataSize() > kBatchBytesMax) Flush();
+}
+
+absl::Status DiskEngine::EndTurn() {
+  if (lasts()) AddRows();
+  if (turn_->batch.Count() > 0) {
+    // Whoever has loaded a state rather waits than do all of it again.
+    absl::Status status = database_->Write(turn_->batch, /*may_refuse=*/serves_);
+    if (!status.ok()) return status;
+  }
+  Flush();
+  serves_ = true;
+  compacted_before_ = compacted_;
+  if (lasts() && unsynced_ >= kUnsyncedMax) {
+    unsynced_ = 0;
+    database_->files_->BeginSync();
+  }
+  return absl::OkStatus();
+}
+
+void DiskEngine::SetRow(std::string_view name, std::string_view value) {
+  rows_.Set(name, value);
+  // Nobody sees a state that does not serve yet: it need not wait for the end.
+  if (serves_ || rows_.unwritten() < kRowsMax) return;
+  rows_.Write();
+  Flush();
+}
+
+void DiskEngine::SetCountRows() {
+  counts_.TakeChanged([this](const std::string& first, const KeyCounts::Stretch* stretch) {
+    if (stretch == nullptr) return SetRow(std::string(kCountRow) + first, {});
+    const KeyWeight& weight = stretch->weight;
+    SetRow(std::string(kCountRow) + first,
+           RowOf({stretch->count, stretch->gone, weight.bytes, weight.deletion_bytes, weight.leased}));
+  });
+}
+
+void DiskEngine::AddRows() {
+  SetCountRows();
+  garbage_.TakeChanged([this](int64_t stretch, std::optional<int64_t> bytes) {
+    SetRow(std::string(kGarbageRow) + ChangePlace(0, {stretch, 0}), bytes.has_value() ? RowOf({*bytes}) : "");
+  });
+  garbage_.TakeChangedSummaries([this](Revision revision, const Garbage::Freed* freed) {
+    SetRow(std::string(kSummaryRow) + ChangePlace(0, {revision, 0}),
+           freed != nullptr ? RowOf({freed->at_once, freed->later}) : "");
+  });
+  SetRow(kNumbersRow,
+         RowOf({bytes_, compacted_, last_change_.revision, last_change_.sub, collector_->changes_begin()}));
+  rows_.Write();
+  if (serves_) return;
+  rows_.WriteOne(kFormatRow, kFormat);
+  database_->SetServing(state_, turn_->batch);
+}
+
+// ---- A start.
+
+absl::Status DiskEngine::Load() {
+  serves_ = true;
+  const std::string& folder = database_->options_.folder;
+  std::string format = "1";
+  ScanRows(kFormatRow, [&format](std::string_view, std::string_view row) { format = row; });
+  if (format != "2" && format != kFormat) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        folder, ": the keys lie there in format ", format, ", and this program knows formats 2 and ", kFormat,
+        ": start the program that wrote them, or remove this member and add it again with an empty folder"));
+  }
+  if (!rows_.Undo()) return absl::DataLossError(folder + ": an undo record is damaged");
+  Flush();
+  if (!LoadRows()) return absl::DataLossError(folder + ": its numbers are damaged");
+  RemoveUnended();
+  if (format != kFormat) WeighAll();
+  return absl::OkStatus();
+}
+
+bool DiskEngine::LoadRows() {
+  bool is_whole = true;
+  const auto take = [&is_whole](std::string_view& row) {
+    uint64_t number = 0;
+    is_whole = TakeVarint(row, number) && is_whole;
+    return static_cast<int64_t>(number);
+  };
+  bool has_numbers = false;
+  Revision changes_begin = 0;
+  ScanRows(kNumbersRow, [&](std::string_view, std::string_view row) {
+    has_numbers = true;
+    bytes_ = take(row);
+    compacted_ = compacted_before_ = take(row);
+    last_change_.revision = take(row);
+    last_change_.sub = static_cast<uint32_t>(take(row));
+    changes_begin = take(row);
+  });
+  ScanRows(kCountRow, [&](std::string_view name, std::string_view row) {
+    KeyCounts::Stretch stretch{std::string(name.substr(kCountRow.size())), take(row)};
+    if (!row.empty()) stretch.gone = take(row);
+    if (!row.empty()) stretch.weight = {take(row), take(row), take(row)};
+    stretch.last_gone = last_change_.revision;  // At the latest.
+    counts_.Load(stretch);
+  });
+  ScanRows(kGarbageRow, [&](std::string_view name, std::string_view row) {
+    garbage_.Load(PositionOfChange(name).revision, take(row));
+  });
+  ScanRows(kSummaryRow, [&](std::string_view name, std::string_view row) {
+    garbage_.LoadSummary(PositionOfChange(name).revision, {take(row), take(row)});
+  });
+  ScanRows(Tombstone::kRow, [&](std::string_view name, std::string_view row) {
+    std::optional<Tombstone> tombstone = Tombstone::FromRow(row);
+    if (!tombstone.has_value()) {
+      is_whole = false;
+    } else if (tombstone->revision > last_change_.revision) {
+      rows_.WriteOne(name, {});  // Its turn never ended.
+    } else {
+      tombstones_.Add(*std::move(tombstone));
+    }
+  });
+  std::string collected;
+  ScanRows(Collector::kRow, [&](std::string_view, std::string_view row) { collected = row; });
+  return has_numbers && is_whole && collector_->Load(changes_begin, collected);
+}
+
+void DiskEngine::RemoveUnended() {
+  for (ChangeCursor later = ChangesFrom({last_change_.revision, last_change_.sub + 1}); !later.is_over();
+       later.Next()) {
+    const VersionView& change = later.change();
+    const std::string place = VersionPlace(KeyPrefix(state_, change.key), change.mod_revision, change.sub);
+    database_->Check(turn_->batch.Delete(database_->versions_, place));
+    const ChangePosition position{change.mod_revision, change.sub};
+    database_->Check(turn_->batch.Delete(database_->changes_, ChangePlace(state_, position)));
+  }
+  Flush();
+}
+
+void DiskEngine::WeighAll() {
+  VersionView found;
+  for (KeyCursor walk = KeysOf(KeyRange::From("").WithValues(false)); !walk.is_over(); walk.Next()) {
+    if (walk.Find(kNewest, found)) counts_.Weigh(walk.key(), WeightOf(found, walk.bytes_found()), found.mod_revision);
+  }
+  SetRow(kFormatRow, kFormat);
+  AddRows();
+  Flush();
+}
+
+}  // namespace lockstep::kvsm
