@@ -85,9 +85,7 @@ void Witness::Receive(NodeId source, std::string_view bytes) {
   if (bytes[0] == kAsks) Tell(source, kTells);
   const auto told = ParseTestimonies(bytes.substr(1));
   const State& state = host_.state();
-  // One that has left may speak of another cluster: of the one that this node was before it was made a cluster of its
-  // own.
-  if (!state.configuration().IsMember(source)) return;
+  // The source need not be a member here: an older copy does not know who has joined since.
   if (!told.ok() || !told->contains(state.id) || refused_) return;
   const absl::Status examined = Examine(state, source, told->at(state.id));
   if (examined.ok()) return;

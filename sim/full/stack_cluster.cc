@@ -1,11 +1,13 @@
 #include "sim/full/stack_cluster.h"
 
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "sim/full/atlas.h"
 #include "sim/full/calling_clients.h"
 #include "sim/full/node.h"
+#include "sim/full/older_copy.h"
 #include "sim/full/strangers.h"
 #include "sim/full/survivor.h"
 #include "sim/full/wires.h"
@@ -60,9 +62,20 @@ class StackCluster final : public Cluster {
     // Intervals are next to nothing where a recording has ended and the quietest answers are drawn.
     next_survivor_at_ = world_.now + world_.scenario.fault_interval_micros;
     StackNode& node = *nodes_[number / kSurvivorIntervals % nodes_.size()];
+    PutBackOlderCopy(node);
     if (!node.disk_intact() || !node.disk().Exists("identity")) return;
     const std::string wrong = CheckSurvivor(node.disk().Durable(), node.identity(), number, kStateFolder);
     if (!wrong.empty()) world_.Fail("SurvivorHasAllProp", node.id(), wrong);
+  }
+
+  // And what if the one before it were started as it was then?
+  void PutBackOlderCopy(const StackNode& next) {
+    for (const StackNode* const node : nodes_) {
+      if (!copy_.has_value() || !node->leads() || node->id() == copy_->id) continue;
+      const std::string wrong = CheckOlderCopy(node->state(), *copy_);
+      if (!wrong.empty()) return world_.Fail("OlderCopyRefusedProp", copy_->id, wrong);
+    }
+    if (next.up()) copy_ = next.state();
   }
 
   World& world_;
@@ -76,6 +89,7 @@ class StackCluster final : public Cluster {
   std::unique_ptr<Strangers> strangers_;  // If addresses are ever mistaken.
   uint64_t intervals_ = 0;
   int64_t next_survivor_at_ = 0;
+  std::optional<State> copy_;
 };
 
 }  // namespace
