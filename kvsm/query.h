@@ -50,7 +50,8 @@ class Query {
 
   // Goes on until `slice` is over; true: there is more to do.
   bool Step(const Slice& slice);
-  // The state's that it is answered from.
+  // The state that it is answered from, and that one's revision.
+  const std::shared_ptr<Machine>& machine() const { return machine_; }
   Revision revision() const { return moment_.revision; }
 
   // Once it has ended. Errors: those of auth.h, kCompacted, kFutureRev, kCorrupt.

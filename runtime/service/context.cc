@@ -37,6 +37,7 @@ ServiceContext::ServiceContext(Clock& the_clock, Scheduler& the_scheduler, KvMac
       reads(clock, scheduler, options),
       prefetcher(machine, options),
       turns(scheduler, machine),
+      collection(clock, scheduler, machine),
       access(clock, scheduler, machine, options, submitter, reads),
       role_(scheduler) {
   AppendField(identity_, kClusterIdTag, options.cluster_id);

@@ -14,6 +14,7 @@
 #include "runtime/driver/consensus.h"
 #include "runtime/rpc/rpc.h"
 #include "runtime/service/access.h"
+#include "runtime/service/collection.h"
 #include "runtime/service/errors.h"
 #include "runtime/service/fresh_reads.h"
 #include "runtime/service/kv_machine.h"
@@ -64,6 +65,7 @@ struct ServiceContext {
   FreshReads reads;
   Prefetcher prefetcher;
   Turns turns;
+  Collection collection;
   Access access;
 
  private:

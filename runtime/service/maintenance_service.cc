@@ -70,6 +70,7 @@ void MaintenanceService::Defragment(std::string_view, Call call) {
   if (call->ended()) return;
   // It waits for the collector, which goes at its own pace.
   if (context_.machine.state()->Collect(1)) {
+    context_.collection.WakeUp();
     context_.scheduler.RunAfter(kDefragmentMicros, [this, call = std::move(call)] { Defragment({}, call); });
     return;
   }
@@ -156,6 +157,7 @@ class MaintenanceService::SnapshotStream final : public RpcStream {
     // The state that is sent decides who may have it.
     const Error denied = context_.keys().auth().IsRoot(context_.access.Of(*call_));
     if (denied != Error::kNone) return Refuse(StatusOf(denied));
+    keys_ = context_.machine.state();
     revision_ = context_.keys().revision();
     remaining_ = static_cast<uint64_t>(context_.keys().bytes());
     if (context_.options.backups_are_images) {
@@ -168,18 +170,18 @@ class MaintenanceService::SnapshotStream final : public RpcStream {
   // As much as the client takes; the rest when it has taken that.
   void Pump() {
     if (!MaySend() || std::exchange(is_pumping_, true)) return;
-    context_.turns.Later([this, alive = lifetime_.alive(), &work = context_.keys().work()](const kvsm::Slice&) {
-      if (*alive && MaySend()) SendSome(work);
+    context_.turns.Later(keys_, [this, alive = lifetime_.alive()](const kvsm::Slice&) {
+      if (*alive && MaySend()) SendSome();
       return *alive && (is_pumping_ = MaySend());
     });
   }
   bool MaySend() const { return !ended_ && source_ != nullptr && call_->unsent_bytes() < kUnsentBytesMax; }
-  void SendSome(kvsm::Work& work) {
+  void SendSome() {
     if (source_->Seek()) return;
     const auto read = source_->Read(kBlobBytes);
     if (!read.ok()) return Refuse({RpcCode::kInternal, std::string(read.status().message())});
     if (read->empty()) return End();
-    work.SpendBytes(read->size());
+    keys_->work().SpendBytes(read->size());
     Sum(*read);
     for (size_t at = 0; at < read->size(); at += kBlobBytes) {
       const std::string piece = read->substr(at, kBlobBytes);
@@ -222,6 +224,7 @@ class MaintenanceService::SnapshotStream final : public RpcStream {
   ServiceContext& context_;
   const Call call_;
   std::unique_ptr<EVP_MD_CTX, EndDigest> digest_;
+  std::shared_ptr<kvsm::Machine> keys_;  // That are sent.
   std::unique_ptr<SnapshotSource> source_;
   kvsm::Revision revision_ = 0;
   uint64_t remaining_ = 0;

@@ -48,7 +48,8 @@ void RangeStream::Begin(const kvsm::Asker& asked) {
 
 void RangeStream::GoOn() {
   if (query_ == nullptr || std::exchange(goes_on_, true)) return;
-  context_.turns.Later([this, alive = lifetime_.alive()](const kvsm::Slice& slice) { return *alive && Step(slice); });
+  context_.turns.Later(query_->machine(),
+                       [this, alive = lifetime_.alive()](const kvsm::Slice& slice) { return *alive && Step(slice); });
 }
 
 bool RangeStream::Step(const kvsm::Slice& slice) {

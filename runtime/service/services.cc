@@ -1,6 +1,5 @@
 #include "runtime/service/services.h"
 
-#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -16,16 +15,6 @@
 #include "runtime/service/watch_service.h"
 
 namespace lockstep::runtime {
-namespace {
-
-// The collector rests between its steps; while commands are applied, several times as long as a step takes.
-constexpr int64_t kCollectMicros = 1000;  // Before its first one.
-constexpr int64_t kRestMicrosMin = 400;
-constexpr int64_t kRestMicrosMax = 20'000;
-constexpr int64_t kBusyMicros = 20'000;  // After a command.
-constexpr int64_t kRestPerStep = 5;
-
-}  // namespace
 
 struct Services::Parts {
   Parts(Clock& clock, Scheduler& scheduler, KvMachine& machine, const ServiceOptions& options)
@@ -39,11 +28,9 @@ struct Services::Parts {
         cluster(context),
         maintenance(context),
         auth(context),
-        collect(context.scheduler),
         tell_members(context.scheduler) {}
 
   void OnApplied();
-  void Collect();
 
   ServiceContext context;
   WatchHub hub;
@@ -59,16 +46,12 @@ struct Services::Parts {
   uint64_t members_told = 0;  // Of kvsm::Members::changes.
   // The state, and kvsm::Auth::changes.
   std::pair<uint64_t, uint64_t> auth_told;
-  bool has_applied = false;    // Since the collector's last step.
-  int64_t applied_micros = 0;  // When it last saw that.
-  Timer collect;  // Of what compaction has set free, while nothing else does.
   Timer tell_members;
 };
 
 void Services::Parts::OnApplied() {
   hub.OnApplied();
-  has_applied = true;
-  if (!collect.is_set()) collect.Set(kCollectMicros, [this] { Collect(); });
+  context.collection.WakeUp();
   const std::pair<uint64_t, uint64_t> auth(context.machine.restores(), context.keys().auth().changes());
   if (std::exchange(auth_told, auth) != auth) watch.OnAuthChanged();
   const uint64_t changes = context.keys().members().changes();
@@ -78,15 +61,6 @@ void Services::Parts::OnApplied() {
   tell_members.Set(0, [this] {
     if (members_changed) members_changed();
   });
-}
-
-void Services::Parts::Collect() {
-  const int64_t begun = context.clock.ReadMonotonic().micros;
-  if (!context.machine.Collect()) return;
-  const int64_t took = context.clock.ReadMonotonic().micros - begun;
-  if (std::exchange(has_applied, false)) applied_micros = begun;
-  const int64_t rest = begun - applied_micros < kBusyMicros ? kRestPerStep * took : 0;
-  collect.Set(std::clamp(rest, kRestMicrosMin, kRestMicrosMax), [this] { Collect(); });
 }
 
 Services::Services(Clock& clock, Scheduler& scheduler, KvMachine& machine, const ServiceOptions& options)

@@ -24,9 +24,9 @@ const kvsm::Slice& Turns::Now() {
   return *now_;
 }
 
-void Turns::Later(Step step) {
+void Turns::Later(std::shared_ptr<kvsm::Machine> keys, Step step) {
   const bool may_rest = waiting_.size() == long_;
-  waiting_.push_back({machine_.state(), std::move(step)});
+  waiting_.push_back({std::move(keys), std::move(step)});
   if (may_rest || !go_on_.is_set()) go_on_.Set(0, [this] { GoOn(); });
 }
 

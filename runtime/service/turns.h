@@ -13,6 +13,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <utility>
 
 #include "kvsm/machine.h"
 #include "kvsm/work.h"
@@ -32,9 +33,10 @@ class Turns {
   const kvsm::Slice& Now();
   // Goes on until the slice is over; true: there is more to do.
   using Step = std::function<bool(const kvsm::Slice& slice)>;
-  // Runs `step` in later turns, as often as it takes. The state that there is now outlives it, and its slices count
-  // that state's work, also when a snapshot has taken its place.
-  void Later(Step step);
+  // Runs `step` in later turns, as often as it takes. It works on `keys`, or else on the state that there is now. That
+  // outlives it and counts its slices, also when a snapshot has taken its place.
+  void Later(std::shared_ptr<kvsm::Machine> keys, Step step);
+  void Later(Step step) { Later(machine_.state(), std::move(step)); }
 
   size_t waiting() const { return waiting_.size(); }
 
