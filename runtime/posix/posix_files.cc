@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <signal.h>
+#include <sys/stat.h>
 
 #include <cerrno>
 #include <utility>
@@ -21,8 +22,14 @@ constexpr uint64_t kOnTheWayBytes = 4 << 20;
 
 class PosixFile final : public File {
  public:
-  PosixFile(std::string path, std::shared_ptr<const Descriptor> file, SyncQueue& queue)
-      : path_(std::move(path)), file_(std::move(file)), queue_(queue) {}
+  PosixFile(std::string path, std::shared_ptr<const Descriptor> file, SyncQueue& queue, std::shared_ptr<Worker> closer)
+      : path_(std::move(path)), file_(std::move(file)), queue_(queue), closer_(std::move(closer)) {}
+  // The last close of a removed file frees its blocks, which takes long if they are many.
+  ~PosixFile() override {
+    struct stat info {};
+    if (file_->calls().FStat(file_->fd(), &info) != 0 || info.st_nlink > 0) return;
+    if (static_cast<size_t>(info.st_size) >= kLargeBytes) closer_->Add([file = std::move(file_)] {});
+  }
 
   absl::StatusOr<size_t> Read(uint64_t offset, std::span<char> out) const override {
     return ReadAll(*file_, path_, offset, out);
@@ -46,8 +53,9 @@ class PosixFile final : public File {
 
  private:
   const std::string path_;
-  const std::shared_ptr<const Descriptor> file_;
+  std::shared_ptr<const Descriptor> file_;
   SyncQueue& queue_;
+  const std::shared_ptr<Worker> closer_;
 };
 
 }  // namespace
@@ -97,6 +105,7 @@ PosixFiles::PosixFiles(EventLoop& loop, std::string root, std::unique_ptr<SyncQu
     : calls_(loop.calls()),
       root_(std::move(root)),
       queue_(std::move(queue)),
+      closer_(std::make_shared<Worker>()),
       background_(std::make_unique<Background>(loop)) {
   KeepFolder(root_);
 }
@@ -120,7 +129,7 @@ absl::StatusOr<std::unique_ptr<File>> PosixFiles::Open(const std::string& path, 
   if (!file.ok()) return file.status();
   // What cannot be kept so is behind its folder all the same.
   KeepPrivate(calls_, full).IgnoreError();
-  return std::make_unique<PosixFile>(full, *std::move(file), *queue_);
+  return std::make_unique<PosixFile>(full, *std::move(file), *queue_, closer_);
 }
 
 absl::Status PosixFiles::Rename(const std::string& from, const std::string& to) {

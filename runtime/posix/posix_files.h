@@ -19,6 +19,8 @@
 
 namespace lockstep::runtime {
 
+class Worker;
+
 enum class SyncMethod : uint8_t {
   kBest,     // io_uring if the kernel has it and permits it, else a thread.
   kIoUring,  // Errors: Unavailable.
@@ -53,6 +55,7 @@ class PosixFiles final : public Files {
   const std::string root_;
   std::vector<absl::Status> exposed_;
   std::unique_ptr<SyncQueue> queue_;
+  std::shared_ptr<Worker> closer_;  // Of large files that have been removed.
   class Background;
   std::unique_ptr<Background> background_;
 };

@@ -1,9 +1,12 @@
 #include "runtime/posix/posix_files.h"
 
 #include <gtest/gtest.h>
+#include <sys/stat.h>
 
 #include <cstdlib>
 #include <filesystem>
+#include <future>
+#include <thread>
 
 namespace lockstep::runtime {
 namespace {
@@ -36,6 +39,25 @@ TEST_P(PosixFilesTest, ReadsWhatItWrote) {
   EXPECT_EQ(out, std::string("\0hello\0", 7));
   EXPECT_EQ(*file->Read(9'998, out), 2u);
   EXPECT_EQ(*file->Read(20'000, out), 0u);
+}
+
+TEST_P(PosixFilesTest, AnotherThreadClosesALargeFileThatHasBeenRemoved) {
+  struct Calls final : SystemCalls {
+    int Close(int fd) override {
+      struct stat info {};
+      if (fstat(fd, &info) == 0 && info.st_nlink == 0 && info.st_size > 0) closer.set_value(std::this_thread::get_id());
+      return SystemCalls::Close(fd);
+    }
+    std::promise<std::thread::id> closer;
+  } calls;
+  auto closer = calls.closer.get_future();
+  EventLoop loop(calls);
+  const auto files = *PosixFiles::Make(loop, root_, GetParam());
+  ASSERT_TRUE((*files->Open("a", OpenMode::kCreate))->Preallocate(1 << 20).ok());
+  auto file = *files->Open("a", OpenMode::kRead);
+  ASSERT_TRUE(files->Remove("a").ok());
+  file.reset();
+  EXPECT_NE(closer.get(), std::this_thread::get_id());
 }
 
 TEST_P(PosixFilesTest, WritesWithSyncAreToldInOrder) {

@@ -40,10 +40,11 @@ void Worker::Work() {
   while (true) {
     changed_.wait(lock, [this] { return ending_ || !jobs_.empty(); });
     if (ending_) return;
-    const std::function<void()> job = std::move(jobs_.front());
+    std::function<void()> job = std::move(jobs_.front());
     jobs_.pop_front();
     lock.unlock();
     job();
+    job = nullptr;  // To free what it holds may take long, too.
     lock.lock();
   }
 }
