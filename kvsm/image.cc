@@ -51,13 +51,21 @@ void AppendImageVersion(std::string& image, const VersionView& version, bool is_
 
 void AppendImageEnd(std::string& image) { image.push_back(kEndTag); }
 
-Image::Image(const std::shared_ptr<Machine>& machine) : versions_(machine, machine->revision()) {
+Image::Image(const std::shared_ptr<Machine>& machine)
+    : leases_(machine->leases().Freeze()), versions_(machine, machine->revision()) {
   proto::SnapshotHead head;
   machine->SaveHead(head);
   AppendImageHead(next_, head);
-  for (const auto& [id, lease] : machine->leases_.all()) {
-    AppendImageLease(next_, id, lease.ttl_seconds, lease.deadline_millis);
+  AddLeases();
+}
+
+bool Image::AddLeases() {
+  for (uint64_t added = 0; added < Work::kSliceDefault; ++added) {
+    const LeaseTerm* const lease = leases_.Next();
+    if (lease == nullptr) return added > 0;
+    AppendImageLease(next_, lease->id, lease->ttl_seconds, lease->deadline_millis);
   }
+  return true;
 }
 
 bool Image::AddVersions(size_t bytes_wanted) {
@@ -69,7 +77,7 @@ bool Image::AddVersions(size_t bytes_wanted) {
 
 bool Image::Seek() {
   if (!next_.empty() || ended_) return false;
-  if (AddVersions(1)) return next_.empty();
+  if (AddLeases() || AddVersions(1)) return next_.empty();
   AppendImageEnd(next_);
   ended_ = true;
   return false;
@@ -78,7 +86,7 @@ bool Image::Seek() {
 std::string Image::Read(size_t bytes_wanted) {
   while (Seek()) {
   }
-  if (!ended_ && next_.size() < bytes_wanted) AddVersions(bytes_wanted);
+  if (!ended_ && next_.size() < bytes_wanted && !AddLeases()) AddVersions(bytes_wanted);
   return std::exchange(next_, {});
 }
 

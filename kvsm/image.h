@@ -37,10 +37,13 @@ class Image {
   std::string Read(size_t bytes_wanted);
 
  private:
+  // Adds a slice of the leases; false: there were none left.
+  bool AddLeases();
   // Adds some of the versions that come next; false: there were none left.
   bool AddVersions(size_t bytes_wanted);
 
   std::string next_;  // What comes next, as far as it is known.
+  FrozenLeases leases_;
   VersionReader versions_;
   bool ended_ = false;
 };

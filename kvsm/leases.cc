@@ -27,6 +27,7 @@ LeaseId IdIn(std::string_view name) {
 }  // namespace
 
 void Leases::Keep(LeaseId id, const Lease& lease) {
+  terms_.Set({id, lease.ttl_seconds, lease.deadline_millis});
   if (engine_ == nullptr) return;
   std::string row;
   AppendVarint(row, static_cast<uint64_t>(lease.ttl_seconds));
@@ -77,6 +78,7 @@ Lease Leases::Take(LeaseId id) {
   const auto at = leases_.find(id);
   LOCKSTEP_CHECK(at != leases_.end());
   by_deadline_.erase({at->second.deadline_millis, id});
+  terms_.Erase(id);
   if (engine_ != nullptr) engine_->SetRow(RowName(kLeaseRow, id), {});
   for (LeaseKeys* const reader : readers_) reader->is_lost_ |= reader->id_ == id;
   Lease taken = std::move(at->second);

@@ -16,6 +16,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
 #include "kvsm/engine.h"
+#include "kvsm/lease_terms.h"
 #include "kvsm/work.h"
 
 namespace lockstep::kvsm {
@@ -50,6 +51,7 @@ class Leases {
   // Those whose deadline is not after `log_millis`, by deadline, at most `leases_max` and one more.
   std::vector<LeaseId> Expired(int64_t log_millis, size_t leases_max) const;
   const absl::btree_map<LeaseId, Lease>& all() const { return leases_; }
+  FrozenLeases Freeze() const { return terms_.Freeze(); }
   // By deadline.
   const absl::btree_set<std::pair<int64_t, LeaseId>>& by_deadline() const { return by_deadline_; }
 
@@ -69,6 +71,7 @@ class Leases {
 
   absl::btree_map<LeaseId, Lease> leases_;
   absl::btree_set<std::pair<int64_t, LeaseId>> by_deadline_;
+  LeaseTerms terms_;
   Engine* engine_ = nullptr;
   mutable std::vector<LeaseKeys*> readers_;
 };

@@ -9,6 +9,32 @@
 namespace lockstep::kvsm {
 namespace {
 
+TEST(FrozenLeasesTest, TheyStayAsTheyWereWhileLeasesComeAndGo) {
+  Leases leases;
+  for (uint32_t round = 0; round < 30; ++round) {
+    std::mt19937 random(round);
+    const auto expected = leases.all();
+    FrozenLeases frozen = leases.Freeze();
+    for (int i = 0; i < 5000; ++i) {
+      const LeaseId id = static_cast<LeaseId>(random() % 3000) - 1000;
+      if (leases.Find(id) == nullptr) {
+        if (round % 10 < 4) leases.Grant(id, 1 + i, i);
+      } else if (i % 3 == 0) {
+        leases.KeepAlive(id, i);
+      } else {
+        leases.Take(id);
+      }
+    }
+    for (const auto& [id, lease] : expected) {
+      const LeaseTerm* const term = frozen.Next();
+      ASSERT_TRUE(term != nullptr && term->id == id) << "round " << round << ", lease " << id;
+      EXPECT_EQ(term->ttl_seconds, lease.ttl_seconds);
+      EXPECT_EQ(term->deadline_millis, lease.deadline_millis);
+    }
+    EXPECT_EQ(frozen.Next(), nullptr);
+  }
+}
+
 TEST(LeaseKeysTest, TheyAreThoseOfTheFirstMomentWhateverComesAndGoes) {
   for (uint32_t seed = 0; seed < 200; ++seed) {
     std::mt19937 random(seed);

@@ -11,6 +11,7 @@ namespace {
 
 // Each step of an expansion looks for its place in the files. That is worth it for this part of a slice or more.
 constexpr uint64_t kExpansionsPerSlice = 32;
+constexpr size_t kStopsMax = 64;
 
 }  // namespace
 
@@ -98,18 +99,18 @@ void DiskEngine::DeleteStretch(KeyCounts::Place place, const Tombstone& tombston
 }
 
 bool DiskEngine::ScanTombstone(const Tombstone& tombstone, uint32_t first, Visitor visitor) const {
-  // Readers come back for more: they go on where the last one has stopped.
-  const bool goes_on =
-      scanned_.revision == tombstone.revision && scanned_.sub >= tombstone.sub && scanned_.sub <= first;
-  uint32_t sub = goes_on ? scanned_.sub : tombstone.sub;
-  for (KeyCursor walk = KeysOf(tombstone.From(goes_on ? scanned_key_ : tombstone.begin)); sub < tombstone.end_sub;
+  // Readers come back for more: they go on where they have stopped.
+  const auto stop = stops_.lower_bound(std::pair(tombstone.revision, first));
+  const bool goes_on = stop != stops_.end() && stop->first >= std::pair(tombstone.revision, tombstone.sub);
+  uint32_t sub = goes_on ? stop->first.second : tombstone.sub;
+  for (KeyCursor walk = KeysOf(tombstone.From(goes_on ? stop->second : tombstone.begin)); sub < tombstone.end_sub;
        walk.Next()) {
     LOCKSTEP_CHECK(!walk.is_over());
     work().Spend(1);
     if (VersionView found; !walk.Find(tombstone.revision - 1, found)) continue;
     if (sub >= first && !visitor({walk.key(), {}, 0, tombstone.revision, 0, 0, sub})) {
-      scanned_ = {tombstone.revision, sub};
-      scanned_key_ = walk.key();
+      if (stops_.size() == kStopsMax) stops_.clear();
+      stops_[{tombstone.revision, sub}] = walk.key();
       return false;
     }
     ++sub;

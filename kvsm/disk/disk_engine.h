@@ -159,9 +159,9 @@ class DiskEngine final : public Engine {
   int64_t unsynced_ = 0;  // Changes since files were last asked to keep them.
 
   Tombstones tombstones_;
-  uint64_t expansion_owed_ = 0;      // Keys that Collect was asked for, while they were too few.
-  mutable ChangePosition scanned_;   // Where a reader of a tombstone has stopped last,
-  mutable std::string scanned_key_;  // and at which key.
+  uint64_t expansion_owed_ = 0;  // Keys that Collect was asked for, while they were too few.
+  // Where readers of tombstones have stopped lately: keys, by revision and sub.
+  mutable std::map<std::pair<Revision, uint32_t>, std::string, std::greater<>> stops_;
 
   Revision compacted_ = 0;
   Revision compacted_before_ = 0;  // As of the last turn that has ended.

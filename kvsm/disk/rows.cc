@@ -14,6 +14,8 @@ namespace {
 
 constexpr std::string_view kUndoRow = "\1u";
 constexpr int kRowsPerUndoRecord = 128;  // Each is read first, which may take 10 microseconds.
+constexpr int kRowsPerSeek = 8;
+constexpr uint64_t kSkippedMax = 8;
 
 // The latest comes first.
 std::string UndoName(int64_t number) { return std::string(kUndoRow) + ChangePlace(0, {kNewest - number, 0}); }
@@ -45,12 +47,21 @@ void Rows::Write() {
 }
 
 void Rows::WriteUndoably() {
+  // Often they are neighbours, as those of one lease are: then they need not be looked for one by one.
+  const std::unique_ptr<rocksdb::Iterator> next = database_.files_->Iterate(
+      database_.rows_, /*is_point=*/false, /*snapshot=*/nullptr, /*may_wait=*/true, kSkippedMax);
   std::string undo;
   for (int i = 0; i < kRowsPerUndoRecord && !unwritten_.empty(); ++i, unwritten_.erase(unwritten_.begin())) {
     const auto& [name, value] = *unwritten_.begin();
     std::string before;
-    const rocksdb::Status status = database_.db_->Get({}, database_.rows_, RowPlace(state_, name), &before);
-    if (!status.IsNotFound()) database_.Check(status);
+    const std::string place = RowPlace(state_, name);
+    if (next->Valid()) next->Next();
+    if (next->Valid() && next->key() == place) {
+      before = View(next->value());
+    } else if (const rocksdb::Status got = database_.db_->Get({}, database_.rows_, place, &before); !got.IsNotFound()) {
+      database_.Check(got);
+      if (i % kRowsPerSeek == 0) next->Seek(place);
+    }
     AppendSized(undo, name);
     AppendSized(undo, before);
     WriteOne(name, value);

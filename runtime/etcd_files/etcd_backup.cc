@@ -38,18 +38,13 @@ Entries AlarmsOf(const kvsm::Machine& machine) {
   return alarms;
 }
 
-Entries LeasesOf(const kvsm::Machine& machine) {
-  Entries leases;
-  leases.reserve(machine.leases().all().size());
-  for (const auto& [id, lease] : machine.leases().all()) {
-    const int64_t left = std::max<int64_t>(1, (lease.deadline_millis - machine.log_millis() + 999) / 1000);
-    proto::EtcdLease record;
-    record.set_id(id);
-    record.set_ttl_seconds(lease.ttl_seconds);
-    if (left < lease.ttl_seconds) record.set_remaining_seconds(left);
-    leases.emplace_back(Big(static_cast<uint64_t>(id)), record.SerializeAsString());
-  }
-  return leases;
+std::string RecordOf(const kvsm::LeaseTerm& lease, int64_t log_millis) {
+  const int64_t left = std::max<int64_t>(1, (lease.deadline_millis - log_millis + 999) / 1000);
+  proto::EtcdLease record;
+  record.set_id(lease.id);
+  record.set_ttl_seconds(lease.ttl_seconds);
+  if (left < lease.ttl_seconds) record.set_remaining_seconds(left);
+  return record.SerializeAsString();
 }
 
 Entries AuthOf(const kvsm::Auth& auth) {
@@ -87,6 +82,8 @@ EtcdBackup::EtcdBackup(std::shared_ptr<kvsm::Machine> machine)
     : machine_(std::move(machine)),
       compacted_(std::max<kvsm::Revision>(0, machine_->compact_revision())),
       last_(machine_->revision()),
+      log_millis_(machine_->log_millis()),
+      frozen_(machine_->leases().Freeze()),
       next_change_{compacted_, 0} {
   const auto add = [this](std::string_view name, Entries entries) {
     std::sort(entries.begin(), entries.end());
@@ -98,7 +95,6 @@ EtcdBackup::EtcdBackup(std::shared_ptr<kvsm::Machine> machine)
   add(etcd::kRoles, RolesOf(auth));
   add(etcd::kUsers, UsersOf(auth));
   add(etcd::kCluster, {});
-  add(etcd::kLeases, LeasesOf(*machine_));
   add(etcd::kMembers, {});
   add(etcd::kMembersRemoved, {});
   add(etcd::kMeta, MetaOf(compacted_));
@@ -123,6 +119,10 @@ absl::StatusOr<std::string> EtcdBackup::Read(size_t) {
 void EtcdBackup::Step() {
   const kvsm::Slice slice(machine_->work());
   switch (part_) {
+    case Part::kPlanLeases:
+      if (ForLeases(slice, [this](auto key, auto value) { leases_.Plan(key, value.size()); })) return;
+      part_ = Part::kGatherBase;
+      return;
     case Part::kGatherBase:
       return GatherBase();
     case Part::kPlanBase:
@@ -135,6 +135,12 @@ void EtcdBackup::Step() {
       if (!more) WriteFront();
       return;
     }
+    case Part::kWriteLeases:
+      if (ForLeases(slice, [this](auto key, auto value) { leases_.Write(key, value, next_); })) return;
+      while (leases_.Finish(next_)) {
+      }
+      part_ = Part::kWriteBase;
+      return;
     case Part::kWriteBase:
       return WriteBase(slice);
     case Part::kWriteChanges: {
@@ -158,6 +164,21 @@ void EtcdBackup::Step() {
     case Part::kEnd:
       return;
   }
+}
+
+// In the order of their bytes, where negative ids come last.
+bool EtcdBackup::ForLeases(const kvsm::Slice& slice,
+                           absl::FunctionRef<void(std::string_view, std::string_view)> visit) {
+  for (; !slice.is_over(); machine_->work().Spend(1)) {
+    const kvsm::LeaseTerm* const lease = frozen_.Next();
+    if (lease == nullptr || (at_negative_ids_ && lease->id >= 0)) {
+      frozen_.Rewind();
+      if (std::exchange(at_negative_ids_, !at_negative_ids_)) return false;
+    } else if (at_negative_ids_ || lease->id >= 0) {
+      visit(Big(static_cast<uint64_t>(lease->id)), RecordOf(*lease, log_millis_));
+    }
+  }
+  return true;
 }
 
 // ---- The base.
@@ -226,7 +247,7 @@ bool EtcdBackup::ForChanges(const kvsm::Slice& slice, Visit visit) {
 
 void EtcdBackup::WriteFront() {
   BboltTree root(/*of_buckets=*/true);
-  std::vector<std::pair<std::string_view, const BboltTree*>> trees = {{etcd::kKeys, &keys_}};
+  std::vector<std::pair<std::string_view, const BboltTree*>> trees = {{etcd::kKeys, &keys_}, {etcd::kLeases, &leases_}};
   for (Bucket& bucket : buckets_) {
     for (const auto& [key, value] : bucket.entries) bucket.tree.Plan(key, value.size());
     trees.emplace_back(bucket.name, &bucket.tree);
@@ -235,7 +256,7 @@ void EtcdBackup::WriteFront() {
   // How long it is does not depend on where they are, but for those that are empty.
   uint64_t next = kBboltFirstPage + 1;
   for (Bucket& bucket : buckets_) next = bucket.tree.Place(next);
-  next = keys_.Place(next);
+  next = keys_.Place(leases_.Place(next));
   for (const auto& [name, tree] : trees) root.Plan(name, BboltBucket(tree->root()).size());
   LOCKSTEP_CHECK(root.Place(kBboltFirstPage) == kBboltFirstPage + 1);
   next_ += BboltHeaders(root.root(), next);
@@ -248,7 +269,7 @@ void EtcdBackup::WriteFront() {
     }
   }
   buckets_.clear();
-  part_ = Part::kWriteBase;
+  part_ = Part::kWriteLeases;
 }
 
 }  // namespace lockstep::runtime

@@ -35,7 +35,17 @@ class EtcdBackup final : public SnapshotSource {
   absl::StatusOr<std::string> Read(size_t bytes_wanted) override;
 
  private:
-  enum class Part : uint8_t { kGatherBase, kPlanBase, kPlanChanges, kWriteBase, kWriteChanges, kWriteBranches, kEnd };
+  enum class Part : uint8_t {
+    kPlanLeases,
+    kGatherBase,
+    kPlanBase,
+    kPlanChanges,
+    kWriteLeases,
+    kWriteBase,
+    kWriteChanges,
+    kWriteBranches,
+    kEnd
+  };
   using Place = std::pair<kvsm::Revision, uint32_t>;
   struct Key {
     std::string_view bytes;
@@ -56,6 +66,8 @@ class EtcdBackup final : public SnapshotSource {
   // Visits changes from next_change_ on; true: there are more.
   template <typename Visit>
   bool ForChanges(const kvsm::Slice& slice, Visit visit);
+  // The same for the entries of the leases.
+  bool ForLeases(const kvsm::Slice& slice, absl::FunctionRef<void(std::string_view key, std::string_view value)> visit);
   // All pages are known: writes those that come first.
   void WriteFront();
   std::string_view Keep(std::string_view key);
@@ -63,10 +75,14 @@ class EtcdBackup final : public SnapshotSource {
   const std::shared_ptr<kvsm::Machine> machine_;
   const kvsm::Revision compacted_;  // 0: nothing is.
   const kvsm::Revision last_;
+  const int64_t log_millis_;
   std::vector<Bucket> buckets_;
+  BboltTree leases_;
   BboltTree keys_;
 
-  Part part_ = Part::kGatherBase;
+  Part part_ = Part::kPlanLeases;
+  kvsm::FrozenLeases frozen_;
+  bool at_negative_ids_ = false;
   std::unique_ptr<kvsm::VersionReader> reader_;
   absl::btree_map<Place, Key> base_;
   std::vector<std::string> kept_;  // The bytes of its keys.

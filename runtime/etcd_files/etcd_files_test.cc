@@ -93,6 +93,34 @@ std::string Described(const std::shared_ptr<kvsm::Machine>& machine) {
   return text;
 }
 
+TEST(EtcdFiles, VeryManyLeasesComeInPiecesAsTheyWereAtTheBeginning) {
+  const std::shared_ptr<kvsm::Machine> machine = NewMachine();
+  etcdserverpb::LeaseGrantRequest grant;
+  for (int64_t id = -5000; id < 50'000; ++id) {
+    grant.set_id(id);
+    Apply(*machine, CommandKind::kLeaseGrant, grant);
+  }
+  Put(*machine, "key", "value", 49'999);
+  const std::string expected = Described(machine);
+  EtcdBackup backup(machine);
+  kvsm::Image image(machine);
+  etcdserverpb::LeaseRevokeRequest revoke;
+  revoke.set_id(49'999);
+  Apply(*machine, CommandKind::kLeaseRevoke, revoke);
+  std::string database;
+  for (std::string piece = *backup.Read(0); !piece.empty(); piece = *backup.Read(0)) {
+    EXPECT_LT(piece.size(), 100'000u);
+    database += piece;
+  }
+  EXPECT_TRUE(Described(Restore(database).value()) == expected);
+  kvsm::ImageReader reader(std::make_unique<kvsm::MemoryEngine>());
+  for (std::string piece = image.Read(1 << 20); !piece.empty(); piece = image.Read(1 << 20)) {
+    EXPECT_LT(piece.size(), 100'000u);
+    ASSERT_TRUE(reader.Take(piece).ok());
+  }
+  EXPECT_TRUE(Described(reader.Finish().value()) == expected);
+}
+
 RC_GTEST_PROP(EtcdFiles, AStateGoesThroughThemWhole, ()) {
   const auto tape = rc::gen::container<std::vector<uint8_t>>(40, rc::gen::arbitrary<uint8_t>());
   const Tapes tapes = *rc::gen::container<Tapes>(*rc::gen::inRange<size_t>(0, 80), tape);

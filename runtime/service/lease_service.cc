@@ -1,7 +1,6 @@
 #include "runtime/service/lease_service.h"
 
 #include <algorithm>
-#include <deque>
 #include <string>
 
 #include "kvsm/api/lease.pb.h"
@@ -50,7 +49,7 @@ void TellTimeToLive(ServiceContext& context, const etcdserverpb::LeaseTimeToLive
   });
 }
 
-// The same. Only their ids are copied at once, eight bytes each.
+// The same.
 void TellLeases(ServiceContext& context, const std::shared_ptr<RpcCall>& call) {
   const kvsm::Machine& keys = context.keys();
   // As in etcd, a lease of closed keys is as closed as they are, and the list is whole or refused.
@@ -61,15 +60,19 @@ void TellLeases(ServiceContext& context, const std::shared_ptr<RpcCall>& call) {
     }
   }
   // The one that ends first comes first.
-  std::deque<kvsm::LeaseId> ids;
-  for (const auto& [deadline, id] : keys.leases().by_deadline()) ids.push_back(id);
-  context.turns.Later([&context, &keys, call, revision = keys.revision(), ids = std::move(ids),
+  absl::btree_set<std::pair<int64_t, kvsm::LeaseId>> sorted;
+  context.turns.Later([&context, &keys, call, revision = keys.revision(), frozen = keys.leases().Freeze(), sorted,
                        body = kvsm::Encoded()](const kvsm::Slice& slice) mutable {
     if (call->ended()) return false;
-    for (etcdserverpb::LeaseStatus lease; !ids.empty(); ids.pop_front()) {
+    while (const kvsm::LeaseTerm* const lease = frozen.Next()) {
+      keys.work().Spend(1);
+      sorted.emplace(lease->deadline_millis, lease->id);
+      if (slice.is_over()) return true;
+    }
+    for (etcdserverpb::LeaseStatus lease; !sorted.empty(); sorted.erase(sorted.begin())) {
       if (slice.is_over()) return true;
       keys.work().Spend(1);
-      lease.set_id(ids.front());
+      lease.set_id(sorted.begin()->second);
       body.AppendField(etcdserverpb::LeaseLeasesResponse::kLeasesFieldNumber, lease.SerializeAsString());
     }
     context.Reply(*call, revision, std::move(body));

@@ -7,7 +7,6 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr int kRestsAfterOthers = 8;
-constexpr uint64_t kUnitsPerMicro = 2;  // A rest is about as long as a slice may be.
 
 }  // namespace
 
@@ -54,7 +53,7 @@ int64_t Turns::RestMicros() {
   if (std::exchange(revision_, keys.revision()) != keys.revision()) rests_left_ = kRestsAfterOthers;
   if (rests_left_ == 0 || waiting_.size() > long_) return 0;
   --rests_left_;
-  return static_cast<int64_t>(keys.work().slice() / kUnitsPerMicro);
+  return RestOf(keys.work());
 }
 
 }  // namespace lockstep::runtime

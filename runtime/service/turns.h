@@ -26,6 +26,8 @@ class Turns {
  public:
   // Work is long once it has had so many slices.
   static constexpr int kLongSlices = 8;
+  // In microseconds: about as long as a slice may take.
+  static int64_t RestOf(const kvsm::Work& work) { return static_cast<int64_t>(work.slice() / 2); }
 
   Turns(Scheduler& scheduler, const KvMachine& machine) : machine_(machine), next_turn_(scheduler), go_on_(scheduler) {}
 

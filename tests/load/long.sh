@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # ./run bench long: how much one client's large requests slow down another client: p99 beside that of quiet times.
 #
-#   long.sh [--keys=N] [--watches=N] [--seconds=N] [--storage-engine=disk]
-#           [--only=range,count,sorted,txn,json,hash,snapshot,history,ttl,watches,lease,delete,compact,emptied]
+#   long.sh [--keys=N] [--watches=N] [--leases=N] [--seconds=N] [--storage-engine=disk]
+#           [--only=range,count,sorted,txn,json,hash,snapshot,history,ttl,list,watches,lease,delete,compact,emptied]
 #
 # LOCKSTEPD names the program. Three members on loopback; a million keys and 100,000 watches if nothing else is said. Needs Go
 # and Debian's golang-etcd-server-dev.
@@ -15,7 +15,7 @@ source "$here/../etcdctl/cluster.sh"
 arguments=() flags=()
 for argument in "$@"; do
   case "$argument" in
-    --keys=* | --watches=* | --seconds=* | --only=*) arguments+=("$argument") ;;
+    --keys=* | --watches=* | --leases=* | --seconds=* | --only=*) arguments+=("$argument") ;;
     --storage-engine=*) flags+=("$argument") ;;
     -h | --help) sed -n '2,8s/^# \?//p' "${BASH_SOURCE[0]}" && exit 0 ;;
     *) sed -n '2,8s/^# \?//p' "${BASH_SOURCE[0]}" >&2 && exit 2 ;;

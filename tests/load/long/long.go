@@ -2,7 +2,7 @@
 // for each kind of request: the puts' p50, p99 and longest in milliseconds while it went on, the p99 as a multiple of what it
 // was before, how many elections there were, and how many turns of the members' threads took more than 20 ms.
 //
-//	long -endpoints A,B,C [-keys N] [-watches N] [-seconds N] [-only range,delete,...]
+//	long -endpoints A,B,C [-keys N] [-watches N] [-leases N] [-seconds N] [-only range,delete,...]
 package main
 
 import (
@@ -30,6 +30,7 @@ var (
 	endpoints = flag.String("endpoints", "127.0.0.1:2379", "where the cluster is, by commas")
 	keys      = flag.Int("keys", 1000000, "that large requests are about")
 	watches   = flag.Int("watches", 100000, "made at once")
+	leases    = flag.Int("leases", 0, "without keys, which are there all the time")
 	seconds   = flag.Float64("seconds", 5, "of quiet, and at least of each kind of request")
 	only      = flag.String("only", "", "kinds of requests, by commas; none: all")
 	isPutter  = flag.Bool("putter", false, "be the client who puts; this program starts it by itself")
@@ -137,6 +138,23 @@ func fill(client *clientv3.Client, prefix string, count int, lease clientv3.Leas
 	wait.Wait()
 }
 
+// grant makes so many leases, some at a time.
+func grant(client *clientv3.Client, count int) {
+	const atOnce = 200
+	var wait sync.WaitGroup
+	for i := 0; i < atOnce; i++ {
+		wait.Add(1)
+		go func(n int) {
+			defer wait.Done()
+			for ; n < count; n += atOnce {
+				_, err := client.Grant(context.Background(), 3600)
+				check(err)
+			}
+		}(i)
+	}
+	wait.Wait()
+}
+
 // puts is what the client who puts has seen.
 type puts struct {
 	Took   []time.Duration
@@ -236,6 +254,7 @@ func main() {
 		}
 	}
 	fill(other, "many", *keys, 0)
+	grant(other, *leases)
 	lease := clientv3.LeaseID(0)
 	if isWanted("lease") || isWanted("ttl") {
 		granted, err := other.Grant(ctx, 3600)
@@ -288,6 +307,10 @@ func main() {
 		}},
 		{"ttl", repeated(func() error {
 			_, err := other.TimeToLive(ctx, lease, clientv3.WithAttachedKeys())
+			return err
+		})},
+		{"list", repeated(func() error {
+			_, err := other.Leases(ctx)
 			return err
 		})},
 		{"watches", func() { watchAll(other, *watches) }},
