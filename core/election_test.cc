@@ -214,6 +214,44 @@ TEST(ElectionTest, ALearnerVotesButDoesNotCampaign) {
   EXPECT_TRUE(node.Only<RequestVoteReply>(2).granted) << "it may have been promoted without knowing yet";
 }
 
+// Returns node 1 as a learner whose log ends at 2:4, with the first entry committed and no known leader.
+Node LearnerWithANewerLog() {
+  Configuration configuration = Voters({2, 3, 4});
+  configuration.learners.insert(N(1));
+  Node node(1, Disk(configuration, 4, {3, 4}));
+  node.Receive(4, 4, Heartbeat{1, 1});
+  node.Take(input::ElectionTimeout{});
+  return node;
+}
+
+TEST(ElectionTest, ALearnerThatBlocksACandidateWinsWithoutItsOwnVoteAndHandsOver) {
+  Node node = LearnerWithANewerLog();
+  node.Receive(2, 4, PreVoteFor(5, {2, 3}));
+  EXPECT_FALSE(node.Only<RequestVoteReply>(2).granted);
+  EXPECT_TRUE(node.Only<RequestVote>(3).pre_vote);
+  for (const uint32_t voter : {2, 3}) node.Receive(voter, 4, RequestVoteReply{5, true, true});
+  node.CompleteWrites();
+  node.Receive(2, 5, RequestVoteReply{5, false, true});
+  EXPECT_EQ(node.state.role, Role::kCandidate);
+  node.Receive(3, 5, RequestVoteReply{5, false, true});
+  EXPECT_EQ(node.state.role, Role::kLeader);
+  for (const uint32_t voter : {2, 3}) node.Receive(voter, 5, AppendEntriesReply{true, 3, 0, {}});
+  EXPECT_EQ(node.state.commit_index, 3u);
+  EXPECT_EQ(node.state.role, Role::kFollower);
+  EXPECT_EQ(node.SentTo<TimeoutNow>(2).size(), 1u);
+}
+
+TEST(ElectionTest, ALearnerCampaignsForNoOtherReason) {
+  Node node = LearnerWithANewerLog();
+  node.Receive(2, 4, PreVoteFor(5, {2, 4}));
+  EXPECT_EQ(node.state.role, Role::kFollower) << "The candidate can win.";
+  node.Receive(2, 4, PreVoteFor(5, {1, 3}));
+  EXPECT_EQ(node.state.role, Role::kFollower) << "The candidate has no uncommitted entry, so it is just out of date.";
+  node.Receive(4, 4, Heartbeat{1, 2});
+  node.Receive(2, 4, PreVoteFor(5, {2, 3}));
+  EXPECT_EQ(node.state.role, Role::kFollower) << "There is a leader.";
+}
+
 TEST(ElectionTest, ANewLeaderAppendsANoOpAndSendsItToAll) {
   Node node(1, Disk(Voters({1, 2, 3}), 4, {4}));
   node.Lead({2});
