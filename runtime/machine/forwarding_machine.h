@@ -6,6 +6,7 @@
 #ifndef LOCKSTEP_RUNTIME_MACHINE_FORWARDING_MACHINE_H_
 #define LOCKSTEP_RUNTIME_MACHINE_FORWARDING_MACHINE_H_
 
+#include <concepts>
 #include <functional>
 #include <memory>
 #include <span>
@@ -21,8 +22,9 @@ namespace lockstep::runtime {
 
 class ForwardingMachine : public StateMachine {
  public:
-  // `inner` outlives this object.
-  explicit ForwardingMachine(StateMachine& inner) : inner_(inner) {}
+  // `inner` outlives this object. The constructor is a template so that another wrapper is wrapped, and not copied.
+  template <std::derived_from<StateMachine> Machine>
+  explicit ForwardingMachine(Machine& inner) : inner_(inner) {}
 
   // A wrapper defines both of these. If one were forwarded by default, commands could bypass the other's override.
   void Apply(std::span<const Command> commands, std::vector<std::string>& replies) override = 0;
