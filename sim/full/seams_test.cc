@@ -66,5 +66,15 @@ TEST_F(LaneSchedulerTest, TimersGoByTheNodesClock) {
   EXPECT_EQ(world.now, 1'000);
 }
 
+TEST_F(LaneSchedulerTest, TimersWaitForAStoppedClock) {
+  lane.RunAfter(1'000, [this] { ran += 'a'; });
+  clock.Stop(0);
+  world.now = 400;
+  clock.Continue(world.now);
+  RunAll();
+  EXPECT_EQ(ran, "a");
+  EXPECT_EQ(world.now, 1'400);
+}
+
 }  // namespace
 }  // namespace lockstep::sim
