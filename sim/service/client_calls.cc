@@ -140,7 +140,7 @@ void ClientCalls::TimeOut(uint64_t timer) {
 }
 
 void ClientCalls::Call(uint32_t number, uint32_t server, const char* method, const std::string& request,
-                       int64_t patience, OnOutcome done, bool is_guest) {
+                       int64_t patience, OnOutcome done, bool is_guest, std::string token) {
   const uint32_t client = is_guest ? kGuestsFrom + number : number;
   const uint64_t id = ++last_calling_;
   judge_.Reached(servers_[server - 1].leads() ? ServiceGoal::kAskedLeader : ServiceGoal::kAskedFollower);
@@ -152,9 +152,9 @@ void ClientCalls::Call(uint32_t number, uint32_t server, const char* method, con
   };
   const bool wants_leader = world_.choices.Below(8) == 0;
   calling_[id].done = std::move(done);
-  calling_[id].call =
-      connections_.Begin(client, server, method, wants_leader,
-                         {[this, id](const std::string& message) { calling_.at(id).response += message; }, end});
+  calling_[id].call = connections_.Begin(
+      client, server, method, wants_leader,
+      {[this, id](const std::string& message) { calling_.at(id).response += message; }, end}, std::move(token));
   connections_.Write(calling_[id].call, request);
   if (world_.Strikes(Fault::kCancel)) {
     patience = world_.choices.Between(0, patience / 4);

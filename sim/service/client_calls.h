@@ -57,7 +57,7 @@ class ClientCalls {
 
   // One message there, one back, within this time.
   void Call(uint32_t number, uint32_t server, const char* method, const std::string& request, int64_t patience,
-            OnOutcome done, bool is_guest = false);
+            OnOutcome done, bool is_guest = false, std::string token = {});
   void Later(uint32_t client, int64_t micros, std::function<void()> what);
   void TimeOut(uint64_t timer);
 

@@ -1,20 +1,30 @@
 // Users: an operator enables authentication and opens and closes keys to a guest; guests look at keys and watch them.
-//
-// All other clients are root. Guests write nothing: what they are shown is all that is judged.
 #include "sim/service/client_users.h"
 
 #include <algorithm>
+#include <array>
 #include <string>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "kvsm/api/auth.pb.h"
+#include "server/etcd/service/passwords.h"
 
 namespace lockstep::sim {
 namespace {
 
 constexpr char kGuest[] = "guest";
 constexpr char kRole[] = "some";
+constexpr std::array<const char*, 2> kPasswords = {"first", "second"};
+
+// Hashing is slow, so all runs share the hashes.
+const std::string& HashOfPassword(size_t password) {
+  static const std::array<std::string, kPasswords.size()> hashes = {
+      runtime::HashPassword(kPasswords[0], runtime::kBcryptCostMin, {1, 2}),
+      runtime::HashPassword(kPasswords[1], runtime::kBcryptCostMin, {3, 4})};
+  return hashes[password];
+}
 
 }  // namespace
 
@@ -28,7 +38,8 @@ void UserClients::ChangeUsers(uint32_t number) {
       method = "/etcdserverpb.Auth/UserAdd";
       etcdserverpb::AuthUserAddRequest add;
       add.set_name(users_made_ == 0 ? "root" : kGuest);
-      add.mutable_options()->set_no_password(true);
+      add.mutable_options()->set_no_password(users_made_ == 0);
+      if (users_made_ == 1) add.set_hashedpassword(absl::Base64Escape(HashOfPassword(password_)));
       request = add.SerializeAsString();
       break;
     }
@@ -56,12 +67,21 @@ void UserClients::ChangeUsers(uint32_t number) {
       static constexpr std::pair<const char*, const char*> kRanges[] = {
           {"x", "x1"}, {"x1", "y"}, {"x", "y"}, {"p", "q"}};
       const auto& [key, end] = kRanges[choices.Below(4)];
-      if (choices.Below(2) == 0) {
+      if (choices.Below(5) == 4) {
+        method = "/etcdserverpb.Auth/UserChangePassword";
+        password_ = choices.Below(kPasswords.size());
+        etcdserverpb::AuthUserChangePasswordRequest change;
+        change.set_name(kGuest);
+        change.set_hashedpassword(absl::Base64Escape(HashOfPassword(password_)));
+        request = change.SerializeAsString();
+      } else if (choices.Below(2) == 0) {
         method = "/etcdserverpb.Auth/RoleGrantPermission";
         etcdserverpb::AuthRoleGrantPermissionRequest grant;
         grant.set_name(kRole);
-        grant.mutable_perm()->set_permtype(choices.Below(6) == 0 ? authpb::Permission::WRITE
-                                                                 : authpb::Permission::READ);
+        const uint64_t type = choices.Below(6);
+        grant.mutable_perm()->set_permtype(type == 0  ? authpb::Permission::WRITE
+                                           : type < 3 ? authpb::Permission::READ
+                                                      : authpb::Permission::READWRITE);
         grant.mutable_perm()->set_key(key);
         grant.mutable_perm()->set_range_end(end);
         request = grant.SerializeAsString();
@@ -117,6 +137,62 @@ void UserClients::VisitAsGuest(uint32_t number) {
   calls_.Call(number, server, in_txn ? "/etcdserverpb.KV/Txn" : "/etcdserverpb.KV/Range", asked.request,
               calls_.Patience(), told,
               /*is_guest=*/true);
+}
+
+void UserClients::LogIn(uint32_t number) {
+  const size_t password = (password_ + world_.choices.Below(4) / 3) % kPasswords.size();
+  etcdserverpb::AuthenticateRequest request;
+  request.set_name(kGuest);
+  request.set_password(kPasswords[password]);
+  calls_.Open(number, OperationKind::kRead, absl::StrCat("guest: log in with ", request.password()));
+  const uint32_t server = calls_.ChooseServer();
+  const Asked asked = judge_.Ask(server, request.SerializeAsString());
+  const auto told = [this, number, server, asked, password](const CallOutcome& outcome) {
+    const bool is_accepted = outcome.end == CallEnd::kOk;
+    if (is_accepted) {
+      logins_[number] = {ReadMessage<etcdserverpb::AuthenticateResponse>(outcome.response).token(),
+                         judge_.ledger().size()};
+    }
+    if (is_accepted || outcome.error == kvsm::Error::kAuthFailed) {
+      judge_.LoginAnswered(kGuest, asked, HashOfPassword(password), is_accepted);
+    }
+    calls_.Close(number, outcome, server);
+  };
+  calls_.Call(number, server, "/etcdserverpb.Auth/Authenticate", asked.request, calls_.Patience(), told,
+              /*is_guest=*/true);
+}
+
+void UserClients::WriteAsGuest(uint32_t number) {
+  const Login& login = logins_[number];
+  if (login.token.empty()) return LogIn(number);
+  etcdserverpb::PutRequest put;
+  put.set_key(calls_.MixedKey());
+  put.set_value(calls_.NewValue());
+  calls_.Open(number, OperationKind::kWrite, absl::StrCat("guest: put ", put.ShortDebugString()));
+  const uint32_t server = calls_.ChooseServer();
+  const Asked asked = judge_.Ask(server, put.SerializeAsString(), /*own=*/true);
+  const auto told = [this, number, server, asked, key = put.key(),
+                     position = login.position](const CallOutcome& outcome) {
+    const bool is_old =
+        outcome.error == kvsm::Error::kInvalidAuthToken || outcome.error == kvsm::Error::kAuthOldRevision;
+    if (outcome.end == CallEnd::kOk) {
+      const auto response = ReadMessage<etcdserverpb::PutResponse>(outcome.response);
+      judge_.Wrote(asked, kvsm::CommandKind::kPut, response);
+      judge_.PutAnswered(kGuest, asked, key, position, /*is_acknowledged=*/true);
+      calls_.Saw(number, response.header().revision());
+    } else if (is_old || outcome.error == kvsm::Error::kPermissionDenied) {
+      judge_.PutAnswered(kGuest, asked, key, position, /*is_acknowledged=*/false);
+    } else {
+      calls_.NotWritten(asked, kvsm::CommandKind::kPut, outcome);
+    }
+    if (is_old) {
+      judge_.Reached(ServiceGoal::kOldTokenRefused);
+      logins_.erase(number);
+    }
+    calls_.Close(number, outcome, server);
+  };
+  calls_.Call(number, server, "/etcdserverpb.KV/Put", asked.request, calls_.Patience(), told, /*is_guest=*/true,
+              login.token);
 }
 
 void UserClients::WatchAsGuest(uint32_t number) {

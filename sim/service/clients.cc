@@ -40,6 +40,8 @@ const std::vector<ServiceClients::Act>& ServiceClients::Acts() {
        [](const Habits& habits) { return habits.has_users ? 15U : 0U; }},
       {0, [](C& c, uint32_t n) { c.users_.VisitAsGuest(n); }, 0,
        [](const Habits& habits) { return habits.has_users ? 30U : 0U; }},
+      {0, [](C& c, uint32_t n) { c.users_.WriteAsGuest(n); }, 0,
+       [](const Habits& habits) { return habits.has_users ? 20U : 0U; }},
   };
   return acts;
 }

@@ -66,7 +66,13 @@ void Connections::TellClient(const Connection& connection, int64_t delay) {
 
 // ---- Clients.
 
-uint64_t Connections::Begin(uint32_t client, uint32_t server, std::string method, bool wants_leader, Hooks hooks) {
+uint32_t Connections::OwnerOf(uint32_t client) const {
+  return client - client % kGuestsFrom % std::max(1u, world_.scenario.clients_per_caller);
+}
+
+uint64_t Connections::Begin(uint32_t client, uint32_t server, std::string method, bool wants_leader, Hooks hooks,
+                            std::string token) {
+  client = OwnerOf(client);
   uint64_t& id = current_[{client, server}];
   if (id == 0) {
     id = ++last_connection_;
@@ -78,6 +84,9 @@ uint64_t Connections::Begin(uint32_t client, uint32_t server, std::string method
   Connection& connection = connections_.at(id);
   const uint64_t call = ++last_call_;
   connection.calls.insert(call);
+  constexpr size_t kManyCalls = 8;
+  if (connection.calls.size() == kManyCalls)
+    ++world_.counters.service[static_cast<size_t>(ServiceGoal::kManyCallsInFlight)];
   calls_[call] = {id, std::move(hooks), true, {}};
   Packet packet;
   packet.kind = Packet::Kind::kBegin;
@@ -85,6 +94,7 @@ uint64_t Connections::Begin(uint32_t client, uint32_t server, std::string method
   packet.text = std::move(method);
   packet.wants_leader = wants_leader;
   packet.is_guest = client >= kGuestsFrom;
+  packet.token = std::move(token);
   Post(connection, kToServer, std::move(packet));
   return call;
 }
@@ -119,7 +129,7 @@ void Connections::SetTaking(uint64_t call, bool takes) {
 }
 
 void Connections::Close(uint32_t client, uint32_t server) {
-  const auto at = current_.find({client, server});
+  const auto at = current_.find({OwnerOf(client), server});
   if (at == current_.end() || at->second == 0) return;
   const uint64_t id = at->second;
   Connection& connection = connections_.at(id);

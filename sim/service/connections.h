@@ -3,7 +3,8 @@
 //     client --- packets, in order ---> the process that runs on the server
 //            <-- packets, in order ---
 //
-// A client has at most one connection to each server; many calls share it. What is said on it arrives in order, after
+// A client has at most one connection to each server; many calls share it, and so may the calls of several clients
+// (Scenario::clients_per_caller). What is said on it arrives in order, after
 // delays, or the connection breaks: then nothing more arrives, and each side is told so, soon or late. A process that
 // ends takes its connections with it; a packet that finds another process than the one before is answered with a reset.
 // Left to others: what calls mean; the server's end of them (service_replica.h).
@@ -44,6 +45,7 @@ struct Packet {
   runtime::RpcCode code = runtime::RpcCode::kOk;
   bool wants_leader = false;  // kBegin.
   bool is_guest = false;      // kBegin.
+  std::string token;          // kBegin. A call with a token shows no certificate.
 };
 
 class Connections {
@@ -55,7 +57,8 @@ class Connections {
     std::function<void(const std::string& message)> message;
     std::function<void(const runtime::RpcStatus&)> end;  // Once, and last.
   };
-  uint64_t Begin(uint32_t client, uint32_t server, std::string method, bool wants_leader, Hooks hooks);
+  uint64_t Begin(uint32_t client, uint32_t server, std::string method, bool wants_leader, Hooks hooks,
+                 std::string token = {});
   void Write(uint64_t call, std::string message);
   // The client does not want it any more: nothing of it comes to the hooks.
   void Cancel(uint64_t call);
@@ -95,6 +98,8 @@ class Connections {
   };
   static constexpr size_t kToServer = 0, kToClient = 1;
 
+  // Returns the client whose connections `client` uses.
+  uint32_t OwnerOf(uint32_t client) const;
   void Post(Connection& connection, size_t way, Packet packet);
   void Schedule(const Connection& connection, size_t way, Packet packet, int64_t delay);
   int64_t Delay();

@@ -77,12 +77,18 @@ enum class ServiceGoal : uint8_t {
   kGuestRefused,
   kGuestWatchTold,
   kGuestWatchEnded,  // Since its keys were closed.
+  kLoggedIn,
+  kLoginRefused,
+  kGuestWrote,
+  kGuestWriteDenied,
+  kOldTokenRefused,
   // Versions and corruption checks.
   kServedWithOldMember,
   kUpgraded,  // The cluster version was raised after the old member had restarted.
   kStateCheckPassed,
   // How calls go.
   kAskedLeader,
+  kManyCallsInFlight,  // A connection has carried at least 8 calls at once.
   kAskedFollower,
   kRefused,  // Certainly not done.
   kUnknownOutcome,

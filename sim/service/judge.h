@@ -155,6 +155,11 @@ class Judge {
   // It was refused a range.
   void ClosedTo(const std::string& user, const Asked& asked, bool fresh, const std::string& key,
                 const std::string& end);
+  // A login with the password of this hash was accepted or refused.
+  void LoginAnswered(const std::string& user, const Asked& asked, const std::string& hash, bool is_accepted);
+  // A put of `key` was acknowledged or denied. Its token was issued by the time the log reached `login_position`.
+  void PutAnswered(const std::string& user, const Asked& asked, const std::string& key, size_t login_position,
+                   bool is_acknowledged);
 
   // ---- Members. Changes are recognised by what they name: one that adds by its URL, which is the request asked.
   using Action = kvsm::proto::ChangeMember::Action;

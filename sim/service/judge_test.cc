@@ -1,6 +1,7 @@
 // The judge against answers that cannot be true: each property must fail on its own.
 #include "sim/service/judge.h"
 
+#include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
 
 #include <initializer_list>
@@ -242,6 +243,59 @@ TEST_F(JudgeTest, ASizeThatIsRefusedThoughItFits) {
 }
 
 // ---- Members.
+
+// The guest may write the key "a". Its password's hash is "old".
+class UsersJudgeTest : public JudgeTest {
+ protected:
+  UsersJudgeTest() {
+    for (const char* change : {"add_user { name: 'root' }", "grant_role { user: 'root' role: 'root' }",
+                               "add_user { name: 'guest' hashedPassword: 'old' }", "add_role { name: 'some' }",
+                               "grant_role { user: 'guest' role: 'some' }",
+                               "grant_permission { name: 'some' perm { permType: WRITE key: 'a' } }"}) {
+      ChangeAuth(change);
+    }
+  }
+  void ChangeAuth(const std::string& text) {
+    kvsm::proto::ChangeAuth change;
+    ASSERT_TRUE(google::protobuf::TextFormat::ParseFromString(text, &change));
+    ASSERT_EQ(kvsm::DecodeReply(Apply(CommandKind::kChangeAuth, change.SerializeAsString()))->error,
+              kvsm::Error::kNone);
+  }
+  // Returns a request that was sent after everything in the log had been answered.
+  Asked AskNow() {
+    Asked asked = judge_.Ask(1, "");
+    asked.told = judge_.ledger().size();
+    return asked;
+  }
+};
+
+TEST_F(UsersJudgeTest, AnOldPasswordLogsInOnlyDuringItsChange) {
+  const Asked before = AskNow();
+  ChangeAuth("change_password { name: 'guest' hashedPassword: 'new' }");
+  for (const bool is_accepted : {false, true}) judge_.LoginAnswered("guest", before, "old", is_accepted);
+  EXPECT_EQ(failed(), "");
+  judge_.LoginAnswered("guest", AskNow(), "old", /*is_accepted=*/true);
+  EXPECT_EQ(failed(), "LoginProp");
+}
+
+TEST_F(UsersJudgeTest, TheRightPasswordIsNotRefused) {
+  judge_.LoginAnswered("guest", AskNow(), "old", /*is_accepted=*/false);
+  EXPECT_EQ(failed(), "LoginProp");
+}
+
+TEST_F(UsersJudgeTest, ATokenEndsWithItsPassword) {
+  const size_t login = judge_.ledger().size();
+  judge_.PutAnswered("guest", judge_.Ask(1, Put("a", "1")), "a", login, /*is_acknowledged=*/true);
+  EXPECT_EQ(failed(), "");
+  ChangeAuth("change_password { name: 'guest' hashedPassword: 'new' }");
+  judge_.PutAnswered("guest", judge_.Ask(1, Put("a", "2")), "a", login, /*is_acknowledged=*/true);
+  EXPECT_EQ(failed(), "LoginProp");
+}
+
+TEST_F(UsersJudgeTest, ADeniedPutIsNotApplied) {
+  judge_.PutAnswered("guest", judge_.Ask(1, Put("a", "1")), "a", judge_.ledger().size(), /*is_acknowledged=*/false);
+  EXPECT_EQ(failed(), "AccessProp");
+}
 
 class MembersJudgeTest : public JudgeTest {
  protected:

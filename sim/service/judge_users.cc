@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "sim/service/judge.h"
@@ -43,6 +44,30 @@ void Judge::ClosedTo(const std::string& user, const Asked& asked, bool fresh, co
   const size_t first = fresh ? asked.told : 0;
   if (!ledger_.CouldAlwaysRead(user, key, end, first, ledger_.size())) return;
   Fail("AccessProp", absl::StrCat(Text(user, key, end), ": refused, and open since position ", first));
+}
+
+void Judge::LoginAnswered(const std::string& user, const Asked& asked, const std::string& hash, bool is_accepted) {
+  Reached(is_accepted ? ServiceGoal::kLoggedIn : ServiceGoal::kLoginRefused);
+  const std::vector<std::string> hashes = ledger_.PasswordsOf(user, asked.told, ledger_.size());
+  // Any change during a login may fail it, even one to the same password.
+  if (is_accepted ? std::ranges::count(hashes, hash) > 0 : hashes != std::vector{hash}) return;
+  Fail("LoginProp", absl::StrCat(user, is_accepted ? " logged in with a wrong" : " was refused with the right",
+                                 " password, at positions ", asked.told, " to ", ledger_.size()));
+}
+
+void Judge::PutAnswered(const std::string& user, const Asked& asked, const std::string& key, size_t login_position,
+                        bool is_acknowledged) {
+  Reached(is_acknowledged ? ServiceGoal::kGuestWrote : ServiceGoal::kGuestWriteDenied);
+  for (size_t position = asked.told + 1; position <= ledger_.size(); ++position) {
+    const Ledger::Entry& entry = ledger_.at(position);
+    if (entry.error != kvsm::Error::kNone || entry.body != asked.request) continue;
+    const std::string put = absl::StrCat(Text(user, key, ""), ": the put at position ", position, " was applied");
+    if (!is_acknowledged) return Fail("AccessProp", absl::StrCat(put, ", but its client was denied"));
+    if (!ledger_.CouldWrite(user, key, position)) return Fail("AccessProp", absl::StrCat(put, " without permission"));
+    if (ledger_.PasswordsOf(user, login_position, position).size() > 1) {
+      return Fail("LoginProp", absl::StrCat(put, " with a token from before a password change"));
+    }
+  }
 }
 
 }  // namespace lockstep::sim

@@ -110,7 +110,28 @@ std::string Ledger::Apply(Index index, Term term, std::string_view command, std:
 void Ledger::NoteUsers(const Entry& entry) {
   if (entry.error == Error::kNone && entry.kind == CommandKind::kChangeAuth) {
     users_.emplace_back(size(), model_.users());
+    const auto change = Read<kvsm::proto::ChangeAuth>(entry.body);
+    const auto note = [this](const auto& request) { passwords_[request.name()][size()] = request.hashedpassword(); };
+    if (change.has_add_user()) note(change.add_user());
+    if (change.has_change_password()) note(change.change_password());
   }
+}
+
+bool Ledger::CouldWrite(const std::string& user, const std::string& key, size_t position) const {
+  const kvsm::Asker asker{kvsm::Asker::Kind::kUser, user, std::numeric_limits<uint64_t>::max()};
+  const auto state = std::find_if(users_.rbegin(), users_.rend(), [&](const auto& at) { return at.first <= position; });
+  return state->second.WantsKeys(asker, true, key, "") == Error::kNone;
+}
+
+std::vector<std::string> Ledger::PasswordsOf(const std::string& user, size_t first, size_t last) const {
+  std::vector<std::string> hashes;
+  const auto changes = passwords_.find(user);
+  if (changes == passwords_.end()) return hashes;
+  for (const auto& [position, hash] : changes->second) {
+    if (position <= first) hashes.clear();
+    if (position <= last) hashes.push_back(hash);
+  }
+  return hashes;
 }
 
 std::pair<size_t, size_t> Ledger::CountReadable(const std::string& user, const std::string& key, const std::string& end,

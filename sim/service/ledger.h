@@ -104,6 +104,10 @@ class Ledger {
                  size_t last) const;
   bool CouldAlwaysRead(const std::string& user, const std::string& key, const std::string& end, size_t first,
                        size_t last) const;
+  // Returns true if `user` could write `key` in the state at `position`.
+  bool CouldWrite(const std::string& user, const std::string& key, size_t position) const;
+  // Returns the hash of each password that `user` had at the positions from `first` to `last`, one per change.
+  std::vector<std::string> PasswordsOf(const std::string& user, size_t first, size_t last) const;
   // What all that was ever put counts for against a quota.
   int64_t bytes_put() const { return bytes_put_; }
 
@@ -133,6 +137,7 @@ class Ledger {
   std::vector<int64_t> just_expired_;
   std::vector<std::pair<size_t, Table>> tables_{{0, {}}};
   std::vector<std::pair<size_t, kvsm::model::Users>> users_{{0, {}}};  // After each change of them, by position.
+  std::map<std::string, std::map<size_t, std::string>> passwords_;     // The hashes, by user and position.
   int64_t bytes_put_ = 0;
 };
 

@@ -62,6 +62,7 @@ ServiceReplica::ServiceReplica(World& world, const Habits& habits, Connections& 
       history_(history),
       version_(habits.old_version != 0 && host.node == NodeId{1, 0} && !history.has_started ? habits.old_version
                                                                                             : kvsm::kClusterVersionMax),
+      entropy_(uint64_t{host.node.number} << 48 | uint64_t{host.node.incarnation} << 32 | host.life),
       machine_(std::move(storage)),
       services_(host.clock, host.scheduler, machine_, MakeOptions(habits)),
       turn_max_(TurnMax(OptionsOf(world.scenario, habits, host).slice)) {
@@ -82,6 +83,8 @@ runtime::ServiceOptions ServiceReplica::MakeOptions(const Habits& habits) {
   options.cluster_version_max = version_;
   options.had_users = history_.has_users;
   options.observer = this;
+  options.entropy = &entropy_;
+  options.aside = options.prefetch;
   if (habits.state_check_elections != 0) {
     options.state_check_interval_micros = habits.state_check_elections * options.election_timeout_micros;
   }
@@ -213,7 +216,8 @@ void ServiceReplica::Handle(const Packet& packet) {
   if (packet.kind == Packet::Kind::kBegin) {
     runtime::RpcMetadata metadata;
     metadata.has_leader = packet.wants_leader;
-    metadata.peer_name = packet.is_guest ? "guest" : "root";
+    metadata.token = packet.token;
+    if (packet.token.empty()) metadata.peer_name = packet.is_guest ? "guest" : "root";
     Open& open = calls_[name];
     open.call = runtime::MemoryRpc::Begin(methods_, packet.text, std::move(metadata));
     open.call->window_bytes = 0;

@@ -15,6 +15,7 @@
 
 #include "runtime/driver/consensus.h"
 #include "runtime/driver/driver.h"
+#include "runtime/memory/memory_entropy.h"
 #include "runtime/peers/peers.h"
 #include "server/common/side_channel.h"
 #include "server/etcd/history/answer_watch.h"
@@ -95,6 +96,7 @@ class ServiceReplica final : public Replica,
   MemberHistory& history_;
   const uint32_t version_;
   bool has_passed_check_ = false;
+  runtime::MemoryEntropy entropy_;  // It is not the run's, whose draws may repeat in a replay, because tokens must not.
   runtime::KvMachine machine_;
   runtime::Services services_;
   std::unique_ptr<runtime::AnswerWatch> answer_watch_;  // Null: nobody wants to know what clients are told.
