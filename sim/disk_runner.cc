@@ -3,34 +3,47 @@
 #include <memory>
 #include <utility>
 
-#include "core/check.h"
 #include "kvsm/disk/database.h"
+#include "runtime/memory/memory_files.h"
+#include "sim/full/map_application.h"
 #include "sim/full/stack_cluster.h"
+#include "sim/rocks/disk_engine_options.h"
+#include "sim/rocks/table_map.h"
 #include "sim/service/service_application.h"
 #include "sim/simulation.h"
 #include "sim/world.h"
 
 namespace lockstep::sim {
+
 namespace {
 
-// So few that runs, which have few keys, have many stretches, and sort more than once while they load a state.
-constexpr int64_t kCountedKeysMax = 4;
-constexpr uint64_t kLoadedBytesMax = 4000;
+std::unique_ptr<Application> MakeApplication(World& world) {
+  const Scenario& scenario = world.scenario;
+  if (scenario.stack() == Stack::kFull) {
+    return MakeMapApplication(world.commands, scenario.session_ttl_millis, OpenTableMap);
+  }
+  return MakeServiceApplication(world,
+                                [seed = scenario.seed](const ServerDisk& disk) -> std::shared_ptr<kvsm::Storage> {
+                                  // With a place, the files of a received checkpoint are linked. Without one they are
+                                  // copied.
+                                  if (seed % 5 != 0) disk.disk.SetPlace("/disk");
+                                  kvsm::DiskOptions options = SimulatedDiskOptions(disk, seed);
+                                  options.folder = kStateFolder;
+                                  auto database = kvsm::DiskDatabase::Open(options);
+                                  if (!database.ok()) throw ProcessExit{database.status()};
+                                  return *std::move(database);
+                                });
+}
 
 }  // namespace
 
 RunResult RunWithDiskEngine(const Scenario& scenario, Choices& choices, Observer* observer, const Checks& checks) {
-  if (!scenario.disk_engine || scenario.stack() != Stack::kService) return Run(scenario, choices, observer, checks);
-  auto disk = kvsm::DiskDatabase::Open({.folder = "/keys",
-                                        .cache_bytes = kvsm::DiskOptions::kCacheBytesMin,
-                                        .lasts = false,
-                                        .memory = kvsm::MakeFilesInMemory(),
-                                        .counted_keys_max = kCountedKeysMax,
-                                        .loaded_bytes_max = kLoadedBytesMax,
-                                        .thresholds = kvsm::DiskThresholds::Tiny()});
-  LOCKSTEP_CHECK(disk.ok());
-  World world(scenario, choices, observer, checks);
-  const std::unique_ptr<Cluster> cluster = MakeStackCluster(world, MakeServiceApplication(world, *std::move(disk)));
+  const bool has_engine = scenario.stack() == Stack::kFull || scenario.stack() == Stack::kService;
+  if (!scenario.disk_engine || !has_engine) return Run(scenario, choices, observer, checks);
+  Scenario with_disks = scenario;
+  if (with_disks.durable_every == 0) with_disks.durable_every = 1;
+  World world(with_disks, choices, observer, checks);
+  const std::unique_ptr<Cluster> cluster = MakeStackCluster(world, MakeApplication(world));
   return Simulation(world, *cluster).Run();
 }
 

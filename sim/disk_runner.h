@@ -1,4 +1,5 @@
-// Runs in which servers keep their keys in the engine on disk (kvsm/disk), with its files in memory.
+// Runs in which servers keep their state in RocksDB on their simulated disks: the service stack in kvsm/disk, and
+// the full stack in DiskTables.
 //
 // It is apart from run.h, so that only programs that want it link RocksDB.
 #ifndef LOCKSTEP_SIM_DISK_RUNNER_H_

@@ -220,6 +220,27 @@ void DrawServices(Choices& choices, Scenario& scenario) {
   scenario.watch_slice_bytes_max = OneOf(choices, kSlices);
 }
 
+// Many clients share each connection. They think longer, so that a run has about as many operations as another.
+void DrawSharedConnections(Choices& choices, Scenario& scenario) {
+  scenario.clients_per_caller = 8;
+  scenario.clients = static_cast<uint32_t>(choices.Between(8, 16));
+  scenario.think_time_max_micros *= 2;
+}
+
+// RocksDB is for a third of the service stack's runs, and for half of the full stack's runs with states on disk.
+void DrawDiskEngine(Choices& choices, const SwarmOptions& options, Scenario& scenario) {
+  if (scenario.stack() == Stack::kService) {
+    scenario.disk_engine = choices.Below(3) == 0 || options.disk_engine;
+  } else if (scenario.stack() == Stack::kFull) {
+    scenario.disk_engine = (scenario.durable_every != 0 && choices.Below(2) == 0) || options.disk_engine;
+  }
+  if (!scenario.disk_engine) return;
+  // Checkpoints are sent only if every server is on disk.
+  static constexpr uint32_t kEvery[] = {1, 1, 2, 3};
+  scenario.durable_every = OneOf(choices, kEvery);
+  MaybeAdd(choices, options, {Fault::kCrash, Fault::kCrashAtFile, Fault::kLoseUnsynced}, scenario);
+}
+
 }  // namespace
 
 Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
@@ -247,13 +268,14 @@ Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
   if (scenario.full_stack) DrawHost(choices, scenario);
   if (scenario.services) DrawServices(choices, scenario);
   scenario.by_client = scenario.stack() == Stack::kFull && choices.Below(3) == 0;
-  scenario.disk_engine = scenario.services && options.disk_engine;
   if (scenario.stack() == Stack::kFull && choices.Below(3) == 0) {
     scenario.durable_every = static_cast<uint32_t>(choices.Between(1, 3));
   }
   if (scenario.by_client) DrawCallers(choices, scenario);
   scenario.by_members = scenario.stack() == Stack::kFull && choices.Below(3) == 0;
   if (scenario.by_members) MaybeAdd(choices, options, {Fault::kMembership}, scenario);
+  if (scenario.services && choices.Below(6) == 0) DrawSharedConnections(choices, scenario);
+  DrawDiskEngine(choices, options, scenario);
   return scenario;
 }
 

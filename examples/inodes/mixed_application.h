@@ -1,7 +1,4 @@
-// MixedApplication: nodes of one cluster keep their inodes in memory or on disk, another way in each life.
-//
-// RocksDB does not run on simulated files: its own are in memory and are gone with the process. So a start restores a
-// snapshot, as that of a machine in memory does, and snapshots are exchanged in both directions.
+// MixedApplication: nodes of one cluster keep their inodes in memory, or in RocksDB on their simulated disks.
 #ifndef LOCKSTEP_EXAMPLES_INODES_MIXED_APPLICATION_H_
 #define LOCKSTEP_EXAMPLES_INODES_MIXED_APPLICATION_H_
 
@@ -12,17 +9,16 @@
 #include "absl/strings/str_cat.h"
 #include "examples/inodes/disk_store.h"
 #include "examples/inodes/inode_application.h"
+#include "lockstep/sim_disk.h"
 
 namespace inodes {
 
 class MixedApplication final : public InodeApplication {
  public:
-  std::unique_ptr<lockstep::runtime::StateMachine> MakeMachine() override {
-    if (++machines_ % 2 == 0) return InodeApplication::MakeMachine();
-    auto store = DiskStore::Make({.folder = "/inodes",
-                                  .cache_bytes = lockstep::runtime::DiskTablesOptions::kCacheBytesMin,
-                                  .lasts = false,
-                                  .memory = lockstep::runtime::MakeFilesInMemory()});
+  absl::StatusOr<std::unique_ptr<lockstep::runtime::StateMachine>> MakeDurableMachine(
+      const lockstep::sim::ServerDisk& disk) override {
+    auto store = DiskStore::Make(lockstep::sim::SimulatedTablesOptions(disk));
+    if (!store.ok()) return store.status();
     return std::make_unique<InodeMachine>(*std::move(store));
   }
 
@@ -50,8 +46,6 @@ class MixedApplication final : public InodeApplication {
     } while (choices.Below(3) != 0);
     return names;
   }
-
-  int machines_ = 0;
 };
 
 }  // namespace inodes

@@ -98,7 +98,7 @@ void Atlas::LoseFiles(StackNode& node) {
   node.disk().Crash([] { return true; });
   const Log& log = node.durable_log();
   // Without a term there is nothing yet that it could have promised.
-  if (node.state().id != node.id() || node.state().current_term == 0 || log.last_index() == 0) {
+  if (node.state().id != node.id() || node.state().current_term == 0) {
     return RestartLater(node);
   }
   std::string gone = "log/";

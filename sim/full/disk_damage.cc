@@ -11,7 +11,7 @@ namespace lockstep::sim {
 
 bool ShowsDamage(const runtime::MemoryDisk& disk, const runtime::LogIdentity& identity, const std::string& path,
                  uint64_t offset, uint64_t size) {
-  if (path == "identity" || path.starts_with("snapshots/")) return true;
+  if (path == "identity" || path.starts_with("snapshots/") || path.ends_with(".sst")) return true;
   const bool outside = path.starts_with("data/");
   if (!outside && !path.starts_with("log/log-")) return false;
   // Only read; but a view of files needs a disk that it may change.

@@ -2,6 +2,8 @@
 //
 // A value is the text "argument/command", padded to the size that the command shall have, so that what is read tells
 // which operation wrote it.
+#include "sim/full/map_application.h"
+
 #include <charconv>
 #include <utility>
 
@@ -11,8 +13,8 @@
 #include "runtime/machine/forwarding_machine.h"
 #include "runtime/machine/map_machine.h"
 #include "runtime/machine/sessions.h"
-#include "sim/full/application.h"
 #include "sim/full/session_codec.h"
+#include "sim/full/stored_state.h"
 
 namespace lockstep::sim {
 namespace {
@@ -59,9 +61,10 @@ class NotingMachine final : public runtime::ForwardingMachine {
 
 class MapReplica final : public Replica {
  public:
-  // `files`: null for a state in memory.
-  MapReplica(bool takes_long, runtime::Files* files)
-      : inner_(map_, takes_long),
+  // If `files` is not null, a FileMachine keeps the state of `map` there.
+  MapReplica(std::unique_ptr<runtime::StateMachine> map, bool takes_long, runtime::Files* files)
+      : map_(std::move(map)),
+        inner_(*map_, takes_long),
         on_disk_(files == nullptr ? nullptr : std::make_unique<runtime::FileMachine>(*files, kStateFolder, inner_)),
         sessions_(on_disk_ == nullptr ? static_cast<runtime::StateMachine&>(inner_) : *on_disk_) {}
   runtime::StateMachine& machine() override { return sessions_; }
@@ -70,7 +73,7 @@ class MapReplica final : public Replica {
   }
 
  private:
-  runtime::MapMachine map_;
+  const std::unique_ptr<runtime::StateMachine> map_;
   NotingMachine inner_;
   const std::unique_ptr<runtime::FileMachine> on_disk_;
   runtime::SessionMachine sessions_;
@@ -78,12 +81,21 @@ class MapReplica final : public Replica {
 
 class MapApplication final : public Application, private SessionCodec {
  public:
-  MapApplication(const CommandTable& commands, int64_t ttl_millis) : SessionCodec(ttl_millis), commands_(commands) {}
+  MapApplication(const CommandTable& commands, int64_t ttl_millis, MapOpener open_map)
+      : SessionCodec(ttl_millis), commands_(commands), open_map_(std::move(open_map)) {}
 
   // In some lives it works in the background, as machines do whose commands take long.
   std::unique_ptr<Replica> MakeReplica(const ReplicaHost& host) override {
-    return std::make_unique<MapReplica>((host.node.number + host.life) % 4 == 0, host.files);
+    const bool takes_long = (host.node.number + host.life) % 4 == 0;
+    if (open_map_ != nullptr && host.disk.has_value()) {
+      return std::make_unique<MapReplica>(open_map_(*host.disk), takes_long, nullptr);
+    }
+    return std::make_unique<MapReplica>(std::make_unique<runtime::MapMachine>(), takes_long, host.files);
   }
+  std::unique_ptr<runtime::StateMachine> OpenStoredState(const ServerDisk& disk) override {
+    return open_map_ == nullptr ? nullptr : WithSessions(open_map_(disk));
+  }
+  bool ComparesStateAt(Index index) const override { return open_map_ == nullptr || IsSampled(index); }
   OperationCodec* codec() override { return this; }
 
   std::string EncodePlain(Payload payload) override {
@@ -120,6 +132,7 @@ class MapApplication final : public Application, private SessionCodec {
   }
 
   const CommandTable& commands_;
+  const MapOpener open_map_;
   std::vector<Payload> written_by_;  // By argument.
 };
 
@@ -141,7 +154,12 @@ uint64_t HashOf(runtime::StateMachine& machine) {
 }
 
 std::unique_ptr<Application> MakeMapApplication(const CommandTable& commands, int64_t session_ttl_millis) {
-  return std::make_unique<MapApplication>(commands, session_ttl_millis);
+  return MakeMapApplication(commands, session_ttl_millis, nullptr);
+}
+
+std::unique_ptr<Application> MakeMapApplication(const CommandTable& commands, int64_t session_ttl_millis,
+                                                MapOpener open_map) {
+  return std::make_unique<MapApplication>(commands, session_ttl_millis, std::move(open_map));
 }
 
 }  // namespace lockstep::sim

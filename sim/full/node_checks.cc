@@ -6,6 +6,7 @@
 
 #include "core/start.h"
 #include "sim/full/node.h"
+#include "sim/full/stored_state.h"
 
 namespace lockstep::sim {
 
@@ -49,7 +50,7 @@ void StackNode::OnFounding(const absl::Status& news) {
 std::string StackNode::CheckSnapshot(const Snapshot& snapshot, bool begins) const {
   std::string problem;
   const bool is_restored = !begins || snapshot.bytes == 0;
-  if (durable_ != nullptr && is_restored) problem = CheckDurableState(disk_, kStateFolder, snapshot.last_included);
+  if (durable_ != nullptr && is_restored) problem = CheckStoredState(application_, disk_, snapshot.last_included);
   const bool is_state = snapshot.bytes == 0 || snapshots_->IsOffered(snapshot.last_included);
   if (!problem.empty() || (durable_ != nullptr && is_state)) return problem;
   return CheckDurableSnapshot(disk_, identity_, snapshot.last_included);

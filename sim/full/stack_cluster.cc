@@ -97,7 +97,7 @@ class StackCluster final : public Cluster {
     StackNode& node = *nodes_[number / kSurvivorIntervals % nodes_.size()];
     PutBackOlderCopy(node);
     if (!node.disk_intact() || !node.disk().Exists("identity")) return;
-    const std::string wrong = CheckSurvivor(node.disk().Durable(), node.identity(), number, kStateFolder);
+    const std::string wrong = CheckSurvivor(node.disk().Durable(), node.identity(), number, *application_);
     if (!wrong.empty()) world_.Fail("SurvivorHasAllProp", node.id(), wrong);
   }
 

@@ -16,6 +16,7 @@
 #include "runtime/memory/memory_entropy.h"
 #include "runtime/memory/memory_messages.h"
 #include "runtime/storage/blobs/file_data_store.h"
+#include "sim/full/stored_state.h"
 
 namespace lockstep::sim {
 namespace {
@@ -128,23 +129,25 @@ std::string Compare(const Held& held, const Witness& witness) {
 }
 
 absl::Status SaveState(runtime::MemoryDisk& disk, const runtime::DataDirectoryOptions& options,
-                       const std::string& folder) {
+                       Application& application) {
   runtime::MemoryClock clock;
   runtime::MemoryEntropy entropy(1);
   runtime::DiskFaults none;
   runtime::MemoryFiles files(disk, clock, none);
-  Witness witness(files);
-  runtime::FileMachine machine(files, folder, witness);
-  return runtime::SaveSnapshot(files, entropy, options, machine);
+  return WithStoredState(application, disk, [&](runtime::StateMachine* stored) {
+    Witness witness(files);
+    runtime::FileMachine machine(files, kStateFolder, witness);
+    return runtime::SaveSnapshot(files, entropy, options, stored != nullptr ? *stored : machine);
+  });
 }
 
 }  // namespace
 
 std::string CheckSurvivor(runtime::MemoryDisk disk, const runtime::LogIdentity& identity, uint64_t number,
-                          const std::string& state_folder) {
+                          Application& application) {
   runtime::DataDirectoryOptions options{.identity = identity};
   options.segment_bytes = 4096;
-  if (const absl::Status saved = SaveState(disk, options, state_folder); !saved.ok()) {
+  if (const absl::Status saved = SaveState(disk, options, application); !saved.ok()) {
     return absl::StrCat("its state does not become a snapshot: ", std::string(saved.message()));
   }
   runtime::MemoryDisk copy = disk.Durable();

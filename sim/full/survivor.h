@@ -13,13 +13,14 @@
 
 #include "runtime/memory/memory_files.h"
 #include "runtime/storage/wal/record.h"
+#include "sim/full/application.h"
 
 namespace lockstep::sim {
 
-// `disk` is a copy, a state on disk lies in `state_folder` there; `number` decides where the process ends. Returns what
+// `disk` is a copy, and `application` opens the state on it; `number` decides where the process ends. Returns what
 // is wrong; empty if nothing is.
 std::string CheckSurvivor(runtime::MemoryDisk disk, const runtime::LogIdentity& identity, uint64_t number,
-                          const std::string& state_folder);
+                          Application& application);
 
 }  // namespace lockstep::sim
 

@@ -89,7 +89,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace lockstep::sim;
   const std::span<const uint8_t> bytes(data, size);
   GuidedChoices source(bytes);
-  const Scenario scenario = DrawScenario(source.seed(), swarm);
+  Scenario scenario = DrawScenario(source.seed(), swarm);
+  scenario.disk_engine = false;  // This program does not link RocksDB.
   Choices choices = Choices::FromSource(source);
   AbstractStates states([](uint64_t situation) { situations[situation % kCounters] = 1; });
   const RunResult result = Run(scenario, choices, &states);

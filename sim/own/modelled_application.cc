@@ -3,12 +3,14 @@
 #include <deque>
 #include <optional>
 #include <span>
+#include <stdexcept>
 #include <string_view>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "runtime/machine/forwarding_machine.h"
 #include "runtime/machine/sessions.h"
+#include "sim/full/stored_state.h"
 #include "sim/own/model_judge.h"
 #include "sim/own/quoted.h"
 
@@ -96,8 +98,9 @@ class NumberedMachine final : public runtime::ForwardingMachine {
 
 class ModelledReplica final : public Replica {
  public:
-  ModelledReplica(ModelledApplication& application, ModelJudge& judge, NodeId node)
-      : judge_(judge), node_(node), own_(application.MakeMachine()), machine_(*own_, application, judge, node) {}
+  ModelledReplica(std::unique_ptr<runtime::StateMachine> own, ModelledApplication& application, ModelJudge& judge,
+                  NodeId node)
+      : judge_(judge), node_(node), own_(std::move(own)), machine_(*own_, application, judge, node) {}
 
   runtime::StateMachine& machine() override { return sessions_; }
   uint64_t Executed(const runtime::Command& command, std::string_view) override {
@@ -115,6 +118,15 @@ class ModelledReplica final : public Replica {
   runtime::SessionMachine sessions_{machine_};
 };
 
+std::unique_ptr<runtime::StateMachine> OpenDurable(ModelledApplication& application, const ServerDisk& disk) {
+  auto machine = application.MakeDurableMachine(disk);
+  if (!machine.ok()) throw ProcessExit{machine.status()};
+  if (*machine != nullptr && (*machine)->durable() == nullptr) {
+    throw std::logic_error("MakeDurableMachine returned a machine whose durable() is null");
+  }
+  return *std::move(machine);
+}
+
 }  // namespace
 
 std::string TextOf(const absl::StatusOr<std::string>& answer) {
@@ -127,8 +139,18 @@ std::string ModelledApplication::Describe(const Operation& operation) { return P
 void ModelledApplication::Join(World& world) { judge_ = std::make_shared<ModelJudge>(world, *this); }
 
 std::unique_ptr<Replica> ModelledApplication::MakeReplica(const ReplicaHost& host) {
-  return std::make_unique<ModelledReplica>(*this, *judge_, host.node);
+  std::unique_ptr<runtime::StateMachine> machine = host.disk.has_value() ? OpenDurable(*this, *host.disk) : nullptr;
+  has_durable_machines_ |= machine != nullptr;
+  return std::make_unique<ModelledReplica>(machine != nullptr ? std::move(machine) : MakeMachine(), *this, *judge_,
+                                           host.node);
 }
+
+std::unique_ptr<runtime::StateMachine> ModelledApplication::OpenStoredState(const ServerDisk& disk) {
+  std::unique_ptr<runtime::StateMachine> machine = OpenDurable(*this, disk);
+  return machine != nullptr ? WithSessions(std::move(machine)) : nullptr;
+}
+
+bool ModelledApplication::ComparesStateAt(Index index) const { return !has_durable_machines_ || IsSampled(index); }
 
 OperationCodec* ModelledApplication::codec() { return judge_.get(); }
 

@@ -73,6 +73,12 @@ class ModelledApplication : public Application {
 
   // ---- What you may write ----
 
+  // Opens a machine that keeps its state on a server's disk, which outlives the server's restarts
+  // (lockstep/sim_disk.h). In a third of the runs, some or all servers call this instead of MakeMachine. Null selects
+  // MakeMachine. An error is a failed start.
+  virtual absl::StatusOr<std::unique_ptr<runtime::StateMachine>> MakeDurableMachine(const ServerDisk& /*disk*/) {
+    return nullptr;
+  }
   // The operation for people.
   virtual std::string Describe(const Operation& operation);
   // What is wrong with the machine's state, which no command may ever bring about; empty: nothing.
@@ -86,9 +92,12 @@ class ModelledApplication : public Application {
   Workload* MakeWorkload(Servers& /*servers*/) final { return nullptr; }
   OperationCodec* codec() final;
   Conversation* conversation() final;
+  std::unique_ptr<runtime::StateMachine> OpenStoredState(const ServerDisk& disk) final;
+  bool ComparesStateAt(Index index) const final;
 
  private:
   std::shared_ptr<ModelJudge> judge_;  // Null before Join; so copies share nothing.
+  bool has_durable_machines_ = false;
 };
 
 // Runs scenarios with `application` on their nodes.

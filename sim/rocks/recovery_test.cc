@@ -36,7 +36,7 @@ Rows RowsAfter(Index last) {
 // A Host runs one process after another on one disk.
 class Host final : public runtime::DiskFaults {
  public:
-  explicit Host(uint64_t seed) : choices(Choices::Seeded(seed)), process_id_(seed << 16) { disk.SetPlace("/disk"); }
+  explicit Host(uint64_t seed) : choices(Choices::Seeded(seed)), process_id_(seed << 16) {}
   ~Host() override { End(); }
 
   absl::Status Start() {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kvsm/memory/poisoning_engine.h"
+#include "sim/full/stored_state.h"
 #include "sim/service/clients.h"
 #include "sim/service/connections.h"
 #include "sim/service/habits.h"
@@ -15,20 +16,23 @@ namespace {
 
 class ServiceApplication final : public Application {
  public:
-  ServiceApplication(World& world, std::shared_ptr<kvsm::Storage> disk)
+  ServiceApplication(World& world, StorageOpener open_storage)
       : world_(world),
-        disk_(std::move(disk)),
+        open_storage_(std::move(open_storage)),
         habits_(DrawHabits(world.scenario, world.choices)),
         memory_(habits_.poisons_views ? std::make_shared<kvsm::PoisoningStorage>() : nullptr),
         judge_(world, habits_.quota_bytes, habits_.response_bytes_max),
         connections_(world) {}
 
   std::unique_ptr<Replica> MakeReplica(const ReplicaHost& host) override {
-    // A server that starts again has the other engine.
-    const bool on_disk = world_.scenario.disk_engine && (host.node.number + host.life) % 2 == 0;
-    return std::make_unique<ServiceReplica>(world_, habits_, connections_, judge_, host, on_disk ? disk_ : memory_,
-                                            histories_[host.node]);
+    const bool on_disk = open_storage_ != nullptr && host.disk.has_value();
+    return std::make_unique<ServiceReplica>(world_, habits_, connections_, judge_, host,
+                                            on_disk ? open_storage_(*host.disk) : memory_, histories_[host.node]);
   }
+  std::unique_ptr<runtime::StateMachine> OpenStoredState(const ServerDisk& disk) override {
+    return open_storage_ == nullptr ? nullptr : std::make_unique<runtime::KvMachine>(open_storage_(disk));
+  }
+  bool ComparesStateAt(Index index) const override { return open_storage_ != nullptr && IsSampled(index); }
   Workload* MakeWorkload(Servers& servers) override {
     clients_ = std::make_unique<ServiceClients>(world_, habits_, servers, connections_, judge_);
     if (habits_.changes_members) servers.SetPlans(&clients_->member_plans());
@@ -39,7 +43,7 @@ class ServiceApplication final : public Application {
 
  private:
   World& world_;
-  const std::shared_ptr<kvsm::Storage> disk_;
+  const StorageOpener open_storage_;
   const Habits habits_;
   const std::shared_ptr<kvsm::Storage> memory_;  // Null selects the engine in memory.
   std::map<NodeId, MemberHistory> histories_;
@@ -50,8 +54,8 @@ class ServiceApplication final : public Application {
 
 }  // namespace
 
-std::unique_ptr<Application> MakeServiceApplication(World& world, std::shared_ptr<kvsm::Storage> disk) {
-  return std::make_unique<ServiceApplication>(world, std::move(disk));
+std::unique_ptr<Application> MakeServiceApplication(World& world, StorageOpener open_storage) {
+  return std::make_unique<ServiceApplication>(world, std::move(open_storage));
 }
 
 }  // namespace lockstep::sim

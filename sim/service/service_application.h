@@ -2,6 +2,7 @@
 #ifndef LOCKSTEP_SIM_SERVICE_SERVICE_APPLICATION_H_
 #define LOCKSTEP_SIM_SERVICE_SERVICE_APPLICATION_H_
 
+#include <functional>
 #include <memory>
 
 #include "kvsm/storage.h"
@@ -10,8 +11,11 @@
 
 namespace lockstep::sim {
 
-// `world` must outlive it. `disk`: where servers keep their keys that the scenario wants on disk; null: in memory.
-std::unique_ptr<Application> MakeServiceApplication(World& world, std::shared_ptr<kvsm::Storage> disk = nullptr);
+// Opens the disk engine in kStateFolder of a server's disk. Throws ProcessExit if that fails.
+using StorageOpener = std::function<std::shared_ptr<kvsm::Storage>(const ServerDisk& disk)>;
+
+// `world` must outlive the result. If `open_storage` is null, all servers keep their keys in memory.
+std::unique_ptr<Application> MakeServiceApplication(World& world, StorageOpener open_storage = nullptr);
 
 }  // namespace lockstep::sim
 

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <future>
 #include <map>
 #include <string>
 #include <vector>
@@ -66,13 +67,20 @@ TEST(ServiceRunTest, ServesClientsWithoutFaults) {
   EXPECT_THAT(given_up.others, testing::IsEmpty());
 }
 
-// What the clients see does not depend on where the keys are.
+// What the clients see does not depend on where the keys are. Nor does a run depend on its thread, or on other runs.
 TEST(ServiceRunTest, MembersMayKeepTheirKeysOnDisk) {
-  for (uint64_t seed = 1; seed <= 20; ++seed) {
-    Scenario scenario = Drawn(seed);
-    scenario.disk_engine = true;
+  const auto run = [](uint64_t seed) {
+    const Scenario scenario =
+        DrawScenario(seed, {.stack = seed % 2 == 0 ? Stack::kService : Stack::kFull, .disk_engine = true});
     Choices choices = Choices::Seeded(seed);
-    EXPECT_EQ(Text(RunWithDiskEngine(scenario, choices)), "") << seed;
+    return RunWithDiskEngine(scenario, choices);
+  };
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    std::future<RunResult> other = std::async(std::launch::async, run, seed);
+    const RunResult first = run(seed), second = other.get();
+    EXPECT_EQ(Text(first), "") << seed;
+    EXPECT_EQ(first.digest, second.digest) << seed;
+    EXPECT_EQ(first.draws, second.draws) << seed;
   }
 }
 

@@ -1,0 +1,33 @@
+// Checks that open the state of a durable machine on a copy of its server's disk.
+#ifndef LOCKSTEP_SIM_FULL_STORED_STATE_H_
+#define LOCKSTEP_SIM_FULL_STORED_STATE_H_
+
+#include <memory>
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "runtime/memory/memory_files.h"
+#include "sim/full/application.h"
+
+namespace lockstep::sim {
+
+// Returns true for about one index in eight, whatever the interval between snapshots is. Applications whose states are
+// slow to open and to hash use it for Application::ComparesStateAt.
+constexpr bool IsSampled(Index index) { return (index * 0x9e3779b97f4a7c15) >> 61 == 0; }
+
+// Returns a SessionMachine around `machine` that owns it, for Application::OpenStoredState.
+std::unique_ptr<runtime::StateMachine> WithSessions(std::unique_ptr<runtime::StateMachine> machine);
+
+// Calls `use` with the application's machine on `disk`, in a process without faults that may change the disk. The
+// machine is null if the application keeps no state of its own there.
+absl::Status WithStoredState(Application& application, runtime::MemoryDisk& disk,
+                             absl::FunctionRef<absl::Status(runtime::StateMachine*)> use);
+
+// Checks that a loss of power would leave a state on `disk` that includes `last`, and that other nodes had the same
+// state at its position. Returns what is wrong, or an empty string.
+std::string CheckStoredState(Application& application, const runtime::MemoryDisk& disk, LogPosition last);
+
+}  // namespace lockstep::sim
+
+#endif  // LOCKSTEP_SIM_FULL_STORED_STATE_H_
