@@ -53,7 +53,7 @@ class ReleasedLogTest : public testing::TestWithParam<const char*> {
 
   static std::string PathOf(uint32_t segment) { return "log/" + SegmentName(segment); }
 
-  // Opens the log anew, and returns the payloads of all its entries.
+  // Opens the log anew, and returns all its commands.
   std::vector<std::string> Open() {
     log_.reset();
     auto opened = WriteAheadLog::Open(files_, {.identity = header_.identity, .segment_bytes = kSegmentBytes});
@@ -62,16 +62,17 @@ class ReleasedLogTest : public testing::TestWithParam<const char*> {
     EXPECT_EQ(opened->report.torn_bytes, 0u);
     log_ = std::move(opened->log);
     clock_.Advance(1000);
+    last_index_ = opened->stored.log.last_index();
     std::vector<std::string> entries;
-    const std::vector<Payload> payloads = log_->Read(1, opened->stored.log.last_index()).value();
+    const std::vector<Payload> payloads = log_->Read(1, last_index_).value();
     entries.reserve(payloads.size());
     for (const Payload& payload : payloads) entries.emplace_back(payload.bytes.view());
     return entries;
   }
 
-  void Append(Index index, const std::string& command) {
+  void Append(const std::string& command) {
     const EntryMeta entry{1, static_cast<uint32_t>(command.size()), EntryKind::kCommand};
-    log_->Append({1, index, {entry}, {}}, {MakePayload(SharedBytes(command))});
+    log_->Append({1, ++last_index_, {entry}, {}}, {MakePayload(SharedBytes(command))});
     std::optional<absl::Status> result;
     log_->Commit([&result](const absl::Status& status) { result = status; });
     clock_.RunUntil([&result] { return result.has_value(); });
@@ -80,6 +81,7 @@ class ReleasedLogTest : public testing::TestWithParam<const char*> {
 
   std::string released_;
   SegmentHeader header_;
+  Index last_index_ = 0;
   MemoryClock clock_;
   MemoryDisk disk_;
   DiskFaults faults_;
@@ -101,7 +103,7 @@ TEST_P(ReleasedLogTest, ContinuesInASegmentOfTheNewVersion) {
   ASSERT_NE(log_, nullptr);
   for (char letter = 'a'; letter < 'm'; ++letter) {
     expected.emplace_back(1000, letter);
-    Append(expected.size(), expected.back());
+    Append(expected.back());
   }
   EXPECT_EQ(Open(), expected);
   EXPECT_EQ(disk_.Content(PathOf(1)).substr(0, kSegmentHeaderBytes), released_.substr(0, kSegmentHeaderBytes));
