@@ -20,7 +20,7 @@
 #include "runtime/posix/event_loop.h"
 #include "runtime/posix/tcp_network.h"
 #include "server/http/http_get.h"
-#include "server/member/recording_page.h"
+#include "server/member/posix/recording_page.h"
 #include "sim/incident/story.h"
 #include "traces/recording_index.h"
 #include "traces/recording_reader.h"

@@ -12,6 +12,7 @@
 #include "absl/strings/strip.h"
 #include "core/check.h"
 #include "runtime/posix/file_calls.h"
+#include "server/member/settings.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -153,27 +154,6 @@ absl::Status FlagValues::Say(std::string_view name, std::string_view value) {
   }
   said_[std::string(flag->name)] = text;
   return absl::OkStatus();
-}
-
-std::optional<int64_t> ParseDuration(std::string_view text) {
-  static constexpr std::pair<std::string_view, double> kUnits[] = {{"ms", 1e3},   {"us", 1},   {"ns", 1e-3},
-                                                                   {"h", 3600e6}, {"m", 60e6}, {"s", 1e6}};
-  if (text == "0") return 0;
-  if (text.empty()) return std::nullopt;
-  double micros = 0;
-  while (!text.empty()) {
-    double value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (error != std::errc() || value < 0) return std::nullopt;
-    text.remove_prefix(static_cast<size_t>(end - text.data()));
-    const auto* unit = std::find_if(std::begin(kUnits), std::end(kUnits),
-                                    [text](const auto& candidate) { return text.starts_with(candidate.first); });
-    if (unit == std::end(kUnits)) return std::nullopt;
-    text.remove_prefix(unit->first.size());
-    micros += value * unit->second;
-  }
-  if (micros > 9e15) return std::nullopt;
-  return static_cast<int64_t>(micros);
 }
 
 absl::Status ReadFlagsFromYaml(const std::string& text, FlagValues& values) {

@@ -74,9 +74,6 @@ absl::StatusOr<FlagValues> ReadFlags(const std::vector<std::string>& arguments, 
 // The part of a configuration file.
 absl::Status ReadFlagsFromYaml(const std::string& text, FlagValues& values);
 
-// "1h30m" and the like in microseconds; nothing if it is no duration.
-std::optional<int64_t> ParseDuration(std::string_view text);
-
 // What --help prints.
 std::string FlagsHelp();
 

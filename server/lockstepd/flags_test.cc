@@ -12,7 +12,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
-#include "server/member/settings.h"
+#include "server/lockstepd/flag_settings.h"
 #include "server/telemetry/log_file.h"
 #include "server/telemetry/log_lines.h"
 

@@ -12,19 +12,23 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
-#include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "kvsm/cluster_version.h"
+#include "runtime/posix/file_calls.h"
 #include "runtime/posix/open_files.h"
 #include "runtime/version.h"
-#include "server/member/daemon.h"
+#include "server/lockstepd/flag_settings.h"
+#include "server/lockstepd/restore_flags.h"
+#include "server/member/member_server.h"
+#include "server/member/posix/backup_path.h"
+#include "server/member/posix/posix_environment.h"
 #include "server/member/restore.h"
-#include "server/member/restore_finish.h"
-#include "server/member/restore_flags.h"
 #include "server/telemetry/log_file.h"
 
 // The allocator's, where it is linked (BUILD.bazel): gives back to the system what is free.
@@ -71,45 +75,45 @@ int Serve(const Settings& settings, const LogLines& log) {
     return 1;
   }
   int result = 0;
-  std::unique_ptr<Daemon> daemon;
+  const auto started = [&](const absl::Status& status) {
+    // The work of a start is no turn that clients or heartbeats had to wait for.
+    if (status.ok()) return loop.ResetTurns();
+    log.Error("this member cannot start", {{"why", std::string(status.message())}});
+    result = 1;
+    loop.Stop();
+  };
+  const auto ready = [] {
+    // Reading the log and the snapshot takes memory that serving does not.
+    if (MallocExtension_ReleaseFreeMemory != nullptr) MallocExtension_ReleaseFreeMemory();
+    NotifyReadiness("READY=1");
+  };
+  const auto stopped = [&](const absl::Status& why) {
+    log.Error("this member stops", {{"why", std::string(why.message())}});
+    result = absl::IsCancelled(why) ? 0 : 1;
+    loop.Stop();
+  };
+  PosixEnvironment env(loop, log);
+  std::optional<MemberServer> server(std::in_place, env, settings, log,
+                                     MemberServer::Callbacks{started, ready, stopped});
   bool stopping = false;
   loop.Watch(signals, EPOLLIN, [&](uint32_t) {
     signalfd_siginfo info{};
     if (read(signals, &info, sizeof info) != sizeof info) return;
-    if (daemon == nullptr) {
+    if (server->daemon() == nullptr) {
       // It waits for others before it can start; its files are as after any end.
       log.Info("stopped before it has started");
-      std::_Exit(0);
+      std::_Exit(result);
     }
     // The second time whoever sends it means it.
     if (std::exchange(stopping, true)) return loop.Stop();
     NotifyReadiness("STOPPING=1");
-    daemon->Shutdown([&loop] { loop.Stop(); });
+    server->Shutdown([&loop] { loop.Stop(); });
   });
-  if (const absl::Status restored = FinishRestore(loop, settings, log); !restored.ok()) {
-    log.Error("this member cannot start", {{"why", std::string(restored.message())}});
-    return 1;
-  }
-  auto started = Daemon::Start(
-      loop, settings, log,
-      [] {
-        // Reading the log and the snapshot takes memory that serving does not.
-        if (MallocExtension_ReleaseFreeMemory != nullptr) MallocExtension_ReleaseFreeMemory();
-        NotifyReadiness("READY=1");
-      },
-      [&](const absl::Status& why) {
-        log.Error("this member stops", {{"why", std::string(why.message())}});
-        result = absl::IsCancelled(why) ? 0 : 1;
-        loop.Stop();
-      });
-  if (!started.ok()) {
-    log.Error("this member cannot start", {{"why", std::string(started.status().message())}});
-    return 1;
-  }
-  daemon = *std::move(started);
+  server->Start();
   loop.Run();
   loop.Unwatch(signals);
-  daemon.reset();
+  if (server->daemon() == nullptr) return result;
+  server.reset();
   log.Info("stopped");
   return result;
 }
@@ -162,7 +166,9 @@ int Main(const std::vector<std::string>& arguments) {
   const LogLines log(*level, *std::move(output));
   TellOfFlags(*flags, *settings, log);
   if (!line->backup.has_value()) return Serve(*settings, log);
-  const absl::Status restored = RestoreBackup(*line->backup, *settings, log, line->restore);
+  EventLoop loop;
+  PosixEnvironment env(loop, log);
+  const absl::Status restored = RestoreBackup(env, *line->backup, OpenBackup, *settings, log, line->restore);
   return restored.ok() ? 0 : refuse(restored);
 }
 

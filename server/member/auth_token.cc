@@ -5,8 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "runtime/posix/file_calls.h"
-#include "server/lockstepd/flags.h"
+#include "server/member/settings.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -15,7 +14,7 @@ absl::Status Refuse(const std::string& why) { return absl::InvalidArgumentError(
 
 }  // namespace
 
-absl::StatusOr<std::shared_ptr<const Jwt>> ReadAuthToken(const std::string& value) {
+absl::StatusOr<std::shared_ptr<const Jwt>> ReadAuthToken(MemberEnvironment& env, const std::string& value) {
   const std::vector<std::string> parts = absl::StrSplit(value, ',');
   if (parts.front() == "simple" || value.empty()) return std::shared_ptr<const Jwt>();
   if (parts.front() != "jwt") return Refuse(absl::StrCat("'simple' or 'jwt,…' is wanted, not '", parts.front(), "'"));
@@ -26,7 +25,7 @@ absl::StatusOr<std::shared_ptr<const Jwt>> ReadAuthToken(const std::string& valu
     if (name == "sign-method") {
       keys.method = said;
     } else if (name == "priv-key" || name == "pub-key") {
-      auto text = ReadWhole(SystemCalls::Kernel(), said);
+      auto text = env.ReadFile(said);
       if (!text.ok()) return Refuse(absl::StrCat(name, ": ", std::string(text.status().message())));
       (name == "priv-key" ? keys.private_key : keys.public_key) = *std::move(text);
     } else if (name == "ttl") {

@@ -7,12 +7,13 @@
 
 #include "absl/status/statusor.h"
 #include "server/etcd/service/jwt.h"
+#include "server/member/environment.h"
 
 namespace lockstep::runtime {
 
 // "simple": null; or "jwt,sign-method=METHOD,priv-key=FILE,pub-key=FILE,ttl=10m". Errors: InvalidArgument, and those of
 // reading the files.
-absl::StatusOr<std::shared_ptr<const Jwt>> ReadAuthToken(const std::string& value);
+absl::StatusOr<std::shared_ptr<const Jwt>> ReadAuthToken(MemberEnvironment& env, const std::string& value);
 
 }  // namespace lockstep::runtime
 

@@ -1,22 +1,13 @@
 #include "server/member/backup_file.h"
 
-#include <fcntl.h>
-#include <sys/file.h>
-
 #include <algorithm>
-#include <cerrno>
-#include <filesystem>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "runtime/little_endian.h"
-#include "runtime/posix/file_calls.h"
-#include "server/etcd/files/bbolt_reader.h"
 #include "server/etcd/files/etcd_state.h"
 #include "server/etcd/restore/sha256.h"
 #include "server/etcd/restore/staging.h"
-#include "server/member/etcd_advice.h"
-#include "server/member/etcd_replay.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -65,26 +56,6 @@ absl::StatusOr<std::string> ReadRange(const BboltInput& input, uint64_t offset, 
   return bytes;
 }
 
-// Copies a pipe to an unlinked temporary file, because a backup is read more than once.
-absl::StatusOr<BboltInput> Spool(const Descriptor& pipe, const std::string& path, const RestoreContext& context) {
-  const std::string name = absl::StrCat(kRestoreDirectory, "/input");
-  const std::string place = context.files.PlaceOf(name);
-  auto copy = OpenDescriptor(SystemCalls::Kernel(), place, O_RDWR | O_CREAT | O_TRUNC);
-  if (!copy.ok()) return copy.status();
-  if (absl::Status status = context.files.Remove(name); !status.ok()) return status;
-  std::string piece(kPieceBytes, '\0');
-  for (uint64_t offset = 0;;) {
-    context.progress.Report("receiving the backup", offset);
-    const ssize_t count = pipe.calls().Read(pipe.fd(), piece.data(), piece.size());
-    if (count < 0 && errno == EINTR) continue;
-    if (count < 0) return ErrnoStatus(errno, path, "read");
-    if (count == 0) return InputOfFile(*std::move(copy), place);
-    const std::string_view bytes(piece.data(), static_cast<size_t>(count));
-    if (absl::Status status = WriteAll(**copy, place, offset, bytes); !status.ok()) return status;
-    offset += bytes.size();
-  }
-}
-
 // Returns true if `input` ends with the SHA-256 of everything before.
 absl::StatusOr<bool> HasValidDigest(BboltInput input, RestoreProgress& progress) {
   if (input.size <= Sha256::kBytes) return false;
@@ -101,27 +72,25 @@ absl::StatusOr<bool> HasValidDigest(BboltInput input, RestoreProgress& progress)
   }
 }
 
-absl::StatusOr<std::unique_ptr<EtcdState>> OpenDatabase(const std::string& path, BboltInput input,
-                                                        const RestoreContext& context) {
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<EtcdState>> ReadEtcdDatabase(const std::string& path, BboltInput input,
+                                                            const RestoreContext& context) {
   auto state = EtcdState::Open(Reporting(std::move(input), "reading the backup", 2, context.progress),
                                SpillToRestoreDirectory(context.files));
   if (absl::IsDataLoss(state.status())) return In(path, state.status());
   return state;
 }
 
-absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenFile(const std::string& path, bool is_regular, bool skip_hash_check,
-                                                         const RestoreContext& context) {
-  auto file = OpenDescriptor(SystemCalls::Kernel(), path, O_RDONLY);
-  if (!file.ok()) return file.status();
-  auto input = is_regular ? InputOfFile(*std::move(file), path) : Spool(**file, path, context);
-  if (!input.ok()) return input.status();
-  const auto front = ReadRange(*input, 0, std::min<uint64_t>(input->size, BboltReader::kProbeBytes));
+absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadBackup(const std::string& path, BboltInput input,
+                                                           bool skip_hash_check, const RestoreContext& context) {
+  const auto front = ReadRange(input, 0, std::min<uint64_t>(input.size, BboltReader::kProbeBytes));
   if (!front.ok()) return front.status();
   const bool is_etcds = BboltReader::IsOne(*front);
 
   if (skip_hash_check) {
     context.log.Warn("--skip-hash-check: damage to keys and values in the backup will go unnoticed");
-  } else if (const auto is_valid = HasValidDigest(*input, context.progress); !is_valid.ok()) {
+  } else if (const auto is_valid = HasValidDigest(input, context.progress); !is_valid.ok()) {
     return is_valid.status();
   } else if (!*is_valid) {
     return absl::DataLossError(absl::StrCat(
@@ -130,52 +99,17 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenFile(const std::string& path
                     "of a data directory, restore that directory, or the file with --skip-hash-check"
                   : ": this is no whole, undamaged backup"));
   }
-  if (!skip_hash_check || input->size % kBlockBytes == Sha256::kBytes) input->size -= Sha256::kBytes;
-  if (is_etcds) return OpenDatabase(path, *std::move(input), context);
+  if (!skip_hash_check || input.size % kBlockBytes == Sha256::kBytes) input.size -= Sha256::kBytes;
+  if (is_etcds) return ReadEtcdDatabase(path, std::move(input), context);
 
   const absl::Status unknown = absl::DataLossError(absl::StrCat(path, ": this is not a backup of etcd or lockstepd"));
-  if (input->size <= sizeof(uint64_t)) return unknown;
-  const uint64_t size_at = input->size - sizeof(uint64_t);
-  const auto size = ReadRange(*input, size_at, sizeof(uint64_t));
+  if (input.size <= sizeof(uint64_t)) return unknown;
+  const uint64_t size_at = input.size - sizeof(uint64_t);
+  const auto size = ReadRange(input, size_at, sizeof(uint64_t));
   if (!size.ok()) return size.status();
-  input->size = LoadLittle<uint64_t>(size->data());
-  if (input->size > size_at) return unknown;
-  return std::make_unique<InputSource>(Reporting(*std::move(input), "reading the backup", 1, context.progress));
-}
-
-absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenEtcdDirectory(const std::string& directory,
-                                                                  const RestoreContext& context) {
-  const std::string path = EtcdDatabasePath(directory);
-  auto file = OpenDescriptor(SystemCalls::Kernel(), path, O_RDONLY);
-  if (!file.ok()) return file.status();
-  // The input keeps the file open, so the lock lasts until the database and the WAL have been read.
-  if (flock((*file)->fd(), LOCK_SH | LOCK_NB) != 0) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        directory, ": an etcd is running there. Stop it first, or restore a backup of it (etcdctl snapshot save)"));
-  }
-  auto input = InputOfFile(*std::move(file), path);
-  if (!input.ok()) return input.status();
-  const auto database = OpenDatabase(path, *std::move(input), context);
-  if (!database.ok()) return database.status();
-  return ReplayEtcdWal(**database, directory + "/member/wal",
-                       context.files.PlaceOf(absl::StrCat(kRestoreDirectory, "/keys")), context.log);
-}
-
-}  // namespace
-
-bool IsEtcdFolder(const std::string& path) {
-  std::error_code error;
-  return std::filesystem::exists(EtcdDatabasePath(path), error);
-}
-
-absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenBackup(const std::string& path, bool skip_hash_check,
-                                                           const RestoreContext& context) {
-  std::error_code error;
-  const std::filesystem::file_status status = std::filesystem::status(path, error);
-  if (!is_directory(status)) return OpenFile(path, is_regular_file(status), skip_hash_check, context);
-  if (IsEtcdFolder(path)) return OpenEtcdDirectory(path, context);
-  return absl::FailedPreconditionError(
-      absl::StrCat(path, ": this folder is no data folder of an etcd member, which has a file member/snap/db"));
+  input.size = LoadLittle<uint64_t>(size->data());
+  if (input.size > size_at) return unknown;
+  return std::make_unique<InputSource>(Reporting(std::move(input), "reading the backup", 1, context.progress));
 }
 
 }  // namespace lockstep::runtime

@@ -1,5 +1,4 @@
-// Opens what `lockstepd restore` takes as a stream of an image (kvsm/image.h): a backup that `etcdctl snapshot save`
-// made of this program or of etcd, or the data directory of a stopped etcd member.
+// Reads a backup that `etcdctl snapshot save` made of this program or of etcd, as a stream of an image (kvsm/image.h).
 #ifndef LOCKSTEP_SERVER_MEMBER_BACKUP_FILE_H_
 #define LOCKSTEP_SERVER_MEMBER_BACKUP_FILE_H_
 
@@ -9,10 +8,13 @@
 #include "absl/status/statusor.h"
 #include "runtime/files.h"
 #include "runtime/snapshot_store.h"
+#include "server/etcd/files/bbolt_reader.h"
 #include "server/member/restore_progress.h"
 #include "server/telemetry/log_lines.h"
 
 namespace lockstep::runtime {
+
+class EtcdState;
 
 // These objects must outlive the source that is opened with them.
 struct RestoreContext {
@@ -22,13 +24,13 @@ struct RestoreContext {
   const LogLines& log;
 };
 
-// Returns true if `path` is the data directory of an etcd member.
-bool IsEtcdFolder(const std::string& path);
+// Verifies and opens the backup in `input`. `path` names it in errors. Errors: DataLoss; those of the files.
+absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadBackup(const std::string& path, BboltInput input,
+                                                           bool skip_hash_check, const RestoreContext& context);
 
-// Opens a file, a pipe or a directory. Errors: FailedPrecondition with what to do; DataLoss with the place; those of
-// the files.
-absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenBackup(const std::string& path, bool skip_hash_check,
-                                                           const RestoreContext& context);
+// Opens a database of etcd that has no SHA-256 at its end. The errors are the same.
+absl::StatusOr<std::unique_ptr<EtcdState>> ReadEtcdDatabase(const std::string& path, BboltInput input,
+                                                            const RestoreContext& context);
 
 }  // namespace lockstep::runtime
 

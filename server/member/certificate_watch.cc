@@ -12,9 +12,9 @@ constexpr int64_t kWarnedDays = 14;
 
 void CertificateWatch::Begin() {
   timer_.Set(kDaySeconds * 1'000'000, [this] { Begin(); });
-  for (const auto& [whom, tls] : shown_) {
-    if (tls == nullptr) continue;
-    const int64_t left = tls->expires_seconds() - loop_.ReadWallMillis() / 1000;
+  for (const auto& [whom, expiry] : shown_) {
+    if (expiry == nullptr) continue;
+    const int64_t left = expiry() - env_.clock().ReadWallMillis() / 1000;
     if (left > kWarnedDays * kDaySeconds) continue;
     log_.Warn("a certificate ends soon", {{"shown-to", whom}, {"days", absl::StrCat(left / kDaySeconds)}});
   }
@@ -22,8 +22,8 @@ void CertificateWatch::Begin() {
 
 void CertificateWatch::AddMetrics(MetricsText& metrics) const {
   metrics.Gauge("lockstep_certificate_expiry_timestamp_seconds", "When the certificate ends that others are shown.");
-  for (const auto& [whom, tls] : shown_) {
-    if (tls != nullptr) metrics.Value(static_cast<double>(tls->expires_seconds()), {{"to", whom}});
+  for (const auto& [whom, expiry] : shown_) {
+    if (expiry != nullptr) metrics.Value(static_cast<double>(expiry()), {{"to", whom}});
   }
 }
 

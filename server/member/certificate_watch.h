@@ -8,8 +8,7 @@
 #include <vector>
 
 #include "runtime/clock.h"
-#include "runtime/posix/event_loop.h"
-#include "runtime/posix/tls.h"
+#include "server/member/environment.h"
 #include "server/telemetry/log_lines.h"
 #include "server/telemetry/metrics.h"
 
@@ -17,19 +16,19 @@ namespace lockstep::runtime {
 
 class CertificateWatch {
  public:
-  // To whom certificates are shown, and what has them; null: they are spoken to in the clear.
-  using Shown = std::vector<std::pair<std::string, const TlsContext*>>;
+  // To whom certificates are shown, and when they expire; null: they are spoken to in the clear.
+  using Shown = std::vector<std::pair<std::string, CertificateExpiry>>;
 
   // Everything outlives this object.
-  CertificateWatch(EventLoop& loop, const LogLines& log, Shown shown)
-      : loop_(loop), log_(log), shown_(std::move(shown)), timer_(loop) {}
+  CertificateWatch(MemberEnvironment& env, const LogLines& log, Shown shown)
+      : env_(env), log_(log), shown_(std::move(shown)), timer_(env.scheduler()) {}
 
   // Warns from now on.
   void Begin();
   void AddMetrics(MetricsText& metrics) const;
 
  private:
-  EventLoop& loop_;
+  MemberEnvironment& env_;
   const LogLines& log_;
   const Shown shown_;
   Timer timer_;

@@ -5,16 +5,11 @@
 #include <string>
 #include <utility>
 
-#include "runtime/posix/tcp_network.h"
-#include "server/member/memory_limit.h"
-
 namespace lockstep::runtime {
 namespace {
 
 constexpr size_t kRequestOverheadBytes = 512 << 10;    // etcd's.
 constexpr int64_t kIdleWhereShortMicros = 10'000'000;  // Then a client's connection is closed if others wait.
-// A connection can hold about half of this outside the buffer budget: its allowance, and the state of HTTP/2 and TLS.
-constexpr uint64_t kMemoryPerConnection = 128 << 10;
 
 HttpOptions MakeHttpOptions(const Settings& settings) {
   HttpOptions options;
@@ -23,7 +18,7 @@ HttpOptions MakeHttpOptions(const Settings& settings) {
   options.calls_max = settings.calls_max;
   options.buffer_bytes_max = settings.client_buffer_bytes_max;
   options.oversize_bytes_max = std::max(settings.client_buffer_bytes_max / 2, settings.response_bytes_max);
-  options.connections_max = MemoryLimit() / kMemoryPerConnection;
+  options.connections_max = settings.client_connections_max;
   options.hosts = settings.hosts;
   options.origins = settings.origins.empty() ? std::vector<std::string>{"*"} : settings.origins;
   if (settings.keepalive_interval_micros > 0) options.keepalive_interval_micros = settings.keepalive_interval_micros;
@@ -33,14 +28,14 @@ HttpOptions MakeHttpOptions(const Settings& settings) {
 
 }  // namespace
 
-ClientServers::ClientServers(EventLoop& loop, const Settings& settings, const LogLines& log, SeldomLines& seldom,
+ClientServers::ClientServers(MemberEnvironment& env, const Settings& settings, const LogLines& log, SeldomLines& seldom,
                              const RpcMethods& methods, HttpPages pages, HttpService& page_service)
-    : loop_(loop),
+    : env_(env),
       settings_(settings),
       log_(log),
       seldom_(seldom),
-      client_service_{.clock = loop,
-                      .scheduler = loop,
+      client_service_{.clock = env.clock(),
+                      .scheduler = env.scheduler(),
                       .methods = methods,
                       .pages = std::move(pages),
                       .options = MakeHttpOptions(settings),
@@ -48,17 +43,12 @@ ClientServers::ClientServers(EventLoop& loop, const Settings& settings, const Lo
       page_service_(page_service) {}
 
 absl::Status ClientServers::Listen() {
-  auto networks = ClientNetworks::Make(
-      loop_, settings_,
-      [this](TlsEvent event, const std::string& whom, const absl::Status& why) {
-        if (event == TlsEvent::kRefused) ++refused_;
-        TellOfTls(log_, seldom_, "client", event, whom, why);
-      },
-      [this](const absl::Status& why) {
-        accept_paused_micros_ += TcpOptions::kPauseMicros;
-        seldom_.Info("new clients wait until idle ones are gone", {{"why", std::string(why.message())}});
-        client_server_->LeaveIdle(kIdleWhereShortMicros);
-      });
+  const auto paused = [this](const absl::Status& why, int64_t micros) {
+    accept_paused_micros_ += micros;
+    seldom_.Info("new clients wait until idle ones are gone", {{"why", std::string(why.message())}});
+    client_server_->LeaveIdle(kIdleWhereShortMicros);
+  };
+  auto networks = env_.OpenClientNetworks(settings_, seldom_, {.refused = [this] { ++refused_; }, .paused = paused});
   if (!networks.ok()) return networks.status();
   networks_ = *std::move(networks);
   client_server_ = std::make_unique<HttpServer>(client_service_, [this](const absl::Status& why) {
@@ -78,7 +68,8 @@ absl::Status ClientServers::ListenAt(const std::vector<Url>& urls, HttpServer& s
   std::set<std::string> addresses;
   for (const Url& url : urls) addresses.insert(url.address);
   for (const std::string& address : addresses) {
-    const auto chosen = server.Listen(networks_->For(address), address, networks_->IsEncrypted(address));
+    const ClientNetworks::Port& port = networks_.ports.at(address);
+    const auto chosen = server.Listen(*port.network, address, port.is_encrypted);
     if (!chosen.ok()) return chosen.status();
     log_.Info("listening", {{"address", *chosen}});
   }

@@ -8,12 +8,10 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "runtime/posix/event_loop.h"
-#include "runtime/posix/tls.h"
 #include "server/http/http_options.h"
 #include "server/http/http_pages.h"
 #include "server/http/http_server.h"
-#include "server/member/networks.h"
+#include "server/member/environment.h"
 #include "server/member/settings.h"
 #include "server/rpc/rpc.h"
 #include "server/telemetry/log_lines.h"
@@ -24,7 +22,7 @@ class ClientServers {
  public:
   // Clients get `methods` and `pages`; at the metrics' addresses there is `page_service`. Everything outlives this
   // object.
-  ClientServers(EventLoop& loop, const Settings& settings, const LogLines& log, SeldomLines& seldom,
+  ClientServers(MemberEnvironment& env, const Settings& settings, const LogLines& log, SeldomLines& seldom,
                 const RpcMethods& methods, HttpPages pages, HttpService& page_service);
 
   // Errors: those of the certificates and of the addresses.
@@ -40,8 +38,7 @@ class ClientServers {
   BufferStatistics buffer_statistics() const { return client_server_->buffer_statistics(); }
   // What clients can call, and what they have called.
   const HttpService& service() const { return client_service_; }
-  // With what they are served; null: in the clear.
-  const TlsContext* tls() const { return networks_->tls(); }
+  const CertificateExpiry& certificate_expiry() const { return networks_.certificate_expiry; }
   // Those of whom no certificate was accepted.
   uint64_t refused() const { return refused_; }
   // How long no new client was accepted.
@@ -50,7 +47,7 @@ class ClientServers {
  private:
   absl::Status ListenAt(const std::vector<Url>& urls, HttpServer& server);
 
-  EventLoop& loop_;
+  MemberEnvironment& env_;
   const Settings& settings_;
   const LogLines& log_;
   SeldomLines& seldom_;
@@ -58,7 +55,7 @@ class ClientServers {
   HttpService& page_service_;
   uint64_t refused_ = 0;
   int64_t accept_paused_micros_ = 0;
-  std::unique_ptr<ClientNetworks> networks_;
+  ClientNetworks networks_;
   std::unique_ptr<HttpServer> client_server_;
   std::unique_ptr<HttpServer> page_server_;
 };

@@ -1,18 +1,12 @@
 #include "server/member/daemon.h"
 
-#include <algorithm>
-#include <cstdlib>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "kvsm/cluster_version.h"
-#include "runtime/posix/folders.h"
 #include "runtime/recording/recorder.h"
 #include "server/etcd/service/member_id.h"
 #include "server/http/shared_port.h"
-#include "server/member/auth_token.h"
 #include "server/member/auto_compaction.h"
 #include "server/member/certificate_watch.h"
 #include "server/member/health_pages.h"
@@ -44,16 +38,17 @@ constexpr uint32_t kElectionSpreadPercent = 50;
 // Made once there is a node and clients are listened for; gone before the node is.
 struct Daemon::Parts {
   explicit Parts(Daemon& daemon)
-      : members(daemon.loop_, daemon.log_, *daemon.peer_network_, daemon.book_, daemon.services_,
+      : members(daemon.env_, daemon.log_, *daemon.peers_.network, daemon.book_, daemon.services_,
                 daemon.node_watch_.peers(), *daemon.node_, daemon.stopped_),
         compaction(
-            daemon.loop_, daemon.loop_, daemon.settings_, daemon.log_, daemon.machine_,
+            daemon.env_.clock(), daemon.env_.scheduler(), daemon.settings_, daemon.log_, daemon.machine_,
             [&daemon] { return daemon.node_->state().role == Role::kLeader; },
             [&daemon](int64_t revision) { daemon.services_.Compact(revision); }),
-        certificates(daemon.loop_, daemon.log_,
-                     {{"clients", daemon.clients_.tls()}, {"members", daemon.peer_tls_.get()}}),
-        health(daemon.loop_, daemon.machine_, daemon.services_, daemon.publication_, *daemon.node_),
-        metrics({.loop = daemon.loop_,
+        certificates(
+            daemon.env_, daemon.log_,
+            {{"clients", daemon.clients_.certificate_expiry()}, {"members", daemon.peers_.certificate_expiry}}),
+        health(daemon.env_.scheduler(), daemon.machine_, daemon.services_, daemon.publication_, *daemon.node_),
+        metrics({.env = daemon.env_,
                  .settings = daemon.settings_,
                  .machine = daemon.machine_,
                  .timed_machine = daemon.timed_machine_,
@@ -63,7 +58,7 @@ struct Daemon::Parts {
                  .clients = daemon.clients_,
                  .certificates = certificates,
                  .health = health}),
-        pages(daemon.settings_, daemon.book_, health, metrics) {}
+        pages(daemon.env_, daemon.settings_, daemon.book_, health, metrics) {}
 
   MemberWatch members;
   AutoCompaction compaction;
@@ -73,31 +68,13 @@ struct Daemon::Parts {
   Pages pages;
 };
 
-absl::StatusOr<std::unique_ptr<Daemon>> Daemon::Start(EventLoop& loop, const Settings& settings, const LogLines& log,
-                                                      std::function<void()> ready,
+absl::StatusOr<std::unique_ptr<Daemon>> Daemon::Start(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom,
+                                                      Resources resources, std::function<void()> ready,
                                                       std::function<void(const absl::Status&)> stopped) {
-  const auto seldom = std::make_shared<SeldomLines>(log, loop);
-  auto jwt = ReadAuthToken(settings.auth_token);
-  if (!jwt.ok()) return jwt.status();
-  auto tls = MakePeerTls(settings);
-  if (!tls.ok()) return tls.status();
-  std::shared_ptr<TlsContext> context;
-  if (tls->has_value()) {
-    if ((*tls)->policy.verify == TlsVerify::kNever) {
-      log.Warn("whoever reaches the peer URL is taken for a member: say --peer-trusted-ca-file");
-    }
-    auto loaded = TlsContext::Load((*tls)->files, (*tls)->policy,
-                                   [&log, seldom](const auto&... what) { TellOfTls(log, *seldom, "member", what...); });
-    if (!loaded.ok()) return loaded.status();
-    context = *std::move(loaded);
-  }
-  auto network = std::make_unique<TcpNetwork>(loop, context);
-  auto data = MemberData::Open(loop, *network, settings, log);
-  if (!data.ok()) return data.status();
+  if (absl::Status status = resources.data->OpenEngine(); !status.ok()) return status;
   std::unique_ptr<Daemon> daemon(
-      new Daemon(loop, log, seldom, *std::move(data), *jwt, std::move(ready), std::move(stopped)));
-  daemon->peer_tls_ = std::move(context);
-  daemon->peer_network_ = std::move(network);
+      new Daemon(env, log, seldom, std::move(resources), std::move(ready), std::move(stopped)));
+  const Settings& settings = daemon->settings_;
   log.Info("starting", {{"name", settings.name},
                         {"member", absl::StrFormat("%x", MemberOf(daemon->book_.record().self))},
                         {"cluster", absl::StrFormat("%x", daemon->book_.record().cluster_id)},
@@ -105,7 +82,7 @@ absl::StatusOr<std::unique_ptr<Daemon>> Daemon::Start(EventLoop& loop, const Set
   const auto warn = [&log](const absl::Status& why) {
     if (!why.ok()) log.Warn("other users can reach the data", {{"why", std::string(why.message())}});
   };
-  warn(KeepPrivate(loop.calls(), settings.data_dir));
+  warn(env.MakePrivate(settings.data_dir));
   absl::Status status = daemon->OpenNode();
   if (status.ok()) {
     // What tells the member whose log reaches furthest, when a majority is lost.
@@ -115,50 +92,46 @@ absl::StatusOr<std::unique_ptr<Daemon>> Daemon::Start(EventLoop& loop, const Set
   if (status.ok()) status = daemon->clients_.Listen();
   if (status.ok()) status = daemon->data_->FinishStart();
   if (!status.ok()) return status;
-  for (const absl::Status& why : daemon->node_->exposed_folders()) warn(why);
+  for (const absl::Status& why : daemon->running_->exposed_directories()) warn(why);
   daemon->Begin();
   return daemon;
 }
 
-JsonGateway::Aside Daemon::Aside(Worker& worker) {
-  // `work` may hold a million keys: it is not copied.
-  return [this, &worker](std::function<void()> work, std::function<void()> done) {
-    worker.Add([this, work = std::move(work), done = std::move(done)] {
-      work();
-      loop_.Post(lifetime_.Guard([done] { done(); }));
-    });
+JsonGateway::Aside Daemon::Aside(const std::unique_ptr<Executor>& executor) {
+  // The executors are constructed after their users, so the pointer is read only when there is work.
+  return [this, &executor](std::function<void()> work, std::function<void()> done) {
+    executor->Run(std::move(work), lifetime_.Guard(std::move(done)));
   };
 }
 
-Daemon::Daemon(EventLoop& loop, const LogLines& log, std::shared_ptr<SeldomLines> seldom,
-               std::unique_ptr<MemberData> data, std::shared_ptr<const Jwt> jwt, std::function<void()> ready,
-               std::function<void(const absl::Status&)> stopped)
-    : loop_(loop),
-      data_(std::move(data)),
+Daemon::Daemon(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom, Resources resources,
+               std::function<void()> ready, std::function<void(const absl::Status&)> stopped)
+    : env_(env),
+      data_(std::move(resources.data)),
       settings_(data_->settings()),
       log_(log),
-      seldom_(std::move(seldom)),
+      seldom_(seldom),
       ready_(std::move(ready)),
       stopped_(std::move(stopped)),
       machine_(data_->TakeStorage()),
-      timed_machine_(loop, machine_),
-      book_(settings_, machine_, data_->record()),
+      timed_machine_(env.clock(), machine_),
+      book_(env, settings_, machine_, data_->record()),
       service_monitor_(log, book_, stopped_),
-      services_(loop, loop, machine_,
-                MakeServiceOptions(settings_, book_.record(), entropy_, service_monitor_, std::move(jwt),
+      services_(env.clock(), env.scheduler(), machine_,
+                MakeServiceOptions(settings_, book_.record(), env.entropy(), service_monitor_, std::move(resources.jwt),
                                    Aside(password_worker_), settings_.keeps_on_disk ? Aside(reader_) : nullptr)),
-      founding_(loop, settings_, log, book_, kRequestMicros, [this] { return node_->status(); }),
-      node_watch_(loop, log, *seldom_, book_, services_, founding_, stopped_),
-      gateway_(loop, methods_, Aside(worker_)),
-      page_service_{.clock = loop,
-                    .scheduler = loop,
+      founding_(env, settings_, log, book_, kRequestMicros, [this] { return node_->status(); }),
+      node_watch_(env, log, seldom_, book_, services_, founding_, stopped_),
+      gateway_(env.scheduler(), methods_, Aside(worker_)),
+      page_service_{.clock = env.clock(),
+                    .scheduler = env.scheduler(),
                     .methods = no_methods_,
                     .pages = [this](const HttpRequest& request,
                                     const std::shared_ptr<HttpReply>& reply) { parts_->pages.Serve(request, reply); },
                     .options = {},
                     .counters = {}},
-      refusal_service_{.clock = loop,
-                       .scheduler = loop,
+      refusal_service_{.clock = env.clock(),
+                       .scheduler = env.scheduler(),
                        .methods = no_methods_,
                        .pages =
                            [](const HttpRequest&, const std::shared_ptr<HttpReply>& reply) {
@@ -169,12 +142,16 @@ Daemon::Daemon(EventLoop& loop, const LogLines& log, std::shared_ptr<SeldomLines
       page_server_(page_service_),
       refusal_server_(refusal_service_),
       clients_(
-          loop, settings_, log, *seldom_, methods_,
+          env, settings_, log, seldom_, methods_,
           [this](const HttpRequest& request, const std::shared_ptr<HttpReply>& reply) {
             if (!settings_.has_gateway || !gateway_.Serve(request, reply)) parts_->pages.Serve(request, reply);
           },
           page_service_),
-      publication_(loop, book_, services_, [this] { OnPublished(); }) {
+      publication_(env.scheduler(), book_, services_, [this] { OnPublished(); }),
+      peers_(std::move(resources.peers)),
+      worker_(env.MakeExecutor()),
+      password_worker_(env.MakeExecutor()),
+      reader_(env.MakeExecutor()) {
   AddMethods();
   health_.Set("", false);
 }
@@ -183,11 +160,12 @@ void Daemon::AddMethods() {
   RpcMethods all;
   services_.Register(all);
   if (settings_.records_answers) {
-    answer_watch_ = std::make_unique<AnswerWatch>(loop_, AnswersSalt(book_.record().cluster_id, settings_.answers_salt),
-                                                  [this](const traces::proto::Told& told) {
-                                                    if (node_ != nullptr && node_->recorder() != nullptr)
-                                                      node_->recorder()->Keep(told);
-                                                  });
+    answer_watch_ =
+        std::make_unique<AnswerWatch>(env_.clock(), AnswersSalt(book_.record().cluster_id, settings_.answers_salt),
+                                      [this](const traces::proto::Told& told) {
+                                        if (node_ != nullptr && running_->recorder() != nullptr)
+                                          running_->recorder()->Keep(told);
+                                      });
     all = answer_watch_->Watch(all);
   }
   const Refusals refusals = {
@@ -207,58 +185,51 @@ Daemon::~Daemon() {
   clients_.Close();
   publication_.Stop();
   parts_.reset();
-  node_.reset();
+  node_ = nullptr;
+  running_.reset();
+}
+
+std::unique_ptr<Network> Daemon::SharePeerPort(Network& below) {
+  const auto choose = [this](const Connection& connection) -> HttpServer& {
+    const absl::Status status = ChecksPeerHosts(settings_) ? book_.CheckMember(connection) : absl::OkStatus();
+    if (status.ok()) return page_server_;
+    node_watch_.OnTrouble("whoever asks for a page", status);
+    return refusal_server_;
+  };
+  return WithAllPeerAddresses(std::make_unique<SharedPortNetwork>(env_.scheduler(), below, choose), settings_);
 }
 
 absl::Status Daemon::OpenNode() {
-  auto tls = MakePeerTls(settings_);
-  if (!tls.ok()) return tls.status();
   const MemberRecord& record = book_.record();
-  NodeOptions options;
+  GroupOptions options;
   options.cluster = record.cluster_id;
   options.id = record.self;
-  options.application_version = kvsm::kClusterVersionMax;
+  options.application_version = settings_.cluster_version_max;
   if (record.is_founder) options.founding = FoundingConfiguration(settings_, record);
   options.unsafe_may_vote_twice = settings_.may_vote_twice;
   options.directory = settings_.data_dir + "/member";
   options.listen_address = settings_.listen_peers.front().address;
   options.announced_address = ParseUrl(settings_.peer_urls.front())->address;
   options.addresses = record.addresses;
-  if (tls->has_value()) {
-    options.tls = (*tls)->files;
-    options.tls_policy = (*tls)->policy;
-    options.checks_certificate_names = false;
-    options.checks_certificate_hosts = (*tls)->checks_callers;
-  }
-  options.wrap_network = [this, checks = options.checks_certificate_hosts](Network& below) -> std::unique_ptr<Network> {
-    auto shared =
-        std::make_unique<SharedPortNetwork>(loop_, below, [this, checks](const Connection& connection) -> HttpServer& {
-          const absl::Status status = checks ? book_.CheckMember(connection) : absl::OkStatus();
-          if (status.ok()) return page_server_;
-          node_watch_.OnTrouble("whoever asks for a page", status);
-          return refusal_server_;
-        });
-    std::vector<std::string> more;
-    for (size_t i = 1; i < settings_.listen_peers.size(); ++i) more.push_back(settings_.listen_peers[i].address);
-    return std::make_unique<ManyAddresses>(std::move(shared), std::move(more));
-  };
-  options.recording_bytes = settings_.recording_bytes;
+  options.checks_certificate_names = !settings_.listen_peers.front().is_secure;
+  options.checks_certificate_hosts = ChecksPeerHosts(settings_);
   options.driver.election_timeout_micros = settings_.election_timeout_micros;
   options.driver.election_spread_percent = kElectionSpreadPercent;
   options.driver.heartbeat_micros = settings_.heartbeat_micros;
   options.driver.core.resident_entries = kResidentEntries;
   if (settings_.snapshot_entries != 0) options.driver.core.snapshot_interval_entries = settings_.snapshot_entries;
-  auto node = Node::Start(loop_, options, timed_machine_, &node_watch_);
+  auto node = env_.StartNode(settings_, options,
+                             {timed_machine_, node_watch_, [this](Network& below) { return SharePeerPort(below); }});
   if (!node.ok()) return node.status();
-  node_ = *std::move(node);
+  running_ = *std::move(node);
+  node_ = &running_->group();
   node_->SetNoteReceiver([this](NodeId source, std::string_view bytes) { services_.ReceiveFromPeer(source, bytes); });
-  PosixEntropy entropy;
   services_.SetMembersChanged([this] {
     publication_.OnMembersChanged();
     parts_->members.OnMembersChanged();
   });
-  space_guard_ = std::make_unique<SpaceGuard>(loop_, log_, *node_, machine_);
-  services_.Attach(*space_guard_, *this, entropy.Draw());
+  space_guard_ = std::make_unique<SpaceGuard>(env_, log_, *node_, machine_);
+  services_.Attach(*space_guard_, *this, env_.entropy().Draw());
   return absl::OkStatus();
 }
 
@@ -289,20 +260,21 @@ void Daemon::Shutdown(std::function<void()> done) {
     if (std::exchange(*told, true)) return;
     clients_.Shutdown();
     // Members that have not heard of the new leader yet may still pass requests on: they are told.
-    loop_.RunAfter(kHeartbeatsAfterHandOver * settings_.heartbeat_micros,
-                   lifetime_.Guard([this, done] { Drain(done, loop_.ReadMonotonic().micros + kDrainMicros); }));
+    env_.scheduler().RunAfter(kHeartbeatsAfterHandOver * settings_.heartbeat_micros, lifetime_.Guard([this, done] {
+      Drain(done, env_.clock().ReadMonotonic().micros + kDrainMicros);
+    }));
   };
   node_->HandOver(lifetime_.Guard([this, go_on](const Answer& answer) {
     if (!answer.status.ok()) log_.Info("leadership stays", {{"why", std::string(answer.status.message())}});
     go_on();
   }));
-  loop_.RunAfter(kHandOverMicros, lifetime_.Guard([go_on] { go_on(); }));
+  env_.scheduler().RunAfter(kHandOverMicros, lifetime_.Guard([go_on] { go_on(); }));
 }
 
 void Daemon::Drain(std::function<void()> done, int64_t until_micros) {
-  if (clients_.connections() == 0 || loop_.ReadMonotonic().micros >= until_micros) return done();
-  loop_.RunAfter(kDrainStepMicros,
-                 lifetime_.Guard([this, done = std::move(done), until_micros] { Drain(done, until_micros); }));
+  if (clients_.connections() == 0 || env_.clock().ReadMonotonic().micros >= until_micros) return done();
+  env_.scheduler().RunAfter(
+      kDrainStepMicros, lifetime_.Guard([this, done = std::move(done), until_micros] { Drain(done, until_micros); }));
 }
 
 }  // namespace lockstep::runtime

@@ -1,9 +1,9 @@
 // Daemon: a member of the key-value store in this process: node, services and servers, put together and taken apart.
 //
-//     clients --> ClientServers --> Services --> Node <--> the other members
+//     clients --> ClientServers --> Services --> Group <--> the other members
 //                      `--> Pages                 `--> NodeWatch, MemberWatch
 //
-// Everything happens on the loop's thread.
+// Everything happens on the scheduler's thread. MemberServer (member_server.h) does what must come before.
 #ifndef LOCKSTEP_SERVER_MEMBER_DAEMON_H_
 #define LOCKSTEP_SERVER_MEMBER_DAEMON_H_
 
@@ -14,16 +14,15 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "runtime/group/group.h"
 #include "runtime/lifetime.h"
-#include "runtime/node/node.h"
-#include "runtime/posix/posix_entropy.h"
-#include "runtime/posix/worker.h"
 #include "server/etcd/gateway/json_gateway.h"
 #include "server/etcd/history/answer_watch.h"
 #include "server/etcd/service/jwt.h"
 #include "server/etcd/service/services.h"
 #include "server/http/http_server.h"
 #include "server/member/client_servers.h"
+#include "server/member/environment.h"
 #include "server/member/founding_watch.h"
 #include "server/member/member_book.h"
 #include "server/member/member_data.h"
@@ -39,30 +38,43 @@ namespace lockstep::runtime {
 
 class Daemon final : private SideChannel {
  public:
-  // Makes or opens the member's files, and begins to take part and to listen. `ready` is called when clients are
+  // What the earlier steps of a start have opened.
+  struct Resources {
+    std::shared_ptr<const Jwt> jwt;    // It is null for simple tokens.
+    PeerNetwork peers;                 // The member asks the others for their pages over this network.
+    std::unique_ptr<MemberData> data;  // It has an identity.
+  };
+
+  // Opens the storage engine and the node, and begins to take part and to listen. `ready` is called when clients are
   // served; `stopped` when the member can go on no more, with the reason: Cancelled if it has been removed.
   // Errors: those of the settings' files and addresses, each with what to do.
-  static absl::StatusOr<std::unique_ptr<Daemon>> Start(EventLoop& loop, const Settings& settings, const LogLines& log,
-                                                       std::function<void()> ready,
+  static absl::StatusOr<std::unique_ptr<Daemon>> Start(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom,
+                                                       Resources resources, std::function<void()> ready,
                                                        std::function<void(const absl::Status&)> stopped);
   ~Daemon() override;
 
   // Hands leadership over, lets the calls under way end, and tells `done`; all within a few seconds.
   void Shutdown(std::function<void()> done);
 
+  const MemberRecord& record() const { return book_.record(); }
+  const Group& group() const { return *node_; }
+  const KvMachine& machine() const { return machine_; }
+
  private:
   struct Parts;  // Those that work with the node (daemon.cc).
 
-  Daemon(EventLoop& loop, const LogLines& log, std::shared_ptr<SeldomLines> seldom, std::unique_ptr<MemberData> data,
-         std::shared_ptr<const Jwt> jwt, std::function<void()> ready, std::function<void(const absl::Status&)> stopped);
+  Daemon(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom, Resources resources,
+         std::function<void()> ready, std::function<void(const absl::Status&)> stopped);
 
   void AddMethods();
+  // Returns a network on whose listening ports pages are served besides the node's protocol.
+  std::unique_ptr<Network> SharePeerPort(Network& below);
   absl::Status OpenNode();
   void Begin();
   void OnPublished();
   void Drain(std::function<void()> done, int64_t until_micros);
   // What runs long work on a thread of its own.
-  JsonGateway::Aside Aside(Worker& worker);
+  JsonGateway::Aside Aside(const std::unique_ptr<Executor>& executor);
   // Of the services. As the node ends it answers what other members have asked: nobody can be told any more.
   void Send(NodeId peer, std::string bytes) override {
     if (node_ != nullptr) node_->SendNote(peer, bytes);
@@ -74,11 +86,11 @@ class Daemon final : private SideChannel {
     if (node_ != nullptr) node_->RequireApplicationVersion(version);
   }
 
-  EventLoop& loop_;
+  MemberEnvironment& env_;
   const std::unique_ptr<MemberData> data_;
   const Settings settings_;
   const LogLines& log_;
-  const std::shared_ptr<SeldomLines> seldom_;
+  SeldomLines& seldom_;
   const std::function<void()> ready_;
   const std::function<void(const absl::Status&)> stopped_;
   Lifetime lifetime_;
@@ -86,7 +98,6 @@ class Daemon final : private SideChannel {
   KvMachine machine_;
   TimedMachine timed_machine_;
   MemberBook book_;
-  PosixEntropy entropy_;
   ServiceMonitor service_monitor_;
   Services services_;
   FoundingWatch founding_;
@@ -104,15 +115,15 @@ class Daemon final : private SideChannel {
   ClientServers clients_;
   Publication publication_;
 
-  std::shared_ptr<TlsContext> peer_tls_;   // Null: in the clear.
-  std::unique_ptr<Network> peer_network_;  // For asking the others.
-  std::unique_ptr<Node> node_;
+  const PeerNetwork peers_;
+  std::unique_ptr<RunningNode> running_;
+  Group* node_ = nullptr;                   // It belongs to `running_`, and is null while that starts or stops.
   std::unique_ptr<Consensus> space_guard_;  // The services reach the node through it.
   std::unique_ptr<Parts> parts_;
   // Last: what they do uses the others.
-  Worker worker_;  // For long JSON.
-  Worker password_worker_;
-  Worker reader_;  // For keys on disk.
+  const std::unique_ptr<Executor> worker_;  // For long JSON.
+  const std::unique_ptr<Executor> password_worker_;
+  const std::unique_ptr<Executor> reader_;  // For keys on disk.
 };
 
 }  // namespace lockstep::runtime

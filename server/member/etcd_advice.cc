@@ -1,9 +1,6 @@
 #include "server/member/etcd_advice.h"
 
-#include <fcntl.h>
-
 #include <algorithm>
-#include <filesystem>
 #include <string_view>
 #include <utility>
 
@@ -11,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "nlohmann/json.hpp"
+#include "server/etcd/files/bbolt_reader.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -33,21 +31,8 @@ std::string ShellWord(std::string_view text) {
 
 }  // namespace
 
-absl::StatusOr<BboltInput> InputOfFile(std::shared_ptr<const Descriptor> file, const std::string& path) {
-  const auto size = SizeOf(*file, path);
-  if (!size.ok()) return size.status();
-  return BboltInput{*size, [file = std::move(file), path](uint64_t offset, std::span<char> out) {
-                      const auto read = ReadAll(*file, path, offset, out);
-                      if (!read.ok() || *read == out.size()) return read.status();
-                      return absl::UnavailableError(absl::StrCat(path, " shrank while it was being read"));
-                    }};
-}
-
-std::map<std::string, std::vector<std::string>> ReadEtcdMembers(const std::string& directory) {
-  const std::string path = EtcdDatabasePath(directory);
-  auto file = OpenDescriptor(SystemCalls::Kernel(), path, O_RDONLY);
-  if (!file.ok()) return {};
-  auto input = InputOfFile(*std::move(file), path);
+std::map<std::string, std::vector<std::string>> ReadEtcdMembers(MemberEnvironment& env, const std::string& directory) {
+  auto input = env.OpenInput(EtcdDatabasePath(directory));
   if (!input.ok()) return {};
   const auto database = BboltReader::Open(*std::move(input));
   if (!database.ok()) return {};
@@ -69,14 +54,14 @@ std::map<std::string, std::vector<std::string>> ReadEtcdMembers(const std::strin
   return members;
 }
 
-absl::Status RefuseEtcdDirectory(const Settings& settings) {
+absl::Status RefuseEtcdDirectory(MemberEnvironment& env, const Settings& settings) {
   std::string directory = settings.data_dir;
-  std::error_code error;
-  if (!std::filesystem::exists(directory + "/member/snap", error)) return absl::OkStatus();
+  const auto is_etcds = env.Exists(directory + "/member/snap");
+  if (!is_etcds.ok() || !*is_etcds) return is_etcds.status();
   while (directory.size() > 1 && directory.ends_with('/')) directory.pop_back();
 
   // etcd ignores --initial-cluster after its first start, so the flag may be stale or absent.
-  auto members = ReadEtcdMembers(directory);
+  auto members = ReadEtcdMembers(env, directory);
   if (members.empty()) members = settings.initial_cluster;
   auto self = members.find(settings.name);
   if (self == members.end()) {

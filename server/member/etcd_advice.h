@@ -3,14 +3,11 @@
 #define LOCKSTEP_SERVER_MEMBER_ETCD_ADVICE_H_
 
 #include <map>
-#include <memory>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
-#include "runtime/posix/file_calls.h"
-#include "server/etcd/files/bbolt_reader.h"
+#include "server/member/environment.h"
 #include "server/member/settings.h"
 
 namespace lockstep::runtime {
@@ -18,16 +15,13 @@ namespace lockstep::runtime {
 // Returns the path of the database in an etcd data directory.
 inline std::string EtcdDatabasePath(const std::string& directory) { return directory + "/member/snap/db"; }
 
-// Returns an input that reads all of `file` and keeps it open. `path` is used in error messages.
-absl::StatusOr<BboltInput> InputOfFile(std::shared_ptr<const Descriptor> file, const std::string& path);
-
 // Returns the sorted peer URLs, by name, of the members that an etcd data directory knows to have started. The result
 // is empty if the database cannot be read.
-std::map<std::string, std::vector<std::string>> ReadEtcdMembers(const std::string& directory);
+std::map<std::string, std::vector<std::string>> ReadEtcdMembers(MemberEnvironment& env, const std::string& directory);
 
 // Returns FailedPrecondition, with the command that imports it, if `settings.data_dir` belongs to an etcd member.
 // The command lists all members of the etcd cluster, so that running it on each of them yields one cluster.
-absl::Status RefuseEtcdDirectory(const Settings& settings);
+absl::Status RefuseEtcdDirectory(MemberEnvironment& env, const Settings& settings);
 
 }  // namespace lockstep::runtime
 

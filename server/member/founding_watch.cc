@@ -15,7 +15,7 @@ void FoundingWatch::OnFounding(const absl::Status& status) {
     apart_.clear();
     return log_.Info("all founders have met: this member takes part");
   }
-  loop_.RunAfter(0, lifetime_.Guard([this, status] { TellWhatIsMissing(status); }));
+  env_.scheduler().RunAfter(0, lifetime_.Guard([this, status] { TellWhatIsMissing(status); }));
 }
 
 void FoundingWatch::TellWhatIsMissing(const absl::Status& why) {
@@ -36,6 +36,8 @@ void FoundingWatch::TellWhatIsMissing(const absl::Status& why) {
   log_.Info("waiting for founders", {{"members", awaited}, {"why", std::string(why.message())}});
 }
 
-std::string FoundingWatch::apart() const { return loop_.ReadMonotonic().micros > patient_until_micros_ ? apart_ : ""; }
+std::string FoundingWatch::apart() const {
+  return env_.clock().ReadMonotonic().micros > patient_until_micros_ ? apart_ : "";
+}
 
 }  // namespace lockstep::runtime

@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "runtime/group/observer.h"
 #include "runtime/lifetime.h"
-#include "runtime/node/node.h"
-#include "runtime/posix/event_loop.h"
+#include "server/member/environment.h"
 #include "server/member/member_book.h"
 #include "server/member/settings.h"
 #include "server/telemetry/log_lines.h"
@@ -21,14 +21,14 @@ class FoundingWatch {
  public:
   // Calls wait for `patience_micros` from now on, as they do for a leader, before they are told that this member is
   // apart. `status` is the node's, asked for once it has started. Everything outlives this object.
-  FoundingWatch(EventLoop& loop, const Settings& settings, const LogLines& log, const MemberBook& book,
+  FoundingWatch(MemberEnvironment& env, const Settings& settings, const LogLines& log, const MemberBook& book,
                 int64_t patience_micros, std::function<NodeStatus()> status)
-      : loop_(loop),
+      : env_(env),
         settings_(settings),
         log_(log),
         book_(book),
         status_(std::move(status)),
-        patient_until_micros_(loop.ReadMonotonic().micros + patience_micros) {}
+        patient_until_micros_(env.clock().ReadMonotonic().micros + patience_micros) {}
 
   // As NodeObserver::OnFounding is called.
   void OnFounding(const absl::Status& status);
@@ -39,7 +39,7 @@ class FoundingWatch {
  private:
   void TellWhatIsMissing(const absl::Status& why);
 
-  EventLoop& loop_;
+  MemberEnvironment& env_;
   const Settings& settings_;
   const LogLines& log_;
   const MemberBook& book_;

@@ -13,8 +13,8 @@
 #include <string>
 
 #include "runtime/clock.h"
+#include "runtime/group/group.h"
 #include "runtime/lifetime.h"
-#include "runtime/node/node.h"
 #include "server/etcd/service/kv_machine.h"
 #include "server/etcd/service/services.h"
 #include "server/http/http_pages.h"
@@ -26,7 +26,7 @@ class HealthPages {
  public:
   // Everything outlives this object.
   HealthPages(Scheduler& scheduler, const KvMachine& machine, const Services& services, const Publication& publication,
-              Node& node)
+              Group& node)
       : scheduler_(scheduler), machine_(machine), services_(services), publication_(publication), node_(node) {}
 
   // Answers, now or later, if the path is one of these; returns whether it is.
@@ -48,7 +48,7 @@ class HealthPages {
   const KvMachine& machine_;
   const Services& services_;
   const Publication& publication_;
-  Node& node_;
+  Group& node_;
   Lifetime lifetime_;
   uint64_t successes_ = 0;
   uint64_t failures_ = 0;

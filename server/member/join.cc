@@ -1,8 +1,6 @@
 #include "server/member/join.h"
 
 #include <algorithm>
-#include <filesystem>
-#include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -10,16 +8,10 @@
 #include "absl/strings/str_join.h"
 #include "kvsm/members.h"
 #include "runtime/group/data_directory.h"
-#include "runtime/posix/posix_files.h"
 #include "server/etcd/service/member_id.h"
-#include "server/http/http_get.h"
-#include "server/member/etcd_advice.h"
 
 namespace lockstep::runtime {
 namespace {
-
-constexpr int64_t kAskMicros = 1'000'000;
-constexpr int kJoinAttempts = 10;
 
 std::string PeerUrl(const Settings& settings, const std::string& address) {
   return FormatUrl({settings.listen_peers.front().is_secure, address});
@@ -29,35 +21,6 @@ std::string AddressOf(const ListedMember& member) {
   if (member.peer_urls.empty()) return "";
   const auto url = ParseUrl(member.peer_urls.front());
   return url.ok() ? url->address : "";
-}
-
-// Asks the other members of the initial cluster, all at once; the pages of those that answer, and why the others do
-// not.
-std::vector<MembersPage> AskOthers(EventLoop& loop, Network& network, const Settings& settings, std::string& silent) {
-  silent.clear();
-  std::vector<MembersPage> pages;
-  std::vector<std::unique_ptr<HttpGet>> asked;
-  size_t open = 0;
-  for (const auto& [name, urls] : settings.initial_cluster) {
-    if (name == settings.name) continue;
-    for (const std::string& url : urls) {
-      ++open;
-      asked.push_back(std::make_unique<HttpGet>(
-          loop, network, ParseUrl(url)->address, "/members", kAskMicros, [&](const absl::StatusOr<std::string>& text) {
-            if (--open == 0) loop.Stop();
-            auto page = text.ok() ? DecodeMembersPage(*text) : text.status();
-            if (page.ok()) return pages.push_back(*std::move(page));
-            absl::StrAppend(&silent, silent.empty() ? "" : "; ", std::string(page.status().message()));
-          }));
-    }
-  }
-  if (open > 0) loop.Run();
-  return pages;
-}
-
-void Pause(EventLoop& loop, int64_t micros) {
-  loop.RunAfter(micros, [&loop] { loop.Stop(); });
-  loop.Run();
 }
 
 MemberRecord MakeRecord(const Settings& settings, uint64_t cluster, const std::vector<ListedMember>& members,
@@ -149,25 +112,25 @@ absl::Status CheckNotBootstrapped(const Settings& settings, const MembersPage& p
                       self, settings.data_dir, self));
 }
 
-absl::StatusOr<std::optional<MemberRecord>> RememberMember(EventLoop& loop, const Settings& settings) {
-  auto record = ReadMemberFile(settings.data_dir, loop.calls());
+absl::StatusOr<std::optional<MemberRecord>> RememberMember(MemberEnvironment& env, const Settings& settings) {
+  auto record = ReadMemberFile(env, settings.data_dir);
   if (!record.ok() || !record->has_value() || !(*record)->is_founder) return record;
   if (!settings.joins && (*record)->cluster_id == FoundedClusterId(settings)) return record;
   if (!settings.names_cluster || !CheckInitialCluster(settings).ok()) return record;
   const std::string folder = settings.data_dir + "/member";
-  std::error_code error;
-  const bool has_files = std::filesystem::exists(folder, error);
-  if (error) return absl::UnavailableError(absl::StrCat(folder, ": cannot be looked at: ", error.message()));
-  if (has_files) {
-    auto files = PosixFiles::Make(loop, folder, SyncMethod::kThread);
+  const auto has_files = env.Exists(folder);
+  if (!has_files.ok()) return has_files.status();
+  if (*has_files) {
+    auto files = env.OpenDirectory(folder);
     if (!files.ok()) return files.status();
     const auto founding = ReadFounding(**files);
     // What is wrong with the files, the node says when it opens them.
     if (!founding.ok() || founding->formed || !founding->disks.empty()) return record;
   }
   // The member file stays until a new one replaces it, since `member/` may only be missing for the moment.
-  if (has_files) std::filesystem::remove_all(folder, error);
-  if (error) return absl::UnavailableError(absl::StrCat(folder, ": cannot be removed: ", error.message()));
+  if (*has_files) {
+    if (absl::Status status = env.RemoveTree(folder); !status.ok()) return status;
+  }
   return std::optional<MemberRecord>();
 }
 
@@ -177,31 +140,6 @@ Settings WithRecord(Settings settings, const MemberRecord& record) {
     settings.peer_urls = {PeerUrl(settings, known->second)};
   }
   return settings;
-}
-
-absl::StatusOr<MemberRecord> IntroduceMember(EventLoop& loop, Network& network, const Settings& settings) {
-  if (absl::Status status = RefuseEtcdDirectory(settings); !status.ok()) return status;
-  if (absl::Status status = CheckInitialCluster(settings); !status.ok()) return status;
-  std::string silent;
-  if (!settings.joins) {
-    for (const MembersPage& page : AskOthers(loop, network, settings, silent)) {
-      if (absl::Status status = CheckNotBootstrapped(settings, page); !status.ok()) return status;
-    }
-    return RecordOfFounding(settings);
-  }
-  absl::Status last;
-  for (int i = 0; i < kJoinAttempts; ++i) {
-    // Those that have not heard of this member yet may lag behind.
-    for (const MembersPage& page : AskOthers(loop, network, settings, silent)) {
-      auto record = RecordOfJoining(settings, page);
-      if (record.ok()) return record;
-      last = record.status();
-    }
-    Pause(loop, kAskMicros / 4);
-  }
-  if (!last.ok()) return last;
-  return absl::UnavailableError(absl::StrCat(
-      "no member of --initial-cluster says who the members are; one that runs is needed to join (", silent, ")"));
 }
 
 }  // namespace lockstep::runtime

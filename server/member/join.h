@@ -8,8 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "core/configuration.h"
-#include "runtime/network.h"
-#include "runtime/posix/event_loop.h"
+#include "server/member/environment.h"
 #include "server/member/member_file.h"
 #include "server/member/members_page.h"
 #include "server/member/settings.h"
@@ -38,16 +37,11 @@ absl::Status CheckNotBootstrapped(const Settings& settings, const MembersPage& p
 // The record that a member's files hold; nothing if it has none. A founder whose files nobody has heard of yet, and
 // whose flags now name another cluster that it could found or join, begins anew: `member/` is removed, and no
 // record is returned. Errors: those of the files.
-absl::StatusOr<std::optional<MemberRecord>> RememberMember(EventLoop& loop, const Settings& settings);
+absl::StatusOr<std::optional<MemberRecord>> RememberMember(MemberEnvironment& env, const Settings& settings);
 
 // The settings of a member that has a record: where its flags do not say at which URL the others reach it, its files
 // do.
 Settings WithRecord(Settings settings, const MemberRecord& record);
-
-// Determines the record of a member that has none, asking the others over `network`; runs `loop` meanwhile.
-// Errors: as above; FailedPrecondition for the files of an etcd member; Unavailable if it is to join and nobody
-// answers.
-absl::StatusOr<MemberRecord> IntroduceMember(EventLoop& loop, Network& network, const Settings& settings);
 
 }  // namespace lockstep::runtime
 

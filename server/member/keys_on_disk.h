@@ -11,30 +11,29 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "kvsm/disk/database.h"
-#include "runtime/clock.h"
+#include "server/member/environment.h"
 #include "server/member/member_file.h"
 #include "server/member/settings.h"
 #include "server/telemetry/log_lines.h"
 
 namespace lockstep::runtime {
 
-// Null: `settings` have them in memory. `log` and `clock` outlive them.
-absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> OpenKeys(const Settings& settings, const LogLines& log,
-                                                             const Clock& clock);
+// Null: `settings` have them in memory. `env` and `log` outlive them.
+absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> OpenKeys(MemberEnvironment& env, const Settings& settings,
+                                                             const LogLines& log);
 
 std::string KeysFolder(const Settings& settings);
-// Returns true if `path` exists. A failure to find that out is an error.
-absl::StatusOr<bool> PathExists(const std::string& path);
 // Returns true if `keys/` holds a state. It changes nothing there.
-absl::StatusOr<bool> HasKeys(const Settings& settings, const LogLines& log);
+absl::StatusOr<bool> HasKeys(MemberEnvironment& env, const Settings& settings, const LogLines& log);
 
 // Makes the state in `keys/` the snapshot of the member that `record` names. If this is interrupted, it can be
 // repeated, and the disk engine can still start.
-absl::Status SaveKeysAsSnapshot(const Settings& settings, const MemberRecord& record, const LogLines& log);
+absl::Status SaveKeysAsSnapshot(MemberEnvironment& env, const Settings& settings, const MemberRecord& record,
+                                const LogLines& log);
 // Removes `keys/` atomically, by renaming it first.
-absl::Status RemoveKeys(const Settings& settings);
+absl::Status RemoveKeys(MemberEnvironment& env, const Settings& settings);
 // Finishes a removal that was interrupted after the rename.
-absl::Status RemoveRetiredKeys(const Settings& settings);
+absl::Status RemoveRetiredKeys(MemberEnvironment& env, const Settings& settings);
 
 }  // namespace lockstep::runtime
 

@@ -9,12 +9,12 @@ namespace lockstep::runtime {
 absl::Status MemberBook::KeepAddresses(std::map<NodeId, std::string> addresses) {
   if (addresses == record_.addresses) return absl::OkStatus();
   record_.addresses = std::move(addresses);
-  return WriteMemberFile(settings_.data_dir, record_);
+  return WriteMemberFile(env_, settings_.data_dir, record_);
 }
 
 absl::Status MemberBook::KeepHasUsers() {
   if (std::exchange(record_.has_users, true)) return absl::OkStatus();
-  return WriteMemberFile(settings_.data_dir, record_);
+  return WriteMemberFile(env_, settings_.data_dir, record_);
 }
 
 bool MemberBook::IsPublished() const {

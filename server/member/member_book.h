@@ -17,6 +17,7 @@
 #include "runtime/network.h"
 #include "server/etcd/service/kv_machine.h"
 #include "server/etcd/service/member_id.h"
+#include "server/member/environment.h"
 #include "server/member/member_file.h"
 #include "server/member/members_page.h"
 #include "server/member/settings.h"
@@ -26,8 +27,8 @@ namespace lockstep::runtime {
 class MemberBook {
  public:
   // Everything outlives this object.
-  MemberBook(const Settings& settings, const KvMachine& machine, MemberRecord record)
-      : settings_(settings), machine_(machine), record_(std::move(record)) {}
+  MemberBook(MemberEnvironment& env, const Settings& settings, const KvMachine& machine, MemberRecord record)
+      : env_(env), settings_(settings), machine_(machine), record_(std::move(record)) {}
 
   // The member's file.
   const MemberRecord& record() const { return record_; }
@@ -52,6 +53,7 @@ class MemberBook {
   absl::Status CheckMember(const Connection& connection) const;
 
  private:
+  MemberEnvironment& env_;
   const Settings& settings_;
   const KvMachine& machine_;
   MemberRecord record_;

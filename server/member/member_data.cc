@@ -6,8 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "runtime/group/data_directory.h"
-#include "runtime/posix/folders.h"
-#include "runtime/posix/posix_files.h"
 #include "server/member/join.h"
 #include "server/member/keys_on_disk.h"
 #include "server/member/survivor.h"
@@ -16,12 +14,12 @@ namespace lockstep::runtime {
 namespace {
 
 // Returns the identity in `member/` if that node may have voted or stored entries.
-absl::StatusOr<std::optional<LogIdentity>> FindUsedNode(EventLoop& loop, const Settings& settings) {
+absl::StatusOr<std::optional<LogIdentity>> FindUsedNode(MemberEnvironment& env, const Settings& settings) {
   const std::string folder = settings.data_dir + "/member";
-  const auto exists = PathExists(folder);
+  const auto exists = env.Exists(folder);
   if (!exists.ok()) return exists.status();
   if (!*exists) return std::optional<LogIdentity>();
-  const auto files = PosixFiles::Make(loop, folder, SyncMethod::kThread);
+  const auto files = env.OpenDirectory(folder);
   if (!files.ok()) return files.status();
   auto identity = FindUsedIdentity(**files);
   if (identity.ok()) return identity;
@@ -29,10 +27,10 @@ absl::StatusOr<std::optional<LogIdentity>> FindUsedNode(EventLoop& loop, const S
 }
 
 // Refuses a directory that has lost some of its parts. The rest would otherwise be taken for a new member's.
-absl::Status CheckComplete(EventLoop& loop, const Settings& settings, const LogLines& log) {
-  const auto record = ReadMemberFile(settings.data_dir, loop.calls());
+absl::Status CheckComplete(MemberEnvironment& env, const Settings& settings, const LogLines& log) {
+  const auto record = ReadMemberFile(env, settings.data_dir);
   if (!record.ok()) return record.status();
-  const auto node = FindUsedNode(loop, settings);
+  const auto node = FindUsedNode(env, settings);
   if (!node.ok()) return node.status();
   if (node->has_value()) {
     if (record->has_value()) return absl::OkStatus();
@@ -44,7 +42,7 @@ absl::Status CheckComplete(EventLoop& loop, const Settings& settings, const LogL
         R"("has_users":true,"addresses":[]})",
         settings.data_dir, identity.cluster, identity.node.number, identity.node.incarnation));
   }
-  const auto has_keys = HasKeys(settings, log);
+  const auto has_keys = HasKeys(env, settings, log);
   if (!has_keys.ok() || !*has_keys) return has_keys.status();
   return absl::DataLossError(absl::StrCat(
       settings.data_dir,
@@ -54,15 +52,14 @@ absl::Status CheckComplete(EventLoop& loop, const Settings& settings, const LogL
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<MemberData>> MemberData::Open(EventLoop& loop, Network& network,
-                                                             const Settings& settings, const LogLines& log) {
-  std::unique_ptr<MemberData> data(new MemberData(settings));
-  auto lock = LockFolder(settings.data_dir, loop.calls());
+absl::StatusOr<std::unique_ptr<MemberData>> MemberData::Open(MemberEnvironment& env, const Settings& settings,
+                                                             const LogLines& log) {
+  std::unique_ptr<MemberData> data(new MemberData(env, settings, log));
+  auto lock = env.LockDirectory(settings.data_dir);
   if (!lock.ok()) return lock.status();
   data->lock_ = *std::move(lock);
-  absl::Status status = CheckComplete(loop, settings, log);
-  if (status.ok()) status = data->Identify(loop, network, log);
-  if (status.ok()) status = data->OpenEngine(loop, log);
+  absl::Status status = CheckComplete(env, settings, log);
+  if (status.ok()) status = data->LoadIdentity();
   if (!status.ok()) return status;
   return data;
 }
@@ -70,48 +67,49 @@ absl::StatusOr<std::unique_ptr<MemberData>> MemberData::Open(EventLoop& loop, Ne
 MemberData::~MemberData() {
   storage_.reset();
   // The event loop has not run, so the log and the snapshot still hold everything that this `keys/` does.
-  if (has_created_keys_) RemoveKeys(settings_).IgnoreError();
+  if (has_created_keys_) RemoveKeys(env_, settings_).IgnoreError();
 }
 
-absl::Status MemberData::Identify(EventLoop& loop, Network& network, const LogLines& log) {
-  const auto remembered = RememberMember(loop, settings_);
+absl::Status MemberData::SetIdentity(const MemberRecord& record) {
+  record_ = record;
+  has_identity_ = true;
+  return WriteMemberFile(env_, settings_.data_dir, record_);
+}
+
+absl::Status MemberData::LoadIdentity() {
+  const auto remembered = RememberMember(env_, settings_);
   if (!remembered.ok()) return remembered.status();
-  if (!remembered->has_value()) {
-    if (absl::Status status = ForceNewCluster(settings_, log, /*has_started=*/false, record_); !status.ok())
-      return status;
-    auto record = IntroduceMember(loop, network, settings_);
-    if (!record.ok()) return record.status();
-    record_ = *std::move(record);
-    return WriteMemberFile(settings_.data_dir, record_, loop.calls());
-  }
+  if (!remembered->has_value()) return ForceNewCluster(env_, settings_, log_, /*has_started=*/false, record_);
   record_ = **remembered;
+  has_identity_ = true;
   if (record_.is_founder && !settings_.joins && settings_.names_cluster &&
       record_.cluster_id != FoundedClusterId(settings_)) {
-    log.Info(
+    log_.Info(
         "--initial-cluster counts at the first start alone: this member keeps the cluster it is in. Members are added "
         "with 'etcdctl member add'");
   }
   settings_ = WithRecord(settings_, record_);
   // A new cluster starts from a snapshot, because the state on disk carries the old cluster's identity.
   const bool changes_cluster = (settings_.forces_new_cluster && !record_.was_forced) || record_.next_cluster_id != 0;
-  const auto has_keys = PathExists(KeysFolder(settings_));
+  const auto has_keys = env_.Exists(KeysFolder(settings_));
   if (!has_keys.ok()) return has_keys.status();
   if (*has_keys && (changes_cluster || !settings_.keeps_on_disk)) {
     // If the node has never taken part, CheckComplete has found `keys/` empty, and `member/` may not exist yet.
-    const auto node = FindUsedNode(loop, settings_);
-    absl::Status status = node.ok() && node->has_value() ? SaveKeysAsSnapshot(settings_, record_, log) : node.status();
-    if (status.ok() && changes_cluster) status = RemoveKeys(settings_);
+    const auto node = FindUsedNode(env_, settings_);
+    absl::Status status =
+        node.ok() && node->has_value() ? SaveKeysAsSnapshot(env_, settings_, record_, log_) : node.status();
+    if (status.ok() && changes_cluster) status = RemoveKeys(env_, settings_);
     if (!status.ok()) return status;
     has_saved_keys_ = !changes_cluster;
   }
-  return ForceNewCluster(settings_, log, /*has_started=*/true, record_);
+  return ForceNewCluster(env_, settings_, log_, /*has_started=*/true, record_);
 }
 
-absl::Status MemberData::OpenEngine(const EventLoop& loop, const LogLines& log) {
+absl::Status MemberData::OpenEngine() {
   if (!settings_.keeps_on_disk) return absl::OkStatus();
-  const auto existed = PathExists(KeysFolder(settings_));
+  const auto existed = env_.Exists(KeysFolder(settings_));
   if (!existed.ok()) return existed.status();
-  auto disk = OpenKeys(settings_, log, loop);
+  auto disk = OpenKeys(env_, settings_, log_);
   if (!disk.ok()) return disk.status();
   // The database decides whether the folder was new. One wrong answer of the file system must not delete any data.
   has_created_keys_ = !*existed && (*disk)->is_new();
@@ -121,7 +119,7 @@ absl::Status MemberData::OpenEngine(const EventLoop& loop, const LogLines& log) 
 
 absl::Status MemberData::FinishStart() {
   has_created_keys_ = false;
-  return has_saved_keys_ ? RemoveKeys(settings_) : RemoveRetiredKeys(settings_);
+  return has_saved_keys_ ? RemoveKeys(env_, settings_) : RemoveRetiredKeys(env_, settings_);
 }
 
 }  // namespace lockstep::runtime

@@ -15,9 +15,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "kvsm/storage.h"
-#include "runtime/network.h"
-#include "runtime/posix/event_loop.h"
-#include "runtime/posix/file_calls.h"
+#include "server/member/environment.h"
 #include "server/member/member_file.h"
 #include "server/member/settings.h"
 #include "server/telemetry/log_lines.h"
@@ -26,12 +24,19 @@ namespace lockstep::runtime {
 
 class MemberData {
  public:
-  // Locks the directory, determines the member's identity and opens the storage engine. A new member asks its peers
-  // over `network` and runs `loop` while it waits. `loop` and `log` must outlive the result and its storage.
-  static absl::StatusOr<std::unique_ptr<MemberData>> Open(EventLoop& loop, Network& network, const Settings& settings,
+  // Locks the directory, reads the member's identity if it has one, and carries out --force-new-cluster. `env` and
+  // `log` must outlive the result and its storage.
+  static absl::StatusOr<std::unique_ptr<MemberData>> Open(MemberEnvironment& env, const Settings& settings,
                                                           const LogLines& log);
-  // Removes `keys/` again if Open has created it and FinishStart was not called. The storage must be closed by then.
+  // Removes `keys/` again if OpenEngine has created it and FinishStart was not called. The storage must be closed by
+  // then.
   ~MemberData();
+
+  // Returns false for a new member, until SetIdentity has stored the result of its Introduction.
+  bool has_identity() const { return has_identity_; }
+  absl::Status SetIdentity(const MemberRecord& record);
+  // Opens the storage engine. Requires: has_identity().
+  absl::Status OpenEngine();
 
   // Returns the settings, completed by what the member remembers.
   const Settings& settings() const { return settings_; }
@@ -44,15 +49,17 @@ class MemberData {
   absl::Status FinishStart();
 
  private:
-  explicit MemberData(Settings settings) : settings_(std::move(settings)) {}
-  // Sets `record_`, and carries out --force-new-cluster.
-  absl::Status Identify(EventLoop& loop, Network& network, const LogLines& log);
-  absl::Status OpenEngine(const EventLoop& loop, const LogLines& log);
+  MemberData(MemberEnvironment& env, Settings settings, const LogLines& log)
+      : env_(env), log_(log), settings_(std::move(settings)) {}
+  absl::Status LoadIdentity();
 
-  std::unique_ptr<Descriptor> lock_;
+  MemberEnvironment& env_;
+  const LogLines& log_;
+  std::unique_ptr<DirectoryLock> lock_;
   Settings settings_;
   MemberRecord record_;
   std::shared_ptr<kvsm::Storage> storage_;
+  bool has_identity_ = false;
   bool has_created_keys_ = false;
   bool has_saved_keys_ = false;  // The snapshot has replaced `keys/`.
 };

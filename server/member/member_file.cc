@@ -2,7 +2,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "nlohmann/json.hpp"
-#include "runtime/posix/folders.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -19,8 +18,8 @@ NodeId NodeIdOf(const Json& json) { return {json.at(0).get<uint32_t>(), json.at(
 
 }  // namespace
 
-absl::StatusOr<std::optional<MemberRecord>> ReadMemberFile(const std::string& folder, SystemCalls& calls) {
-  const auto text = ReadWhole(calls, PathIn(folder));
+absl::StatusOr<std::optional<MemberRecord>> ReadMemberFile(MemberEnvironment& env, const std::string& folder) {
+  const auto text = env.ReadFile(PathIn(folder));
   if (absl::IsNotFound(text.status())) return std::optional<MemberRecord>();
   if (!text.ok()) return text.status();
   try {
@@ -43,7 +42,7 @@ absl::StatusOr<std::optional<MemberRecord>> ReadMemberFile(const std::string& fo
   }
 }
 
-absl::Status WriteMemberFile(const std::string& folder, const MemberRecord& record, SystemCalls& calls) {
+absl::Status WriteMemberFile(MemberEnvironment& env, const std::string& folder, const MemberRecord& record) {
   Json addresses = Json::array();
   for (const auto& [id, address] : record.addresses) {
     addresses.push_back({{"member", ToJson(id)}, {"address", address}});
@@ -56,7 +55,7 @@ absl::Status WriteMemberFile(const std::string& folder, const MemberRecord& reco
   if (record.next_cluster_id != 0) json["next_cluster_id"] = record.next_cluster_id;
   if (record.was_forced) json["forced"] = true;
   if (record.has_users) json["has_users"] = true;
-  return ReplaceFile(calls, folder, kName, json.dump(2) + "\n");
+  return env.WriteFile(folder, kName, json.dump(2) + "\n");
 }
 
 }  // namespace lockstep::runtime

@@ -12,7 +12,7 @@
 
 #include "absl/status/statusor.h"
 #include "core/types.h"
-#include "runtime/posix/system_calls.h"
+#include "server/member/environment.h"
 
 namespace lockstep::runtime {
 
@@ -31,11 +31,9 @@ struct MemberRecord {
 };
 
 // Nothing: there is no file, the member has never started. Errors: DataLoss for a file that says something else.
-absl::StatusOr<std::optional<MemberRecord>> ReadMemberFile(const std::string& folder,
-                                                           SystemCalls& calls = SystemCalls::Kernel());
+absl::StatusOr<std::optional<MemberRecord>> ReadMemberFile(MemberEnvironment& env, const std::string& folder);
 // Replaces the file, durably. Makes the folder if need be. Errors: those of the disk.
-absl::Status WriteMemberFile(const std::string& folder, const MemberRecord& record,
-                             SystemCalls& calls = SystemCalls::Kernel());
+absl::Status WriteMemberFile(MemberEnvironment& env, const std::string& folder, const MemberRecord& record);
 
 }  // namespace lockstep::runtime
 

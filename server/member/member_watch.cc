@@ -24,10 +24,10 @@ absl::StatusOr<Url> FirstUrl(const Urls& urls) {
 
 }  // namespace
 
-MemberWatch::MemberWatch(EventLoop& loop, const LogLines& log, Network& network, MemberBook& book,
-                         const Services& services, PeerWatch& peers, Node& node,
+MemberWatch::MemberWatch(MemberEnvironment& env, const LogLines& log, Network& network, MemberBook& book,
+                         const Services& services, PeerWatch& peers, Group& node,
                          std::function<void(const absl::Status&)> removed)
-    : loop_(loop),
+    : env_(env),
       log_(log),
       network_(network),
       book_(book),
@@ -35,8 +35,8 @@ MemberWatch::MemberWatch(EventLoop& loop, const LogLines& log, Network& network,
       peers_(peers),
       node_(node),
       removed_(std::move(removed)),
-      ask_timer_(loop),
-      leave_timer_(loop) {}
+      ask_timer_(env.scheduler()),
+      leave_timer_(env.scheduler()) {}
 
 void MemberWatch::OnMembersChanged() {
   const auto& members = book_.table();
@@ -66,7 +66,7 @@ void MemberWatch::OnMembersChanged() {
 
 // Not at once: a leader that is removed waits for the others' answers until the configuration is changed.
 void MemberWatch::ForgetLater(NodeId member) {
-  loop_.RunAfter(kForgetMicros, lifetime_.Guard([this, member] {
+  env_.scheduler().RunAfter(kForgetMicros, lifetime_.Guard([this, member] {
     if (!node_.state().log.configuration().configuration.IsMember(member)) node_.Forget(member);
   }));
 }
@@ -98,10 +98,10 @@ void MemberWatch::AskWhetherMember() {
     if (id != book_.record().self && !address.empty()) others.push_back(address);
   }
   if (others.empty()) return;
-  const auto turn = static_cast<size_t>(loop_.ReadMonotonic().micros / kAskEveryMicros) % others.size();
-  question_ = std::make_unique<HttpGet>(loop_, network_, others[turn], "/members", kAnswerMicros,
+  const auto turn = static_cast<size_t>(env_.clock().ReadMonotonic().micros / kAskEveryMicros) % others.size();
+  question_ = std::make_unique<HttpGet>(env_.scheduler(), network_, others[turn], "/members", kAnswerMicros,
                                         [this](const absl::StatusOr<std::string>& text) {
-                                          loop_.RunAfter(0, lifetime_.Guard([this] { question_.reset(); }));
+                                          env_.scheduler().RunAfter(0, lifetime_.Guard([this] { question_.reset(); }));
                                           if (text.ok()) OnPage(DecodeMembersPage(*text));
                                         });
 }

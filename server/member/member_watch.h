@@ -9,12 +9,12 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "runtime/group/group.h"
 #include "runtime/lifetime.h"
 #include "runtime/network.h"
-#include "runtime/node/node.h"
-#include "runtime/posix/event_loop.h"
 #include "server/etcd/service/services.h"
 #include "server/http/http_get.h"
+#include "server/member/environment.h"
 #include "server/member/member_book.h"
 #include "server/member/members_page.h"
 #include "server/telemetry/log_lines.h"
@@ -26,8 +26,8 @@ class MemberWatch {
  public:
   // `network` is for asking the others; `removed` hears, as Cancelled, that this member has been removed. Everything
   // outlives this object.
-  MemberWatch(EventLoop& loop, const LogLines& log, Network& network, MemberBook& book, const Services& services,
-              PeerWatch& peers, Node& node, std::function<void(const absl::Status&)> removed);
+  MemberWatch(MemberEnvironment& env, const LogLines& log, Network& network, MemberBook& book, const Services& services,
+              PeerWatch& peers, Group& node, std::function<void(const absl::Status&)> removed);
 
   // From now on this member asks whether it is one still, whenever it hears of no leader.
   void Begin();
@@ -41,13 +41,13 @@ class MemberWatch {
   void OnPage(const absl::StatusOr<MembersPage>& page);
   void MeetNewcomers(const MembersPage& page);
 
-  EventLoop& loop_;
+  MemberEnvironment& env_;
   const LogLines& log_;
   Network& network_;
   MemberBook& book_;
   const Services& services_;
   PeerWatch& peers_;
-  Node& node_;
+  Group& node_;
   const std::function<void(const absl::Status&)> removed_;
   Lifetime lifetime_;
   bool was_listed_ = false;  // In the table of members.

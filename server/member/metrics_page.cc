@@ -40,7 +40,7 @@ std::string MetricsPage::Write() const {
   AddServer(metrics);
   AddStorage(metrics);
   AddNetwork(metrics);
-  metrics.AddProcess();
+  from_.env.AddProcessMetrics(metrics);
   return metrics.text();
 }
 
@@ -111,12 +111,6 @@ void MetricsPage::AddServer(MetricsText& metrics) const {
   metrics.Gauge("lockstep_founders_awaited", "Founders that must be met before this member takes part.",
                 static_cast<double>(status.awaited.size()));
   metrics.Gauge("lockstep_storage_ok", "Whether the disk works.", status.storage.ok());
-  const LoopTurns& turns = from_.loop.turns();
-  metrics.Counter("lockstep_turns_total", "Turns of the member's thread: while one lasts, heartbeats and clients wait.",
-                  static_cast<double>(turns.count));
-  metrics.Counter("lockstep_turns_long_total", "Turns of more than 20 ms.", static_cast<double>(turns.long_count));
-  metrics.Gauge("lockstep_turn_longest_seconds", "The longest turn since the start.",
-                static_cast<double>(turns.longest_micros) / 1e6);
 }
 
 // Of --storage-engine=disk.

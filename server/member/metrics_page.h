@@ -5,12 +5,12 @@
 #include <string>
 
 #include "kvsm/disk/database.h"
-#include "runtime/node/node.h"
-#include "runtime/posix/event_loop.h"
+#include "runtime/group/group.h"
 #include "server/etcd/service/kv_machine.h"
 #include "server/etcd/service/services.h"
 #include "server/member/certificate_watch.h"
 #include "server/member/client_servers.h"
+#include "server/member/environment.h"
 #include "server/member/health_pages.h"
 #include "server/member/node_watch.h"
 #include "server/member/settings.h"
@@ -23,12 +23,12 @@ class MetricsPage {
  public:
   // Of what it tells.
   struct Sources {
-    const EventLoop& loop;
+    const MemberEnvironment& env;
     const Settings& settings;
     const KvMachine& machine;
     const TimedMachine& timed_machine;
     const Services& services;
-    const Node& node;
+    const Group& node;
     const NodeWatch& node_watch;
     const ClientServers& clients;
     const CertificateWatch& certificates;

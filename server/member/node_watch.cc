@@ -7,17 +7,17 @@
 
 namespace lockstep::runtime {
 
-NodeWatch::NodeWatch(EventLoop& loop, const LogLines& log, SeldomLines& seldom, const MemberBook& book,
+NodeWatch::NodeWatch(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom, const MemberBook& book,
                      Services& services, FoundingWatch& founding, std::function<void(const absl::Status&)> stopped)
-    : loop_(loop),
+    : env_(env),
       log_(log),
       seldom_(seldom),
       services_(services),
       founding_(founding),
       stopped_(std::move(stopped)),
       peers_(log, seldom, [&book](NodeId member) { return book.NameOf(member); }),
-      write_times_(loop),
-      round_trips_(loop),
+      write_times_(env.clock()),
+      round_trips_(env.clock()),
       snapshots_(log, seldom, [&book](NodeId member) { return book.NameOf(member); }) {}
 
 void NodeWatch::OnStep(const Input& input, const State&, const EffectSink& effects) {
@@ -46,7 +46,7 @@ void NodeWatch::OnStorage(const absl::Status& status) {
 }
 
 void NodeWatch::OnStopped(const absl::Status& status) {
-  loop_.RunAfter(0, lifetime_.Guard([this, status] { stopped_(status); }));
+  env_.scheduler().RunAfter(0, lifetime_.Guard([this, status] { stopped_(status); }));
 }
 
 void NodeWatch::OnConnected(NodeId peer, Channel channel) {
@@ -62,7 +62,7 @@ void NodeWatch::OnTrouble(const std::string& whom, const absl::Status& why) {
     return log_.Debug("a member's connection", {{"member", whom}, {"why", std::string(why.message())}});
   }
   ++refused_;
-  TellOfTls(log_, seldom_, "member", TlsEvent::kRefused, whom, why);
+  LogRefusal(seldom_, "member", whom, why);
 }
 
 }  // namespace lockstep::runtime

@@ -7,10 +7,10 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "runtime/group/observer.h"
 #include "runtime/lifetime.h"
-#include "runtime/node/node.h"
-#include "runtime/posix/event_loop.h"
 #include "server/etcd/service/services.h"
+#include "server/member/environment.h"
 #include "server/member/founding_watch.h"
 #include "server/member/member_book.h"
 #include "server/telemetry/log_lines.h"
@@ -24,8 +24,8 @@ namespace lockstep::runtime {
 class NodeWatch final : public NodeObserver {
  public:
   // `stopped` hears, later, why the node has stopped for good. Everything outlives this object.
-  NodeWatch(EventLoop& loop, const LogLines& log, SeldomLines& seldom, const MemberBook& book, Services& services,
-            FoundingWatch& founding, std::function<void(const absl::Status&)> stopped);
+  NodeWatch(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom, const MemberBook& book,
+            Services& services, FoundingWatch& founding, std::function<void(const absl::Status&)> stopped);
 
   // None of these may call the node.
   void OnStep(const Input& input, const State& state, const EffectSink& effects) override;
@@ -47,7 +47,7 @@ class NodeWatch final : public NodeObserver {
   uint64_t refused() const { return refused_; }
 
  private:
-  EventLoop& loop_;
+  MemberEnvironment& env_;
   const LogLines& log_;
   SeldomLines& seldom_;
   Services& services_;

@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/member/members_page.h"
-#include "server/member/recording_page.h"
 
 namespace lockstep::runtime {
 
@@ -21,8 +20,8 @@ void Pages::Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& 
   if (request.path == "/members") {
     return done({.content_type = "application/json", .body = EncodeMembersPage(book_.ListMembers())});
   }
-  if (request.path.starts_with(kRecordingPath)) {
-    return done(ServeRecording(settings_.data_dir + "/member/recording", request));
+  if (request.path.starts_with("/recording")) {
+    return done(env_.ServeRecordingPage(settings_.data_dir + "/member/recording", request));
   }
   if (request.path == "/version") {
     const std::string& version = settings_.advertised_version;

@@ -3,7 +3,7 @@
 //     /health, /livez, /readyz   health_pages.h
 //     /metrics                   metrics_page.h
 //     /members                   members_page.h
-//     /recording                 recording_page.h
+//     /recording                 posix/recording_page.h
 //     /version
 #ifndef LOCKSTEP_SERVER_MEMBER_PAGES_H_
 #define LOCKSTEP_SERVER_MEMBER_PAGES_H_
@@ -11,6 +11,7 @@
 #include <memory>
 
 #include "server/http/http_pages.h"
+#include "server/member/environment.h"
 #include "server/member/health_pages.h"
 #include "server/member/member_book.h"
 #include "server/member/metrics_page.h"
@@ -21,12 +22,14 @@ namespace lockstep::runtime {
 class Pages {
  public:
   // Everything outlives this object.
-  Pages(const Settings& settings, const MemberBook& book, HealthPages& health, const MetricsPage& metrics)
-      : settings_(settings), book_(book), health_(health), metrics_(metrics) {}
+  Pages(MemberEnvironment& env, const Settings& settings, const MemberBook& book, HealthPages& health,
+        const MetricsPage& metrics)
+      : env_(env), settings_(settings), book_(book), health_(health), metrics_(metrics) {}
 
   void Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply);
 
  private:
+  MemberEnvironment& env_;
   const Settings& settings_;
   const MemberBook& book_;
   HealthPages& health_;

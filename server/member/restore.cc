@@ -1,14 +1,10 @@
 #include "server/member/restore.h"
 
-#include <filesystem>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "runtime/posix/posix_entropy.h"
-#include "runtime/posix/posix_files.h"
 #include "server/etcd/restore/staging.h"
-#include "server/member/backup_file.h"
 #include "server/member/etcd_advice.h"
 #include "server/member/restore_finish.h"
 
@@ -19,7 +15,7 @@ constexpr const char* kMemberFile = "member.json";
 
 // Returns true if the directory holds a restore that may be replaced, and false if it is unused.
 // Errors: FailedPrecondition if it holds anything that a restore would destroy.
-absl::StatusOr<bool> CheckDirectory(Files& files, const std::string& directory) {
+absl::StatusOr<bool> CheckDirectory(MemberEnvironment& env, Files& files, const std::string& directory) {
   const auto plan = ReadPlan(files);
   if (plan.ok() && plan->members.size() > 1) {
     return absl::FailedPreconditionError(
@@ -32,7 +28,7 @@ absl::StatusOr<bool> CheckDirectory(Files& files, const std::string& directory) 
   const std::vector<const char*> names =
       is_interrupted ? std::vector{kMemberFile, "keys"} : std::vector{kMemberFile, "keys", "member", kRestoreDirectory};
   for (const char* name : names) {
-    const auto is_used = HasContent(absl::StrCat(directory, "/", name));
+    const auto is_used = env.HasContent(absl::StrCat(directory, "/", name));
     if (!is_used.ok()) return is_used.status();
     if (*is_used) {
       return absl::FailedPreconditionError(absl::StrCat(directory, " holds a member's files (", name,
@@ -57,15 +53,19 @@ RestorePlan PlanOf(const Settings& settings, const RestoreOptions& options) {
   return plan;
 }
 
-absl::StatusOr<RestorePlan> Stage(const std::string& path, const Settings& settings, const RestoreOptions& options,
+// Removes the temporary database of an import from etcd. A later attempt removes whatever stays.
+void RemoveScratchKeys(MemberEnvironment& env, const Settings& settings) {
+  env.RemoveTree(absl::StrCat(settings.data_dir, "/", kRestoreDirectory, "/keys")).IgnoreError();
+}
+
+absl::StatusOr<RestorePlan> Stage(MemberEnvironment& env, const std::string& path, const BackupOpener& open,
+                                  const Settings& settings, const RestoreOptions& options,
                                   const RestoreContext& context) {
   if (absl::Status status = BeginRestore(context.files); !status.ok()) return status;
-  std::error_code ignored;
-  std::filesystem::remove_all(context.files.PlaceOf(kRestoreDirectory) + "/keys", ignored);
-  const auto backup = OpenBackup(path, options.skip_hash_check, context);
+  RemoveScratchKeys(env, settings);
+  const auto backup = open(path, options.skip_hash_check, context);
   if (!backup.ok()) return backup.status();
-  PosixEntropy entropy;
-  auto plan = StageRestore(context.files, entropy, **backup, PlanOf(settings, options),
+  auto plan = StageRestore(context.files, env.entropy(), **backup, PlanOf(settings, options),
                            [&context](uint64_t bytes) { context.progress.Report("writing the snapshot", bytes); });
   if (!absl::IsDataLoss(plan.status())) return plan;
   return absl::DataLossError(absl::StrCat(path, ": ", std::string(plan.status().message())));
@@ -73,38 +73,35 @@ absl::StatusOr<RestorePlan> Stage(const std::string& path, const Settings& setti
 
 }  // namespace
 
-absl::Status RestoreBackup(const std::string& path, const Settings& settings, const LogLines& log,
-                           const RestoreOptions& options) {
+absl::Status RestoreBackup(MemberEnvironment& env, const std::string& path, const BackupOpener& open,
+                           const Settings& settings, const LogLines& log, const RestoreOptions& options) {
   if (absl::Status status = CheckInitialCluster(settings); !status.ok()) return status;
   const std::string& directory = settings.data_dir;
-  if (IsEtcdFolder(directory)) {
+  if (env.Exists(EtcdDatabasePath(directory)).value_or(false)) {
     return absl::FailedPreconditionError(
         absl::StrCat(directory, " holds the files of an etcd member: give another --data-dir to restore into"));
   }
-  std::error_code ignored;
-  const bool existed = std::filesystem::exists(directory, ignored);
-  EventLoop loop;
-  const auto lock = LockFolder(directory);
+  const bool existed = env.Exists(directory).value_or(true);
+  const auto lock = env.LockDirectory(directory);
   if (!lock.ok()) return lock.status();
-  const auto opened = PosixFiles::Make(loop, directory, SyncMethod::kThread);
+  const auto opened = env.OpenDirectory(directory);
   if (!opened.ok()) return opened.status();
   Files& files = **opened;
-  const auto was_interrupted = CheckDirectory(files, directory);
+  const auto was_interrupted = CheckDirectory(env, files, directory);
   if (!was_interrupted.ok()) return was_interrupted.status();
   if (*was_interrupted) {
     if (absl::Status status = RemoveMemberFile(files); !status.ok()) return status;
   }
 
-  RestoreProgress progress(loop, log);
-  const auto plan = Stage(path, settings, options, {files, progress, log});
-  // Only temporary files are removed here, and a later attempt removes whatever stays.
-  std::filesystem::remove_all(files.PlaceOf(kRestoreDirectory) + "/keys", ignored);
+  RestoreProgress progress(env.clock(), log);
+  const auto plan = Stage(env, path, open, settings, options, {files, progress, log});
+  RemoveScratchKeys(env, settings);
   if (!plan.ok()) {
     // A directory that was unused becomes unused again. One with an interrupted restore keeps refusing to serve.
     if (!*was_interrupted && BeginRestore(files).ok() && EndRestore(files).ok()) {
       files.Remove(absl::StrCat(kRestoreStateFile, ".new")).IgnoreError();
-      std::filesystem::remove(files.PlaceOf(kRestoreDirectory), ignored);
-      if (!existed) std::filesystem::remove(directory, ignored);
+      env.RemoveIfEmpty(absl::StrCat(directory, "/", kRestoreDirectory));
+      if (!existed) env.RemoveIfEmpty(directory);
     }
     return plan.status();
   }
@@ -114,9 +111,9 @@ absl::Status RestoreBackup(const std::string& path, const Settings& settings, co
                                          {"revision", absl::StrCat(plan->revision)},
                                          {"digest", plan->digest.substr(0, 16)}};
   if (plan->founding.formed) {
-    if (absl::Status status = InstallMember(files, directory, *plan, progress); !status.ok()) return status;
+    if (absl::Status status = InstallMember(env, files, directory, *plan, progress); !status.ok()) return status;
     fields.emplace_back("cluster", absl::StrFormat("%x", RestoredClusterId(*plan)));
-    if (!settings.names_cluster && ReadEtcdMembers(path).size() > 1) {
+    if (!settings.names_cluster && ReadEtcdMembers(env, path).size() > 1) {
       log.Warn(
           "this member is now a cluster of its own. Add the other members with 'etcdctl member add' and empty "
           "directories. Importing their directories in the same way would create separate clusters");

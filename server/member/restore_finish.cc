@@ -1,17 +1,12 @@
 #include "server/member/restore_finish.h"
 
-#include <filesystem>
-#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "runtime/posix/posix_entropy.h"
-#include "runtime/posix/posix_files.h"
 #include "server/etcd/restore/rendezvous.h"
 #include "server/etcd/restore/staging.h"
 #include "server/member/member_file.h"
@@ -31,62 +26,79 @@ std::map<NodeId, std::string> AddressesOf(const RestorePlan& plan) {
   return addresses;
 }
 
-absl::Status CleanUp(Files& files) {
+absl::Status CleanUp(MemberEnvironment& env, Files& files, const std::string& directory) {
   absl::Status status = EndRestore(files);
-  std::error_code ignored;
-  if (status.ok()) std::filesystem::remove_all(files.PlaceOf(kRestoreDirectory), ignored);
+  if (status.ok()) env.RemoveTree(absl::StrCat(directory, "/", kRestoreDirectory)).IgnoreError();
   return status;
 }
 
-// Runs the rendezvous on the member's peer URLs and returns the agreed plan.
-absl::StatusOr<RestorePlan> AgreeOnCluster(EventLoop& loop, Files& files, const RestorePlan& plan,
-                                           const Settings& settings, const LogLines& log) {
-  const auto tls = MakePeerTls(settings);
-  if (!tls.ok()) return tls.status();
-  const auto seldom = std::make_shared<SeldomLines>(log, loop);
-  std::shared_ptr<TlsContext> context;
-  if (tls->has_value()) {
-    auto loaded = TlsContext::Load((*tls)->files, (*tls)->policy,
-                                   [&log, seldom](const auto&... what) { TellOfTls(log, *seldom, "member", what...); });
-    if (!loaded.ok()) return loaded.status();
-    context = *std::move(loaded);
+// Runs the rendezvous on the member's peer URLs, and then installs the member.
+class RestoreWait final : public PendingRestore {
+ public:
+  RestoreWait(MemberEnvironment& env, const Settings& settings, const LogLines& log,
+              std::unique_ptr<DirectoryLock> lock, std::unique_ptr<Files> files, Completion done)
+      : env_(env),
+        settings_(settings),
+        log_(log),
+        lock_(std::move(lock)),
+        files_(std::move(files)),
+        done_(std::move(done)),
+        seldom_(log, env.clock()),
+        timer_(env.scheduler()) {}
+
+  absl::Status Start(const RestorePlan& plan) {
+    auto peers = env_.OpenPeerNetwork(settings_, seldom_);
+    if (!peers.ok()) return peers.status();
+    network_ = WithAllPeerAddresses(std::move(peers->network), settings_);
+    Rendezvous::Options options;
+    options.addresses = AddressesOf(plan);
+    options.peers.listen_address = settings_.listen_peers.front().address;
+    options.peers.announced_address = options.addresses.at(plan.self);
+    options.peers.checks_names = false;
+    options.peers.checks_hosts = ChecksPeerHosts(settings_);
+    options.save = [this](const RestorePlan& changed) { return SavePlan(*files_, changed); };
+    options.done = [this](const absl::Status& status) { timer_.Set(0, [this, status] { Finish(status); }); };
+    rendezvous_ = std::make_unique<Rendezvous>(env_.scheduler(), env_.entropy(), *network_, plan, std::move(options));
+    timer_.Set(kReportMicros, [this] { Report(); });
+    return rendezvous_->Start();
   }
-  std::vector<std::string> more;
-  for (size_t i = 1; i < settings.listen_peers.size(); ++i) more.push_back(settings.listen_peers[i].address);
-  ManyAddresses network(std::make_unique<TcpNetwork>(loop, context), std::move(more));
 
-  absl::Status result = absl::CancelledError("stopped before the restored cluster has formed");
-  Rendezvous::Options options;
-  options.addresses = AddressesOf(plan);
-  options.peers.listen_address = settings.listen_peers.front().address;
-  options.peers.announced_address = options.addresses.at(plan.self);
-  options.peers.checks_names = false;
-  options.peers.checks_hosts = tls->has_value() && (*tls)->checks_callers;
-  options.save = [&files](const RestorePlan& changed) { return SavePlan(files, changed); };
-  options.done = [&](const absl::Status& status) {
-    result = status;
-    loop.Stop();
-  };
-  PosixEntropy entropy;
-  Rendezvous rendezvous(loop, entropy, network, plan, std::move(options));
-  if (absl::Status status = rendezvous.Start(); !status.ok()) return status;
-
-  Timer timer(loop);
-  EventLimiter limiter;
-  const std::function<void()> report = [&] {
-    timer.Set(kReportMicros, report);
-    const absl::Status status = rendezvous.status();
+ private:
+  void Report() {
+    timer_.Set(kReportMicros, [this] { Report(); });
+    const absl::Status status = rendezvous_->status();
     const bool waits = absl::IsUnavailable(status);
     const char* what = waits ? "waiting for the other restored members" : "a restored member is refused";
     const std::string why(status.message());
-    if (status.ok() || !limiter.Admit(what, why, loop.ReadMonotonic().micros).has_value()) return;
-    log.Write(waits ? LogLevel::kInfo : LogLevel::kError, what, {{"why", why}});
-  };
-  timer.Set(kReportMicros, report);
-  loop.Run();
-  if (!result.ok()) return result;
-  return rendezvous.plan();
-}
+    if (status.ok() || !limiter_.Admit(what, why, env_.clock().ReadMonotonic().micros).has_value()) return;
+    log_.Write(waits ? LogLevel::kInfo : LogLevel::kError, what, {{"why", why}});
+  }
+
+  void Finish(absl::Status status) {
+    const RestorePlan plan = rendezvous_->plan();
+    rendezvous_.reset();
+    network_.reset();
+    if (status.ok()) {
+      log_.Info("the restored members have agreed on a cluster id",
+                {{"cluster", absl::StrFormat("%x", RestoredClusterId(plan))}});
+      RestoreProgress progress(env_.clock(), log_);
+      status = InstallMember(env_, *files_, settings_.data_dir, plan, progress);
+    }
+    std::exchange(done_, nullptr)(status);
+  }
+
+  MemberEnvironment& env_;
+  const Settings& settings_;
+  const LogLines& log_;
+  const std::unique_ptr<DirectoryLock> lock_;
+  const std::unique_ptr<Files> files_;
+  Completion done_;
+  SeldomLines seldom_;
+  EventLimiter limiter_;
+  std::unique_ptr<Network> network_;
+  std::unique_ptr<Rendezvous> rendezvous_;
+  Timer timer_;
+};
 
 absl::Status RunAgain(const std::string& directory, std::string_view why) {
   return absl::FailedPreconditionError(
@@ -94,64 +106,63 @@ absl::Status RunAgain(const std::string& directory, std::string_view why) {
 }
 
 // Refuses a staged snapshot that has lost its state file, because the directory would pass for that of a new member.
-absl::Status CheckNothingStaged(const std::string& directory) {
-  const auto is_staged = HasContent(absl::StrCat(directory, "/", kRestoreDirectory));
+absl::Status CheckNothingStaged(MemberEnvironment& env, const std::string& directory) {
+  const auto is_staged = env.HasContent(absl::StrCat(directory, "/", kRestoreDirectory));
   if (!is_staged.ok() || !*is_staged) return is_staged.status();
-  const auto record = ReadMemberFile(directory);
+  const auto record = ReadMemberFile(env, directory);
   if (!record.ok() || record->has_value()) return record.status();
   return absl::FailedPreconditionError(absl::StrCat(directory, " holds a restore whose file ", kRestoreStateFile,
                                                     " is missing: put it back, or restore into an empty directory"));
 }
 
-}  // namespace
-
-absl::StatusOr<bool> HasContent(const std::string& path) {
-  std::error_code error;
-  const std::filesystem::file_status status = std::filesystem::status(path, error);
-  if (status.type() == std::filesystem::file_type::not_found) return false;
-  const bool is_empty = !error && is_directory(status) && std::filesystem::is_empty(path, error);
-  if (error) return absl::UnavailableError(absl::StrCat(path, ": cannot be examined: ", error.message()));
-  return !is_empty;
+// Returns the result of FinishRestore where nothing has to be waited for.
+absl::StatusOr<std::unique_ptr<PendingRestore>> Finished(const absl::Status& status) {
+  if (!status.ok()) return status;
+  return nullptr;
 }
 
-absl::Status InstallMember(Files& files, const std::string& directory, const RestorePlan& plan,
+}  // namespace
+
+absl::Status InstallMember(MemberEnvironment& env, Files& files, const std::string& directory, const RestorePlan& plan,
                            RestoreProgress& progress) {
-  PosixEntropy entropy;
   absl::Status status = InstallRestore(
-      files, entropy, plan, [&progress](uint64_t bytes) { progress.Report("installing the snapshot", bytes); });
+      files, env.entropy(), plan, [&progress](uint64_t bytes) { progress.Report("installing the snapshot", bytes); });
   if (!status.ok()) return absl::Status(status.code(), absl::StrCat(directory, ": ", std::string(status.message())));
   MemberRecord record;
   record.cluster_id = RestoredClusterId(plan);
   record.self = plan.self;
   record.name = plan.members[plan.self.number - 1].name;
   record.addresses = AddressesOf(plan);
-  status = WriteMemberFile(directory, record);
-  return status.ok() ? CleanUp(files) : status;
+  status = WriteMemberFile(env, directory, record);
+  return status.ok() ? CleanUp(env, files, directory) : status;
 }
 
-absl::Status FinishRestore(EventLoop& loop, const Settings& settings, const LogLines& log) {
+absl::StatusOr<std::unique_ptr<PendingRestore>> FinishRestore(MemberEnvironment& env, const Settings& settings,
+                                                              const LogLines& log, Completion done) {
   const std::string& directory = settings.data_dir;
-  const auto is_restoring = HasContent(absl::StrCat(directory, "/", kRestoreStateFile));
+  const auto is_restoring = env.HasContent(absl::StrCat(directory, "/", kRestoreStateFile));
   if (!is_restoring.ok()) return is_restoring.status();
-  if (!*is_restoring) return CheckNothingStaged(directory);
-  const auto lock = LockFolder(directory);
+  if (!*is_restoring) return Finished(CheckNothingStaged(env, directory));
+  auto lock = env.LockDirectory(directory);
   if (!lock.ok()) return lock.status();
-  const auto opened = PosixFiles::Make(loop, directory, SyncMethod::kThread);
+  auto opened = env.OpenDirectory(directory);
   if (!opened.ok()) return opened.status();
   Files& files = **opened;
   auto plan = ReadPlan(files);
   // The restore may have ended just before the lock was taken.
-  if (absl::IsNotFound(plan.status())) return absl::OkStatus();
+  if (absl::IsNotFound(plan.status())) return nullptr;
   if (absl::IsAborted(plan.status()) || absl::IsDataLoss(plan.status())) {
     return RunAgain(directory, std::string(plan.status().message()));
   }
   if (!plan.ok()) return plan.status();
 
   // The member file is written last. Once it exists, the node's files are never replaced.
-  const auto record = ReadMemberFile(directory);
+  const auto record = ReadMemberFile(env, directory);
   if (!record.ok()) return record.status();
   if (record->has_value()) {
-    if (plan->founding.formed && (*record)->cluster_id == RestoredClusterId(*plan)) return CleanUp(files);
+    if (plan->founding.formed && (*record)->cluster_id == RestoredClusterId(*plan)) {
+      return Finished(CleanUp(env, files, directory));
+    }
     return absl::FailedPreconditionError(
         absl::StrCat(directory, " holds both a restore and the files of another member, which an older lockstepd may ",
                      "have created. Restore into an empty directory"));
@@ -163,13 +174,13 @@ absl::Status FinishRestore(EventLoop& loop, const Settings& settings, const LogL
     plan->founding.formed = true;
     if (absl::Status status = SavePlan(files, *plan); !status.ok()) return status;
   } else if (!plan->founding.formed) {
-    plan = AgreeOnCluster(loop, files, *plan, settings, log);
-    if (!plan.ok()) return plan.status();
-    log.Info("the restored members have agreed on a cluster id",
-             {{"cluster", absl::StrFormat("%x", RestoredClusterId(*plan))}});
+    auto wait =
+        std::make_unique<RestoreWait>(env, settings, log, *std::move(lock), *std::move(opened), std::move(done));
+    if (absl::Status status = wait->Start(*plan); !status.ok()) return status;
+    return std::unique_ptr<PendingRestore>(std::move(wait));
   }
-  RestoreProgress progress(loop, log);
-  return InstallMember(files, directory, *plan, progress);
+  RestoreProgress progress(env.clock(), log);
+  return Finished(InstallMember(env, files, directory, *plan, progress));
 }
 
 }  // namespace lockstep::runtime

@@ -2,31 +2,37 @@
 #ifndef LOCKSTEP_SERVER_MEMBER_RESTORE_FINISH_H_
 #define LOCKSTEP_SERVER_MEMBER_RESTORE_FINISH_H_
 
+#include <memory>
 #include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "runtime/files.h"
-#include "runtime/posix/event_loop.h"
 #include "server/etcd/restore/plan.h"
+#include "server/member/environment.h"
 #include "server/member/restore_progress.h"
 #include "server/member/settings.h"
 #include "server/telemetry/log_lines.h"
 
 namespace lockstep::runtime {
 
-// Must be called before a member starts. It does nothing unless the data directory holds a restore. Otherwise it runs
-// `loop` until all restored members have agreed on a cluster id, and installs the member.
+// A restored member that waits for the others. Destroying it stops the wait, and the next start resumes it.
+class PendingRestore {
+ public:
+  virtual ~PendingRestore() = default;
+};
+
+// Must be called before a member starts. It returns null if the data directory holds no restore, or if the restore
+// could be finished at once. Otherwise the result waits until all restored members have agreed on a cluster id,
+// installs the member, and calls `done`, which may destroy it. The other arguments must outlive the result.
 // Errors: FailedPrecondition, with what to do, if the restore was interrupted; those of the disk and the peer URLs.
-absl::Status FinishRestore(EventLoop& loop, const Settings& settings, const LogLines& log);
+absl::StatusOr<std::unique_ptr<PendingRestore>> FinishRestore(MemberEnvironment& env, const Settings& settings,
+                                                              const LogLines& log, Completion done);
 
 // Writes the node's files and the member file, and ends the restore. `files` is rooted at `directory`, whose lock the
 // caller holds. Requires: `plan.founding.formed`.
-absl::Status InstallMember(Files& files, const std::string& directory, const RestorePlan& plan,
+absl::Status InstallMember(MemberEnvironment& env, Files& files, const std::string& directory, const RestorePlan& plan,
                            RestoreProgress& progress);
-
-// Returns true if `path` exists and is not an empty directory. Errors: Unavailable if that cannot be determined.
-absl::StatusOr<bool> HasContent(const std::string& path);
 
 }  // namespace lockstep::runtime
 

@@ -43,6 +43,8 @@ ServiceOptions MakeServiceOptions(const Settings& settings, const MemberRecord& 
   options.had_users = record.has_users;
   options.checks_state_at_start = settings.checks_state_at_start;
   options.state_check_interval_micros = settings.state_check_interval_micros;
+  options.cluster_version_max = settings.cluster_version_max;
+  options.threshold_divisor = settings.threshold_divisor;
   options.observer = &observer;
   return options;
 }

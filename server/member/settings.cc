@@ -4,273 +4,14 @@
 #include <charconv>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "kvsm/disk/disk_options.h"
-#include "runtime/codec/frame.h"
-#include "server/member/memory_limit.h"
 
 namespace lockstep::runtime {
 namespace {
 
-// A command has a few bytes of its own before the request (kvsm/command.h).
-constexpr uint64_t kRequestBytesMax = FrameLimits{}.payload_bytes_max - 64;
-constexpr int64_t kQuotaBytesDefault = int64_t{2} << 30;  // etcd's.
-constexpr int64_t kQuotaBytesNone = int64_t{1} << 62;     // More than anybody has.
-constexpr uint64_t kTokenSecondsMax = 365 * 24 * 3600;
-
 absl::Status Refuse(const std::string& flag, const std::string& why) {
   return absl::InvalidArgumentError(absl::StrCat("--", flag, ": ", why));
-}
-
-absl::StatusOr<std::vector<Url>> ReadUrls(const FlagValues& flags, const std::string& flag) {
-  std::vector<Url> urls;
-  for (const std::string& text : flags.List(flag)) {
-    auto url = ParseUrl(text);
-    if (!url.ok()) return Refuse(flag, std::string(url.status().message()));
-    urls.push_back(*std::move(url));
-  }
-  return urls;
-}
-
-TlsSettings ReadTls(const FlagValues& flags, const std::string& prefix) {
-  TlsSettings tls;
-  tls.files = {.certificate = flags.Text(prefix + "cert-file"),
-               .key = flags.Text(prefix + "key-file"),
-               .authority = flags.Text(prefix + "trusted-ca-file"),
-               .revoked = flags.Text(prefix.empty() ? "client-crl-file" : "peer-crl-file")};
-  tls.automatic = flags.Switch(prefix + "auto-tls") && tls.files.certificate.empty();
-  tls.demands_certificates = flags.Switch(prefix + "client-cert-auth");
-  if (prefix.empty()) {
-    tls.hosts = flags.List("client-cert-allowed-hostname");
-    tls.common_names = flags.List("client-cert-allowed-cn");
-  } else {
-    tls.hosts = flags.List("peer-cert-allowed-hostname");
-    tls.common_names = flags.List("peer-cert-allowed-cn");
-    tls.skips_host_check = flags.Switch("peer-skip-client-san-verification");
-  }
-  return tls;
-}
-
-absl::Status CheckTls(const TlsSettings& tls, const std::string& prefix) {
-  if (tls.files.certificate.empty() != tls.files.key.empty()) {
-    return Refuse(prefix + "cert-file", absl::StrCat("a certificate and its --", prefix, "key-file go together"));
-  }
-  if (tls.demands_certificates && tls.files.authority.empty()) {
-    return Refuse(prefix + "client-cert-auth",
-                  absl::StrCat("who signs the certificates? Say --", prefix, "trusted-ca-file"));
-  }
-  if (tls.files.authority.empty() && !(tls.common_names.empty() && tls.hosts.empty())) {
-    return Refuse(prefix + "trusted-ca-file", "without an authority nobody's certificate proves a name or a host");
-  }
-  if (tls.automatic && !prefix.empty() && !tls.files.authority.empty()) {
-    return Refuse("peer-auto-tls",
-                  "no authority has signed such certificates: say --peer-cert-file, or leave out "
-                  "--peer-trusted-ca-file");
-  }
-  return absl::OkStatus();
-}
-
-absl::Status CheckScheme(const std::vector<Url>& urls, const TlsSettings& tls, const std::string& flag) {
-  for (const Url& url : urls) {
-    if (url.is_secure && !tls.is_set()) {
-      return Refuse(flag, absl::StrCat(FormatUrl(url), " wants a certificate and a key"));
-    }
-  }
-  return absl::OkStatus();
-}
-
-absl::Status ReadCluster(const FlagValues& flags, Settings& settings) {
-  const std::vector<std::string> parts = flags.List("initial-cluster");
-  for (const std::string& part : parts) {
-    const size_t equals = part.find('=');
-    if (equals == std::string::npos) return Refuse("initial-cluster", absl::StrCat("'", part, "' is no NAME=URL"));
-    const std::string url = part.substr(equals + 1);
-    if (auto parsed = ParseUrl(url); !parsed.ok()) {
-      return Refuse("initial-cluster", std::string(parsed.status().message()));
-    }
-    settings.initial_cluster[part.substr(0, equals)].push_back(url);
-  }
-  settings.names_cluster = !parts.empty();
-  if (parts.empty()) settings.initial_cluster[settings.name] = settings.peer_urls;
-  for (auto& [name, urls] : settings.initial_cluster) std::sort(urls.begin(), urls.end());
-  const std::string state = flags.Text("initial-cluster-state");
-  if (state != "new" && state != "existing") return Refuse("initial-cluster-state", "'new' or 'existing' is wanted");
-  settings.joins = state == "existing";
-  settings.token = flags.Text("initial-cluster-token");
-  settings.may_vote_twice = flags.Switch("unsafe-may-vote-twice");
-  settings.forces_new_cluster = flags.Switch("force-new-cluster");
-  return absl::OkStatus();
-}
-
-absl::Status ReadCompaction(const FlagValues& flags, Settings& settings) {
-  const std::string mode = flags.Text("auto-compaction-mode");
-  std::string kept = flags.Text("auto-compaction-retention");
-  const bool is_number =
-      !kept.empty() && std::all_of(kept.begin(), kept.end(), [](char c) { return c >= '0' && c <= '9'; });
-  if (mode == "revision") {
-    const auto [end, error] = std::from_chars(kept.data(), kept.data() + kept.size(), settings.compaction_revisions);
-    if (!is_number || error != std::errc())
-      return Refuse("auto-compaction-retention", "a number of revisions is wanted");
-    return absl::OkStatus();
-  }
-  if (mode != "periodic") return Refuse("auto-compaction-mode", "'periodic' or 'revision' is wanted");
-  if (is_number && kept != "0") kept += "h";
-  const auto micros = ParseDuration(kept);
-  if (!micros.has_value()) return Refuse("auto-compaction-retention", "a duration is wanted, such as 1h");
-  settings.compaction_micros = *micros;
-  return absl::OkStatus();
-}
-
-bool IsAnyHost(const std::string& address) {
-  const std::string host = address.substr(0, address.rfind(':'));
-  return host.empty() || host == "0.0.0.0" || host == "[::]";
-}
-
-// Where clients are told to come: to where this member listens, if nothing else is said.
-absl::Status ReadClientUrls(const FlagValues& flags, Settings& settings) {
-  if (auto advertised = ReadUrls(flags, "advertise-client-urls"); !advertised.ok()) return advertised.status();
-  settings.client_urls = flags.List("advertise-client-urls");
-  if (!settings.client_urls.empty()) return absl::OkStatus();
-  for (const Url& url : settings.listen_clients) {
-    const bool is_any = IsAnyHost(url.address);
-    const std::string address = is_any ? "localhost" + url.address.substr(url.address.rfind(':')) : url.address;
-    settings.client_urls.push_back(FormatUrl({url.is_secure, address}));
-    if (!is_any) continue;
-    settings.remarks.push_back(absl::StrCat("clients on other machines are told to use ", settings.client_urls.back(),
-                                            ": say --advertise-client-urls"));
-  }
-  return absl::OkStatus();
-}
-
-absl::Status ReadWhere(const FlagValues& flags, Settings& settings) {
-  auto clients = ReadUrls(flags, "listen-client-urls");
-  if (!clients.ok()) return clients.status();
-  if (clients->empty()) return Refuse("listen-client-urls", "a URL is wanted");
-  settings.listen_clients = *std::move(clients);
-  if (absl::Status status = ReadClientUrls(flags, settings); !status.ok()) return status;
-  auto more = ReadUrls(flags, "listen-client-http-urls");
-  if (!more.ok()) return more.status();
-  settings.listen_clients.insert(settings.listen_clients.end(), more->begin(), more->end());
-  auto metrics = ReadUrls(flags, "listen-metrics-urls");
-  if (!metrics.ok()) return metrics.status();
-  settings.listen_metrics = *std::move(metrics);
-  auto peers = ReadUrls(flags, "listen-peer-urls");
-  if (!peers.ok()) return peers.status();
-  if (peers->empty()) return Refuse("listen-peer-urls", "a URL is wanted");
-  settings.listen_peers = *std::move(peers);
-  const bool is_secure = settings.listen_peers.front().is_secure;
-  const auto differs = [is_secure](const Url& url) { return url.is_secure != is_secure; };
-  if (std::any_of(settings.listen_peers.begin(), settings.listen_peers.end(), differs)) {
-    return Refuse("listen-peer-urls", "members speak over https:// everywhere, or nowhere");
-  }
-  settings.peer_urls = flags.List("initial-advertise-peer-urls");
-  settings.names_peer_urls = flags.IsSaid("initial-advertise-peer-urls");
-  if (settings.peer_urls.empty()) return Refuse("initial-advertise-peer-urls", "a URL is wanted");
-  std::sort(settings.peer_urls.begin(), settings.peer_urls.end());
-  return absl::OkStatus();
-}
-
-// etcd has two periodic checks and Lockstep has one, which runs at the shorter interval of those that are turned on.
-void ReadCorruptionCheck(const FlagValues& flags, Settings& settings) {
-  settings.checks_state_at_start = flags.Switch("experimental-initial-corrupt-check");
-  bool checks_compactions = flags.Switch("experimental-compact-hash-check-enabled");
-  for (const std::string& gate : flags.List("feature-gates")) {
-    if (gate.starts_with("InitialCorruptCheck=")) settings.checks_state_at_start = !gate.ends_with("=false");
-    if (gate.starts_with("CompactHashCheck=")) checks_compactions = !gate.ends_with("=false");
-  }
-  int64_t& interval = settings.state_check_interval_micros;
-  interval = flags.DurationMicros("corrupt-check-time");
-  const int64_t compaction_interval = flags.DurationMicros("compact-hash-check-time");
-  if (checks_compactions && compaction_interval > 0 && (interval == 0 || compaction_interval < interval)) {
-    interval = compaction_interval;
-  }
-}
-
-absl::Status ReadQuota(const FlagValues& flags, Settings& settings) {
-  if (!absl::SimpleAtoi(flags.Text("quota-backend-bytes"), &settings.quota_bytes)) {
-    return Refuse("quota-backend-bytes", "a number is wanted");
-  }
-  if (settings.quota_bytes == 0) settings.quota_bytes = kQuotaBytesDefault;
-  if (settings.quota_bytes < 0) settings.quota_bytes = kQuotaBytesNone;
-  return absl::OkStatus();
-}
-
-absl::Status ReadResponseLimit(const FlagValues& flags, Settings& settings) {
-  // Any single key must be readable, and protobuf parses no message of 2 GiB.
-  const uint64_t least = settings.request_bytes_max + 1024;
-  constexpr uint64_t kMost = (uint64_t{2} << 30) - 1024;
-  const uint64_t bytes = flags.Number("max-response-bytes");
-  if (bytes != 0 && (bytes < least || bytes > kMost)) {
-    return Refuse("max-response-bytes",
-                  absl::StrCat("must be 0, or from ", least, " (a little more than --max-request-bytes) to ", kMost));
-  }
-  settings.response_bytes_max = bytes != 0 ? bytes : std::clamp(MemoryLimit() / 8, least, kMost);
-  return absl::OkStatus();
-}
-
-absl::Status ReadClientLimits(const FlagValues& flags, Settings& settings) {
-  constexpr uint64_t kBufferBytesMin = 16 << 20;
-  constexpr uint64_t kBufferBytesDefault = 256 << 20;
-  const uint64_t memory = MemoryLimit();
-  const uint64_t buffers = flags.Number("max-client-buffer-bytes");
-  if (buffers != 0 && buffers < kBufferBytesMin) {
-    return Refuse("max-client-buffer-bytes", absl::StrCat("must be 0, or at least ", kBufferBytesMin));
-  }
-  settings.client_buffer_bytes_max =
-      buffers != 0 ? buffers : std::clamp(memory / 4, kBufferBytesMin, kBufferBytesDefault);
-  const uint64_t watches = flags.Number("max-watch-bytes");
-  settings.watch_bytes_max = watches != 0 ? watches : memory / 8;
-  return absl::OkStatus();
-}
-
-absl::Status ReadBackupFormat(const FlagValues& flags, Settings& settings) {
-  const std::string format = flags.Text("backup-format");
-  if (format != "etcd" && format != "lockstep") return Refuse("backup-format", "'etcd' or 'lockstep' is wanted");
-  settings.backups_are_images = format == "lockstep";
-  return absl::OkStatus();
-}
-
-absl::Status ReadStorage(const FlagValues& flags, Settings& settings) {
-  const std::string engine = flags.Text("storage-engine");
-  if (engine != "memory" && engine != "disk") return Refuse("storage-engine", "'memory' or 'disk' is wanted");
-  settings.keeps_on_disk = engine == "disk";
-  settings.cache_bytes = flags.Number("cache-bytes");
-  if (settings.keeps_on_disk && settings.cache_bytes < kvsm::DiskOptions::kCacheBytesMin) {
-    return Refuse("cache-bytes", absl::StrCat("at least ", kvsm::DiskOptions::kCacheBytesMin, " is wanted"));
-  }
-  if (!settings.keeps_on_disk && flags.IsSaid("cache-bytes")) {
-    settings.remarks.emplace_back("--cache-bytes counts only with --storage-engine=disk");
-  }
-  return absl::OkStatus();
-}
-
-absl::Status ReadTlsVersion(const FlagValues& flags, Settings& settings) {
-  const std::string least = flags.Text("tls-min-version");
-  if (least != "TLS1.2" && least != "TLS1.3") return Refuse("tls-min-version", "'TLS1.2' or 'TLS1.3' is wanted");
-  settings.allows_tls_1_2 = least == "TLS1.2";
-  return absl::OkStatus();
-}
-
-// A list in which * stands for everything, as an empty one does.
-std::vector<std::string> ReadAllowed(const FlagValues& flags, const std::string& flag) {
-  std::vector<std::string> allowed = flags.List(flag);
-  if (std::find(allowed.begin(), allowed.end(), "*") != allowed.end()) allowed.clear();
-  return allowed;
-}
-
-absl::Status ReadLog(const FlagValues& flags, Settings& settings) {
-  settings.log_level = flags.Text("log-level");
-  settings.log_outputs = flags.List("log-outputs");
-  if (!flags.Switch("enable-log-rotation")) return absl::OkStatus();
-  if (settings.log_outputs.size() != 1 || !IsLogFile(settings.log_outputs.front())) {
-    return Refuse("enable-log-rotation", "one file is wanted in --log-outputs");
-  }
-  auto rotation = ParseLogRotation(flags.Text("log-rotation-config-json"));
-  if (!rotation.ok()) return Refuse("log-rotation-config-json", std::string(rotation.status().message()));
-  settings.log_rotation = *rotation;
-  return absl::OkStatus();
 }
 
 // FNV-1a.
@@ -329,73 +70,33 @@ absl::Status CheckInitialCluster(const Settings& settings) {
                              ", but --initial-advertise-peer-urls says ", absl::StrJoin(settings.peer_urls, ",")));
 }
 
-absl::StatusOr<Settings> MakeSettings(const FlagValues& flags) {
-  Settings settings;
-  settings.remarks = flags.remarks();
-  settings.name = flags.Text("name");
-  settings.data_dir = flags.Text("data-dir");
-  if (settings.data_dir.empty()) settings.data_dir = settings.name + ".lockstep";
-  settings.client_tls = ReadTls(flags, "");
-  settings.peer_tls = ReadTls(flags, "peer-");
-  settings.ciphers = flags.Text("cipher-suites");
-  settings.certificate_years =
-      static_cast<int>(std::clamp<uint64_t>(flags.Number("self-signed-cert-validity"), 1, 100));
-  settings.hosts = ReadAllowed(flags, "host-whitelist");
-  settings.origins = ReadAllowed(flags, "cors");
-  settings.heartbeat_micros = static_cast<int64_t>(flags.Number("heartbeat-interval")) * 1000;
-  settings.election_timeout_micros = static_cast<int64_t>(flags.Number("election-timeout")) * 1000;
-  settings.snapshot_entries = flags.Number("snapshot-count");
-  settings.recording_bytes = flags.Number("recording-bytes");
-  settings.records_answers = flags.Switch("record-answers");
-  settings.answers_salt = flags.Text("record-answers-salt");
-  if (settings.records_answers && settings.recording_bytes == 0) {
-    return Refuse("record-answers", "there is no recording to keep them in: --recording-bytes is 0");
+std::optional<int64_t> ParseDuration(std::string_view text) {
+  static constexpr std::pair<std::string_view, double> kUnits[] = {{"ms", 1e3},   {"us", 1},   {"ns", 1e-3},
+                                                                   {"h", 3600e6}, {"m", 60e6}, {"s", 1e6}};
+  if (text == "0") return 0;
+  if (text.empty()) return std::nullopt;
+  double micros = 0;
+  while (!text.empty()) {
+    double value = 0;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+    if (error != std::errc() || value < 0) return std::nullopt;
+    text.remove_prefix(static_cast<size_t>(end - text.data()));
+    const auto* unit = std::find_if(std::begin(kUnits), std::end(kUnits),
+                                    [text](const auto& candidate) { return text.starts_with(candidate.first); });
+    if (unit == std::end(kUnits)) return std::nullopt;
+    text.remove_prefix(unit->first.size());
+    micros += value * unit->second;
   }
-  if (!settings.answers_salt.empty() && !settings.records_answers) {
-    return Refuse("record-answers-salt", "nothing is salted without --record-answers");
-  }
-  settings.request_bytes_max = flags.Number("max-request-bytes");
-  settings.has_gateway = flags.Switch("enable-grpc-gateway");
-  settings.transaction_operations_max = static_cast<uint32_t>(flags.Number("max-txn-ops"));
-  settings.calls_max = static_cast<uint32_t>(flags.Number("max-concurrent-streams"));
-  settings.keepalive_interval_micros = flags.DurationMicros("grpc-keepalive-interval");
-  settings.keepalive_timeout_micros = flags.DurationMicros("grpc-keepalive-timeout");
-  settings.progress_notify_micros = flags.DurationMicros("watch-progress-notify-interval");
-  ReadCorruptionCheck(flags, settings);
-  settings.advertised_version = flags.Text("advertised-version");
-  if (absl::Status status = ReadLog(flags, settings); !status.ok()) return status;
-  if (absl::Status status = ReadQuota(flags, settings); !status.ok()) return status;
-  if (absl::Status status = ReadBackupFormat(flags, settings); !status.ok()) return status;
-  if (absl::Status status = ReadStorage(flags, settings); !status.ok()) return status;
-  if (absl::Status status = ReadTlsVersion(flags, settings); !status.ok()) return status;
-  settings.auth_token = flags.Text("auth-token");
-  // As etcd, which takes its own for what makes no sense.
-  const uint64_t seconds = flags.Number("auth-token-ttl");
-  settings.auth_token_ttl_seconds = seconds == 0 ? 300 : static_cast<int64_t>(std::min(seconds, kTokenSecondsMax));
-  const uint64_t cost = flags.Number("bcrypt-cost");
-  settings.bcrypt_cost = cost < 4 || cost > 31 ? 10 : static_cast<int>(cost);
-  if (absl::Status status = ReadWhere(flags, settings); !status.ok()) return status;
-  if (absl::Status status = ReadCluster(flags, settings); !status.ok()) return status;
-  if (absl::Status status = ReadCompaction(flags, settings); !status.ok()) return status;
-  if (absl::Status status = CheckTls(settings.client_tls, ""); !status.ok()) return status;
-  if (absl::Status status = CheckTls(settings.peer_tls, "peer-"); !status.ok()) return status;
-  if (absl::Status status = CheckScheme(settings.listen_clients, settings.client_tls, "listen-client-urls");
-      !status.ok()) {
-    return status;
-  }
-  if (absl::Status status = CheckScheme(settings.listen_peers, settings.peer_tls, "listen-peer-urls"); !status.ok()) {
-    return status;
-  }
-  if (settings.request_bytes_max > kRequestBytesMax) {
-    return Refuse("max-request-bytes",
-                  absl::StrCat("at most ", kRequestBytesMax, ": no more fits into a message to another member"));
-  }
-  if (absl::Status status = ReadClientLimits(flags, settings); !status.ok()) return status;
-  if (absl::Status status = ReadResponseLimit(flags, settings); !status.ok()) return status;
-  if (settings.election_timeout_micros < 5 * settings.heartbeat_micros) {
-    return Refuse("election-timeout", "at least five times --heartbeat-interval is wanted");
-  }
-  return settings;
+  if (micros > 9e15) return std::nullopt;
+  return static_cast<int64_t>(micros);
+}
+
+bool AuthenticatesPeers(const Settings& settings) {
+  return settings.listen_peers.front().is_secure && !settings.peer_tls.files.authority.empty();
+}
+
+bool ChecksPeerHosts(const Settings& settings) {
+  return AuthenticatesPeers(settings) && !settings.peer_tls.skips_host_check;
 }
 
 uint64_t FoundedClusterId(const Settings& settings) {

@@ -1,4 +1,4 @@
-// Settings: what the flags mean for this member: its name, its addresses, its files, its timeouts.
+// Settings: a member's name, addresses, directory, timeouts and limits. server/lockstepd derives them from its flags.
 #ifndef LOCKSTEP_SERVER_MEMBER_SETTINGS_H_
 #define LOCKSTEP_SERVER_MEMBER_SETTINGS_H_
 
@@ -10,8 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "runtime/posix/tls.h"
-#include "server/lockstepd/flags.h"
+#include "kvsm/cluster_version.h"
 #include "server/telemetry/log_file.h"
 
 namespace lockstep::runtime {
@@ -29,8 +28,19 @@ absl::StatusOr<Url> ParseUrl(const std::string& text);
 // Returns the text from which ParseUrl makes `url`.
 std::string FormatUrl(const Url& url);
 
+// Returns the microseconds of a duration such as "1h30m", or nothing if `text` is not a duration.
+std::optional<int64_t> ParseDuration(std::string_view text);
+
 struct TlsSettings {
-  TlsFiles files;
+  // The paths of the PEM files. An empty path means that there is no such file.
+  struct Paths {
+    std::string certificate;
+    std::string key;
+    std::string authority;
+    std::string revoked;
+  };
+
+  Paths files;
   bool automatic = false;  // The files are made when the server starts.
   bool demands_certificates = false;
   bool skips_host_check = false;          // Of members that call.
@@ -40,6 +50,7 @@ struct TlsSettings {
   bool is_set() const { return automatic || !files.certificate.empty(); }
 };
 
+// The timeouts and limits default to the values of the flags. lockstepd scales the memory limits to the machine.
 struct Settings {
   std::string name;
   std::string data_dir;
@@ -59,53 +70,61 @@ struct Settings {
   bool forces_new_cluster = false;
 
   std::string auth_token;  // As --auth-token says it.
-  int64_t auth_token_ttl_seconds = 0;
-  int bcrypt_cost = 0;
+  int64_t auth_token_ttl_seconds = 300;
+  int bcrypt_cost = 10;
 
   TlsSettings client_tls;
   TlsSettings peer_tls;
-  int certificate_years = 0;  // Of those that are made automatically.
+  int certificate_years = 1;  // Of those that are made automatically.
   std::string ciphers;
   bool allows_tls_1_2 = true;        // Clients.
   std::vector<std::string> hosts;    // --host-whitelist; empty: any.
   std::vector<std::string> origins;  // --cors; empty: any.
 
-  int64_t heartbeat_micros = 0;
-  int64_t election_timeout_micros = 0;
-  uint64_t snapshot_entries = 0;
-  uint64_t recording_bytes = 0;
+  int64_t heartbeat_micros = 50'000;
+  int64_t election_timeout_micros = 250'000;
+  uint64_t snapshot_entries = 100'000;
+  uint64_t recording_bytes = 256 << 20;
   bool records_answers = false;
   std::string answers_salt;
-  int64_t quota_bytes = 0;
+  int64_t quota_bytes = int64_t{2} << 30;
   bool backups_are_images = false;  // Not in etcd's form.
   bool keeps_on_disk = false;  // Keys and values: --storage-engine=disk.
-  uint64_t cache_bytes = 0;    // Then.
-  size_t request_bytes_max = 0;
-  uint64_t response_bytes_max = 0;
-  uint32_t transaction_operations_max = 0;
-  uint32_t calls_max = 0;
-  uint64_t client_buffer_bytes_max = 0;
-  uint64_t watch_bytes_max = 0;
-  int64_t keepalive_interval_micros = 0;
-  int64_t keepalive_timeout_micros = 0;
-  int64_t progress_notify_micros = 0;
+  uint64_t cache_bytes = 512 << 20;  // Then.
+  size_t request_bytes_max = 3 << 19;
+  uint64_t response_bytes_max = 1 << 30;
+  uint32_t transaction_operations_max = 128;
+  uint32_t calls_max = 1 << 16;
+  uint64_t client_buffer_bytes_max = 256 << 20;
+  uint64_t client_connections_max = 1 << 16;
+  uint64_t watch_bytes_max = 1 << 30;
+  int64_t keepalive_interval_micros = 7'200'000'000;
+  int64_t keepalive_timeout_micros = 20'000'000;
+  int64_t progress_notify_micros = 600'000'000;
   bool checks_state_at_start = true;
-  int64_t state_check_interval_micros = 0;  // 0 turns the periodic corruption check off.
+  int64_t state_check_interval_micros = 60'000'000;  // 0 turns the periodic corruption check off.
   int64_t compaction_micros = 0;     // History older than this is compacted; 0: none.
   int64_t compaction_revisions = 0;  // All but so many revisions are compacted; 0: none.
   bool has_gateway = true;           // Calls as JSON.
-  std::string advertised_version;
+  std::string advertised_version = "3.5.21";
   std::string log_level;
   std::vector<std::string> log_outputs;
   std::optional<LogRotation> log_rotation;
   std::vector<std::string> remarks;  // What operators should know of their flags.
+
+  // No flag sets these two. The simulator uses them to stand in for an older release, and to make small data take the
+  // code paths for large data (ServiceOptions::threshold_divisor).
+  uint32_t cluster_version_max = kvsm::kClusterVersionMax;
+  uint64_t threshold_divisor = 1;
 };
 
-// Errors: InvalidArgument naming the flag and what to do.
-absl::StatusOr<Settings> MakeSettings(const FlagValues& flags);
+// Returns true if members use TLS among themselves and verify each other's certificates.
+bool AuthenticatesPeers(const Settings& settings);
+// Returns true if the certificate of a member that connects must be valid for the host of its peer URL.
+bool ChecksPeerHosts(const Settings& settings);
 
 // Whether a member that has no files yet can found or join a cluster with these: its name and URLs are in
-// --initial-cluster. Of no account later. Errors: InvalidArgument, as above.
+// --initial-cluster. Of no account later. Errors: InvalidArgument naming the flag.
 absl::Status CheckInitialCluster(const Settings& settings);
 
 // The number of the cluster whose founders these are: the same wherever the same flags are given.

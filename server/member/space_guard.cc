@@ -35,13 +35,13 @@ bool AddsData(std::string_view bytes) {
 
 }  // namespace
 
-absl::Status CheckSpace(const Node& node, const KvMachine& machine) {
+absl::Status CheckSpace(const Group& node, const KvMachine& machine) {
   absl::Status status = node.log_space();
   return status.ok() ? machine.storage().space() : status;
 }
 
-SpaceGuard::SpaceGuard(EventLoop& loop, const LogLines& log, Node& node, const KvMachine& machine)
-    : loop_(loop), log_(log), node_(node), machine_(machine), timer_(loop) {
+SpaceGuard::SpaceGuard(MemberEnvironment& env, const LogLines& log, Group& node, const KvMachine& machine)
+    : env_(env), log_(log), node_(node), machine_(machine), timer_(env.scheduler()) {
   timer_.Set(0, [this] { Poll(); });
 }
 
@@ -58,12 +58,12 @@ absl::StatusOr<RequestId> SpaceGuard::Propose(SharedBytes command, AnswerDone do
   } else {
     kvsm::EncodeReply(kvsm::Error::kDiskFull, machine_.state()->revision(), answer.reply);
   }
-  loop_.RunAfter(0, lifetime_.Guard([answer = std::move(answer), done = std::move(done)] { done(answer); }));
+  env_.scheduler().RunAfter(0, lifetime_.Guard([answer = std::move(answer), done = std::move(done)] { done(answer); }));
   return RequestId{0};
 }
 
 void SpaceGuard::MaybeHandOver() {
-  const int64_t now = loop_.ReadMonotonic().micros;
+  const int64_t now = env_.clock().ReadMonotonic().micros;
   if (is_handing_over_ || now < next_hand_over_micros_) return;
   std::vector<NodeId> candidates;
   for (const Peer& peer : state().leading.peers) {
@@ -76,7 +76,7 @@ void SpaceGuard::MaybeHandOver() {
   is_handing_over_ = node_
                          .TransferLeadership(target, lifetime_.Guard([this](const Answer&) {
                            is_handing_over_ = false;
-                           next_hand_over_micros_ = loop_.ReadMonotonic().micros + kHandOverIntervalMicros;
+                           next_hand_over_micros_ = env_.clock().ReadMonotonic().micros + kHandOverIntervalMicros;
                          }))
                          .ok();
 }

@@ -15,22 +15,22 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "runtime/driver/consensus.h"
+#include "runtime/group/group.h"
 #include "runtime/lifetime.h"
-#include "runtime/node/node.h"
-#include "runtime/posix/event_loop.h"
 #include "server/etcd/service/kv_machine.h"
+#include "server/member/environment.h"
 #include "server/telemetry/log_lines.h"
 
 namespace lockstep::runtime {
 
 // Returns ResourceExhausted if the log or the storage engine of a member is out of space.
-absl::Status CheckSpace(const Node& node, const KvMachine& machine);
+absl::Status CheckSpace(const Group& node, const KvMachine& machine);
 
 // The services use this object in place of the node.
 class SpaceGuard final : public Consensus {
  public:
-  // The arguments must outlive every call and every turn of `loop` that this object sees.
-  SpaceGuard(EventLoop& loop, const LogLines& log, Node& node, const KvMachine& machine);
+  // The arguments must outlive every call and every task that this object sees.
+  SpaceGuard(MemberEnvironment& env, const LogLines& log, Group& node, const KvMachine& machine);
 
   absl::StatusOr<RequestId> Propose(SharedBytes command, AnswerDone done) override;
   absl::StatusOr<RequestId> Read(std::string query, ReadLevel level, AnswerDone done) override {
@@ -51,9 +51,9 @@ class SpaceGuard final : public Consensus {
   // Starts a leadership transfer, unless one was tried recently or no other voter is active.
   void MaybeHandOver();
 
-  EventLoop& loop_;
+  MemberEnvironment& env_;
   const LogLines& log_;
-  Node& node_;
+  Group& node_;
   const KvMachine& machine_;
   Lifetime lifetime_;
   Timer timer_;

@@ -12,9 +12,6 @@
 #include "kvsm/command.pb.h"
 #include "kvsm/members.h"
 #include "runtime/group/new_cluster.h"
-#include "runtime/posix/event_loop.h"
-#include "runtime/posix/posix_entropy.h"
-#include "runtime/posix/posix_files.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -24,12 +21,12 @@ std::string Hexadecimal(uint64_t number) { return absl::StrFormat("%x", number);
 // The node's files, while no node has them.
 class NodeFolder {
  public:
-  explicit NodeFolder(std::string path) : path_(std::move(path)) {}
+  NodeFolder(MemberEnvironment& env, std::string path) : env_(env), path_(std::move(path)) {}
 
   absl::Status Open() {
-    auto files = PosixFiles::Make(loop_, path_, SyncMethod::kThread);
+    auto files = env_.OpenDirectory(path_);
     if (!files.ok()) return files.status();
-    auto lock = LockFolder(path_);
+    auto lock = env_.LockDirectory(path_);
     if (!lock.ok()) return lock.status();
     lock_ = *std::move(lock);
     files_ = *std::move(files);
@@ -42,30 +39,29 @@ class NodeFolder {
     DataDirectoryOptions options;
     options.identity = {record.next_cluster_id, 0, record.self};
     options.former = {record.cluster_id, std::move(commands)};
-    const auto data = OpenDataDirectory(*files_, entropy_, options);
+    const auto data = OpenDataDirectory(*files_, env_.entropy(), options);
     if (!data.ok()) {
       return absl::Status(data.status().code(), absl::StrCat(path_, ": ", std::string(data.status().message())));
     }
     return LogPosition{data->stored.log.last_index(), data->stored.log.last_term()};
   }
-  uint64_t Draw() { return std::max<uint64_t>(1, entropy_.Draw()); }
+  uint64_t Draw() { return std::max<uint64_t>(1, env_.entropy().Draw()); }
 
  private:
+  MemberEnvironment& env_;
   const std::string path_;
-  EventLoop loop_;
-  PosixEntropy entropy_;
-  std::unique_ptr<Descriptor> lock_;
-  std::unique_ptr<PosixFiles> files_;
+  std::unique_ptr<DirectoryLock> lock_;
+  std::unique_ptr<Files> files_;
 };
 
 // The files are the new cluster's: so is the member.
-absl::Status Adopt(const Settings& settings, MemberRecord& record) {
+absl::Status Adopt(MemberEnvironment& env, const Settings& settings, MemberRecord& record) {
   record.cluster_id = record.next_cluster_id;
   record.next_cluster_id = 0;
   record.was_forced = settings.forces_new_cluster;
   record.is_founder = false;
   std::erase_if(record.addresses, [&record](const auto& entry) { return entry.first != record.self; });
-  return WriteMemberFile(settings.data_dir, record);
+  return WriteMemberFile(env, settings.data_dir, record);
 }
 
 std::string NamesOfOthers(const MemberRecord& record) {
@@ -89,7 +85,8 @@ std::string OnlyMemberCommand(const Settings& settings, NodeId self) {
   return kvsm::EncodeCommand(kvsm::CommandKind::kChangeMember, 0, change.SerializeAsString());
 }
 
-absl::Status ForceNewCluster(const Settings& settings, const LogLines& log, bool has_started, MemberRecord& record) {
+absl::Status ForceNewCluster(MemberEnvironment& env, const Settings& settings, const LogLines& log, bool has_started,
+                             MemberRecord& record) {
   const bool is_asked = settings.forces_new_cluster;
   if (is_asked && !has_started) {
     return absl::FailedPreconditionError(
@@ -98,7 +95,7 @@ absl::Status ForceNewCluster(const Settings& settings, const LogLines& log, bool
   }
   if (!is_asked && record.next_cluster_id == 0) {
     // The next time the flag is there, it is meant anew.
-    return std::exchange(record.was_forced, false) ? WriteMemberFile(settings.data_dir, record) : absl::OkStatus();
+    return std::exchange(record.was_forced, false) ? WriteMemberFile(env, settings.data_dir, record) : absl::OkStatus();
   }
   if (record.was_forced) {
     log.Warn(
@@ -106,19 +103,19 @@ absl::Status ForceNewCluster(const Settings& settings, const LogLines& log, bool
         "command line. Should a majority be lost again, start once without it, and then with it");
     return absl::OkStatus();
   }
-  NodeFolder folder(settings.data_dir + "/member");
+  NodeFolder folder(env, settings.data_dir + "/member");
   if (absl::Status status = folder.Open(); !status.ok()) return status;
   if (record.next_cluster_id != 0) {
     const auto found = folder.cluster();
     if (!found.ok()) return found.status();
-    if (*found == record.next_cluster_id) return Adopt(settings, record);
+    if (*found == record.next_cluster_id) return Adopt(env, settings, record);
     if (!is_asked) {
       record.next_cluster_id = 0;
-      return WriteMemberFile(settings.data_dir, record);
+      return WriteMemberFile(env, settings.data_dir, record);
     }
   }
   record.next_cluster_id = folder.Draw();
-  if (absl::Status status = WriteMemberFile(settings.data_dir, record); !status.ok()) return status;
+  if (absl::Status status = WriteMemberFile(env, settings.data_dir, record); !status.ok()) return status;
   const std::string others = NamesOfOthers(record);
   const auto last = folder.TakeOver(record, {OnlyMemberCommand(settings, record.self)});
   if (!last.ok()) return last.status();
@@ -131,7 +128,7 @@ absl::Status ForceNewCluster(const Settings& settings, const LogLines& log, bool
        {"former-members", others},
        {"last-index", absl::StrCat(last->index)},
        {"last-term", absl::StrCat(last->term)}});
-  return Adopt(settings, record);
+  return Adopt(env, settings, record);
 }
 
 }  // namespace lockstep::runtime

@@ -9,6 +9,7 @@
 
 #include "absl/status/status.h"
 #include "core/types.h"
+#include "server/member/environment.h"
 #include "server/member/member_file.h"
 #include "server/member/settings.h"
 #include "server/telemetry/log_lines.h"
@@ -18,7 +19,8 @@ namespace lockstep::runtime {
 // To be called before a member's node is opened: does what the flag asks for, or what an earlier start has left of it.
 // Afterwards `record` says, as does its file, whose files the node has. `has_started`: there was such a file.
 // Errors: FailedPrecondition if there is nothing to go on with; what the node's files refuse; those of the disk.
-absl::Status ForceNewCluster(const Settings& settings, const LogLines& log, bool has_started, MemberRecord& record);
+absl::Status ForceNewCluster(MemberEnvironment& env, const Settings& settings, const LogLines& log, bool has_started,
+                             MemberRecord& record);
 
 // The command by which the table of members names this one and nobody else.
 std::string OnlyMemberCommand(const Settings& settings, NodeId self);

@@ -1,8 +1,8 @@
 // The pages from which a member's recording is fetched while it runs: /recording lists its files, a line for each with
 // name, bytes and the time of the last change; /recording/NAME?from=N has the bytes of one from N on, a piece at a
 // time.
-#ifndef LOCKSTEP_SERVER_MEMBER_RECORDING_PAGE_H_
-#define LOCKSTEP_SERVER_MEMBER_RECORDING_PAGE_H_
+#ifndef LOCKSTEP_SERVER_MEMBER_POSIX_RECORDING_PAGE_H_
+#define LOCKSTEP_SERVER_MEMBER_POSIX_RECORDING_PAGE_H_
 
 #include <cstdint>
 #include <string>
@@ -33,4 +33,4 @@ absl::StatusOr<std::vector<RecordingFile>> ParseRecordingList(const std::string&
 
 }  // namespace lockstep::runtime
 
-#endif  // LOCKSTEP_SERVER_MEMBER_RECORDING_PAGE_H_
+#endif  // LOCKSTEP_SERVER_MEMBER_POSIX_RECORDING_PAGE_H_

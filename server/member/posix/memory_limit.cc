@@ -1,4 +1,4 @@
-#include "server/member/memory_limit.h"
+#include "server/member/posix/memory_limit.h"
 
 #include <sys/resource.h>
 #include <unistd.h>

@@ -1,4 +1,4 @@
-#include "server/member/etcd_replay.h"
+#include "server/member/posix/etcd_replay.h"
 
 #include <algorithm>
 #include <chrono>

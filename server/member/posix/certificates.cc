@@ -1,4 +1,4 @@
-#include "server/member/certificates.h"
+#include "server/member/posix/certificates.h"
 
 #include <fcntl.h>
 #include <openssl/evp.h>

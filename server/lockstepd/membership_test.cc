@@ -3,16 +3,28 @@
 #include <filesystem>
 #include <fstream>
 #include <string>
+#include <tuple>
 
-#include "server/member/certificates.h"
+#include "runtime/posix/tcp_network.h"
+#include "server/lockstepd/flag_settings.h"
+#include "server/member/introduction.h"
 #include "server/member/join.h"
 #include "server/member/member_file.h"
 #include "server/member/members_page.h"
 #include "server/member/networks.h"
+#include "server/member/posix/certificates.h"
+#include "server/member/posix/posix_environment.h"
+#include "server/member/posix/tcp_networks.h"
 #include "server/telemetry/metrics.h"
 
 namespace lockstep::runtime {
 namespace {
+
+struct Process {
+  EventLoop loop;
+  LogLines log{LogLevel::kError};
+  PosixEnvironment env{loop, log};
+};
 
 Settings SettingsOf(const std::string& name, bool joins) {
   const std::string url = "http://localhost:" + std::string(1, name.back());
@@ -27,6 +39,17 @@ MembersPage PageOfFounders(const Settings& settings) {
   MembersPage page{.cluster_id = FoundedClusterId(settings), .members = Founders(settings)};
   for (ListedMember& member : page.members) member.client_urls = {"http://localhost:9"};
   return page;
+}
+
+TEST(SettingsTest, TheDefaultsAreThoseOfTheFlags) {
+  const auto limits = [](const Settings& s) {
+    return std::tuple(s.auth_token_ttl_seconds, s.bcrypt_cost, s.certificate_years, s.heartbeat_micros,
+                      s.election_timeout_micros, s.snapshot_entries, s.recording_bytes, s.quota_bytes, s.cache_bytes,
+                      s.request_bytes_max, s.transaction_operations_max, s.calls_max, s.keepalive_interval_micros,
+                      s.keepalive_timeout_micros, s.progress_notify_micros, s.checks_state_at_start,
+                      s.state_check_interval_micros, s.has_gateway, s.advertised_version);
+  };
+  EXPECT_EQ(limits(Settings()), limits(*MakeSettings(FlagValues())));
 }
 
 TEST(MembershipTest, FoundersAreNumberedByTheirNames) {
@@ -60,49 +83,49 @@ TEST(MembershipTest, AFounderWhoseFlagsHaveChangedIsStillOneOfItsCluster) {
 
 // Until all founders have met, nobody depends on what one has: its command line can be put right.
 TEST(MembershipTest, AFounderThatHasMetNobodyBeginsAnewUnderOtherFlags) {
-  EventLoop loop;
+  Process process;
   Settings settings = SettingsOf("m2", false);
   settings.data_dir = testing::TempDir() + "/anew";
   std::filesystem::remove_all(settings.data_dir);
-  const auto make = [&settings](const std::string& identity) {
-    ASSERT_TRUE(WriteMemberFile(settings.data_dir, RecordOfFounding(settings)).ok());
+  const auto make = [&](const std::string& identity) {
+    ASSERT_TRUE(WriteMemberFile(process.env, settings.data_dir, RecordOfFounding(settings)).ok());
     std::filesystem::create_directories(settings.data_dir + "/member");
     std::ofstream(settings.data_dir + "/member/identity") << identity;
   };
   // As a node writes them; with the checksums of these very texts.
   make("lockstep node, format 2\ndisk 0000000000000001\nvoters 1.0 2.0\ncrc32c cf2574d1\n");
-  EXPECT_TRUE((*RememberMember(loop, settings)).has_value()) << "the same flags";
+  EXPECT_TRUE((*RememberMember(process.env, settings)).has_value()) << "the same flags";
   settings.token = "other";
-  EXPECT_FALSE((*RememberMember(loop, settings)).has_value());
+  EXPECT_FALSE((*RememberMember(process.env, settings)).has_value());
   EXPECT_FALSE(std::filesystem::exists(settings.data_dir + "/member"));
   make("lockstep node, format 2\ndisk 0000000000000001\nvoters 1.0 2.0\nformed\ncrc32c f4ae94b7\n");
   settings.token = "third";
-  EXPECT_TRUE((*RememberMember(loop, settings)).has_value()) << "it takes part";
+  EXPECT_TRUE((*RememberMember(process.env, settings)).has_value()) << "it takes part";
   // Whoever says nothing of the cluster, or leaves this member out, means no other one.
   make("lockstep node, format 2\ndisk 0000000000000001\nvoters 1.0 2.0\ncrc32c cf2574d1\n");
   settings.names_cluster = false;
   settings.token = "other";
-  EXPECT_TRUE((*RememberMember(loop, settings)).has_value()) << "no list";
+  EXPECT_TRUE((*RememberMember(process.env, settings)).has_value()) << "no list";
   settings.names_cluster = true;
   settings.initial_cluster.erase("m2");
-  EXPECT_TRUE((*RememberMember(loop, settings)).has_value()) << "a list without this member";
+  EXPECT_TRUE((*RememberMember(process.env, settings)).has_value()) << "a list without this member";
   settings = SettingsOf("m2", false);
   settings.data_dir = testing::TempDir() + "/anew";
   make("damaged");
   settings.token = "fourth";
-  EXPECT_TRUE((*RememberMember(loop, settings)).has_value()) << "nobody knows whether it did";
+  EXPECT_TRUE((*RememberMember(process.env, settings)).has_value()) << "nobody knows whether it did";
 }
 
 TEST(MembershipTest, TheFilesOfAnEtcdMemberAreNoEmptyStore) {
-  EventLoop loop;
-  TcpNetwork network(loop, nullptr);
+  Process process;
+  TcpNetwork network(process.loop, nullptr);
   Settings settings = SettingsOf("m1", false);
   settings.initial_cluster = {{"m1", settings.peer_urls}};
   settings.data_dir = testing::TempDir() + "/etcds";
   std::filesystem::remove_all(settings.data_dir);
-  EXPECT_TRUE(IntroduceMember(loop, network, settings).ok());
+  EXPECT_TRUE(Introduction::Start(process.env, network, settings, nullptr).ok());
   std::filesystem::create_directories(settings.data_dir + "/member/snap");
-  const auto refused = IntroduceMember(loop, network, settings);
+  const auto refused = Introduction::Start(process.env, network, settings, nullptr);
   EXPECT_EQ(refused.status().code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_NE(refused.status().message().find("the files of an etcd member"), std::string::npos);
 }
@@ -147,16 +170,17 @@ TEST(MembershipTest, WhoeverJoinsIsTheMemberWithItsUrls) {
 }
 
 TEST(MembershipTest, ARecordIsReadAsItWasWritten) {
+  Process process;
   const std::string folder = testing::TempDir() + "/member";
   std::filesystem::remove_all(folder);
-  const auto none = ReadMemberFile(folder);
+  const auto none = ReadMemberFile(process.env, folder);
   ASSERT_TRUE(none.ok());
   EXPECT_FALSE(none->has_value());
   const MemberRecord record = RecordOfFounding(SettingsOf("m1", false));
-  ASSERT_TRUE(WriteMemberFile(folder, record).ok());
-  EXPECT_EQ(**ReadMemberFile(folder), record);
+  ASSERT_TRUE(WriteMemberFile(process.env, folder, record).ok());
+  EXPECT_EQ(**ReadMemberFile(process.env, folder), record);
   std::ofstream(folder + "/member.json") << "{\"cluster_id\":";
-  EXPECT_EQ(ReadMemberFile(folder).status().code(), absl::StatusCode::kDataLoss);
+  EXPECT_EQ(ReadMemberFile(process.env, folder).status().code(), absl::StatusCode::kDataLoss);
 }
 
 TEST(MembershipTest, ThePageIsReadAsItWasWritten) {
@@ -185,20 +209,25 @@ TEST(CertificatesTest, AreMadeOnceAndOfUse) {
 }
 
 TEST(NetworksTest, MembersAreKnownByTheirHostsUnlessNobodyCanTell) {
-  const auto tls_of = [](const std::vector<std::string>& more) {
+  const auto settings_of = [](const std::vector<std::string>& more) {
     std::vector<std::string> said = {"--listen-peer-urls=https://localhost:1", "--peer-cert-file=a",
                                      "--peer-key-file=b"};
     said.insert(said.end(), more.begin(), more.end());
     const auto settings = MakeSettings(*ReadFlags(said, [](const std::string&) { return std::nullopt; }));
     EXPECT_TRUE(settings.ok()) << settings.status();
-    return **MakePeerTls(*settings);
+    return *settings;
   };
-  const PeerTls strict = tls_of({"--peer-trusted-ca-file=c"});
-  EXPECT_TRUE(strict.checks_callers && strict.policy.checks_host && strict.policy.refuses_clients);
-  EXPECT_EQ(strict.policy.verify, TlsVerify::kAlways);
-  const PeerTls lenient = tls_of({"--peer-trusted-ca-file=c", "--peer-skip-client-san-verification"});
-  EXPECT_TRUE(!lenient.checks_callers && lenient.policy.checks_host && lenient.policy.refuses_clients);
-  EXPECT_EQ(tls_of({}).policy.verify, TlsVerify::kNever);
+  const Settings strict = settings_of({"--peer-trusted-ca-file=c"});
+  const Settings lenient = settings_of({"--peer-trusted-ca-file=c", "--peer-skip-client-san-verification"});
+  EXPECT_TRUE(ChecksPeerHosts(strict));
+  EXPECT_FALSE(ChecksPeerHosts(lenient));
+  for (const Settings& settings : {strict, lenient}) {
+    const TlsPolicy policy = (*MakePeerTls(settings))->policy;
+    EXPECT_TRUE(policy.checks_host && policy.refuses_clients);
+    EXPECT_EQ(policy.verify, TlsVerify::kAlways);
+  }
+  EXPECT_FALSE(ChecksPeerHosts(settings_of({})));
+  EXPECT_EQ((*MakePeerTls(settings_of({})))->policy.verify, TlsVerify::kNever);
 }
 
 TEST(NetworksTest, EachOfSeveralAddressesIsListenedAt) {

@@ -1,4 +1,4 @@
-#include "server/member/restore_flags.h"
+#include "server/lockstepd/restore_flags.h"
 
 #include <algorithm>
 #include <limits>

@@ -1,6 +1,6 @@
 // Certificates that a member makes for itself: --auto-tls and --peer-auto-tls.
-#ifndef LOCKSTEP_SERVER_MEMBER_CERTIFICATES_H_
-#define LOCKSTEP_SERVER_MEMBER_CERTIFICATES_H_
+#ifndef LOCKSTEP_SERVER_MEMBER_POSIX_CERTIFICATES_H_
+#define LOCKSTEP_SERVER_MEMBER_POSIX_CERTIFICATES_H_
 
 #include <string>
 
@@ -15,4 +15,4 @@ absl::StatusOr<TlsFiles> MakeCertificate(const std::string& folder, const std::s
 
 }  // namespace lockstep::runtime
 
-#endif  // LOCKSTEP_SERVER_MEMBER_CERTIFICATES_H_
+#endif  // LOCKSTEP_SERVER_MEMBER_POSIX_CERTIFICATES_H_

@@ -2,25 +2,18 @@
 //
 // A restore is written `restore BACKUP` or, as with etcdutl, `snapshot restore BACKUP`. Flags may stand before, between
 // and after these words.
-#ifndef LOCKSTEP_SERVER_MEMBER_RESTORE_FLAGS_H_
-#define LOCKSTEP_SERVER_MEMBER_RESTORE_FLAGS_H_
+#ifndef LOCKSTEP_SERVER_LOCKSTEPD_RESTORE_FLAGS_H_
+#define LOCKSTEP_SERVER_LOCKSTEPD_RESTORE_FLAGS_H_
 
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "server/lockstepd/flags.h"
+#include "server/member/restore_options.h"
 
 namespace lockstep::runtime {
-
-struct RestoreOptions {
-  // If this is positive, the restore adds it to the revision and compacts the state at the result.
-  int64_t bump_revision = 0;
-  // Accepts a backup whose SHA-256 is missing or wrong.
-  bool skip_hash_check = false;
-};
 
 struct CommandLine {
   FlagValues flags;
@@ -34,4 +27,4 @@ absl::StatusOr<CommandLine> ReadCommandLine(const std::vector<std::string>& argu
 
 }  // namespace lockstep::runtime
 
-#endif  // LOCKSTEP_SERVER_MEMBER_RESTORE_FLAGS_H_
+#endif  // LOCKSTEP_SERVER_LOCKSTEPD_RESTORE_FLAGS_H_

@@ -1,6 +1,6 @@
 // Applies the tail of an etcd member's WAL to the state in its database.
-#ifndef LOCKSTEP_SERVER_MEMBER_ETCD_REPLAY_H_
-#define LOCKSTEP_SERVER_MEMBER_ETCD_REPLAY_H_
+#ifndef LOCKSTEP_SERVER_MEMBER_POSIX_ETCD_REPLAY_H_
+#define LOCKSTEP_SERVER_MEMBER_POSIX_ETCD_REPLAY_H_
 
 #include <memory>
 #include <string>
@@ -22,4 +22,4 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ReplayEtcdWal(EtcdState& databas
 
 }  // namespace lockstep::runtime
 
-#endif  // LOCKSTEP_SERVER_MEMBER_ETCD_REPLAY_H_
+#endif  // LOCKSTEP_SERVER_MEMBER_POSIX_ETCD_REPLAY_H_

@@ -1,4 +1,4 @@
-#include "server/member/recording_page.h"
+#include "server/member/posix/recording_page.h"
 
 #include <sys/stat.h>
 

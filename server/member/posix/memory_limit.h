@@ -1,6 +1,6 @@
 // Finds out how much memory this process may use.
-#ifndef LOCKSTEP_SERVER_MEMBER_MEMORY_LIMIT_H_
-#define LOCKSTEP_SERVER_MEMBER_MEMORY_LIMIT_H_
+#ifndef LOCKSTEP_SERVER_MEMBER_POSIX_MEMORY_LIMIT_H_
+#define LOCKSTEP_SERVER_MEMBER_POSIX_MEMORY_LIMIT_H_
 
 #include <cstdint>
 #include <string>
@@ -13,4 +13,4 @@ uint64_t MemoryLimit(const std::string& root = "");
 
 }  // namespace lockstep::runtime
 
-#endif  // LOCKSTEP_SERVER_MEMBER_MEMORY_LIMIT_H_
+#endif  // LOCKSTEP_SERVER_MEMBER_POSIX_MEMORY_LIMIT_H_

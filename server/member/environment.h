@@ -1,0 +1,163 @@
+// MemberEnvironment is everything that a member of the key-value store needs from its process and its machine.
+//
+// The code in this directory makes no system call of its own. posix/posix_environment.h implements the interface with
+// Linux and OpenSSL, and sim/member implements it with simulated disks, networks and time. All methods and callbacks
+// run on the scheduler's thread. An environment outlives everything that it returns.
+#ifndef LOCKSTEP_SERVER_MEMBER_ENVIRONMENT_H_
+#define LOCKSTEP_SERVER_MEMBER_ENVIRONMENT_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "kvsm/disk/disk_options.h"
+#include "runtime/clock.h"
+#include "runtime/entropy.h"
+#include "runtime/files.h"
+#include "runtime/network.h"
+#include "server/etcd/files/bbolt_reader.h"
+#include "server/http/http_pages.h"
+#include "server/member/settings.h"
+
+namespace lockstep::kvsm {
+class DiskDatabase;
+}  // namespace lockstep::kvsm
+
+namespace lockstep::runtime {
+
+class Group;
+class MetricsText;
+class NodeObserver;
+class Recorder;
+class SeldomLines;
+class StateMachine;
+struct GroupOptions;
+
+// Keeps other processes out of a directory until it is destroyed.
+class DirectoryLock {
+ public:
+  virtual ~DirectoryLock() = default;
+};
+
+// Runs jobs one after the other, away from the scheduler's thread. The destructor waits for the job that is running and
+// drops the others; no `done` runs after that.
+class Executor {
+ public:
+  virtual ~Executor() = default;
+  // Runs `work`, and then `done` on the scheduler's thread.
+  virtual void Run(std::function<void()> work, std::function<void()> done) = 0;
+};
+
+// Returns when the certificate in use expires, in seconds since 1970. It is null where there is no TLS.
+using CertificateExpiry = std::function<int64_t()>;
+
+struct PeerNetwork {
+  std::unique_ptr<Network> network;
+  CertificateExpiry certificate_expiry;
+};
+
+struct ClientNetworks {
+  struct Port {
+    std::unique_ptr<Network> network;
+    bool is_encrypted = false;  // It is true if the port serves nobody without TLS.
+  };
+
+  std::map<std::string, Port> ports;  // There is one for each client and metrics address of the settings.
+  CertificateExpiry certificate_expiry;
+};
+
+struct ClientPortEvents {
+  // A client's certificate was refused.
+  std::function<void()> refused;
+  // No client is accepted for the next `micros`.
+  std::function<void(const absl::Status& why, int64_t micros)> paused;
+};
+
+// What a member's node runs with. All of it outlives the node.
+struct NodeParts {
+  StateMachine& machine;
+  NodeObserver& observer;
+  // Returns the network that the node uses, on top of the one for peers.
+  std::function<std::unique_ptr<Network>(Network&)> wrap_network;
+};
+
+// A started Group with the files, lock and network that it runs on. The destructor shuts it down cleanly.
+class RunningNode {
+ public:
+  virtual ~RunningNode() = default;
+  virtual Group& group() = 0;
+  // Returns null if nothing is recorded.
+  virtual Recorder* recorder() = 0;
+  // Returns an error for each of the node's directories that other users can enter.
+  virtual std::vector<absl::Status> exposed_directories() const = 0;
+};
+
+class MemberEnvironment {
+ public:
+  virtual ~MemberEnvironment() = default;
+
+  // ---- The process.
+
+  virtual Clock& clock() = 0;
+  virtual Scheduler& scheduler() = 0;
+  virtual Entropy& entropy() = 0;
+  virtual std::unique_ptr<Executor> MakeExecutor() = 0;
+  // Adds the metrics of the process and of its event loop.
+  virtual void AddProcessMetrics(MetricsText& metrics) const = 0;
+  // Ends the process at once, after an error that has been logged.
+  [[noreturn]] virtual void Exit() = 0;
+
+  // ---- Files. Every error names its path.
+
+  // Returns the files below `path`, which is created if it is missing.
+  virtual absl::StatusOr<std::unique_ptr<Files>> OpenDirectory(const std::string& path) = 0;
+  // Creates `path` if it is missing, and locks it. Errors: Unavailable if it is locked already.
+  virtual absl::StatusOr<std::unique_ptr<DirectoryLock>> LockDirectory(const std::string& path) = 0;
+  // Denies other users access to a directory.
+  virtual absl::Status MakePrivate(const std::string& path) = 0;
+  // Returns true if `path` exists, even as a link whose target is missing: the data may be on an unmounted volume.
+  virtual absl::StatusOr<bool> Exists(const std::string& path) = 0;
+  // Returns true if `path` exists and is not an empty directory.
+  virtual absl::StatusOr<bool> HasContent(const std::string& path) = 0;
+  // Removes `path` and everything below it, neither atomically nor durably. A missing path is no error.
+  virtual absl::Status RemoveTree(const std::string& path) = 0;
+  // Removes a directory if it is empty.
+  virtual void RemoveIfEmpty(const std::string& path) = 0;
+  // Returns the content of a small file. Errors: NotFound if there is none.
+  virtual absl::StatusOr<std::string> ReadFile(const std::string& path) = 0;
+  // Opens a file of another program for random access, and changes nothing about it.
+  virtual absl::StatusOr<BboltInput> OpenInput(const std::string& path) = 0;
+  // Replaces a file atomically and durably. It creates `directory` if that is missing.
+  virtual absl::Status WriteFile(const std::string& directory, const std::string& name, std::string_view content) = 0;
+  // Answers a request for the node's recording in `directory`.
+  virtual HttpResponse ServeRecordingPage(const std::string& directory, const HttpRequest& request) = 0;
+
+  // ---- The disk engine.
+
+  virtual absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> OpenEngine(kvsm::DiskOptions options) = 0;
+  // Removes the database in `directory`, if there is one.
+  virtual absl::Status RemoveEngine(const std::string& directory) = 0;
+
+  // ---- Networks, with TLS if the settings ask for it. `log` outlives them. Errors: those of the certificates.
+
+  virtual absl::StatusOr<PeerNetwork> OpenPeerNetwork(const Settings& settings, SeldomLines& log) = 0;
+  virtual absl::StatusOr<ClientNetworks> OpenClientNetworks(const Settings& settings, SeldomLines& log,
+                                                            ClientPortEvents events) = 0;
+
+  // ---- The node.
+
+  // Locks `options.directory` and starts a Group on it. `settings` say how its connections are secured and whether it
+  // keeps a recording. Errors: those of the directory, of Group::Open and of Group::Start.
+  virtual absl::StatusOr<std::unique_ptr<RunningNode>> StartNode(const Settings& settings, const GroupOptions& options,
+                                                                 const NodeParts& parts) = 0;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_MEMBER_ENVIRONMENT_H_

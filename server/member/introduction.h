@@ -1,0 +1,62 @@
+// Introduction determines the identity of a member that has no member file, by asking the others for their /members.
+//
+// A founder asks once, to find out whether it has taken part before. A member that joins asks until a page lists it.
+#ifndef LOCKSTEP_SERVER_MEMBER_INTRODUCTION_H_
+#define LOCKSTEP_SERVER_MEMBER_INTRODUCTION_H_
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "runtime/clock.h"
+#include "runtime/network.h"
+#include "server/http/http_get.h"
+#include "server/member/environment.h"
+#include "server/member/member_file.h"
+#include "server/member/members_page.h"
+#include "server/member/settings.h"
+
+namespace lockstep::runtime {
+
+class Introduction {
+ public:
+  // It is called once, from a task of its own, and may destroy the Introduction. Errors: those of RecordOfJoining and
+  // CheckNotBootstrapped (join.h); Unavailable if the member is to join and nobody answers.
+  using Done = std::function<void(const absl::StatusOr<MemberRecord>&)>;
+
+  // The other arguments must outlive the result. Errors: FailedPrecondition for the files of an etcd member; those of
+  // CheckInitialCluster.
+  static absl::StatusOr<std::unique_ptr<Introduction>> Start(MemberEnvironment& env, Network& network,
+                                                             const Settings& settings, Done done);
+
+ private:
+  Introduction(Scheduler& scheduler, Network& network, const Settings& settings, Done done);
+
+  // Asks all other members of the initial cluster at once.
+  void Ask();
+  void OnResponse(const absl::StatusOr<std::string>& text);
+  void DecideSoon();
+  void DecideAsFounder();
+  void DecideAsJoiner();
+  void Finish(const absl::StatusOr<MemberRecord>& record);
+
+  Scheduler& scheduler_;
+  Network& network_;
+  const Settings& settings_;
+  Done done_;
+  int attempts_ = 0;
+  std::vector<std::unique_ptr<HttpGet>> requests_;
+  size_t open_requests_ = 0;
+  std::vector<MembersPage> pages_;  // These are the responses of the current attempt.
+  std::string errors_;              // It says why the others did not respond.
+  absl::Status last_refusal_;
+  Timer timer_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_MEMBER_INTRODUCTION_H_

@@ -1,0 +1,81 @@
+#include "server/member/member_server.h"
+
+#include <utility>
+
+#include "server/member/auth_token.h"
+#include "server/member/daemon.h"
+#include "server/member/introduction.h"
+#include "server/member/restore_finish.h"
+
+namespace lockstep::runtime {
+
+struct MemberServer::Startup {
+  std::unique_ptr<PendingRestore> restore;
+  Daemon::Resources resources;
+  std::unique_ptr<Introduction> introduction;  // It uses the peer network of `resources`.
+};
+
+MemberServer::MemberServer(MemberEnvironment& env, Settings settings, const LogLines& log, Callbacks callbacks)
+    : env_(env),
+      settings_(std::move(settings)),
+      log_(log),
+      callbacks_(std::move(callbacks)),
+      seldom_(log, env.clock()) {}
+
+MemberServer::~MemberServer() = default;
+
+void MemberServer::Start() {
+  startup_ = std::make_unique<Startup>();
+  auto restore = FinishRestore(env_, settings_, log_, [this](const absl::Status& status) {
+    startup_->restore.reset();
+    AfterStep(status.ok() ? OpenData() : status);
+  });
+  if (!restore.ok()) return AfterStep(restore.status());
+  startup_->restore = *std::move(restore);
+  if (startup_->restore == nullptr) AfterStep(OpenData());
+}
+
+absl::Status MemberServer::OpenData() {
+  Daemon::Resources& resources = startup_->resources;
+  auto jwt = ReadAuthToken(env_, settings_.auth_token);
+  if (!jwt.ok()) return jwt.status();
+  resources.jwt = *std::move(jwt);
+  if (settings_.listen_peers.front().is_secure && !AuthenticatesPeers(settings_)) {
+    log_.Warn("whoever reaches the peer URL is taken for a member: say --peer-trusted-ca-file");
+  }
+  auto peers = env_.OpenPeerNetwork(settings_, seldom_);
+  if (!peers.ok()) return peers.status();
+  resources.peers = *std::move(peers);
+  auto data = MemberData::Open(env_, settings_, log_);
+  if (!data.ok()) return data.status();
+  resources.data = *std::move(data);
+  if (resources.data->has_identity()) return StartDaemon();
+
+  auto introduction = Introduction::Start(
+      env_, *resources.peers.network, settings_, [this](const absl::StatusOr<MemberRecord>& record) {
+        const absl::Status status = record.ok() ? startup_->resources.data->SetIdentity(*record) : record.status();
+        startup_->introduction.reset();
+        AfterStep(status.ok() ? StartDaemon() : status);
+      });
+  if (!introduction.ok()) return introduction.status();
+  startup_->introduction = *std::move(introduction);
+  return absl::OkStatus();
+}
+
+absl::Status MemberServer::StartDaemon() {
+  auto daemon =
+      Daemon::Start(env_, log_, seldom_, std::move(startup_->resources), callbacks_.ready, callbacks_.stopped);
+  if (!daemon.ok()) return daemon.status();
+  daemon_ = *std::move(daemon);
+  return absl::OkStatus();
+}
+
+void MemberServer::AfterStep(const absl::Status& status) {
+  if (status.ok() && daemon_ == nullptr) return;
+  startup_.reset();
+  callbacks_.started(status);
+}
+
+void MemberServer::Shutdown(std::function<void()> done) { daemon_->Shutdown(std::move(done)); }
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,69 @@
+// MemberServer is one member of the key-value store, from the first look at its data directory to its shutdown.
+//
+//     FinishRestore --> MemberData::Open --> Introduction --> Daemon
+//     waits for the                          only for a new
+//     other restored members                 member
+//
+// This is the only assembly: lockstepd runs it on a PosixEnvironment, and sim/member on a simulated one. It never
+// blocks to wait for other members, so several servers can share one scheduler. Destroying it is safe at any step.
+#ifndef LOCKSTEP_SERVER_MEMBER_MEMBER_SERVER_H_
+#define LOCKSTEP_SERVER_MEMBER_MEMBER_SERVER_H_
+
+#include <functional>
+#include <memory>
+
+#include "absl/status/status.h"
+#include "server/member/environment.h"
+#include "server/member/settings.h"
+#include "server/telemetry/log_lines.h"
+
+namespace lockstep::runtime {
+
+class Daemon;
+
+class MemberServer {
+ public:
+  // All three must be set, and none may destroy the server.
+  struct Callbacks {
+    // It is called once, possibly within Start: with OK when the member listens, or with the reason why it cannot.
+    std::function<void(const absl::Status&)> started;
+    // The member has caught up with a leader and serves clients.
+    std::function<void()> ready;
+    // A started member cannot go on and should be destroyed. The code is Cancelled if it was removed from the cluster.
+    std::function<void(const absl::Status&)> stopped;
+  };
+
+  // `env` and `log` must outlive this object.
+  MemberServer(MemberEnvironment& env, Settings settings, const LogLines& log, Callbacks callbacks);
+  ~MemberServer();
+  MemberServer(const MemberServer&) = delete;
+  MemberServer& operator=(const MemberServer&) = delete;
+
+  // Goes as far as it can without waiting for other members, and continues in tasks of the scheduler. Call it once.
+  void Start();
+  // Hands leadership over, lets open calls finish, and calls `done` within a few seconds. Requires: daemon() is set.
+  void Shutdown(std::function<void()> done);
+
+  // Returns null until the member has started.
+  const Daemon* daemon() const { return daemon_.get(); }
+
+ private:
+  struct Startup;
+
+  absl::Status OpenData();
+  absl::Status StartDaemon();
+  // Reports the end of the start if a step has failed or the daemon runs.
+  void AfterStep(const absl::Status& status);
+
+  MemberEnvironment& env_;
+  const Settings settings_;
+  const LogLines& log_;
+  const Callbacks callbacks_;
+  SeldomLines seldom_;
+  std::unique_ptr<Startup> startup_;  // It is null before and after the start.
+  std::unique_ptr<Daemon> daemon_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_MEMBER_MEMBER_SERVER_H_

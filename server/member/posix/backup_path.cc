@@ -1,0 +1,90 @@
+#include "server/member/posix/backup_path.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+
+#include <cerrno>
+#include <filesystem>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "server/etcd/files/etcd_state.h"
+#include "server/etcd/restore/staging.h"
+#include "server/member/etcd_advice.h"
+#include "server/member/posix/etcd_replay.h"
+
+namespace lockstep::runtime {
+namespace {
+
+constexpr size_t kPieceBytes = 1 << 20;
+
+// Copies a pipe to an unlinked temporary file, because a backup is read more than once.
+absl::StatusOr<BboltInput> Spool(const Descriptor& pipe, const std::string& path, const RestoreContext& context) {
+  const std::string name = absl::StrCat(kRestoreDirectory, "/input");
+  const std::string place = context.files.PlaceOf(name);
+  auto copy = OpenDescriptor(SystemCalls::Kernel(), place, O_RDWR | O_CREAT | O_TRUNC);
+  if (!copy.ok()) return copy.status();
+  if (absl::Status status = context.files.Remove(name); !status.ok()) return status;
+  std::string piece(kPieceBytes, '\0');
+  for (uint64_t offset = 0;;) {
+    context.progress.Report("receiving the backup", offset);
+    const ssize_t count = pipe.calls().Read(pipe.fd(), piece.data(), piece.size());
+    if (count < 0 && errno == EINTR) continue;
+    if (count < 0) return ErrnoStatus(errno, path, "read");
+    if (count == 0) return InputOfFile(*std::move(copy), place);
+    const std::string_view bytes(piece.data(), static_cast<size_t>(count));
+    if (absl::Status status = WriteAll(**copy, place, offset, bytes); !status.ok()) return status;
+    offset += bytes.size();
+  }
+}
+
+absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenFile(const std::string& path, bool is_regular, bool skip_hash_check,
+                                                         const RestoreContext& context) {
+  auto file = OpenDescriptor(SystemCalls::Kernel(), path, O_RDONLY);
+  if (!file.ok()) return file.status();
+  auto input = is_regular ? InputOfFile(*std::move(file), path) : Spool(**file, path, context);
+  if (!input.ok()) return input.status();
+  return ReadBackup(path, *std::move(input), skip_hash_check, context);
+}
+
+absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenEtcdDirectory(const std::string& directory,
+                                                                  const RestoreContext& context) {
+  const std::string path = EtcdDatabasePath(directory);
+  auto file = OpenDescriptor(SystemCalls::Kernel(), path, O_RDONLY);
+  if (!file.ok()) return file.status();
+  // The input keeps the file open, so the lock lasts until the database and the WAL have been read.
+  if (flock((*file)->fd(), LOCK_SH | LOCK_NB) != 0) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        directory, ": an etcd is running there. Stop it first, or restore a backup of it (etcdctl snapshot save)"));
+  }
+  auto input = InputOfFile(*std::move(file), path);
+  if (!input.ok()) return input.status();
+  const auto database = ReadEtcdDatabase(path, *std::move(input), context);
+  if (!database.ok()) return database.status();
+  return ReplayEtcdWal(**database, directory + "/member/wal",
+                       context.files.PlaceOf(absl::StrCat(kRestoreDirectory, "/keys")), context.log);
+}
+
+}  // namespace
+
+absl::StatusOr<BboltInput> InputOfFile(std::shared_ptr<const Descriptor> file, const std::string& path) {
+  const auto size = SizeOf(*file, path);
+  if (!size.ok()) return size.status();
+  return BboltInput{*size, [file = std::move(file), path](uint64_t offset, std::span<char> out) {
+                      const auto read = ReadAll(*file, path, offset, out);
+                      if (!read.ok() || *read == out.size()) return read.status();
+                      return absl::UnavailableError(absl::StrCat(path, " shrank while it was being read"));
+                    }};
+}
+
+absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenBackup(const std::string& path, bool skip_hash_check,
+                                                           const RestoreContext& context) {
+  std::error_code error;
+  const std::filesystem::file_status status = std::filesystem::status(path, error);
+  if (!is_directory(status)) return OpenFile(path, is_regular_file(status), skip_hash_check, context);
+  if (std::filesystem::exists(EtcdDatabasePath(path), error)) return OpenEtcdDirectory(path, context);
+  return absl::FailedPreconditionError(
+      absl::StrCat(path, ": this folder is no data folder of an etcd member, which has a file member/snap/db"));
+}
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,23 @@
+// Opens what `lockstepd restore` takes: a backup file, a pipe, or the data directory of a stopped etcd member.
+#ifndef LOCKSTEP_SERVER_MEMBER_POSIX_BACKUP_PATH_H_
+#define LOCKSTEP_SERVER_MEMBER_POSIX_BACKUP_PATH_H_
+
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "runtime/posix/file_calls.h"
+#include "server/member/backup_file.h"
+
+namespace lockstep::runtime {
+
+// Returns an input that reads all of `file` and keeps it open. `path` is used in error messages.
+absl::StatusOr<BboltInput> InputOfFile(std::shared_ptr<const Descriptor> file, const std::string& path);
+
+// Errors: FailedPrecondition with what to do; DataLoss with the place; those of the files.
+absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenBackup(const std::string& path, bool skip_hash_check,
+                                                           const RestoreContext& context);
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_MEMBER_POSIX_BACKUP_PATH_H_

@@ -1,0 +1,180 @@
+#include "server/member/posix/posix_environment.h"
+
+#include <fcntl.h>
+
+#include <cstdlib>
+#include <filesystem>
+#include <system_error>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "kvsm/disk/database.h"
+#include "runtime/lifetime.h"
+#include "runtime/node/node.h"
+#include "runtime/posix/file_calls.h"
+#include "runtime/posix/folders.h"
+#include "runtime/posix/posix_files.h"
+#include "runtime/posix/worker.h"
+#include "server/member/posix/backup_path.h"
+#include "server/member/posix/recording_page.h"
+#include "server/member/posix/tcp_networks.h"
+#include "server/telemetry/metrics.h"
+
+namespace lockstep::runtime {
+namespace {
+
+class ThreadExecutor final : public Executor {
+ public:
+  explicit ThreadExecutor(EventLoop& loop) : loop_(loop) {}
+  ~ThreadExecutor() override { lifetime_.End(); }
+
+  void Run(std::function<void()> work, std::function<void()> done) override {
+    // `work` may hold a million keys, so it is never copied.
+    worker_.Add([&loop = loop_, work = std::move(work), done = lifetime_.Guard(std::move(done))] {
+      work();
+      loop.Post(done);
+    });
+  }
+
+ private:
+  EventLoop& loop_;
+  Lifetime lifetime_;
+  Worker worker_;
+};
+
+class DescriptorLock final : public DirectoryLock {
+ public:
+  explicit DescriptorLock(std::unique_ptr<Descriptor> descriptor) : descriptor_(std::move(descriptor)) {}
+
+ private:
+  const std::unique_ptr<Descriptor> descriptor_;
+};
+
+class PosixNode final : public RunningNode {
+ public:
+  explicit PosixNode(std::unique_ptr<Node> node) : node_(std::move(node)) {}
+
+  Group& group() override { return node_->group(); }
+  Recorder* recorder() override { return node_->recorder(); }
+  std::vector<absl::Status> exposed_directories() const override { return node_->exposed_folders(); }
+
+ private:
+  const std::unique_ptr<Node> node_;
+};
+
+}  // namespace
+
+std::unique_ptr<Executor> PosixEnvironment::MakeExecutor() { return std::make_unique<ThreadExecutor>(loop_); }
+
+void PosixEnvironment::AddProcessMetrics(MetricsText& metrics) const {
+  const LoopTurns& turns = loop_.turns();
+  metrics.Counter("lockstep_turns_total", "Turns of the member's thread: while one lasts, heartbeats and clients wait.",
+                  static_cast<double>(turns.count));
+  metrics.Counter("lockstep_turns_long_total", "Turns of more than 20 ms.", static_cast<double>(turns.long_count));
+  metrics.Gauge("lockstep_turn_longest_seconds", "The longest turn since the start.",
+                static_cast<double>(turns.longest_micros) / 1e6);
+  metrics.AddProcess();
+}
+
+void PosixEnvironment::Exit() { std::_Exit(1); }
+
+absl::StatusOr<std::unique_ptr<Files>> PosixEnvironment::OpenDirectory(const std::string& path) {
+  auto files = PosixFiles::Make(loop_, path, SyncMethod::kThread);
+  if (!files.ok()) return files.status();
+  return std::unique_ptr<Files>(*std::move(files));
+}
+
+absl::StatusOr<std::unique_ptr<DirectoryLock>> PosixEnvironment::LockDirectory(const std::string& path) {
+  auto lock = LockFolder(path, loop_.calls());
+  if (!lock.ok()) return lock.status();
+  return std::make_unique<DescriptorLock>(*std::move(lock));
+}
+
+absl::Status PosixEnvironment::MakePrivate(const std::string& path) { return KeepPrivate(loop_.calls(), path); }
+
+absl::StatusOr<bool> PosixEnvironment::Exists(const std::string& path) {
+  std::error_code error;
+  const auto type = std::filesystem::symlink_status(path, error).type();
+  if (type == std::filesystem::file_type::not_found) return false;
+  if (error) return absl::UnavailableError(absl::StrCat(path, ": cannot stat: ", error.message()));
+  return true;
+}
+
+absl::StatusOr<bool> PosixEnvironment::HasContent(const std::string& path) {
+  std::error_code error;
+  const std::filesystem::file_status status = std::filesystem::status(path, error);
+  if (status.type() == std::filesystem::file_type::not_found) return false;
+  const bool is_empty = !error && is_directory(status) && std::filesystem::is_empty(path, error);
+  if (error) return absl::UnavailableError(absl::StrCat(path, ": cannot be examined: ", error.message()));
+  return !is_empty;
+}
+
+absl::Status PosixEnvironment::RemoveTree(const std::string& path) {
+  std::error_code error;
+  std::filesystem::remove_all(path, error);
+  if (error) return absl::UnavailableError(absl::StrCat(path, ": cannot be removed: ", error.message()));
+  return absl::OkStatus();
+}
+
+void PosixEnvironment::RemoveIfEmpty(const std::string& path) {
+  std::error_code ignored;
+  if (std::filesystem::is_directory(std::filesystem::symlink_status(path, ignored))) {
+    std::filesystem::remove(path, ignored);
+  }
+}
+
+absl::StatusOr<std::string> PosixEnvironment::ReadFile(const std::string& path) {
+  return ReadWhole(loop_.calls(), path);
+}
+
+absl::StatusOr<BboltInput> PosixEnvironment::OpenInput(const std::string& path) {
+  auto file = OpenDescriptor(loop_.calls(), path, O_RDONLY);
+  if (!file.ok()) return file.status();
+  return InputOfFile(*std::move(file), path);
+}
+
+absl::Status PosixEnvironment::WriteFile(const std::string& directory, const std::string& name,
+                                         std::string_view content) {
+  return ReplaceFile(loop_.calls(), directory, name, content);
+}
+
+HttpResponse PosixEnvironment::ServeRecordingPage(const std::string& directory, const HttpRequest& request) {
+  return ServeRecording(directory, request);
+}
+
+absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> PosixEnvironment::OpenEngine(kvsm::DiskOptions options) {
+  return kvsm::DiskDatabase::Open(options);
+}
+
+absl::Status PosixEnvironment::RemoveEngine(const std::string& directory) {
+  return kvsm::DiskDatabase::Remove(directory);
+}
+
+absl::StatusOr<PeerNetwork> PosixEnvironment::OpenPeerNetwork(const Settings& settings, SeldomLines& log) {
+  return OpenTcpPeerNetwork(loop_, settings, log_, log);
+}
+
+absl::StatusOr<ClientNetworks> PosixEnvironment::OpenClientNetworks(const Settings& settings, SeldomLines& log,
+                                                                    ClientPortEvents events) {
+  return OpenTcpClientNetworks(loop_, settings, log_, log, std::move(events));
+}
+
+absl::StatusOr<std::unique_ptr<RunningNode>> PosixEnvironment::StartNode(const Settings& settings,
+                                                                         const GroupOptions& options,
+                                                                         const NodeParts& parts) {
+  const auto tls = MakePeerTls(settings);
+  if (!tls.ok()) return tls.status();
+  NodeOptions node_options;
+  static_cast<GroupOptions&>(node_options) = options;
+  if (tls->has_value()) {
+    node_options.tls = (*tls)->files;
+    node_options.tls_policy = (*tls)->policy;
+  }
+  node_options.wrap_network = parts.wrap_network;
+  node_options.recording_bytes = settings.recording_bytes;
+  auto node = Node::Start(loop_, node_options, parts.machine, &parts.observer);
+  if (!node.ok()) return node.status();
+  return std::make_unique<PosixNode>(*std::move(node));
+}
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,57 @@
+// PosixEnvironment runs a member on Linux: on an event loop, real directories, TCP with TLS, and threads.
+#ifndef LOCKSTEP_SERVER_MEMBER_POSIX_POSIX_ENVIRONMENT_H_
+#define LOCKSTEP_SERVER_MEMBER_POSIX_POSIX_ENVIRONMENT_H_
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "runtime/posix/event_loop.h"
+#include "runtime/posix/posix_entropy.h"
+#include "server/member/environment.h"
+#include "server/telemetry/log_lines.h"
+
+namespace lockstep::runtime {
+
+class PosixEnvironment final : public MemberEnvironment {
+ public:
+  // `loop` and `log` outlive this object.
+  PosixEnvironment(EventLoop& loop, const LogLines& log) : loop_(loop), log_(log), entropy_(loop.calls()) {}
+
+  Clock& clock() override { return loop_; }
+  Scheduler& scheduler() override { return loop_; }
+  Entropy& entropy() override { return entropy_; }
+  std::unique_ptr<Executor> MakeExecutor() override;
+  void AddProcessMetrics(MetricsText& metrics) const override;
+  [[noreturn]] void Exit() override;
+
+  absl::StatusOr<std::unique_ptr<Files>> OpenDirectory(const std::string& path) override;
+  absl::StatusOr<std::unique_ptr<DirectoryLock>> LockDirectory(const std::string& path) override;
+  absl::Status MakePrivate(const std::string& path) override;
+  absl::StatusOr<bool> Exists(const std::string& path) override;
+  absl::StatusOr<bool> HasContent(const std::string& path) override;
+  absl::Status RemoveTree(const std::string& path) override;
+  void RemoveIfEmpty(const std::string& path) override;
+  absl::StatusOr<std::string> ReadFile(const std::string& path) override;
+  absl::StatusOr<BboltInput> OpenInput(const std::string& path) override;
+  absl::Status WriteFile(const std::string& directory, const std::string& name, std::string_view content) override;
+  HttpResponse ServeRecordingPage(const std::string& directory, const HttpRequest& request) override;
+
+  absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> OpenEngine(kvsm::DiskOptions options) override;
+  absl::Status RemoveEngine(const std::string& directory) override;
+
+  absl::StatusOr<PeerNetwork> OpenPeerNetwork(const Settings& settings, SeldomLines& log) override;
+  absl::StatusOr<ClientNetworks> OpenClientNetworks(const Settings& settings, SeldomLines& log,
+                                                    ClientPortEvents events) override;
+  absl::StatusOr<std::unique_ptr<RunningNode>> StartNode(const Settings& settings, const GroupOptions& options,
+                                                         const NodeParts& parts) override;
+
+ private:
+  EventLoop& loop_;
+  const LogLines& log_;
+  PosixEntropy entropy_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_MEMBER_POSIX_POSIX_ENVIRONMENT_H_

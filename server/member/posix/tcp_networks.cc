@@ -1,0 +1,175 @@
+#include "server/member/posix/tcp_networks.h"
+
+#include <openssl/ssl.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "runtime/posix/tcp_network.h"
+#include "runtime/posix/unix_socket.h"
+#include "server/member/networks.h"
+#include "server/member/posix/certificates.h"
+
+namespace lockstep::runtime {
+namespace {
+
+// Standard names, as flags have them, in OpenSSL's words. Those of TLS 1.3 are always allowed.
+absl::StatusOr<std::string> OpenSslCiphers(const std::string& names) {
+  std::string ciphers;
+  for (const absl::string_view part : absl::StrSplit(names, ',', absl::SkipEmpty())) {
+    const std::string name(part);
+    std::string ours = OPENSSL_cipher_name(name.c_str());
+    // As Go called some of them.
+    if (ours == "(NONE)") ours = OPENSSL_cipher_name((name + "_SHA256").c_str());
+    if (ours == "(NONE)") {
+      return absl::InvalidArgumentError(absl::StrCat("--cipher-suites: there is no cipher '", name, "'"));
+    }
+    if (!ours.starts_with("TLS_")) absl::StrAppend(&ciphers, ciphers.empty() ? "" : ":", ours);
+  }
+  return ciphers;
+}
+
+// Clients leave this many descriptors, beyond the storage engine's, to the log, to peers and to the metrics port.
+constexpr uint32_t kFilesReservedFromClients = 150;
+
+std::string HostOf(const std::string& address) {
+  const std::string host_and_port = CertificateAddress(address);
+  return host_and_port.substr(0, host_and_port.rfind(':'));
+}
+
+TlsFiles FilesOf(const TlsSettings& tls) {
+  return {.certificate = tls.files.certificate,
+          .key = tls.files.key,
+          .authority = tls.files.authority,
+          .revoked = tls.files.revoked};
+}
+
+// Returns a callback that logs the TLS events of `role`, which is "client" or "member". `refused` may be null.
+TlsTold LogTlsEvents(const LogLines& log, SeldomLines& seldom, std::string role, std::function<void()> refused) {
+  return [&log, &seldom, role = std::move(role), refused = std::move(refused)](TlsEvent event, const std::string& whom,
+                                                                               const absl::Status& why) {
+    if (event == TlsEvent::kReloaded) return log.Info("certificates are read again", {{"for", role}, {"file", whom}});
+    if (event == TlsEvent::kKeptOld) {
+      seldom.Warn("changed certificates are of no use: the old ones still count",
+                  {{"for", role}, {"file", whom}, {"why", std::string(why.message())}});
+      return;
+    }
+    if (refused != nullptr) refused();
+    LogRefusal(seldom, role, whom, why);
+  };
+}
+
+CertificateExpiry ExpiryOf(std::shared_ptr<TlsContext> tls) {
+  if (tls == nullptr) return nullptr;
+  return [tls = std::move(tls)] { return tls->expires_seconds(); };
+}
+
+bool IsListenedFor(const Settings& settings, const Url& url) {
+  return std::ranges::count(settings.listen_clients, url) + std::ranges::count(settings.listen_metrics, url) > 0;
+}
+
+// Both contexts are null if clients use no TLS.
+struct ClientTls {
+  std::shared_ptr<TlsContext> required;
+  std::shared_ptr<TlsContext> optional;  // It is set if some address also serves clients without TLS.
+};
+
+absl::StatusOr<ClientTls> LoadClientTls(const Settings& settings, const TlsTold& told) {
+  if (!settings.client_tls.is_set()) return ClientTls{};
+  TlsFiles files = FilesOf(settings.client_tls);
+  if (settings.client_tls.automatic) {
+    const std::string host = settings.listen_clients.empty() ? "localhost" : HostOf(settings.listen_clients[0].address);
+    auto made = MakeCertificate(settings.data_dir + "/fixtures/client", host, settings.certificate_years);
+    if (!made.ok()) return made.status();
+    files.certificate = made->certificate;
+    files.key = made->key;
+  }
+  auto ciphers = OpenSslCiphers(settings.ciphers);
+  if (!ciphers.ok()) return ciphers.status();
+  // As with etcd, an authority for clients is there to be asked: whoever shows no certificate of its is not served.
+  TlsPolicy policy{.verify = files.authority.empty() ? TlsVerify::kNever : TlsVerify::kAlways,
+                   .allows_tls_1_2 = settings.allows_tls_1_2,
+                   .speaks_http = true,
+                   .ciphers = *ciphers,
+                   .common_names = settings.client_tls.common_names,
+                   .hosts = settings.client_tls.hosts};
+  auto required = TlsContext::Load(files, policy, told);
+  if (!required.ok()) return required.status();
+  const auto has_both = [&settings](const Url& url) { return IsListenedFor(settings, {!url.is_secure, url.address}); };
+  if (std::ranges::none_of(settings.listen_clients, has_both) &&
+      std::ranges::none_of(settings.listen_metrics, has_both)) {
+    return ClientTls{.required = *std::move(required)};
+  }
+  policy.accepts_plain = true;
+  auto optional = TlsContext::Load(files, policy, told);
+  if (!optional.ok()) return optional.status();
+  return ClientTls{.required = *std::move(required), .optional = *std::move(optional)};
+}
+
+}  // namespace
+
+absl::StatusOr<std::optional<PeerTls>> MakePeerTls(const Settings& settings) {
+  const TlsSettings& tls = settings.peer_tls;
+  if (!settings.listen_peers.front().is_secure) return std::optional<PeerTls>();
+  PeerTls peer{.files = FilesOf(tls)};
+  if (tls.automatic) {
+    auto made = MakeCertificate(settings.data_dir + "/fixtures/peer", HostOf(settings.listen_peers.front().address),
+                                settings.certificate_years);
+    if (!made.ok()) return made.status();
+    peer.files = *std::move(made);
+  }
+  // Without an authority nobody can be told from anybody: secrecy is all that is left.
+  if (!AuthenticatesPeers(settings)) {
+    peer.policy.verify = TlsVerify::kNever;
+    return std::optional(peer);
+  }
+  peer.policy.checks_host = true;
+  peer.policy.refuses_clients = true;
+  peer.policy.common_names = tls.common_names;
+  peer.policy.hosts = tls.hosts;
+  return std::optional(peer);
+}
+
+absl::StatusOr<PeerNetwork> OpenTcpPeerNetwork(EventLoop& loop, const Settings& settings, const LogLines& log,
+                                               SeldomLines& seldom) {
+  const auto tls = MakePeerTls(settings);
+  if (!tls.ok()) return tls.status();
+  std::shared_ptr<TlsContext> context;
+  if (tls->has_value()) {
+    auto loaded = TlsContext::Load((*tls)->files, (*tls)->policy, LogTlsEvents(log, seldom, "member", nullptr));
+    if (!loaded.ok()) return loaded.status();
+    context = *std::move(loaded);
+  }
+  return PeerNetwork{std::make_unique<TcpNetwork>(loop, context), ExpiryOf(context)};
+}
+
+absl::StatusOr<ClientNetworks> OpenTcpClientNetworks(EventLoop& loop, const Settings& settings, const LogLines& log,
+                                                     SeldomLines& seldom, ClientPortEvents events) {
+  const auto tls = LoadClientTls(settings, LogTlsEvents(log, seldom, "client", std::move(events.refused)));
+  if (!tls.ok()) return tls.status();
+  ClientNetworks networks{.certificate_expiry = ExpiryOf(tls->required)};
+  const auto add = [&](const std::vector<Url>& urls, const TcpOptions& options) {
+    for (const Url& url : urls) {
+      const bool has_tls = tls->required != nullptr && IsListenedFor(settings, {true, url.address});
+      const bool is_encrypted = has_tls && !IsListenedFor(settings, {false, url.address});
+      std::shared_ptr<TlsContext> context;
+      if (has_tls) context = is_encrypted ? tls->required : tls->optional;
+      networks.ports.try_emplace(
+          url.address, ClientNetworks::Port{std::make_unique<TcpNetwork>(loop, context, options), is_encrypted});
+    }
+  };
+  // A client may take its time to read.
+  add(settings.listen_clients, {.keepalive_seconds = 30,
+                                .unacknowledged_seconds = 0,
+                                .reserved_files = kFilesReservedFromClients,
+                                .paused = [paused = std::move(events.paused)](const absl::Status& why) {
+                                  paused(why, TcpOptions::kPauseMicros);
+                                }});
+  // Probes must get through while clients hold every descriptor that they may have.
+  add(settings.listen_metrics, {.keepalive_seconds = 30, .unacknowledged_seconds = 0});
+  return networks;
+}
+
+}  // namespace lockstep::runtime

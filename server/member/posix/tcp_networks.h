@@ -1,0 +1,32 @@
+// Opens the TCP networks that a member's settings ask for, with or without TLS.
+#ifndef LOCKSTEP_SERVER_MEMBER_POSIX_TCP_NETWORKS_H_
+#define LOCKSTEP_SERVER_MEMBER_POSIX_TCP_NETWORKS_H_
+
+#include <optional>
+
+#include "absl/status/statusor.h"
+#include "runtime/posix/event_loop.h"
+#include "runtime/posix/tls.h"
+#include "server/member/environment.h"
+#include "server/member/settings.h"
+#include "server/telemetry/log_lines.h"
+
+namespace lockstep::runtime {
+
+// The certificates and the policy for connections between members.
+struct PeerTls {
+  TlsFiles files;
+  TlsPolicy policy;
+};
+// Returns nothing if members use no TLS. Errors: those of making certificates.
+absl::StatusOr<std::optional<PeerTls>> MakePeerTls(const Settings& settings);
+
+// These two implement the methods of MemberEnvironment. `loop`, `log` and `seldom` outlive the networks.
+absl::StatusOr<PeerNetwork> OpenTcpPeerNetwork(EventLoop& loop, const Settings& settings, const LogLines& log,
+                                               SeldomLines& seldom);
+absl::StatusOr<ClientNetworks> OpenTcpClientNetworks(EventLoop& loop, const Settings& settings, const LogLines& log,
+                                                     SeldomLines& seldom, ClientPortEvents events);
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_MEMBER_POSIX_TCP_NETWORKS_H_

@@ -1,0 +1,18 @@
+// The options of a restore (restore.h).
+#ifndef LOCKSTEP_SERVER_MEMBER_RESTORE_OPTIONS_H_
+#define LOCKSTEP_SERVER_MEMBER_RESTORE_OPTIONS_H_
+
+#include <cstdint>
+
+namespace lockstep::runtime {
+
+struct RestoreOptions {
+  // If this is positive, the restore adds it to the revision and compacts the state at the result.
+  int64_t bump_revision = 0;
+  // Accepts a backup whose SHA-256 is missing or wrong.
+  bool skip_hash_check = false;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_MEMBER_RESTORE_OPTIONS_H_
