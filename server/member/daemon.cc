@@ -233,7 +233,15 @@ absl::Status Daemon::OpenNode() {
   return absl::OkStatus();
 }
 
+void Daemon::RememberLog() {
+  const absl::Status status = book_.KeepHasLog();
+  if (status.ok()) return;
+  log_.Warn("cannot record that this member has a log; the next start would not notice the loss of member/",
+            {{"why", std::string(status.message())}});
+}
+
 void Daemon::Begin() {
+  if (node_->has_driver()) RememberLog();
   parts_ = std::make_unique<Parts>(*this);
   publication_.Begin(*node_);
   parts_->members.Begin();
@@ -242,6 +250,7 @@ void Daemon::Begin() {
 }
 
 void Daemon::OnPublished() {
+  RememberLog();
   health_.Set("", true);
   // In words that tools wait for.
   log_.Info("published", {{"name", settings_.name}});

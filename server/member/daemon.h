@@ -71,6 +71,8 @@ class Daemon final : private SideChannel {
   std::unique_ptr<Network> SharePeerPort(Network& below);
   absl::Status OpenNode();
   void Begin();
+  // Makes later starts refuse a data directory that has lost the node's files.
+  void RememberLog();
   void OnPublished();
   void Drain(std::function<void()> done, int64_t until_micros);
   // What runs long work on a thread of its own.

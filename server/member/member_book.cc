@@ -17,6 +17,11 @@ absl::Status MemberBook::KeepHasUsers() {
   return WriteMemberFile(env_, settings_.data_dir, record_);
 }
 
+absl::Status MemberBook::KeepHasLog() {
+  if (std::exchange(record_.has_log, true)) return absl::OkStatus();
+  return WriteMemberFile(env_, settings_.data_dir, record_);
+}
+
 bool MemberBook::IsPublished() const {
   const auto self = table().find(MemberOf(record_.self));
   return self != table().end() && self->second.name() == settings_.name &&

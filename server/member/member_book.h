@@ -36,6 +36,8 @@ class MemberBook {
   absl::Status KeepAddresses(std::map<NodeId, std::string> addresses);
   // Records durably that the cluster has users. Errors: those of the disk.
   absl::Status KeepHasUsers();
+  // Records durably that the node takes part. Errors: those of the disk.
+  absl::Status KeepHasLog();
 
   // The table of members, by id.
   const std::map<uint64_t, etcdserverpb::Member>& table() const { return machine_.state()->members().all(); }

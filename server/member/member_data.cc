@@ -42,6 +42,13 @@ absl::Status CheckComplete(MemberEnvironment& env, const Settings& settings, con
         R"("has_users":true,"addresses":[]})",
         settings.data_dir, identity.cluster, identity.node.number, identity.node.incarnation));
   }
+  if (record->has_value() && (*record)->has_log) {
+    return absl::DataLossError(absl::StrCat(
+        settings.data_dir,
+        "/member.json says that this member has a log, but member/ or member/identity is missing. No file has been "
+        "changed. Put it back, or replace this member as if it had lost its disk, starting with an empty data "
+        "directory"));
+  }
   const auto has_keys = HasKeys(env, settings, log);
   if (!has_keys.ok() || !*has_keys) return has_keys.status();
   return absl::DataLossError(absl::StrCat(

@@ -35,6 +35,7 @@ absl::StatusOr<std::optional<MemberRecord>> ReadMemberFile(MemberEnvironment& en
     record.next_cluster_id = json.value("next_cluster_id", uint64_t{0});
     record.was_forced = json.value("forced", false);
     record.has_users = json.value("has_users", false);
+    record.has_log = json.value("has_log", false);
     return std::optional(record);
   } catch (const Json::exception& error) {
     return absl::DataLossError(absl::StrCat(PathIn(folder), " is not as it was written: ", error.what(),
@@ -55,6 +56,7 @@ absl::Status WriteMemberFile(MemberEnvironment& env, const std::string& folder, 
   if (record.next_cluster_id != 0) json["next_cluster_id"] = record.next_cluster_id;
   if (record.was_forced) json["forced"] = true;
   if (record.has_users) json["has_users"] = true;
+  if (record.has_log) json["has_log"] = true;
   return env.WriteFile(folder, kName, json.dump(2) + "\n");
 }
 

@@ -26,6 +26,7 @@ struct MemberRecord {
   uint64_t next_cluster_id = 0;
   bool was_forced = false;  // It has been carried out, and the flag has been there at every start since.
   bool has_users = false;   // True once this member has applied a change of users or roles.
+  bool has_log = false;     // True once `member/` holds a node that takes part.
 
   friend bool operator==(const MemberRecord&, const MemberRecord&) = default;
 };

@@ -133,6 +133,7 @@ absl::Status InstallMember(MemberEnvironment& env, Files& files, const std::stri
   record.self = plan.self;
   record.name = plan.members[plan.self.number - 1].name;
   record.addresses = AddressesOf(plan);
+  record.has_log = true;
   status = WriteMemberFile(env, directory, record);
   return status.ok() ? CleanUp(env, files, directory) : status;
 }

@@ -128,6 +128,16 @@ class FailedStartTest(StartTest):
             member.engine, member.flags = 'disk', []
             self.assert_serves(member, expected)
 
+    def test_a_memory_engine_without_its_node_directory(self):
+        member = self.filled('memory', 10)
+        expected = member.contents()
+        member.stop()
+        (member.directory / 'member').rename(self.scratch / 'saved')
+        self.assertFalse(member.try_start())
+        self.assertIn('member/ or member/identity is missing', member.log())
+        (self.scratch / 'saved').rename(member.directory / 'member')
+        self.assert_serves(member, expected)
+
     def test_the_advice_for_a_lost_member_file_works(self):
         member = self.filled('disk', 10)
         expected = member.contents()
