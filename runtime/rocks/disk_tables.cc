@@ -92,6 +92,8 @@ struct DiskTables::Changes {
   std::unordered_map<std::string, std::optional<std::string>> newest;
   // Of a state that is being restored, in which nobody asks for anything yet: its tables.
   std::deque<LoadedTable> loaded;
+  // A crash may still leave any of these states, because the one that replaced them is not durable yet.
+  std::vector<std::shared_ptr<State>> superseded;
 };
 
 // ---- Rows.
@@ -359,6 +361,7 @@ absl::Status DiskTables::RestoreFiles(LogPosition last, const Checkpoint& files,
   rows_ = rocksdb::NewLRUCache(options_.cache_bytes / kRowsPart);
   state_ = std::make_shared<State>(files_, files_->kept_state());
   state_->serves = true;
+  changes_->superseded.clear();
   changes_->batch.Clear();
   changes_->newest.clear();
   const auto found = Open(notes);
@@ -371,7 +374,8 @@ absl::Status DiskTables::RestoreFiles(LogPosition last, const Checkpoint& files,
 }
 
 absl::Status DiskTables::Restore(LogPosition last, std::span<const Note> notes, SnapshotSource& source) {
-  const std::shared_ptr<State> old = std::exchange(state_, std::make_shared<State>(files_, files_->MakeState()));
+  std::vector<std::shared_ptr<State>>& superseded = changes_->superseded;
+  superseded.push_back(std::exchange(state_, std::make_shared<State>(files_, files_->MakeState())));
   changes_->batch.Clear();
   changes_->newest.clear();
   std::deque<LoadedTable>& loaded = changes_->loaded;
@@ -386,7 +390,13 @@ absl::Status DiskTables::Restore(LogPosition last, std::span<const Note> notes, 
   loaded.clear();
   if (status.ok() && options_.lasts) status = files_->Sync();
   changes_->batch.Clear();
-  (status.ok() ? old : state_)->is_gone = true;
+  if (status.ok()) {
+    for (const std::shared_ptr<State>& old : std::exchange(superseded, {})) old->is_gone = true;
+  } else if (!state_->serves) {
+    state_->is_gone = true;
+    state_ = std::move(superseded.back());
+    superseded.pop_back();
+  }
   return status;
 }
 

@@ -299,11 +299,7 @@ absl::StatusOr<std::shared_ptr<const Checkpoint>> StateFiles::Copy(const std::st
 absl::StatusOr<std::unique_ptr<StateFiles>> StateFiles::Replace(const Checkpoint& files) {
   Accept();
   std::unique_ptr<StateFiles> next(new StateFiles(options_, named_, folder_number_ + 1));
-  const rocksdb::Status made = MakeStateFolder(env(), next->folder_, files);
-  if (!made.ok()) {
-    RemoveFolder(env(), next->folder_).PermitUncheckedError();
-    return ToStatus(made);
-  }
+  if (const rocksdb::Status made = MakeStateFolder(env(), next->folder_, files); !made.ok()) return ToStatus(made);
   // The next start finds those, whatever comes now. Here they want the memory.
   is_replaced_ = true;
   blocks_->SetCapacity(0);

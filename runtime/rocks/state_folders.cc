@@ -54,6 +54,16 @@ rocksdb::Status StatusOf(const absl::Status& status) {
   return absl::IsResourceExhausted(status) ? rocksdb::Status::NoSpace(text) : rocksdb::Status::IOError(text);
 }
 
+// Removes a received database that has not been opened. A start would take what is left of it for the newest database
+// as long as it has its CURRENT, so that goes first, and durably.
+rocksdb::Status DiscardStateFolder(rocksdb::Env& env, const std::string& folder) {
+  std::vector<std::string> names;
+  rocksdb::Status status = List(env, folder, names);
+  if (status.ok() && std::ranges::count(names, kCurrent + 1) != 0) status = env.DeleteFile(folder + kCurrent);
+  if (status.ok() && !names.empty()) status = SyncFolder(env, folder);
+  return status.ok() ? RemoveFolder(env, folder) : status;
+}
+
 // Reads the file of another node, and writes it.
 rocksdb::Status ReadInto(rocksdb::Env& env, const Checkpoint& files, size_t part, const std::string& to) {
   std::unique_ptr<rocksdb::WritableFile> file;
@@ -174,7 +184,7 @@ rocksdb::Status LinkFile(rocksdb::Env& env, const std::string& from, const std::
 }
 
 rocksdb::Status MakeStateFolder(rocksdb::Env& env, const std::string& folder, const Checkpoint& files) {
-  rocksdb::Status status = RemoveFolder(env, folder);
+  rocksdb::Status status = DiscardStateFolder(env, folder);
   if (status.ok()) status = env.CreateDirIfMissing(folder);
   for (size_t i = 0; i < files.parts().size() && status.ok(); ++i) {
     const Checkpoint::Part& part = files.parts()[i];
@@ -185,7 +195,9 @@ rocksdb::Status MakeStateFolder(rocksdb::Env& env, const std::string& folder, co
   if (status.ok()) status = SyncFolder(env, folder);
   if (status.ok()) status = env.RenameFile(folder + kNextCurrent, folder + kCurrent);
   if (status.ok()) status = SyncFolder(env, folder);
-  return status.ok() ? SyncFolder(env, folder.substr(0, folder.rfind('/'))) : status;
+  if (status.ok()) status = SyncFolder(env, folder.substr(0, folder.rfind('/')));
+  if (!status.ok()) DiscardStateFolder(env, folder).PermitUncheckedError();
+  return status;
 }
 
 }  // namespace lockstep::runtime

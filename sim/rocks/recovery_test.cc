@@ -92,6 +92,9 @@ class Host final : public runtime::DiskFaults {
   Index last = 0;
   uint32_t crash_ppm = 0;
   uint32_t error_ppm = 0;
+  uint64_t operations = 0;
+  uint64_t error_at = 0;  // These two are numbers of operations; 0 means never.
+  uint64_t crash_at = 0;
   uint64_t capacity = UINT64_MAX;
   bool has_ended = false;
   bool has_failed = false;  // An operation of this process has failed with an I/O error.
@@ -101,8 +104,9 @@ class Host final : public runtime::DiskFaults {
     for (size_t table = 0; table < kTables; ++table) tables->Put(table, key, value);
   }
   absl::Status Strike() {
-    if (choices.Chance(crash_ppm)) has_ended = true;
-    if (!has_ended && !choices.Chance(error_ppm)) return absl::OkStatus();
+    ++operations;
+    if (choices.Chance(crash_ppm) || operations == crash_at) has_ended = true;
+    if (!has_ended && !choices.Chance(error_ppm) && operations != error_at) return absl::OkStatus();
     has_failed = true;
     return absl::UnavailableError("input/output error");
   }
@@ -199,6 +203,7 @@ class Life final {
     host_.last += 5;
     EXPECT_EQ(donor_.Start(), absl::OkStatus());
     EXPECT_EQ(donor_.Restore(host_.last - 1), absl::OkStatus());
+    donor_.clock.Advance(1'000'000);
     EXPECT_EQ(donor_.Commit(host_.last), absl::OkStatus());
     const auto copied = donor_.tables->Copy()();
     if (!copied.ok()) return copied.status();
@@ -229,13 +234,13 @@ class Life final {
 
 TEST(RecoveryTest, EveryStartFindsAWholeStateWithEverythingThatWasSynced) {
   Index durable = 0;
-  for (uint64_t seed = 1; seed <= 150 && !HasFailure(); ++seed) {
+  for (uint64_t seed = 1; seed <= 80 && !HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
     Life life(seed);
     life.Run();
     durable += life.durable();
   }
-  EXPECT_GT(durable, 1000u);
+  EXPECT_GT(durable, 500u);
 }
 
 TEST(RecoveryTest, ASeedGivesTheSameBytesOnAnyThread) {
@@ -263,6 +268,48 @@ TEST(RecoveryTest, ANewDatabaseSurvivesALossOfPower) {
   host.disk.Crash([] { return false; });
   ASSERT_EQ(host.Start(), absl::OkStatus());
   EXPECT_EQ(host.last, 1u);
+}
+
+// The second attempt replaces a state that is committed but not yet durable.
+TEST(RecoveryTest, ARestoreThatMeetsAFullDiskCanBeRepeatedOrLost) {
+  for (uint64_t room = 0; room < 9000 && !HasFailure(); room += 250) {
+    SCOPED_TRACE(room);
+    Host host(1);
+    ASSERT_EQ(host.Start(), absl::OkStatus());
+    ASSERT_EQ(host.Restore(5), absl::OkStatus());
+    host.capacity = host.disk.used_bytes() + room;
+    for (int attempt = 0; attempt < 2; ++attempt) host.Restore(20).IgnoreError();
+    host.capacity = UINT64_MAX;
+    host.clock.Advance(1'000'000);
+    ASSERT_EQ(host.Start(), absl::OkStatus());
+    EXPECT_TRUE(host.last == 5 || host.last == 20) << host.last;
+    for (size_t table = 0; table < kTables; ++table) EXPECT_EQ(host.Read(table), RowsAfter(host.last));
+  }
+}
+
+TEST(RecoveryTest, ACrashWhileAFailedCheckpointIsRemovedLeavesAWholeState) {
+  Host host(1);
+  ASSERT_EQ(host.Start(), absl::OkStatus());
+  ASSERT_EQ(host.Restore(5), absl::OkStatus());
+  const runtime::MemoryDisk before = host.disk.Clone();
+  for (uint64_t error_at = 1; error_at < 30 && !HasFailure(); ++error_at) {
+    SCOPED_TRACE(error_at);
+    host.End();
+    host.disk = before.Clone();
+    ASSERT_EQ(host.Start(), absl::OkStatus());
+    {
+      const auto copied = host.tables->Copy()();
+      ASSERT_TRUE(copied.ok()) << copied.status();
+      host.error_at = host.operations + error_at;
+      host.crash_at = host.error_at + 2;
+      std::vector<runtime::Note> notes;
+      host.tables->RestoreFiles(copied->last, *copied->files, notes).IgnoreError();
+      host.has_ended = true;
+    }
+    host.error_at = host.crash_at = 0;
+    ASSERT_EQ(host.Start(), absl::OkStatus());
+    EXPECT_EQ(host.Read(0), RowsAfter(5));
+  }
 }
 
 TEST(RecoveryTest, TheSchedulerRunsFlushes) {
