@@ -134,26 +134,45 @@ class DeferringFileSystem::FlushedTable final : public rocksdb::FSWritableFile {
 
 // No MANIFEST ever lists a table whose write has failed, so its deletion may overtake the queue. It has to: the queue
 // may be waiting for the space that this table takes.
+//
+// A compaction that drops all of its rows writes an empty table and deletes it again. If that write fails, an assertion
+// in RocksDB 7.8 aborts the process. So a table that may be empty reports its error only when it is opened, which a
+// compaction does with every table that it keeps, before it commits.
 class DeferringFileSystem::OtherTable final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
   OtherTable(DeferringFileSystem& files, std::string path, std::unique_ptr<FSWritableFile> base)
       : FSWritableFileOwnerWrapper(std::move(base)), files_(files), path_(std::move(path)) {}
 
   IOStatus Append(const Slice& data, const IOOptions& options, IODebugContext* debug) override {
-    IOStatus status = FSWritableFileOwnerWrapper::Append(data, options, debug);
-    if (!IsDiskFull(status)) return status;
-    const std::lock_guard lock(files_.mutex_);
-    files_.failed_tables_.insert(path_);
-    return status;
+    size_ += data.size();
+    return Report(error_.ok() ? target()->Append(data, options, debug) : error_);
   }
   IOStatus Append(const Slice& data, const IOOptions& options, const rocksdb::DataVerificationInfo&,
                   IODebugContext* debug) override {
     return Append(data, options, debug);
   }
+  IOStatus Sync(const IOOptions& options, IODebugContext* debug) override {
+    return Report(error_.ok() ? target()->Sync(options, debug) : error_);
+  }
+  IOStatus Close(const IOOptions& options, IODebugContext* debug) override {
+    return Report(target()->Close(options, debug));
+  }
 
  private:
+  static constexpr uint64_t kEmptyTableBytesMax = 4096;
+
+  IOStatus Report(const IOStatus& status) {
+    if (status.ok()) return status;
+    if (error_.ok()) error_ = status;
+    const std::lock_guard lock(files_.tables_mutex_);
+    files_.failed_tables_.emplace(path_, error_);
+    return path_.ends_with(".sst") && size_ <= kEmptyTableBytesMax ? IOStatus::OK() : error_;
+  }
+
   DeferringFileSystem& files_;
   const std::string path_;
+  uint64_t size_ = 0;
+  IOStatus error_;
 };
 
 // ---- The queue.
@@ -244,7 +263,7 @@ IOStatus DeferringFileSystem::RunWhenPossible(const Operation& operation) {
 // ---- RocksDB's calls.
 
 void DeferringFileSystem::ExpectFlush(const std::string& path) {
-  const std::lock_guard lock(mutex_);
+  const std::lock_guard lock(tables_mutex_);
   expected_flushes_.insert(path);
 }
 
@@ -261,7 +280,7 @@ IOStatus DeferringFileSystem::NewWritableFile(const std::string& path, const roc
   }
   bool is_flush = false;
   {
-    const std::lock_guard lock(mutex_);
+    const std::lock_guard lock(tables_mutex_);
     is_flush = expected_flushes_.erase(path) != 0;
   }
   // RocksDB's own threads can wait for the queue. The thread that restores a state has to report the full disk.
@@ -275,6 +294,16 @@ IOStatus DeferringFileSystem::NewWritableFile(const std::string& path, const roc
     *file = std::make_unique<OtherTable>(*this, path, std::move(base));
   }
   return IOStatus::OK();
+}
+
+IOStatus DeferringFileSystem::NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions& options,
+                                                  std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
+                                                  IODebugContext* debug) {
+  {
+    const std::lock_guard lock(tables_mutex_);
+    if (const auto failed = failed_tables_.find(path); failed != failed_tables_.end()) return failed->second;
+  }
+  return target()->NewRandomAccessFile(path, options, file, debug);
 }
 
 IOStatus DeferringFileSystem::NewDirectory(const std::string& path, const IOOptions& options,
@@ -292,7 +321,7 @@ IOStatus DeferringFileSystem::RenameFile(const std::string& from, const std::str
 
 IOStatus DeferringFileSystem::DeleteFile(const std::string& path, const IOOptions& options, IODebugContext* debug) {
   {
-    const std::lock_guard lock(mutex_);
+    const std::lock_guard lock(tables_mutex_);
     if (failed_tables_.erase(path) != 0) return target()->DeleteFile(path, options, debug);
   }
   // RocksDB finds a file that could not be deleted again in a later scan.

@@ -22,6 +22,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -62,6 +63,9 @@ class DeferringFileSystem final : public rocksdb::FileSystemWrapper {
   rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
                                     std::unique_ptr<rocksdb::FSWritableFile>* file,
                                     rocksdb::IODebugContext* debug) override;
+  rocksdb::IOStatus NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions& options,
+                                        std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
+                                        rocksdb::IODebugContext* debug) override;
   rocksdb::IOStatus NewDirectory(const std::string& path, const rocksdb::IOOptions& options,
                                  std::unique_ptr<rocksdb::FSDirectory>* directory,
                                  rocksdb::IODebugContext* debug) override;
@@ -104,7 +108,9 @@ class DeferringFileSystem final : public rocksdb::FileSystemWrapper {
   std::mutex mutex_;  // Guards the members below.
   std::deque<Operation> queue_;
   rocksdb::IOStatus error_;  // After an operation has failed for another reason than space, no later one runs.
-  std::set<std::string> failed_tables_;
+
+  std::mutex tables_mutex_;  // Guards the members below. Unlike `mutex_`, it is never held during a sync.
+  std::map<std::string, rocksdb::IOStatus> failed_tables_;
   std::set<std::string> expected_flushes_;
 };
 

@@ -68,7 +68,7 @@ rocksdb::Status DiscardStateFolder(rocksdb::Env& env, const std::string& folder)
 rocksdb::Status ReadInto(rocksdb::Env& env, const Checkpoint& files, size_t part, const std::string& to) {
   std::unique_ptr<rocksdb::WritableFile> file;
   rocksdb::Status status = env.NewWritableFile(to, &file, rocksdb::EnvOptions());
-  std::string piece(kReadBytes, '\0');
+  std::string piece(std::min<uint64_t>(kReadBytes, files.parts()[part].bytes), '\0');
   for (uint64_t offset = 0; status.ok() && offset < files.parts()[part].bytes;) {
     const auto read = files.Read(part, offset, piece);
     if (!read.ok()) return StatusOf(read.status());

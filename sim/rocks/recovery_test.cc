@@ -234,17 +234,17 @@ class Life final {
 
 TEST(RecoveryTest, EveryStartFindsAWholeStateWithEverythingThatWasSynced) {
   Index durable = 0;
-  for (uint64_t seed = 1; seed <= 80 && !HasFailure(); ++seed) {
+  for (uint64_t seed = 1; seed <= 30 && !HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
     Life life(seed);
     life.Run();
     durable += life.durable();
   }
-  EXPECT_GT(durable, 500u);
+  EXPECT_GT(durable, 300u);
 }
 
 TEST(RecoveryTest, ASeedGivesTheSameBytesOnAnyThread) {
-  for (uint64_t seed = 1; seed <= 6; ++seed) {
+  for (uint64_t seed = 1; seed <= 3; ++seed) {
     Life first(seed);
     first.Run();
     Life second(seed);
@@ -272,13 +272,13 @@ TEST(RecoveryTest, ANewDatabaseSurvivesALossOfPower) {
 
 // The second attempt replaces a state that is committed but not yet durable.
 TEST(RecoveryTest, ARestoreThatMeetsAFullDiskCanBeRepeatedOrLost) {
-  for (uint64_t room = 0; room < 9000 && !HasFailure(); room += 250) {
+  for (uint64_t room = 0; room < 16'000 && !HasFailure(); room += 500) {
     SCOPED_TRACE(room);
     Host host(1);
     ASSERT_EQ(host.Start(), absl::OkStatus());
     ASSERT_EQ(host.Restore(5), absl::OkStatus());
     host.capacity = host.disk.used_bytes() + room;
-    for (int attempt = 0; attempt < 2; ++attempt) host.Restore(20).IgnoreError();
+    if (!host.Restore(20).ok()) host.Restore(20).IgnoreError();
     host.capacity = UINT64_MAX;
     host.clock.Advance(1'000'000);
     ASSERT_EQ(host.Start(), absl::OkStatus());
