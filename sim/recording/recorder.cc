@@ -165,7 +165,7 @@ void Recorder::OnClient(const ClientEvent& event) {
 }
 
 void Recorder::OnLog(int64_t time_micros, NodeId node, std::string_view text) {
-  proto::Log* log = record_.mutable_log();
+  proto::LogLine* log = record_.mutable_log();
   log->set_time_micros(time_micros);
   PutNode(node, log);
   log->set_text(std::string(text));
