@@ -64,6 +64,12 @@ void Nemesis::OnFaultEnd(uint64_t number) {
   const auto cut =
       std::find_if(cuts_.begin(), cuts_.end(), [number](const ActiveCut& c) { return c.number == number; });
   if (cut == cuts_.end()) return;
+  if (cut->until > world_.now) {  // The cut has been extended.
+    QueuedEvent event;
+    event.kind = EventKind::kFaultEnd;
+    event.argument = number;
+    return world_.After(cut->until - world_.now, event);
+  }
   const uint32_t then_fails = cut->then_fails;
   world_.Inject(cut->fault, FaultPhase::kEnd, kNoNode);
   cuts_.erase(cut);

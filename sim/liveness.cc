@@ -19,13 +19,38 @@ uint64_t ElectionsBegun(const Counters& counters) {
          counters.transitions[static_cast<size_t>(Transition::kPreCandidateToCandidate)];
 }
 
+// Makes the disk unable to write for the rest of the run. It is full in runs that have that fault, and else stalls.
+void BreakDisk(const Scenario& scenario, Server& node) {
+  if (scenario.fault_ppm[Fault::kDiskFull] != 0) {
+    node.FillDisk(DiskStall::kForGood);
+  } else {
+    node.StallDisk(DiskStall::kForGood);
+  }
+}
+
+// Returns the links between `node` and a random part of `healthy`.
+LinkSet LinksToSome(const Server& node, ServerSet healthy, Choices& choices) {
+  return LinkSet::Both(Only(node.id().number), static_cast<ServerSet>(choices.Below(healthy + 1)) & healthy);
+}
+
+// Returns true if `leader` and another of its voters are both outside `healthy`.
+bool LeadsBrokenVoter(const Server* leader, ServerSet healthy) {
+  if (leader == nullptr || Has(healthy, leader->id().number)) return false;
+  const NodeSet& voters = leader->state().configuration().voters;
+  return std::any_of(voters.begin(), voters.end(),
+                     [&](NodeId id) { return id != leader->id() && !Has(healthy, id.number); });
+}
+
 }  // namespace
 
 void Simulation::HealIfElectionIsBlocked() {
   if (phase_ != Phase::kSafety || election_was_blocked_ || !world_.checks.heals || world_.failed()) return;
   const ServerSet healthy = FindBlockedElection(servers_, world_.monitor.committed_configuration_index());
   election_was_blocked_ = healthy != 0;
-  if (election_was_blocked_ && world_.choices.Below(2) == 0) Heal(healthy);
+  if (!election_was_blocked_ || world_.choices.Below(2) != 0) return;
+  Heal(healthy);
+  // Entries that are still on their way from the other servers would unblock the election.
+  wires_.Cut(wires_.cut() | LinkSet::Both(healthy_, ~healthy_), 0, 0);
 }
 
 void Simulation::Heal(ServerSet healthy) {
@@ -39,14 +64,22 @@ void Simulation::Heal(ServerSet healthy) {
   phase_ = Phase::kRecover;
   if (world_.observer != nullptr) world_.observer->OnHealed(world_.now);
   LinkSet broken;
+  // Independent draws would rarely give a leader that reaches a quorum only with followers that cannot write.
+  const Server* leader = Leader();
+  const bool starves_leader =
+      options.pre_vote && options.check_quorum && LeadsBrokenVoter(leader, healthy_) && world_.choices.Below(2) == 0;
   for (Server& node : servers_) {
     if (world_.failed()) return;
     node.Repair();
     if (Has(healthy_, node.id().number)) {
       if (!node.up()) node.Start();
       if (node.paused()) node.Resume();
-    } else {
+    } else if (!starves_leader) {
       broken = broken | Break(node, healthy_);
+    } else if (&node == leader) {
+      broken = broken | LinksToSome(node, healthy_, world_.choices);
+    } else {
+      BreakDisk(world_.scenario, node);
     }
   }
   wires_.Cut(broken, 0, 0);
@@ -73,12 +106,12 @@ LinkSet Simulation::Break(Server& node, ServerSet healthy) {
       return LinkSet::Between(one, healthy);
     case 4:
       // Who has been asked to write and cannot must neither lead nor keep the others from it.
-      node.StallDisk(DiskStall::kForGood);
+      BreakDisk(world_.scenario, node);
       return {};
     case 5:
       return LinkSet::Between(healthy, one);
     default:
-      return LinkSet::Both(one, static_cast<ServerSet>(world_.choices.Below(healthy + 1)) & healthy);
+      return LinksToSome(node, healthy, world_.choices);
   }
 }
 

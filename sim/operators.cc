@@ -1,9 +1,21 @@
 // What operators ask of the cluster while the nemesis is at work.
 #include <algorithm>
+#include <optional>
 
 #include "sim/nemesis.h"
 
 namespace lockstep::sim {
+namespace {
+
+// Returns a fault of `scenario` that may cut a leader off from all other servers.
+std::optional<Fault> IsolatingFault(const Scenario& scenario) {
+  for (const Fault fault : {Fault::kIsolateLeader, Fault::kPartition, Fault::kFewFollowers}) {
+    if (scenario.fault_ppm[fault] != 0) return fault;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
 
 void Nemesis::Operators() {
   if (Begins(Fault::kMembership)) {
@@ -30,6 +42,11 @@ void Nemesis::ChangeMembership(Server& node) {
   const Configuration& from = node.state().configuration();
   input::ProposeConfiguration request;
   request.change = DrawChange(servers_, from, world_.choices);
+  // Some promotions reach only the leader's own log, so that the next leader and the learner do not know of them.
+  const std::optional<Fault> isolating = IsolatingFault(world_.scenario);
+  const bool isolates = isolating.has_value() && node.leads() && !from.learners.empty() && !from.joint() &&
+                        from.voters.size() >= 3 && world_.choices.Below(2) == 0;
+  if (isolates) request.change.members = {{ChangeKind::kAddVoter, *from.learners.begin()}};
   const absl::StatusOr<Configuration> to = NextConfiguration(from, request.change);
   const ServerSet all = FirstServers(static_cast<uint32_t>(servers_.size()));
   if (to.ok()) {
@@ -39,6 +56,11 @@ void Nemesis::ChangeMembership(Server& node) {
   }
   world_.Inject(Fault::kMembership, FaultPhase::kOnce, node.id(), kNoNode,
                 static_cast<int64_t>(request.change.members.size()));
+  if (isolates) {
+    Cut(*isolating, LinkSet::Both(Only(node.id().number), ~Only(node.id().number)), &node);
+    cuts_.back().until += 3 * world_.scenario.election_timeout_micros;  // The others need time for an election.
+    ApplyCuts();
+  }
   node.Operate(std::move(request));
 }
 
