@@ -176,9 +176,11 @@ void StateFiles::Accept() {
 absl::Status StateFiles::ToStatus(const rocksdb::Status& status) const { return StatusIn(options_.folder, status); }
 
 void StateFiles::Check(const rocksdb::Status& status) const {
-  if (status.ok()) [[likely]]
-    return;
-  const absl::Status why = ToStatus(status);
+  if (!status.ok()) [[unlikely]]
+    Fail(ToStatus(status));
+}
+
+void StateFiles::Fail(const absl::Status& why) const {
   if (options_.failed) options_.failed(why);
   std::fprintf(stderr, "lockstep: the files of the state fail: %s\n", std::string(why.message()).c_str());
   std::abort();
@@ -278,7 +280,7 @@ std::string StateFiles::FormOf(const std::string& rows) { return rows + ", Rocks
 
 absl::StatusOr<std::shared_ptr<const Checkpoint>> StateFiles::Copy(const std::string& form, const std::string& name,
                                                                    std::string& value) {
-  if (absl::Status flushed = Flush(); !flushed.ok()) return flushed;
+  if (absl::Status flushed = CheckFlushed(Flush()); !flushed.ok()) return flushed;
   const std::string folder = CopyFolder(folder_, ++last_copy_);
   const auto copy = std::make_shared<StateCopy>(options_.environment, options_.memory == nullptr, folder, form);
   rocksdb::Status status = copy->Take(*db_);

@@ -133,6 +133,7 @@ class StateFiles final {
   // While this is set, writes only repair the state in a way that the next start would repeat. They do not accept it.
   void SetRecovering(bool is_recovering) { is_recovering_ = is_recovering; }
   // Everything written so far lasts from then on. Any thread. Returns ResourceExhausted if the disk is full.
+  // Any other error ends the process.
   absl::Status Sync();
   // The same in the background: whoever dies later has less to do again.
   void BeginSync();
@@ -204,6 +205,10 @@ class StateFiles final {
   // Allows changes to the folder from now on, and removes what earlier processes have left there.
   void Accept();
   absl::Status Flush();
+  // Returns `status` if it is OK or reports a full disk, and otherwise ends the process. After any other error of a
+  // flush the database stays read-only, and a leader that has nothing to apply would never notice.
+  absl::Status CheckFlushed(absl::Status status) const;
+  [[noreturn]] void Fail(const absl::Status& why) const;
   rocksdb::Status WriteToMemory(rocksdb::WriteBatch& batch);
   // Returns true if so much waits for a flush or a compaction that writes have to stop.
   bool IsBehind() const;

@@ -21,11 +21,16 @@ constexpr int64_t kPollMicros = 1000;
 }  // namespace
 
 absl::Status StateFiles::Sync() {
-  if (is_changed_) return Flush();
+  if (is_changed_) return CheckFlushed(Flush());
   // The state that Open has found is durable already, so a start does not depend on free space.
   Accept();
   const rocksdb::Status status = disk_->Retry();
-  return IsDiskFull(status) ? absl::OkStatus() : ToStatus(status);
+  return IsDiskFull(status) ? absl::OkStatus() : CheckFlushed(ToStatus(status));
+}
+
+absl::Status StateFiles::CheckFlushed(absl::Status status) const {
+  if (!status.ok() && !absl::IsResourceExhausted(status)) Fail(status);
+  return status;
 }
 
 absl::Status StateFiles::Flush() {

@@ -312,6 +312,18 @@ TEST(RecoveryTest, ACrashWhileAFailedCheckpointIsRemovedLeavesAWholeState) {
   }
 }
 
+// A leader that cannot commit before a follower has its checkpoint applies nothing, so no write would report the error.
+TEST(RecoveryTest, AFailedFlushEndsTheProcess) {
+  for (const bool copies : {false, true}) {
+    Host host(1);
+    ASSERT_EQ(host.Start(), absl::OkStatus());
+    ASSERT_EQ(host.Commit(1), absl::OkStatus());
+    host.clock.Advance(1'000'000);
+    host.error_at = host.operations + 1;
+    EXPECT_THROW((copies ? host.tables->Copy()().status() : host.tables->Sync()()).IgnoreError(), ProcessExit);
+  }
+}
+
 TEST(RecoveryTest, TheSchedulerRunsFlushes) {
   Host host(1);
   ASSERT_EQ(host.Start(), absl::OkStatus());
