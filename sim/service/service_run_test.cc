@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <future>
 #include <map>
 #include <string>
@@ -35,17 +36,26 @@ Scenario Growing(uint64_t seed) {
   return scenario;
 }
 
+// Only large values make a watch's response long enough to be split.
+Scenario WithLargeValues(uint64_t seed) {
+  Scenario scenario = Drawn(seed);
+  scenario.command_bytes_max = 300;
+  return scenario;
+}
+
 // Operations that ended without an answer, but for those of clients who waited in line for longer than their patience,
-// and of those who asked before there was a cluster.
+// and of those who asked before there was a cluster. The liveness phase may stop the leader, so it does not count.
 struct GivenUp final : Observer {
   void OnStart(const StartEvent& event) override { started = event.time_micros; }
+  void OnHealed(int64_t) override { is_healed = true; }
   void OnClient(const ClientEvent& event) override {
     if (event.answer == Answer::kPending) asked[event.client] = event.time_micros;
-    if (asked[event.client] < started) return;
+    if (asked[event.client] < started || is_healed) return;
     const bool in_line = event.words.starts_with("lock") || event.words.starts_with("campaign");
     if (event.answer == Answer::kUnknown && !in_line) others.emplace_back(event.words);
   }
   int64_t started = 0;
+  bool is_healed = false;
   std::map<uint32_t, int64_t> asked;
   std::vector<std::string> others;
 };
@@ -94,8 +104,10 @@ TEST(ServiceRunTest, TheSameChoicesGiveTheSameRun) {
 
 TEST(ServiceRunTest, ASwarmRunsWithoutAViolationAndDoesWhatItIsFor) {
   Counters times;
-  for (uint64_t seed = 1; seed <= 150; ++seed) {
-    const RunResult result = RunOf(seed % 3 == 0 ? Growing(seed) : Drawn(seed));
+  // Every change of the simulator redraws the runs, and the rarest goals then need more seeds in some versions.
+  const auto lacks_goal = [&times] { return std::ranges::count(times.service, 0u) != 0; };
+  for (uint64_t seed = 1; seed <= 150 || (seed <= 900 && lacks_goal()); ++seed) {
+    const RunResult result = RunOf(seed % 3 == 0 ? Growing(seed) : seed % 3 == 1 ? WithLargeValues(seed) : Drawn(seed));
     EXPECT_EQ(Text(result), "") << "seed " << seed;
     times.Add(result.counters);
   }
