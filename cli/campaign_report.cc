@@ -9,6 +9,7 @@
 #include "core/effect.h"
 #include "core/types.h"
 #include "sim/full/goals.h"
+#include "sim/member/goals.h"
 #include "sim/service/goals.h"
 #include "spec/properties/goals.h"
 
@@ -42,10 +43,25 @@ bool IsNeverAsked(sim::Stack stack, std::string_view row) {
   return stack == sim::Stack::kService && (row == "Cancel" || row == "LeaseReadServed" || row == "LeaseReadRefused");
 }
 
+// The member stack observes its servers from outside, so it has no rows for the core.
+std::vector<CoverageSection> MemberCoverage(const sim::Counters& times, const sim::Counters& seeds,
+                                            const std::vector<sim::Fault>& faults) {
+  std::vector<CoverageSection> sections = {{"faults", {}}, {"goals", {}}};
+  for (const sim::Fault fault : faults) {
+    sections[0].rows.push_back({ToString(fault), times.faults[fault], seeds.faults[fault]});
+  }
+  for (size_t i = 0; i < sim::member::kGoalNames.size(); ++i) {
+    const auto at = [i](const std::vector<uint64_t>& counts) { return i < counts.size() ? counts[i] : 0; };
+    sections[1].rows.push_back({sim::member::kGoalNames[i], at(times.service), at(seeds.service)});
+  }
+  return sections;
+}
+
 }  // namespace
 
 std::vector<CoverageSection> CoverageOf(const sim::Counters& times, const sim::Counters& seeds,
                                         const std::vector<sim::Fault>& faults, sim::Stack stack) {
+  if (stack == sim::Stack::kMember) return MemberCoverage(times, seeds, faults);
   std::vector<CoverageSection> sections = {
       {"actions", {}}, {"effects", {}}, {"faults", {}}, {"transitions", {}}, {"goals", {}}};
   for (size_t i = 0; i < sim::kActionCount; ++i) {

@@ -33,6 +33,7 @@ namespace {
 
 constexpr uint64_t kSeedsByDefault = 5'000;
 constexpr uint64_t kCoreSeedsByDefault = 20'000;
+constexpr uint64_t kMemberSeedsByDefault = 1'000;
 
 struct Arguments {
   uint64_t seeds = 0;
@@ -174,9 +175,10 @@ std::string Heading(const Arguments& arguments, const std::vector<sim::Fault>& f
                                                  : absl::StrCat(arguments.minutes, " minutes of seeds");
   return absl::StrCat("Running ", amount, " from ", *arguments.start_seed, ", ", arguments.jobs, " at a time, ",
                       arguments.nodes > 0 ? absl::StrCat(arguments.nodes) : std::string("1 to 7"),
-                      arguments.stack == sim::Stack::kCore   ? " bare cores, "
-                      : arguments.stack == sim::Stack::kFull ? " whole nodes, "
-                                                             : " whole nodes with services, ",
+                      arguments.stack == sim::Stack::kCore     ? " bare cores, "
+                      : arguments.stack == sim::Stack::kFull   ? " whole nodes, "
+                      : arguments.stack == sim::Stack::kMember ? " whole servers with operators, "
+                                                               : " whole nodes with services, ",
                       faults.size() == sim::FaultsOf(arguments.stack).size() ? "all" : absl::StrCat(faults.size()),
                       " kinds of faults");
 }
@@ -223,7 +225,9 @@ int RunFuzz(const Program& program, int argc, char** argv) {
       "Each campaign runs seeds of its own, and names the command that runs the same ones again.\n"
       "Exit status: 0 no violation; 1 a violation; 2 the arguments cannot be used.",
       program.command + " fuzz");
-  const std::string of_core = program.is_own ? "" : absl::StrCat("; with --stack=core ", kCoreSeedsByDefault);
+  const std::string of_core = program.is_own ? ""
+                                             : absl::StrCat("; with --stack=core ", kCoreSeedsByDefault,
+                                                            ", with --stack=member ", kMemberSeedsByDefault);
   auto* seeds =
       app.add_option("--seeds", arguments.seeds,
                      absl::StrCat("Run this many seeds (", kSeedsByDefault, " without --minutes", of_core, ")"))
@@ -240,8 +244,9 @@ int RunFuzz(const Program& program, int argc, char** argv) {
     app.add_option(
            "--stack", arguments.stack_name,
            "What runs in each server: full, a whole node with its files and connections; service, the same with the "
-           "key-value store on it and clients of its own; or core, the bare core (without it, full)")
-        ->check(CLI::IsMember({"full", "service", "core"}));
+           "key-value store on it and clients of its own; member, all of lockstepd with HTTP clients and operators; or "
+           "core, the bare core (without it, full)")
+        ->check(CLI::IsMember({"full", "service", "member", "core"}));
     app.add_flag(
         "--disk-engine", arguments.disk_engine,
         "With --stack=service: half of the servers keep their keys in the engine on disk, and each changes its "
@@ -268,6 +273,7 @@ int RunFuzz(const Program& program, int argc, char** argv) {
   }
   if (arguments.seeds == 0 && arguments.minutes == 0) {
     arguments.seeds = arguments.stack == sim::Stack::kCore ? kCoreSeedsByDefault : kSeedsByDefault;
+    if (arguments.stack == sim::Stack::kMember) arguments.seeds = kMemberSeedsByDefault;
   }
   if (arguments.jobs == 0) arguments.jobs = std::max(1u, std::thread::hardware_concurrency());
   if (!arguments.start_seed.has_value()) arguments.start_seed = DrawStartSeed();

@@ -4,12 +4,12 @@
 
 #include "cli/program.h"
 #include "cli/verbs.h"
-#include "sim/disk_runner.h"
+#include "sim/member/run.h"
 
 int main(int argc, char** argv) {
   try {
     lockstep::cli::Program program = lockstep::cli::Lockstep();
-    program.recorder.run = lockstep::sim::RunWithDiskEngine;
+    program.recorder.run = lockstep::sim::RunAnyStack;
     return lockstep::cli::RunFuzz(program, argc - 1, argv + 1);
   } catch (const std::exception& error) {
     std::fprintf(stderr, "lockstep: %s\n", error.what());

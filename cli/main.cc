@@ -3,12 +3,12 @@
 #include "cli/program.h"
 #include "cli/run_verbs.h"
 #include "cli/verbs.h"
-#include "sim/disk_runner.h"
+#include "sim/member/run.h"
 
 int main(int argc, char** argv) {
   using namespace lockstep::cli;
   Program program = Lockstep();
-  program.recorder.run = lockstep::sim::RunWithDiskEngine;
+  program.recorder.run = lockstep::sim::RunAnyStack;
   std::vector<Verb> verbs = RunVerbs(program);
   verbs.push_back({"recording", "save what a member of a cluster recorded of itself, for replay", RunRecording});
   verbs.push_back({"check", "decide whether recorded histories are linearizable", RunCheck});

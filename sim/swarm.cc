@@ -241,6 +241,31 @@ void DrawDiskEngine(Choices& choices, const SwarmOptions& options, Scenario& sce
   MaybeAdd(choices, options, {Fault::kCrash, Fault::kCrashAtFile, Fault::kLoseUnsynced}, scenario);
 }
 
+// Whole servers have fixed timeouts of about a second, and an operator's procedure takes several of them.
+void DrawMembers(Choices& choices, const SwarmOptions& options, Scenario& scenario) {
+  static constexpr uint32_t kFounders[] = {1, 2, 3, 3, 3, 3, 3, 4, 5};
+  scenario.servers = scenario.founders = options.servers.value_or(OneOf(choices, kFounders));
+  scenario.founding_learners = 0;
+  scenario.election_timeout_micros = choices.Between(150, 300) * 1000;
+  scenario.heartbeat_micros = scenario.election_timeout_micros / 5;
+  scenario.safety_micros = choices.Between(2'000'000, 6'000'000);
+  scenario.liveness_bound_micros = 60'000'000;
+  scenario.fault_interval_micros = choices.Between(150'000, 600'000);
+  scenario.fault_duration_max_micros = choices.Between(100'000, 1'500'000);
+  scenario.request_timeout_micros = choices.Between(500'000, 1'500'000);
+  scenario.think_time_max_micros = choices.Between(30'000, 150'000) * scenario.clients;
+  scenario.keys = std::max(scenario.keys, scenario.clients);
+  static constexpr uint64_t kSnapshotEntries[] = {0, 10, 25};
+  scenario.options.snapshot_interval_entries = OneOf(choices, kSnapshotEntries);
+  scenario.options.lease_micros = 0;
+  // Most faults of a start need restarts to strike at, and power loss makes them harder.
+  MaybeAdd(choices, options, {Fault::kCrashAtStartup, Fault::kLoseUnsynced, Fault::kEngineSwitch}, scenario);
+  MaybeAdd(choices, options, {Fault::kAuthChange, Fault::kCrash}, scenario);
+  for (const FaultRow& row : FaultTable()) {
+    if (!row.known(Stack::kMember)) scenario.fault_ppm[row.fault] = 0;
+  }
+}
+
 }  // namespace
 
 Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
@@ -267,6 +292,7 @@ Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
   DrawLeases(choices, options, scenario);
   if (scenario.full_stack) DrawHost(choices, scenario);
   if (scenario.services) DrawServices(choices, scenario);
+  if (scenario.member_stack) DrawMembers(choices, options, scenario);
   scenario.by_client = scenario.stack() == Stack::kFull && choices.Below(3) == 0;
   if (scenario.stack() == Stack::kFull && choices.Below(3) == 0) {
     scenario.durable_every = static_cast<uint32_t>(choices.Between(1, 3));

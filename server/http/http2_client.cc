@@ -138,12 +138,13 @@ void Http2Client::Call(std::string_view method, std::string_view message, int64_
   call->deadline_micros = clock_.ReadMonotonic().micros + timeout_micros;
   AppendGrpcMessage(message, call->out);
   const std::string timeout = absl::StrCat(std::max<int64_t>(1, timeout_micros / 1000), "m");
-  const std::array<nghttp2_nv, 7> headers = {Header(":method", "POST"),      Header(":scheme", "http"),
-                                             Header(":path", method),        Header(":authority", address_),
-                                             Header("te", "trailers"),       Header("content-type", "application/grpc"),
-                                             Header("grpc-timeout", timeout)};
+  const std::array<nghttp2_nv, 8> headers = {
+      Header(":method", "POST"),       Header(":scheme", "http"), Header(":path", method),
+      Header(":authority", address_),  Header("te", "trailers"),  Header("content-type", "application/grpc"),
+      Header("grpc-timeout", timeout), Header("token", token_)};
+  const size_t header_count = headers.size() - (token_.empty() ? 1 : 0);
   nghttp2_data_provider body{{.ptr = nullptr}, Callbacks::Read};
-  const int32_t id = nghttp2_submit_request(session_, nullptr, headers.data(), headers.size(), &body, nullptr);
+  const int32_t id = nghttp2_submit_request(session_, nullptr, headers.data(), header_count, &body, nullptr);
   if (id < 0) {
     // No stream is left on this connection: the next call makes another.
     scheduler_.RunAfter(0, [this, alive = lifetime_.alive(), kept = std::shared_ptr<Pending>(std::move(call))] {

@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "runtime/clock.h"
@@ -31,6 +32,8 @@ class Http2Client final : public RpcClient, private ConnectionHandler {
 
   // Waits for the connection. One that breaks, or cannot be made, ends the calls on it with kUnavailable.
   void Call(std::string_view method, std::string_view message, int64_t timeout_micros, Done done) override;
+  // Later calls carry this token, unless it is empty.
+  void SetToken(std::string token) { token_ = std::move(token); }
   const std::string& address() const { return address_; }
 
  private:
@@ -54,6 +57,7 @@ class Http2Client final : public RpcClient, private ConnectionHandler {
   Scheduler& scheduler_;
   Network& network_;
   const std::string address_;
+  std::string token_;
   Lifetime lifetime_;
   std::vector<char> space_;
   std::unique_ptr<Connection> connection_;  // Null: none; made by the next call.

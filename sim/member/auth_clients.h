@@ -1,0 +1,53 @@
+// AuthClients enable authentication, revoke a permission, and probe the members with requests that must be refused.
+//
+// Authentication is never disabled and the permission is never granted again. So once a member has refused a probe, it
+// must refuse all later ones, also while it replays its log after a restart. The probes are serializable, so that the
+// member answers them from its own state.
+#ifndef LOCKSTEP_SIM_MEMBER_AUTH_CLIENTS_H_
+#define LOCKSTEP_SIM_MEMBER_AUTH_CLIENTS_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "sim/member/api.h"
+#include "sim/member/context.h"
+#include "sim/member/fleet.h"
+#include "sim/member/procedure.h"
+
+namespace lockstep::sim::member {
+
+class AuthClients {
+ public:
+  // The arguments outlive this object.
+  AuthClients(Context& context, Fleet& fleet, Api& api)
+      : context_(context), fleet_(fleet), api_(api), procedure_(context, fleet, api) {}
+
+  // Enables authentication at the first call, and revokes the guest's permission at a later one.
+  void Change();
+  // The probes end.
+  void Stop() { is_stopped_ = true; }
+
+ private:
+  enum class Stage : uint8_t { kOpen, kEnabled, kRevoked };
+
+  void Enable();
+  void AddUser(const std::string& name);
+  void Grant(const std::string& role, const std::string& begin, const std::string& end);
+  void ProbeRegularly();
+  void Probe(const Host& host);
+
+  Context& context_;
+  Fleet& fleet_;
+  Api& api_;
+  Procedure procedure_;
+  Stage stage_ = Stage::kOpen;
+  bool is_stopped_ = false;
+  // This is the generation of a host in which it has refused a user.
+  std::map<std::pair<uint32_t, std::string>, uint64_t> refused_in_;
+};
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_AUTH_CLIENTS_H_

@@ -1,0 +1,51 @@
+#include "sim/member/command_line.h"
+
+#include "absl/strings/str_cat.h"
+#include "kvsm/cluster_version.h"
+
+namespace lockstep::sim::member {
+namespace {
+
+std::string NameOf(uint32_t server) { return absl::StrCat("m", server); }
+
+}  // namespace
+
+std::string PeerUrl(uint32_t server) { return "http://" + StackWires::Address(server); }
+
+std::string ClientAddress(uint32_t server, const ClusterRecord& cluster) {
+  return absl::StrCat(StackWires::HostName(server), ":", 2000 + cluster.number);
+}
+
+runtime::Settings SettingsOf(const Context& context, uint32_t server, const ClusterRecord& cluster,
+                             const CommandLine& line) {
+  const Scenario& scenario = context.world.scenario;
+  runtime::Settings settings;
+  settings.name = NameOf(server);
+  settings.data_dir = kDataDirectory;
+  settings.listen_clients = {{.address = ClientAddress(server, cluster)}};
+  settings.client_urls = {runtime::FormatUrl(settings.listen_clients.front())};
+  settings.listen_peers = {{.address = StackWires::Address(server)}};
+  settings.peer_urls = {PeerUrl(server)};
+  settings.names_peer_urls = true;
+  for (const uint32_t other : line.initial_cluster) settings.initial_cluster[NameOf(other)] = {PeerUrl(other)};
+  settings.names_cluster = true;
+  settings.joins = line.joins;
+  settings.forces_new_cluster = line.forces_new_cluster;
+  settings.keeps_on_disk = line.uses_disk_engine;
+  if (line.is_old_release) settings.cluster_version_max = kvsm::kClusterVersionAuth;
+
+  settings.bcrypt_cost = 4;
+  settings.heartbeat_micros = scenario.heartbeat_micros;
+  settings.election_timeout_micros = scenario.election_timeout_micros;
+  settings.snapshot_entries = scenario.options.snapshot_interval_entries;
+  settings.recording_bytes = 0;
+  settings.client_buffer_bytes_max = kClientBufferBytes;
+  settings.state_check_interval_micros = 1'500'000;
+  settings.compaction_revisions = 20;
+  settings.backups_are_images = context.tuning.backups_are_images;
+  settings.checks_state_at_start = context.tuning.checks_state_at_start;
+  settings.threshold_divisor = context.tuning.threshold_divisor;
+  return settings;
+}
+
+}  // namespace lockstep::sim::member

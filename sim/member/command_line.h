@@ -1,0 +1,34 @@
+// The flags with which the operator starts a simulated member, and the settings that they stand for.
+#ifndef LOCKSTEP_SIM_MEMBER_COMMAND_LINE_H_
+#define LOCKSTEP_SIM_MEMBER_COMMAND_LINE_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "server/member/settings.h"
+#include "sim/member/context.h"
+
+namespace lockstep::sim::member {
+
+inline constexpr const char* kDataDirectory = "data";
+
+struct CommandLine {
+  std::vector<uint32_t> initial_cluster;  // These are the numbers of the servers.
+  bool joins = false;
+  bool uses_disk_engine = false;
+  bool forces_new_cluster = false;
+  bool is_old_release = false;  // The member supports only cluster version 2.
+};
+
+std::string PeerUrl(uint32_t server);
+// Each cluster has its own client port, so that a request can only reach the cluster that it is meant for. All clusters
+// share the peer URLs and the token.
+std::string ClientAddress(uint32_t server, const ClusterRecord& cluster);
+
+runtime::Settings SettingsOf(const Context& context, uint32_t server, const ClusterRecord& cluster,
+                             const CommandLine& line);
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_COMMAND_LINE_H_

@@ -1,0 +1,72 @@
+// Context holds what all parts of one run of the member stack share.
+#ifndef LOCKSTEP_SIM_MEMBER_CONTEXT_H_
+#define LOCKSTEP_SIM_MEMBER_CONTEXT_H_
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <string_view>
+#include <vector>
+
+#include "sim/full/wires.h"
+#include "sim/history.h"
+#include "sim/member/goals.h"
+#include "sim/member/task_list.h"
+#include "sim/world.h"
+
+namespace lockstep::sim::member {
+
+// What is known about one cluster identity. A restore and --force-new-cluster each begin another one.
+struct ClusterRecord {
+  uint32_t number = 0;  // Clusters are numbered from 0 in the order of their creation.
+  uint64_t id = 0;      // It is zero until a member has started.
+  // The cluster must hold all writes of `parent` up to this revision.
+  const ClusterRecord* parent = nullptr;
+  int64_t inherited_revision = 0;
+
+  History history{0};
+  int64_t newest_revision = 0;  // This is the highest revision that a client has seen.
+  // These are the values that clients have seen, by key and by the revision that wrote them.
+  std::map<uint32_t, std::map<int64_t, uint64_t>> versions;
+};
+
+// The parameters that a run draws at its start, in addition to its Scenario.
+struct Tuning {
+  uint32_t disk_engine_ppm = 0;  // This is the chance that a new member uses the disk engine.
+  uint64_t engine_variant = 0;
+  bool links_checkpoints = false;
+  bool backups_are_images = false;
+  bool checks_state_at_start = true;
+  uint64_t threshold_divisor = 1;
+  uint32_t calls_per_client = 1;
+};
+
+// Each member may buffer this much for its clients.
+inline constexpr uint64_t kClientBufferBytes = 1 << 20;
+
+struct Context {
+  explicit Context(World& run);
+
+  void Reach(Goal goal) { ++world.counters.service[static_cast<size_t>(goal)]; }
+  // Adds a line to the trace. `server` is 0 for a line that concerns no single server.
+  void Log(uint32_t server, std::string_view text) const;
+  // Returns how long a fault or a delay of the operator lasts.
+  int64_t DrawDuration() { return world.choices.Between(1000, 1000 + world.scenario.fault_duration_max_micros); }
+  // Requires: `items` is not empty.
+  template <typename T>
+  T Pick(const std::vector<T>& items) {
+    return items[world.choices.Below(items.size())];
+  }
+
+  World& world;
+  const Tuning tuning;
+  TaskList tasks;  // It runs the clients, the operator and the faults.
+  StackWires wires;
+  // The operator looks after the last cluster. Members of the earlier ones keep running.
+  std::deque<ClusterRecord> clusters;
+  uint64_t processes_started = 0;
+};
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_CONTEXT_H_

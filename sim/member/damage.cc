@@ -1,0 +1,59 @@
+#include "sim/member/damage.h"
+
+#include <utility>
+#include <vector>
+
+#include "sim/member/command_line.h"
+#include "sim/member/directories.h"
+
+namespace lockstep::sim::member {
+namespace {
+
+using runtime::MemoryDisk;
+
+// Returns one of the three parts of a data directory.
+std::string DrawPart(Context& context) {
+  return kDataDirectory + context.Pick<std::string>({"/member.json", "/member", "/keys"});
+}
+
+}  // namespace
+
+Damage::Damage(Fault fault, std::string path, const MemoryDisk& disk) : fault_(fault), path_(std::move(path)) {
+  Copy(disk, original_, path_);
+}
+
+std::optional<Damage> Damage::RemoveFile(Context& context, MemoryDisk& disk) {
+  const bool is_whole_part = context.world.choices.Below(4) == 3;
+  const std::string path = is_whole_part ? DrawPart(context) : context.Pick(FilesAt(disk, kDataDirectory));
+  if (FilesAt(disk, path).empty()) return std::nullopt;
+  Damage damage(Fault::kLostFile, path, disk);
+  Erase(disk, path);
+  return damage;
+}
+
+std::optional<Damage> Damage::TruncateFile(Context& context, MemoryDisk& disk) {
+  const std::string path = context.Pick(FilesAt(disk, kDataDirectory));
+  const std::string content = disk.Content(path);
+  if (content.empty()) return std::nullopt;
+  Damage damage(Fault::kTruncatedFile, path, disk);
+  Choices& choices = context.world.choices;
+  SyncAll(disk);
+  disk.SetContent(path, content.substr(0, choices.Below(3) == 0 ? 0 : choices.Below(content.size())));
+  return damage;
+}
+
+std::optional<Damage> Damage::MixIn(Context& context, MemoryDisk& disk, const MemoryDisk& foreign) {
+  const std::string path = DrawPart(context);
+  if (FilesAt(foreign, path).empty()) return std::nullopt;
+  Damage damage(Fault::kForeignCopy, path, disk);
+  Erase(disk, path);
+  Copy(foreign, disk, path);
+  return damage;
+}
+
+void Damage::Undo(MemoryDisk& disk) const {
+  if (fault_ == Fault::kForeignCopy) Erase(disk, path_);
+  Copy(original_, disk, path_);
+}
+
+}  // namespace lockstep::sim::member

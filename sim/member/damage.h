@@ -1,0 +1,38 @@
+// Damage is a change to a stopped member's data directory, which the operator can undo.
+#ifndef LOCKSTEP_SIM_MEMBER_DAMAGE_H_
+#define LOCKSTEP_SIM_MEMBER_DAMAGE_H_
+
+#include <optional>
+#include <string>
+
+#include "runtime/memory/memory_files.h"
+#include "sim/faults.h"
+#include "sim/member/context.h"
+
+namespace lockstep::sim::member {
+
+class Damage {
+ public:
+  // Each of these changes `disk`, and returns nothing if the directory has no suitable file.
+  static std::optional<Damage> RemoveFile(Context& context, runtime::MemoryDisk& disk);
+  static std::optional<Damage> TruncateFile(Context& context, runtime::MemoryDisk& disk);
+  // Replaces member.json, member/ or keys/ by that of `foreign`, which belongs to another cluster.
+  static std::optional<Damage> MixIn(Context& context, runtime::MemoryDisk& disk, const runtime::MemoryDisk& foreign);
+
+  // Puts the original files back.
+  void Undo(runtime::MemoryDisk& disk) const;
+
+  Fault fault() const { return fault_; }
+  std::string description() const { return std::string(ToString(fault_)) + " " + path_; }
+
+ private:
+  Damage(Fault fault, std::string path, const runtime::MemoryDisk& disk);
+
+  Fault fault_;
+  std::string path_;
+  runtime::MemoryDisk original_;
+};
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_DAMAGE_H_

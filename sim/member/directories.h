@@ -1,0 +1,34 @@
+// Operations on whole directories of a simulated disk.
+#ifndef LOCKSTEP_SIM_MEMBER_DIRECTORIES_H_
+#define LOCKSTEP_SIM_MEMBER_DIRECTORIES_H_
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "runtime/clock.h"
+#include "runtime/files.h"
+#include "runtime/memory/memory_files.h"
+
+namespace lockstep::sim::member {
+
+// Returns a process's view of the existing directory `root`, with background queues of its own.
+std::unique_ptr<runtime::Files> OpenSubdirectory(runtime::MemoryDisk& disk, runtime::Scheduler& scheduler,
+                                                 runtime::DiskFaults& faults, std::string root);
+
+// Returns `path` if it is a file, and otherwise all files below it.
+std::vector<std::string> FilesAt(const runtime::MemoryDisk& disk, const std::string& path);
+
+// Removes a file or a directory with its content, and syncs nothing. `files` is a view of all of `disk`.
+absl::Status RemoveTree(runtime::MemoryFiles& files, const runtime::MemoryDisk& disk, const std::string& path);
+
+// The following are an operator's actions on a disk that no process uses. Their results are durable.
+void SyncAll(runtime::MemoryDisk& disk);
+void Erase(runtime::MemoryDisk& disk, const std::string& path);
+// Copies the files at `path` over those of `to`, and leaves its other files alone.
+void Copy(const runtime::MemoryDisk& from, runtime::MemoryDisk& to, const std::string& path);
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_DIRECTORIES_H_

@@ -1,0 +1,58 @@
+// Fleet holds the hosts of a run.
+#ifndef LOCKSTEP_SIM_MEMBER_FLEET_H_
+#define LOCKSTEP_SIM_MEMBER_FLEET_H_
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <vector>
+
+#include "sim/member/context.h"
+#include "sim/member/host.h"
+
+namespace lockstep::sim::member {
+
+class Fleet {
+ public:
+  explicit Fleet(Context& context) : context_(context) {
+    for (uint32_t number = 1; number <= kServersMax + 1; ++number) hosts_.emplace_back(context, number);
+  }
+
+  Host& operator[](uint32_t number) { return hosts_[number - 1]; }
+  // The stranger only creates a directory of a foreign cluster. It has no connections, and no fault strikes it.
+  Host& stranger() { return hosts_.back(); }
+  std::deque<Host>& all() { return hosts_; }
+
+  // Returns the hosts, without the stranger, that satisfy `wanted`.
+  std::vector<Host*> Select(const std::function<bool(const Host&)>& wanted) {
+    std::vector<Host*> selected;
+    for (Host& host : hosts_) {
+      if (&host != &stranger() && wanted(host)) selected.push_back(&host);
+    }
+    return selected;
+  }
+  // Returns one of them at random, or null if there is none.
+  Host* Pick(const std::function<bool(const Host&)>& wanted) {
+    const std::vector<Host*> selected = Select(wanted);
+    return selected.empty() ? nullptr : context_.Pick(selected);
+  }
+
+  // Returns true if `host` is a member of the newest cluster, and the operator is not removing it.
+  bool IsMember(const Host& host) const {
+    return host.cluster() == &context_.clusters.back() && host.expectation() == Host::Expectation::kNone;
+  }
+  std::vector<Host*> Members() {
+    return Select([this](const Host& host) { return IsMember(host); });
+  }
+  Host* PickListeningMember() {
+    return Pick([this](const Host& host) { return IsMember(host) && host.is_listening(); });
+  }
+
+ private:
+  Context& context_;
+  std::deque<Host> hosts_;
+};
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_FLEET_H_

@@ -1,0 +1,328 @@
+#include "sim/member/host.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "server/member/daemon.h"
+#include "server/member/member_server.h"
+#include "server/member/restore.h"
+#include "sim/member/process.h"
+#include "sim/server_disk.h"
+
+namespace lockstep::sim::member {
+namespace {
+
+using runtime::MemoryDisk;
+
+constexpr int kStartsWithDamage = 2;
+
+// Returns a log line without its level, its wall-clock time and its braces.
+std::string_view MessageOf(std::string_view line) {
+  constexpr std::string_view kKey = R"("msg":)";
+  line.remove_prefix(line.find(kKey) + kKey.size());
+  return line.substr(0, line.rfind('}'));
+}
+
+}  // namespace
+
+// What runs in a process.
+struct Host::Program {
+  Program(Context& context, uint32_t number, runtime::Settings given)
+      : settings(std::move(given)),
+        log(context.world.observer != nullptr ? runtime::LogLevel::kInfo : runtime::LogLevel::kError,
+            [this, &context, number](std::string_view line) {
+              if (line.starts_with(R"({"level":"error")")) last_error = MessageOf(line);
+              context.Log(number, MessageOf(line));
+            }) {}
+
+  const runtime::Settings settings;
+  std::string last_error;
+  const runtime::LogLines log;
+  std::optional<runtime::MemberServer> server;  // It is empty while the restore command runs.
+};
+
+Host::Host(Context& context, uint32_t number)
+    : context_(context),
+      world_(context.world),
+      number_(number),
+      disk_(std::make_shared<MemoryDisk>()),
+      restart_timer_(context.tasks) {}
+
+Host::~Host() { Retire(); }
+
+// ---- The operator's actions.
+
+void Host::Retire() {
+  cluster_ = nullptr;
+  damage_.reset();
+  if (process_ != nullptr) Crash();
+  restart_timer_.Stop();
+  ++generation_;
+  disk_ = std::make_shared<MemoryDisk>();
+  restore_ = RestoreState::kNone;
+  next_damage_ = nullptr;
+  expectation_ = Expectation::kNone;
+  has_exited_as_expected_ = was_ready_ = is_forcing_ = was_started_with_force_ = false;
+  used_disk_engine_.reset();
+  stable_index_ = 0;
+  stable_revision_ = 0;
+}
+
+void Host::Install(ClusterRecord& cluster, CommandLine line, std::optional<Backup> backup) {
+  Retire();
+  cluster_ = &cluster;
+  line_ = std::move(line);
+  if (backup.has_value()) {
+    backup_ = *std::move(backup);
+    restore_ = RestoreState::kToRun;
+  }
+  StartSoon(world_.NetworkDelay());
+}
+
+void Host::ForceNewCluster(ClusterRecord& cluster) {
+  Crash();
+  ++generation_;
+  cluster.inherited_revision = stable_revision_;
+  cluster_ = &cluster;
+  line_.forces_new_cluster = is_forcing_ = true;
+  next_damage_ = nullptr;
+  was_ready_ = false;
+}
+
+std::shared_ptr<MemoryDisk> Host::SwapDisk(std::shared_ptr<MemoryDisk> disk) {
+  if (process_ != nullptr) Crash();
+  ++generation_;
+  next_damage_ = nullptr;
+  has_exited_as_expected_ = false;
+  StartSoon(0);
+  return std::exchange(disk_, std::move(disk));
+}
+
+void Host::Crash() {
+  process_->Kill();
+  EndProcess();
+}
+
+void Host::Shutdown() {
+  // As lockstepd, a process that has not started exits at once.
+  if (state() == nullptr) return Crash();
+  if (std::exchange(is_stopping_, true)) return;
+  process_->tasks().RunAfter(0, [this] {
+    program_->server->Shutdown([this] {
+      is_exiting_ = true;
+      context_.Reach(Goal::kCleanShutdown);
+    });
+  });
+}
+
+// ---- The life of a process.
+
+void Host::StartSoon(int64_t delay_micros) {
+  restart_timer_.Set(delay_micros, [this] { Start(); });
+}
+
+void Host::Start() {
+  if (next_damage_ != nullptr) {
+    damage_ = std::exchange(next_damage_, nullptr)(*disk_);
+    failed_starts_ = 0;
+    if (damage_.has_value()) {
+      world_.Inject(damage_->fault(), FaultPhase::kOnce, {number_, 0});
+      context_.Log(number_, damage_->description());
+    }
+  }
+  // A start may finish or refuse an interrupted restore. A directory without any file would be that of a new member.
+  if (restore_ == RestoreState::kInterrupted && (disk_->Paths().empty() || world_.choices.Below(3) == 0)) {
+    restore_ = RestoreState::kToRun;
+  }
+  process_ = std::make_unique<Process>(context_, number_, disk_);
+  program_ = std::make_unique<Program>(context_, number_, SettingsOf(context_, number_, *cluster_, line_));
+  if (!damage_.has_value()) process_->DrawStartupFaults();
+  process_->tasks().RunAfter(0, [this] { restore_ == RestoreState::kToRun ? RunRestore() : RunServer(); });
+}
+
+void Host::RunRestore() {
+  context_.Log(number_, "lockstepd restore");
+  const auto open = [this](const std::string& path, bool skip_hash_check, const runtime::RestoreContext& context) {
+    return runtime::ReadBackup(path, runtime::BboltInput::Of(backup_.bytes), skip_hash_check, context);
+  };
+  const bool is_repeated = !disk_->Paths().empty();
+  const absl::Status status =
+      runtime::RestoreBackup(*process_, "backup", open, program_->settings, program_->log, backup_.options);
+  is_exiting_ = true;
+  if (process_->is_dead()) {
+    restore_ = RestoreState::kInterrupted;
+    context_.Reach(Goal::kRestoreInterrupted);
+  } else if (status.ok() || (is_repeated && absl::IsFailedPrecondition(status))) {
+    // A refusal means that an earlier attempt had come far enough.
+    restore_ = RestoreState::kNone;
+  } else if (!process_->has_failed_stat()) {
+    Fail("UnexpectedExit", "the restore failed: " + status.ToString());
+  }
+}
+
+void Host::RunServer() {
+  context_.Log(number_, absl::StrCat("lockstepd --storage-engine=", line_.uses_disk_engine ? "disk" : "memory",
+                                     line_.forces_new_cluster ? " --force-new-cluster" : "",
+                                     line_.is_old_release ? " (old release)" : ""));
+  runtime::MemberServer::Callbacks callbacks;
+  callbacks.started = [this](const absl::Status& status) {
+    if (!process_->is_dead()) status.ok() ? OnStarted() : OnFailure(status);
+  };
+  callbacks.ready = [this] {
+    if (!process_->is_dead()) OnReady();
+  };
+  callbacks.stopped = [this](const absl::Status& why) {
+    if (!process_->is_dead()) OnFailure(why);
+  };
+  program_->server.emplace(*process_, program_->settings, program_->log, std::move(callbacks)).Start();
+}
+
+void Host::OnStarted() {
+  process_->EndStartup();
+  const runtime::Settings& settings = program_->settings;
+  const runtime::MemberRecord& record = program_->server->daemon()->record();
+  const std::string after = damage_.has_value() ? " after " + damage_->description() : "";
+  if (damage_.has_value()) {
+    if (damage_->fault() == Fault::kForeignCopy) return Fail("ForeignCopyRefused", "the member has started" + after);
+    context_.Reach(Goal::kDamageTolerated);
+    damage_.reset();
+  }
+  if (expectation_ == Expectation::kRefusal) return;
+  if (state()->log.last_index() < stable_index_) {
+    Fail("Durability", absl::StrCat("the member had stored the committed entry ", stable_index_,
+                                    ", but starts with a log that ends at ", state()->log.last_index(), after));
+  }
+  CheckIdentity(record.cluster_id);
+  node_id_ = record.self;
+  restore_ = RestoreState::kNone;
+  if (std::exchange(is_forcing_, false)) {
+    context_.Reach(Goal::kForced);
+    // Operators sometimes forget to take the flag out again.
+    line_.forces_new_cluster = world_.choices.Below(2) != 0;
+  }
+  was_started_with_force_ = settings.forces_new_cluster;
+  if (std::exchange(used_disk_engine_, settings.keeps_on_disk) == !settings.keeps_on_disk) {
+    context_.Reach(settings.keeps_on_disk ? Goal::kSwitchedToDisk : Goal::kSwitchedToMemory);
+  }
+  if (started_callback_ != nullptr) context_.tasks.RunAfter(0, started_callback_);
+}
+
+void Host::CheckIdentity(uint64_t cluster_id) {
+  for (const ClusterRecord& other : context_.clusters) {
+    if (&other == cluster_ ? other.id == 0 || other.id == cluster_id : other.id != cluster_id) continue;
+    return Fail("ClusterIdentity",
+                absl::StrCat("a member of cluster ", cluster_->number, " starts with the id ", absl::Hex(cluster_id),
+                             ", and cluster ", other.number, " has the id ", absl::Hex(other.id)));
+  }
+  cluster_->id = cluster_id;
+}
+
+void Host::OnReady() {
+  if (expectation_ == Expectation::kRefusal) {
+    return Fail("ForgetfulMemberRefused", "a member whose directory lacks what it had acknowledged is ready");
+  }
+  is_ready_ = was_ready_ = true;
+}
+
+void Host::OnFailure(const absl::Status& why) {
+  if (std::exchange(is_exiting_, true)) return;
+  context_.Log(number_, "exits: " + why.ToString());
+  const bool is_joining = line_.joins && !used_disk_engine_.has_value();
+  if (damage_.has_value()) {
+    ++failed_starts_;
+  } else if (process_->has_failed_stat() && state() == nullptr) {
+    context_.Reach(Goal::kStatFailureRefused);
+  } else if (expectation_ == Expectation::kRefusal ||
+             (expectation_ == Expectation::kRemoval && absl::IsCancelled(why))) {
+    has_exited_as_expected_ = true;
+  } else if (restore_ == RestoreState::kInterrupted && absl::IsFailedPrecondition(why)) {
+    restore_ = RestoreState::kToRun;
+    context_.Reach(Goal::kPartialRestoreRefused);
+  } else if (is_joining && (absl::IsUnavailable(why) || absl::IsFailedPrecondition(why))) {
+    context_.Reach(Goal::kJoinRetried);
+  } else {
+    Fail("UnexpectedExit", why.ToString());
+  }
+}
+
+std::optional<int64_t> Host::next_due() const {
+  return process_ == nullptr ? std::nullopt : process_->tasks().next_due();
+}
+
+void Host::RunNextTask() {
+  try {
+    process_->tasks().RunNext();
+  } catch (const ProcessExit&) {
+    return;  // Process::Exit has marked the process that threw.
+  }
+  if (!process_->is_dead() && state() != nullptr) Observe();
+}
+
+void Host::Observe() {
+  if (expectation_ == Expectation::kRefusal) return;
+  const State& now = *state();
+  const kvsm::Machine& keys = *program_->server->daemon()->machine().state();
+  stable_index_ = std::max(stable_index_, std::min(now.commit_index, now.storage.durable_index));
+  if (now.commit_index <= stable_index_) stable_revision_ = std::max(stable_revision_, keys.revision());
+  if (keys.HasAlarm(etcdserverpb::CORRUPT)) Fail("StatesAgree", "the members have raised the alarm CORRUPT");
+}
+
+void Host::Reap() {
+  if (process_ == nullptr) return;
+  if (process_->has_exited()) OnFailure(absl::InternalError(program_->last_error));
+  if (process_->is_dead() || is_exiting_) EndProcess();
+}
+
+void Host::EndProcess() {
+  const bool has_started = state() != nullptr;
+  process_->BeginTeardown();
+  program_.reset();
+  disk_ = process_->EndTeardown();
+  const bool has_crashed = process_->is_dead() && !process_->has_exited();
+  process_.reset();
+  is_ready_ = is_stopping_ = is_exiting_ = false;
+  if (cluster_ == nullptr) return;
+
+  if (has_crashed) OnCrashed();
+  if (has_crashed && !has_started) {
+    context_.Reach(is_forcing_ ? Goal::kForceInterrupted : Goal::kStartInterrupted);
+    if (used_disk_engine_ == !line_.uses_disk_engine) context_.Reach(Goal::kSwitchInterrupted);
+  }
+  if (damage_.has_value() && failed_starts_ == kStartsWithDamage) {
+    context_.Log(number_, "the original files are put back");
+    context_.Reach(damage_->fault() == Fault::kForeignCopy ? Goal::kForeignCopyRefused : Goal::kDamageRefused);
+    damage_->Undo(*disk_);
+    damage_.reset();
+  }
+  if (has_exited_as_expected_) return;
+  const bool is_prompt = !world_.faults_on || !has_started || world_.choices.Below(2) == 0;
+  StartSoon(is_prompt ? 10'000 : context_.DrawDuration());
+}
+
+void Host::OnCrashed() {
+  if (world_.observer != nullptr) world_.observer->OnCrash({world_.now, {number_, 0}});
+  if (!world_.Strikes(Fault::kLoseUnsynced)) return;
+  world_.Inject(Fault::kLoseUnsynced, FaultPhase::kOnce, {number_, 0});
+  const bool tears = world_.Strikes(Fault::kTornWrite);
+  if (tears) world_.Inject(Fault::kTornWrite, FaultPhase::kOnce, {number_, 0});
+  disk_->Crash([this, tears] { return tears && world_.choices.Below(2) != 0; });
+}
+
+// ---- Status.
+
+const State* Host::state() const {
+  const bool has_started = program_ != nullptr && program_->server.has_value() && program_->server->daemon() != nullptr;
+  return has_started ? &program_->server->daemon()->group().state() : nullptr;
+}
+
+std::shared_ptr<kvsm::Machine> Host::store() const {
+  return state() == nullptr ? nullptr : program_->server->daemon()->machine().state();
+}
+
+void Host::Fail(std::string property, std::string evidence) {
+  world_.Fail(std::move(property), {number_, 0}, std::move(evidence));
+}
+
+}  // namespace lockstep::sim::member

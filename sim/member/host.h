@@ -1,0 +1,160 @@
+// Host is one simulated machine: a disk, and a supervisor that keeps a MemberServer running on it.
+//
+// It checks the properties that concern a single member: a start or a process fails only for a reason that the run has
+// given it, a restart loses no committed entry, and a member has the identity of the cluster that it is meant for.
+#ifndef LOCKSTEP_SIM_MEMBER_HOST_H_
+#define LOCKSTEP_SIM_MEMBER_HOST_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "core/state.h"
+#include "runtime/memory/memory_files.h"
+#include "server/member/restore_options.h"
+#include "sim/member/command_line.h"
+#include "sim/member/context.h"
+#include "sim/member/damage.h"
+
+namespace lockstep::kvsm {
+class Machine;
+}  // namespace lockstep::kvsm
+
+namespace lockstep::sim::member {
+
+class Process;
+
+struct Backup {
+  std::string bytes;
+  runtime::RestoreOptions options;
+};
+
+class Host {
+ public:
+  using DamageMaker = std::function<std::optional<Damage>(runtime::MemoryDisk&)>;
+
+  // What the operator expects of the member, besides running.
+  enum class Expectation : uint8_t {
+    kNone,
+    kRemoval,  // It may exit because it has been removed.
+    kRefusal,  // It may exit for any reason, and must not become ready.
+  };
+
+  // `context` outlives the host.
+  Host(Context& context, uint32_t number);
+  ~Host();
+
+  // ---- The operator's actions. None may be called within a task of a server.
+
+  // Kills the process, empties the disk, and starts a member of `cluster`. With a backup, it first runs the restore.
+  void Install(ClusterRecord& cluster, CommandLine line, std::optional<Backup> backup = std::nullopt);
+  // Kills the process and empties the disk.
+  void Retire();
+  // Starts the member with --force-new-cluster as the only member of `cluster`. Requires: can_be_stopped().
+  void ForceNewCluster(ClusterRecord& cluster);
+  // Kills the process and starts the next one on `disk`. Returns the previous disk.
+  std::shared_ptr<runtime::MemoryDisk> SwapDisk(std::shared_ptr<runtime::MemoryDisk> disk);
+  // The supervisor restarts the member after either of these. Requires: can_be_stopped().
+  void Crash();
+  void Shutdown();
+  // Damages the directory before the next start. After two failed starts the damage is undone.
+  void DamageNextStart(DamageMaker make) { next_damage_ = std::move(make); }
+  // The supervisor does not restart a member that has exited as expected.
+  void Expect(Expectation expectation) { expectation_ = expectation; }
+  // Changes apply from the next start on.
+  CommandLine& command_line() { return line_; }
+  const CommandLine& command_line() const { return line_; }
+  // Calls `started` in a task of its own whenever a process begins to listen.
+  void OnStart(std::function<void()> started) { started_callback_ = std::move(started); }
+
+  // ---- The run loop.
+
+  std::optional<int64_t> next_due() const;
+  void RunNextTask();
+  // Destroys the process if it has died or exited. Call it after every task of the run.
+  void Reap();
+
+  // ---- Status.
+
+  uint32_t number() const { return number_; }
+  // Returns null if the host is unused.
+  ClusterRecord* cluster() const { return cluster_; }
+  // Returns a number that changes whenever the member gets another directory or cluster.
+  uint64_t generation() const { return generation_; }
+  // Returns null if no process runs.
+  Process* process() const { return process_.get(); }
+  bool can_be_stopped() const { return process_ != nullptr && !damage_.has_value(); }
+  // These two return null unless a member has started.
+  const State* state() const;
+  std::shared_ptr<kvsm::Machine> store() const;
+  bool is_listening() const { return state() != nullptr && !is_stopping_; }
+  bool is_ready() const { return is_ready_; }
+  // Returns true if a process has been ready since the directory was installed or forced.
+  bool was_ready() const { return was_ready_; }
+  bool has_exited_as_expected() const { return has_exited_as_expected_; }
+  Expectation expectation() const { return expectation_; }
+  // Returns true if the last successful start had --force-new-cluster, so that the flag would be ignored.
+  bool was_started_with_force() const { return was_started_with_force_; }
+  // Requires: was_ready().
+  NodeId node_id() const { return node_id_; }
+  // The log holds all entries up to this index durably, and they are committed.
+  Index stable_index() const { return stable_index_; }
+  const runtime::MemoryDisk& disk() const { return *disk_; }
+
+ private:
+  struct Program;
+  enum class RestoreState : uint8_t { kNone, kToRun, kInterrupted };
+
+  void StartSoon(int64_t delay_micros);
+  void Start();
+  void RunRestore();
+  void RunServer();
+  void OnStarted();
+  void OnReady();
+  void OnFailure(const absl::Status& why);
+  void CheckIdentity(uint64_t cluster_id);
+  void Observe();
+  void EndProcess();
+  void OnCrashed();
+  void Fail(std::string property, std::string evidence);
+
+  Context& context_;
+  World& world_;
+  const uint32_t number_;
+  std::function<void()> started_callback_;
+  uint64_t generation_ = 0;
+
+  // These describe the installed member.
+  ClusterRecord* cluster_ = nullptr;
+  CommandLine line_;
+  std::shared_ptr<runtime::MemoryDisk> disk_;
+  Backup backup_;
+  RestoreState restore_ = RestoreState::kNone;
+  DamageMaker next_damage_;
+  std::optional<Damage> damage_;
+  int failed_starts_ = 0;  // These are the starts with `damage_`.
+  Expectation expectation_ = Expectation::kNone;
+  bool has_exited_as_expected_ = false;
+  std::optional<bool> used_disk_engine_;  // It is set by the first successful start.
+  bool was_ready_ = false;
+  bool is_forcing_ = false;
+  bool was_started_with_force_ = false;
+  NodeId node_id_;
+  Index stable_index_ = 0;
+  int64_t stable_revision_ = 0;
+
+  // These describe the current process.
+  std::unique_ptr<Process> process_;
+  std::unique_ptr<Program> program_;
+  bool is_ready_ = false;
+  bool is_stopping_ = false;
+  bool is_exiting_ = false;
+  runtime::Timer restart_timer_;
+};
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_HOST_H_

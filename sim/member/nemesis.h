@@ -1,0 +1,51 @@
+// Nemesis draws the faults and the operator's actions of a run, once per Scenario::fault_interval_micros.
+#ifndef LOCKSTEP_SIM_MEMBER_NEMESIS_H_
+#define LOCKSTEP_SIM_MEMBER_NEMESIS_H_
+
+#include <optional>
+
+#include "runtime/memory/memory_files.h"
+#include "sim/member/auth_clients.h"
+#include "sim/member/context.h"
+#include "sim/member/fleet.h"
+#include "sim/member/operator.h"
+
+namespace lockstep::sim::member {
+
+class Nemesis {
+ public:
+  // The arguments outlive this object.
+  Nemesis(Context& context, Fleet& fleet, Operator& person, AuthClients& auth);
+
+  void Start();
+  // Ends all faults.
+  void Heal();
+
+ private:
+  void Tick();
+  void StrikeNetwork();
+  void StrikeProcesses();
+  void StrikeDirectories();
+  void StartProcedures();
+  void CopyStrangersDirectory();
+  void Cut(Fault fault, LinkSet links);
+  // Returns a host whose process can be stopped, if `fault` strikes now, and otherwise null.
+  Host* Victim(Fault fault);
+  Host* Leader();
+  // Stops a member in one of the two ways. The supervisor starts it again.
+  void Restart(Host& host);
+
+  Context& context_;
+  World& world_;
+  Fleet& fleet_;
+  Operator& operator_;
+  AuthClients& auth_;
+  ClusterRecord strangers_cluster_;
+  std::optional<runtime::MemoryDisk> foreign_disk_;
+  runtime::Timer tick_timer_;
+  runtime::Timer cut_timer_;
+};
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_NEMESIS_H_

@@ -1,0 +1,262 @@
+#include "sim/member/operator.h"
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "kvsm/api/cluster.pb.h"
+#include "kvsm/api/maintenance.pb.h"
+#include "kvsm/members.h"
+
+namespace lockstep::sim::member {
+namespace {
+
+using kvsm::Error;
+
+constexpr Method kMemberAdd{"/etcdserverpb.Cluster/MemberAdd", "/v3/cluster/member/add"};
+constexpr Method kMemberRemove{"/etcdserverpb.Cluster/MemberRemove", "/v3/cluster/member/remove"};
+constexpr Method kMemberPromote{"/etcdserverpb.Cluster/MemberPromote", "/v3/cluster/member/promote"};
+constexpr Method kSnapshot{nullptr, "/v3/maintenance/snapshot", Method::Kind::kWholeStream};
+
+constexpr size_t kMembersMax = 5;
+constexpr size_t kClustersMax = 3;
+// A leader looks at what its peers have acknowledged once a second.
+constexpr int64_t kWitnessMicros = 1'200'000;
+
+uint64_t MemberIdOf(NodeId node) { return kvsm::MemberId(node.number, node.incarnation); }
+
+bool HasStored(const Host& host, const NodeSet& voters) {
+  if (host.state() == nullptr) return false;
+  const ConfigurationEntry& entry = host.state()->log.configuration();
+  return entry.index <= host.stable_index() && entry.configuration.voters == voters &&
+         entry.configuration.learners.empty() && !entry.configuration.joint();
+}
+
+}  // namespace
+
+CommandLine Operator::DrawCommandLine(std::vector<uint32_t> initial_cluster) {
+  return {.initial_cluster = std::move(initial_cluster),
+          .uses_disk_engine = world_.choices.Chance(context_.tuning.disk_engine_ppm)};
+}
+
+std::vector<uint32_t> Operator::MemberNumbers() {
+  std::vector<uint32_t> numbers;
+  for (const Host* host : fleet_.Members()) numbers.push_back(host->number());
+  return numbers;
+}
+
+ClusterRecord& Operator::AddCluster() {
+  const ClusterRecord& parent = context_.clusters.back();
+  ClusterRecord& cluster = context_.clusters.emplace_back();
+  cluster.number = parent.number + 1;
+  cluster.parent = &parent;
+  return cluster;
+}
+
+void Operator::Found() {
+  std::vector<uint32_t> founders;
+  for (uint32_t number = 1; number <= std::min(world_.scenario.founders, kServersMax); ++number)
+    founders.push_back(number);
+  const bool has_old_releases = world_.scenario.fault_ppm[Fault::kVersionChange] != 0;
+  for (const uint32_t number : founders) {
+    CommandLine line = DrawCommandLine(founders);
+    line.is_old_release = has_old_releases && world_.choices.Below(3) != 0;
+    fleet_[number].Install(context_.clusters.back(), std::move(line));
+  }
+  Settle();
+}
+
+void Operator::Settle() {
+  procedure_.Await("every member is ready", [this] {
+    return std::ranges::all_of(fleet_.Members(), [](const Host* host) { return host->was_ready(); });
+  });
+  procedure_.Await("every member has stored the configuration", [this, seen = std::make_shared<std::set<uint32_t>>()] {
+    const std::vector<Host*> members = fleet_.Members();
+    NodeSet voters;
+    for (const Host* host : members) voters.insert(host->node_id());
+    for (const Host* host : members) {
+      if (HasStored(*host, voters)) seen->insert(host->number());
+    }
+    return seen->size() == members.size();
+  });
+}
+
+// ---- Membership.
+
+void Operator::ChangeMembership() {
+  const std::vector<Host*> members = fleet_.Members();
+  if (members.size() == 1 || (members.size() < kMembersMax && world_.choices.Below(2) == 0)) {
+    Host& host = *fleet_.Pick([this](const Host& other) { return !fleet_.IsMember(other); });
+    world_.Inject(Fault::kMembership, FaultPhase::kOnce, {host.number(), 0}, kNoNode, 1);
+    return Add(host);
+  }
+  Host& host = *context_.Pick(members);
+  world_.Inject(Fault::kMembership, FaultPhase::kOnce, {host.number(), 0}, kNoNode, -1);
+  host.Expect(Host::Expectation::kRemoval);
+  Remove(host.node_id());
+  procedure_.Sleep(context_.DrawDuration());
+  procedure_.Do([this, &host] {
+    if (host.has_exited_as_expected()) context_.Reach(Goal::kRemovedMemberExited);
+    context_.Reach(Goal::kRemoved);
+    host.Retire();
+  });
+}
+
+void Operator::Add(Host& host) {
+  const bool as_learner = world_.choices.Below(2) != 0;
+  procedure_.Do([&host] { host.Retire(); });
+  etcdserverpb::MemberAddRequest add;
+  add.add_peerurls(PeerUrl(host.number()));
+  add.set_islearner(as_learner);
+  procedure_.Send<etcdserverpb::MemberAddResponse>(kMemberAdd, add, Error::kPeerUrlExists);
+  procedure_.Do([this, &host] {
+    CommandLine line = DrawCommandLine(MemberNumbers());
+    line.initial_cluster.push_back(host.number());
+    line.joins = true;
+    host.Install(context_.clusters.back(), std::move(line));
+  });
+  procedure_.Await("the new member is ready", [&host] { return host.was_ready(); });
+  procedure_.Do([this, &host, as_learner] {
+    context_.Reach(Goal::kJoined);
+    if (as_learner) {
+      etcdserverpb::MemberPromoteRequest promote;
+      promote.set_id(MemberIdOf(host.node_id()));
+      procedure_.Send<etcdserverpb::MemberPromoteResponse>(kMemberPromote, promote, Error::kMemberNotLearner);
+      procedure_.Do([this] { context_.Reach(Goal::kPromoted); });
+    }
+    Settle();
+  });
+}
+
+void Operator::Remove(NodeId node) {
+  etcdserverpb::MemberRemoveRequest remove;
+  remove.set_id(MemberIdOf(node));
+  procedure_.Send<etcdserverpb::MemberRemoveResponse>(kMemberRemove, remove, Error::kMemberNotFound);
+  Settle();
+}
+
+void Operator::ReplaceMember() {
+  const std::vector<Host*> members = fleet_.Members();
+  // The others must be a majority.
+  if (members.size() < 3) return;
+  Host& host = *context_.Pick(members);
+  const NodeId node = host.node_id();
+  world_.Inject(Fault::kWipe, FaultPhase::kOnce, {host.number(), 0});
+  const bool is_founder = host.cluster()->parent == nullptr && !host.command_line().joins;
+  if (is_founder && world_.choices.Below(2) != 0) {
+    StartWithEmptyDirectory(host);
+  } else {
+    host.Retire();
+  }
+  Remove(node);
+  procedure_.Do([this] { context_.Reach(Goal::kReplaced); });
+  Add(host);
+}
+
+void Operator::StartWithEmptyDirectory(Host& founder) {
+  founder.Install(*founder.cluster(), CommandLine(founder.command_line()));
+  founder.Expect(Host::Expectation::kRefusal);
+  procedure_.Sleep(context_.DrawDuration());
+  procedure_.Do([this, &founder] {
+    context_.Reach(Goal::kEmptyFounderKeptOut);
+    founder.Retire();
+  });
+}
+
+// ---- New clusters.
+
+void Operator::Restore() {
+  if (context_.clusters.size() == kClustersMax) return;
+  world_.Inject(Fault::kRestore, FaultPhase::kOnce, kNoNode);
+  Choices& choices = world_.choices;
+  // The same servers and flags as before are what an operator is most likely to use.
+  std::vector<uint32_t> servers = MemberNumbers();
+  if (choices.Below(2) != 0) {
+    std::set<uint32_t> drawn;
+    for (uint64_t i = choices.Below(3); i < 3; ++i)
+      drawn.insert(static_cast<uint32_t>(choices.Between(1, kServersMax)));
+    servers.assign(drawn.begin(), drawn.end());
+  }
+  const auto backup = std::make_shared<Backup>();
+  backup->options.bump_revision = choices.Below(2) != 0 ? 1000 : 0;
+  const auto revision = std::make_shared<int64_t>(0);
+  procedure_.Retry("a backup is saved", [this, backup, revision](std::function<void(bool)> done) {
+    const Host* host = fleet_.PickListeningMember();
+    if (host == nullptr) return done(false);
+    *revision = host->cluster()->newest_revision;
+    api_.Call<etcdserverpb::SnapshotResponse>(
+        *host, kRoot, kSnapshot, etcdserverpb::SnapshotRequest(),
+        [backup, done = std::move(done)](const runtime::RpcStatus& status, const auto& responses) {
+          for (const etcdserverpb::SnapshotResponse& response : responses) backup->bytes += response.blob();
+          done(status.ok());
+        });
+  });
+  procedure_.Do([this, revision] { AddCluster().inherited_revision = *revision; });
+  for (const uint32_t server : servers) {
+    procedure_.Do([this, server, servers, backup] {
+      fleet_[server].Install(context_.clusters.back(), DrawCommandLine(servers), *backup);
+    });
+    procedure_.Sleep(context_.DrawDuration() / 4);
+  }
+  Settle();
+  procedure_.Do([this, is_alone = servers.size() == 1] {
+    context_.Reach(is_alone ? Goal::kRestoredAlone : Goal::kRestoredTogether);
+  });
+}
+
+void Operator::ForceNewCluster() {
+  Host* const survivor = fleet_.Pick([this](const Host& host) {
+    return fleet_.IsMember(host) && host.is_listening() && host.can_be_stopped() && !host.was_started_with_force();
+  });
+  if (survivor == nullptr || context_.clusters.size() == kClustersMax) return;
+  world_.Inject(Fault::kForceNewCluster, FaultPhase::kOnce, {survivor->number(), 0});
+  const std::vector<Host*> former = fleet_.Members();
+  survivor->ForceNewCluster(AddCluster());
+  Settle();
+  Host* const successor = context_.Pick(former);
+  if (successor != survivor) Add(*successor);
+}
+
+// ---- An older copy.
+
+void Operator::CopyDirectory() {
+  Host* const host = fleet_.Pick([this](const Host& any) { return fleet_.IsMember(any) && any.is_ready(); });
+  if (host == nullptr || (copy_.host != nullptr && copy_.host->generation() == copy_.generation)) return;
+  copy_ = {host, host->generation(), host->state()->log.last_index(),
+           std::make_shared<runtime::MemoryDisk>(host->disk().Clone())};
+  context_.Log(host->number(), "the directory is copied");
+}
+
+bool Operator::IsWitnessed(const OlderCopy& copy) {
+  if (copy.host == nullptr || copy.host->generation() != copy.generation || !fleet_.IsMember(*copy.host)) return false;
+  const auto knows_more = [&copy](const Host* leader) {
+    const State* const state = leader->state();
+    return leader->is_listening() && state->role == Role::kLeader && state->commit_index > copy.last_index &&
+           std::ranges::any_of(state->leading.peers, [&copy](const Peer& peer) {
+             return peer.id == copy.host->node_id() && peer.progress.match_index > copy.last_index;
+           });
+  };
+  return copy.host->can_be_stopped() && std::ranges::any_of(fleet_.Members(), knows_more);
+}
+
+void Operator::TryOlderCopy() {
+  if (!IsWitnessed(copy_)) return;
+  const Term term = copy_.host->state() == nullptr ? 0 : copy_.host->state()->current_term;
+  procedure_.Sleep(kWitnessMicros);
+  procedure_.Do([this, term] {
+    Host& host = *copy_.host;
+    if (!IsWitnessed(copy_) || host.state() == nullptr || host.state()->current_term != term) return;
+    world_.Inject(Fault::kOlderCopy, FaultPhase::kOnce, {host.number(), 0});
+    const std::shared_ptr<runtime::MemoryDisk> newest = host.SwapDisk(copy_.disk);
+    host.Expect(Host::Expectation::kRefusal);
+    procedure_.Await("the older copy is refused", [&host] { return host.has_exited_as_expected(); });
+    procedure_.Do([this, &host, newest] {
+      context_.Reach(Goal::kOlderCopyRefused);
+      host.Expect(Host::Expectation::kNone);
+      host.SwapDisk(newest);
+    });
+  });
+}
+
+}  // namespace lockstep::sim::member

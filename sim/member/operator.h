@@ -1,0 +1,70 @@
+// Operator carries out the procedures of server/lockstepd/OPERATING.md on the newest cluster, one at a time.
+#ifndef LOCKSTEP_SIM_MEMBER_OPERATOR_H_
+#define LOCKSTEP_SIM_MEMBER_OPERATOR_H_
+
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "runtime/memory/memory_files.h"
+#include "sim/member/api.h"
+#include "sim/member/context.h"
+#include "sim/member/fleet.h"
+#include "sim/member/procedure.h"
+
+namespace lockstep::sim::member {
+
+class Operator {
+ public:
+  // The arguments outlive this object.
+  Operator(Context& context, Fleet& fleet, Api& api)
+      : context_(context), world_(context.world), fleet_(fleet), api_(api), procedure_(context, fleet, api) {}
+
+  // Starts the founders.
+  void Found();
+
+  // Each of these begins a procedure if the cluster allows it. Requires: procedure().is_idle().
+  void ChangeMembership();
+  void ReplaceMember();
+  void Restore();
+  void ForceNewCluster();
+
+  // Keeps a copy of a member's directory.
+  void CopyDirectory();
+  // Appends steps that start that member on the copy, and require that it is refused. The manual promises this only if
+  // a member that remembers more is reachable, so the caller does it after the healing. Requires:
+  // procedure().is_idle().
+  void TryOlderCopy();
+
+  Procedure& procedure() { return procedure_; }
+
+ private:
+  struct OlderCopy {
+    Host* host = nullptr;
+    uint64_t generation = 0;
+    Index last_index = 0;
+    std::shared_ptr<runtime::MemoryDisk> disk;
+  };
+
+  CommandLine DrawCommandLine(std::vector<uint32_t> initial_cluster);
+  std::vector<uint32_t> MemberNumbers();
+  ClusterRecord& AddCluster();
+  // Each of the following appends steps. Add must come last, because its steps append further ones.
+  void Add(Host& host);
+  void Remove(NodeId node);
+  void StartWithEmptyDirectory(Host& founder);
+  // Waits until every member has been ready, and has stored a committed configuration of exactly these members.
+  void Settle();
+  bool IsWitnessed(const OlderCopy& copy);
+
+  Context& context_;
+  World& world_;
+  Fleet& fleet_;
+  Api& api_;
+  Procedure procedure_;
+  OlderCopy copy_;
+};
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_OPERATOR_H_

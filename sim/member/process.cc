@@ -1,0 +1,217 @@
+#include "sim/member/process.h"
+
+#include <algorithm>
+#include <deque>
+#include <utility>
+
+#include "kvsm/disk/database.h"
+#include "sim/member/directories.h"
+#include "sim/member/simulated_node.h"
+#include "sim/rocks/disk_engine_options.h"
+#include "sim/server_disk.h"
+
+namespace lockstep::sim::member {
+namespace {
+
+class SimulatedExecutor final : public runtime::Executor {
+ public:
+  SimulatedExecutor(World& world, runtime::Scheduler& scheduler) : world_(world), timer_(scheduler) {}
+
+  void Run(std::function<void()> work, std::function<void()> done) override {
+    jobs_.emplace_back(std::move(work), std::move(done));
+    if (!timer_.is_set()) Schedule();
+  }
+
+ private:
+  void Schedule() {
+    timer_.Set(world_.over ? 0 : world_.DiskDelay(), [this] {
+      const auto [work, done] = std::move(jobs_.front());
+      jobs_.pop_front();
+      if (!jobs_.empty()) Schedule();
+      work();
+      done();
+    });
+  }
+
+  World& world_;
+  std::deque<std::pair<std::function<void()>, std::function<void()>>> jobs_;
+  runtime::Timer timer_;
+};
+
+class SimulatedLock final : public runtime::DirectoryLock {
+ public:
+  SimulatedLock(std::set<std::string>& locked, std::string path) : locked_(locked), path_(std::move(path)) {}
+  ~SimulatedLock() override { locked_.erase(path_); }
+
+ private:
+  std::set<std::string>& locked_;
+  const std::string path_;
+};
+
+}  // namespace
+
+Process::Process(Context& context, uint32_t server, std::shared_ptr<runtime::MemoryDisk> disk)
+    : context_(context),
+      world_(context.world),
+      server_(server),
+      id_(++context.processes_started),
+      disk_(std::move(disk)),
+      random_(Choices::Seeded(world_.choices.Bits() + id_)),
+      tasks_(world_.now),
+      files_(*disk_, tasks_, *this),
+      network_(context.wires.network(), tasks_, StackWires::HostName(server), is_dead_) {
+  if (context.tuning.links_checkpoints) disk_->SetPlace("/disk");
+}
+
+void Process::DrawStartupFaults() {
+  if (is_stranger()) return;
+  Choices& choices = world_.choices;
+  // A plain start has a few operations, and an engine switch or a restore has hundreds.
+  if (world_.Strikes(Fault::kCrashAtStartup)) operations_until_death_ = 1 + choices.Below(8 << choices.Below(6));
+  if (world_.Strikes(Fault::kStatFailure)) stats_until_failure_ = 1 + choices.Below(8);
+}
+
+void Process::EndStartup() {
+  is_starting_ = false;
+  operations_until_death_ = 0;
+  stats_until_failure_ = 0;
+}
+
+absl::Status Process::MaybeDie(uint32_t weight) {
+  if (is_dead_ || !world_.faults_on || is_stranger()) return absl::OkStatus();
+  const uint32_t ppm = is_starting_ ? 0 : world_.scenario.fault_ppm[Fault::kCrashAtFile];
+  const bool is_due = operations_until_death_ != 0 && --operations_until_death_ == 0;
+  if (is_due || world_.choices.Chance(std::min(ppm * weight, 200'000u))) {
+    world_.Inject(is_due ? Fault::kCrashAtStartup : Fault::kCrashAtFile, FaultPhase::kOnce, {server_, 0});
+    Kill();
+  }
+  return absl::OkStatus();
+}
+
+int64_t Process::DelayMicros() {
+  if (is_dead_) return 0;
+  const int64_t delay = world_.DiskDelay();
+  return world_.now < slow_until_ ? delay * world_.choices.Between(8, 64) : delay;
+}
+
+void Process::Kill() {
+  if (!std::exchange(is_dead_, true)) disk_at_death_ = std::make_shared<runtime::MemoryDisk>(disk_->Clone());
+}
+
+void Process::Exit() {
+  has_exited_ = has_exited_ || !is_dead_;
+  Kill();
+  *has_engine_ended_ = true;
+  throw ProcessExit{absl::AbortedError("the member has ended its process")};
+}
+
+void Process::BeginTeardown() {
+  if (!is_dead_) return;
+  *has_engine_ended_ = true;
+  network_.Disconnect();
+}
+
+std::shared_ptr<runtime::MemoryDisk> Process::EndTeardown() {
+  tasks_.Clear();
+  *has_engine_ended_ = true;
+  return is_dead_ ? disk_at_death_ : disk_;
+}
+
+std::unique_ptr<runtime::Executor> Process::MakeExecutor() {
+  return std::make_unique<SimulatedExecutor>(world_, tasks_);
+}
+
+absl::Status Process::CreateDirectory(const std::string& path) {
+  return disk_->IsDirectory(path) ? absl::OkStatus() : files_.MakeDirectory(path);
+}
+
+absl::StatusOr<std::unique_ptr<runtime::Files>> Process::OpenDirectory(const std::string& path) {
+  if (absl::Status status = CreateDirectory(path); !status.ok()) return status;
+  return OpenSubdirectory(*disk_, tasks_, *this, path);
+}
+
+absl::StatusOr<std::unique_ptr<runtime::DirectoryLock>> Process::LockDirectory(const std::string& path) {
+  if (absl::Status status = CreateDirectory(path); !status.ok()) return status;
+  if (!locked_.insert(path).second) return absl::UnavailableError(path + " is locked already");
+  return std::make_unique<SimulatedLock>(locked_, path);
+}
+
+absl::StatusOr<bool> Process::Exists(const std::string& path) {
+  if (stats_until_failure_ != 0 && --stats_until_failure_ == 0) {
+    has_failed_stat_ = true;
+    world_.Inject(Fault::kStatFailure, FaultPhase::kOnce, {server_, 0});
+    return absl::UnavailableError(path + ": cannot stat: Input/output error");
+  }
+  return disk_->Exists(path) || disk_->IsDirectory(path);
+}
+
+absl::StatusOr<bool> Process::HasContent(const std::string& path) {
+  auto exists = Exists(path);
+  if (!exists.ok() || !disk_->IsDirectory(path)) return exists;
+  return !files_.List(path)->empty() || !files_.ListDirectories(path)->empty();
+}
+
+absl::Status Process::RemoveTree(const std::string& path) { return member::RemoveTree(files_, *disk_, path); }
+
+absl::StatusOr<std::string> Process::ReadFile(const std::string& path) {
+  return runtime::ReadWholeFile(files_, path, UINT64_MAX);
+}
+
+absl::StatusOr<runtime::BboltInput> Process::OpenInput(const std::string& path) {
+  if (!disk_->Exists(path)) return absl::NotFoundError(path + ": no such file");
+  return runtime::BboltInput::Of(disk_->Content(path));
+}
+
+absl::Status Process::WriteFile(const std::string& directory, const std::string& name, std::string_view content) {
+  if (absl::Status status = CreateDirectory(directory); !status.ok()) return status;
+  return runtime::ReplaceFile(files_, directory, name, content);
+}
+
+runtime::HttpResponse Process::ServeRecordingPage(const std::string& /*directory*/,
+                                                  const runtime::HttpRequest& /*request*/) {
+  return {.status = 404, .body = "simulated members keep no recording\n"};
+}
+
+const kvsm::DiskOptions& Process::engine_options() {
+  if (!engine_options_.has_value()) {
+    const auto kill = [this] {
+      Kill();
+      *has_engine_ended_ = true;
+    };
+    const ServerDisk disk{*disk_, *this, tasks_, id_, [ended = has_engine_ended_] { return *ended; }, kill};
+    engine_options_ = SimulatedDiskOptions(disk, context_.tuning.engine_variant);
+  }
+  return *engine_options_;
+}
+
+absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> Process::OpenEngine(kvsm::DiskOptions options) {
+  kvsm::DiskOptions simulated = engine_options();
+  simulated.folder = std::move(options.folder);
+  simulated.failed = std::move(options.failed);
+  return kvsm::DiskDatabase::Open(simulated);
+}
+
+absl::Status Process::RemoveEngine(const std::string& directory) {
+  return kvsm::DiskDatabase::Remove(directory, engine_options().environment);
+}
+
+absl::StatusOr<runtime::PeerNetwork> Process::OpenPeerNetwork(const runtime::Settings& /*settings*/,
+                                                              runtime::SeldomLines& /*log*/) {
+  return runtime::PeerNetwork{.network = network_.Open()};
+}
+
+absl::StatusOr<runtime::ClientNetworks> Process::OpenClientNetworks(const runtime::Settings& settings,
+                                                                    runtime::SeldomLines& /*log*/,
+                                                                    runtime::ClientPortEvents /*events*/) {
+  runtime::ClientNetworks networks;
+  for (const runtime::Url& url : settings.listen_clients) networks.ports[url.address].network = network_.Open();
+  return networks;
+}
+
+absl::StatusOr<std::unique_ptr<runtime::RunningNode>> Process::StartNode(const runtime::Settings& /*settings*/,
+                                                                         const runtime::GroupOptions& options,
+                                                                         const runtime::NodeParts& parts) {
+  return StartSimulatedNode(context_, *this, network_.Open(), options, parts);
+}
+
+}  // namespace lockstep::sim::member

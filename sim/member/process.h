@@ -1,0 +1,123 @@
+// Process is the MemberEnvironment of one simulated process.
+//
+// A process can die at any file operation. At that moment its disk is cloned, and the clone is what the next process
+// finds. The dead process finishes its current task on the original disk with a muted network, and is then destroyed.
+// So the shipped code needs no unwinding, and nothing that it does after its death has any effect.
+#ifndef LOCKSTEP_SIM_MEMBER_PROCESS_H_
+#define LOCKSTEP_SIM_MEMBER_PROCESS_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "runtime/memory/memory_files.h"
+#include "server/member/environment.h"
+#include "sim/choices.h"
+#include "sim/member/context.h"
+#include "sim/member/process_network.h"
+#include "sim/member/task_list.h"
+
+namespace lockstep::sim::member {
+
+class Process final : public runtime::MemberEnvironment, private runtime::DiskFaults, private runtime::Entropy {
+ public:
+  // `context` outlives the process.
+  Process(Context& context, uint32_t server, std::shared_ptr<runtime::MemoryDisk> disk);
+
+  TaskList& tasks() { return tasks_; }
+  ProcessNetwork& network() { return network_; }
+
+  // ---- Faults.
+
+  // Draws whether the process dies, or fails to examine a path, before EndStartup is called.
+  void DrawStartupFaults();
+  // Cancels those faults, and lets the process die at any later file operation.
+  void EndStartup();
+  void SlowDiskUntil(int64_t micros) { slow_until_ = micros; }
+  void Kill();
+  bool is_dead() const { return is_dead_; }
+  // Returns true if the process has died by calling Exit.
+  bool has_exited() const { return has_exited_; }
+  bool has_failed_stat() const { return has_failed_stat_; }
+
+  // Call this before destroying what runs in the process.
+  void BeginTeardown();
+  // Call this afterwards. It returns the disk as the process has left it, with its unsynced writes.
+  std::shared_ptr<runtime::MemoryDisk> EndTeardown();
+
+  // ---- MemberEnvironment.
+
+  runtime::Clock& clock() override { return tasks_; }
+  runtime::Scheduler& scheduler() override { return tasks_; }
+  runtime::Entropy& entropy() override { return *this; }
+  std::unique_ptr<runtime::Executor> MakeExecutor() override;
+  void AddProcessMetrics(runtime::MetricsText& /*metrics*/) const override {}
+  // Throws ProcessExit.
+  [[noreturn]] void Exit() override;
+  absl::StatusOr<std::unique_ptr<runtime::Files>> OpenDirectory(const std::string& path) override;
+  absl::StatusOr<std::unique_ptr<runtime::DirectoryLock>> LockDirectory(const std::string& path) override;
+  absl::Status MakePrivate(const std::string& /*path*/) override { return absl::OkStatus(); }
+  absl::StatusOr<bool> Exists(const std::string& path) override;
+  absl::StatusOr<bool> HasContent(const std::string& path) override;
+  absl::Status RemoveTree(const std::string& path) override;
+  void RemoveIfEmpty(const std::string& path) override { files_.RemoveDirectory(path).IgnoreError(); }
+  absl::StatusOr<std::string> ReadFile(const std::string& path) override;
+  absl::StatusOr<runtime::BboltInput> OpenInput(const std::string& path) override;
+  absl::Status WriteFile(const std::string& directory, const std::string& name, std::string_view content) override;
+  runtime::HttpResponse ServeRecordingPage(const std::string& directory, const runtime::HttpRequest& request) override;
+  absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> OpenEngine(kvsm::DiskOptions options) override;
+  absl::Status RemoveEngine(const std::string& directory) override;
+  absl::StatusOr<runtime::PeerNetwork> OpenPeerNetwork(const runtime::Settings& settings,
+                                                       runtime::SeldomLines& log) override;
+  absl::StatusOr<runtime::ClientNetworks> OpenClientNetworks(const runtime::Settings& settings,
+                                                             runtime::SeldomLines& log,
+                                                             runtime::ClientPortEvents events) override;
+  absl::StatusOr<std::unique_ptr<runtime::RunningNode>> StartNode(const runtime::Settings& settings,
+                                                                  const runtime::GroupOptions& options,
+                                                                  const runtime::NodeParts& parts) override;
+
+ private:
+  uint64_t Draw() override { return random_.Bits(); }
+  absl::Status OnWrite(const std::string& /*path*/, uint64_t /*offset*/, size_t /*size*/) override {
+    return MaybeDie(1);
+  }
+  absl::Status OnSync(const std::string& /*path*/) override { return MaybeDie(4); }
+  absl::Status OnNames(const std::string& /*path*/) override { return MaybeDie(8); }
+  int64_t DelayMicros() override;
+
+  // No fault strikes Fleet::stranger.
+  bool is_stranger() const { return server_ > kServersMax; }
+  // Draws whether the process dies before a file operation. It always returns OK.
+  absl::Status MaybeDie(uint32_t weight);
+  absl::Status CreateDirectory(const std::string& path);
+  const kvsm::DiskOptions& engine_options();
+
+  Context& context_;
+  World& world_;
+  const uint32_t server_;
+  const uint64_t id_;
+  const std::shared_ptr<runtime::MemoryDisk> disk_;
+  std::shared_ptr<runtime::MemoryDisk> disk_at_death_;
+  // It is seeded by one draw of the run, so that cluster ids and tokens stay unique when a trace is shrunk.
+  Choices random_;
+  bool is_dead_ = false;
+  bool has_exited_ = false;
+  bool is_starting_ = true;
+  bool has_failed_stat_ = false;
+  uint64_t operations_until_death_ = 0;  // Zero disables this countdown and the next.
+  uint64_t stats_until_failure_ = 0;
+  int64_t slow_until_ = 0;
+  const std::shared_ptr<bool> has_engine_ended_ = std::make_shared<bool>(false);
+  std::set<std::string> locked_;
+  TaskList tasks_;
+  runtime::MemoryFiles files_;
+  ProcessNetwork network_;
+  std::optional<kvsm::DiskOptions> engine_options_;
+};
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_PROCESS_H_

@@ -1,0 +1,13 @@
+#include "sim/member/run.h"
+
+#include "sim/disk_runner.h"
+#include "sim/member/simulation.h"
+
+namespace lockstep::sim {
+
+RunResult RunAnyStack(const Scenario& scenario, Choices& choices, Observer* observer, const Checks& checks) {
+  if (scenario.stack() == Stack::kMember) return member::Simulate(scenario, choices, observer, checks);
+  return RunWithDiskEngine(scenario, choices, observer, checks);
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,17 @@
+// Runs a scenario of the member stack: whole key-value servers with their operator and clients, in virtual time.
+//
+// It is apart from sim/run.h, so that only programs that want it link the server.
+#ifndef LOCKSTEP_SIM_MEMBER_RUN_H_
+#define LOCKSTEP_SIM_MEMBER_RUN_H_
+
+#include "sim/run.h"
+
+namespace lockstep::sim {
+
+// Runs a scenario of any stack. Those of the other stacks go to RunWithDiskEngine.
+RunResult RunAnyStack(const Scenario& scenario, Choices& choices, Observer* observer = nullptr,
+                      const Checks& checks = {});
+
+}  // namespace lockstep::sim
+
+#endif  // LOCKSTEP_SIM_MEMBER_RUN_H_

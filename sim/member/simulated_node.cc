@@ -1,0 +1,102 @@
+#include "sim/member/simulated_node.h"
+
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "runtime/group/forwarding_observer.h"
+#include "runtime/group/group.h"
+
+namespace lockstep::sim::member {
+namespace {
+
+runtime::GroupOptions WithLimitsOf(const Scenario& scenario, runtime::GroupOptions options) {
+  options.segment_bytes = scenario.segment_bytes;
+  options.driver.payload_cache_bytes = scenario.payload_cache_bytes;
+  options.driver.apply_commands_max = scenario.apply_commands_max;
+  Options& core = options.driver.core;
+  core.append_entries_max = scenario.options.append_entries_max;
+  core.apply_entries_max = scenario.options.apply_entries_max;
+  core.snapshot_trailing_entries = scenario.options.snapshot_trailing_entries;
+  core.snapshot_chunk_bytes = scenario.options.snapshot_chunk_bytes;
+  core.resident_entries = scenario.options.resident_entries;
+  return options;
+}
+
+class StepCounter final : public runtime::ForwardingObserver {
+ public:
+  StepCounter(Context& context, runtime::NodeObserver& next) : ForwardingObserver(&next), context_(context) {}
+
+  void OnStep(const Input& input, const State& state, const EffectSink& effects) override {
+    World& world = context_.world;
+    const size_t action = ActionOf(input.event);
+    ++world.step;
+    ++world.counters.actions[action];
+    world.digest.Add(static_cast<uint64_t>(world.now) << 16 | action << 8 | state.id.number);
+    world.digest.Add(state.current_term << 32 | state.log.last_index());
+    if (std::holds_alternative<input::SnapshotInstalled>(input.event)) context_.Reach(Goal::kSnapshotInstalled);
+    ForwardingObserver::OnStep(input, state, effects);
+  }
+
+ private:
+  Context& context_;
+};
+
+class SimulatedNode final : public runtime::RunningNode {
+ public:
+  SimulatedNode(Context& context, std::unique_ptr<runtime::Network> network, const runtime::NodeParts& parts)
+      : counter_(context, parts.observer),
+        network_(std::move(network)),
+        shared_network_(parts.wrap_network(*network_)) {}
+  ~SimulatedNode() override {
+    if (is_started_) group_->Flush();
+  }
+
+  absl::Status Start(runtime::MemberEnvironment& env, const runtime::GroupOptions& options,
+                     runtime::StateMachine& machine) {
+    auto lock = env.LockDirectory(options.directory);
+    if (!lock.ok()) return lock.status();
+    lock_ = *std::move(lock);
+    for (std::unique_ptr<runtime::Files>* files : {&files_, &machine_files_}) {
+      auto opened = env.OpenDirectory(options.directory);
+      if (!opened.ok()) return opened.status();
+      *files = *std::move(opened);
+    }
+    auto group = runtime::Group::Open({env.clock(), env.scheduler(), env.entropy(), *files_}, options);
+    if (!group.ok()) return group.status();
+    group_ = *std::move(group);
+    runtime::Files* const background = runtime::NeedsMachineFiles(options, machine) ? machine_files_.get() : nullptr;
+    absl::Status status = group_->Start({*shared_network_, machine, &counter_, background, {}});
+    is_started_ = status.ok();
+    return status;
+  }
+
+  runtime::Group& group() override { return *group_; }
+  runtime::Recorder* recorder() override { return nullptr; }
+  std::vector<absl::Status> exposed_directories() const override { return {}; }
+
+ private:
+  StepCounter counter_;
+  std::unique_ptr<runtime::DirectoryLock> lock_;
+  std::unique_ptr<runtime::Files> files_;
+  std::unique_ptr<runtime::Files> machine_files_;
+  const std::unique_ptr<runtime::Network> network_;
+  const std::unique_ptr<runtime::Network> shared_network_;
+  std::unique_ptr<runtime::Group> group_;
+  bool is_started_ = false;
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<runtime::RunningNode>> StartSimulatedNode(Context& context,
+                                                                         runtime::MemberEnvironment& env,
+                                                                         std::unique_ptr<runtime::Network> network,
+                                                                         const runtime::GroupOptions& options,
+                                                                         const runtime::NodeParts& parts) {
+  auto node = std::make_unique<SimulatedNode>(context, std::move(network), parts);
+  const absl::Status status = node->Start(env, WithLimitsOf(context.world.scenario, options), parts.machine);
+  if (!status.ok()) return status;
+  return std::unique_ptr<runtime::RunningNode>(std::move(node));
+}
+
+}  // namespace lockstep::sim::member

@@ -1,0 +1,22 @@
+// Starts the Group of a simulated member, with the small limits of the run's scenario.
+#ifndef LOCKSTEP_SIM_MEMBER_SIMULATED_NODE_H_
+#define LOCKSTEP_SIM_MEMBER_SIMULATED_NODE_H_
+
+#include <memory>
+
+#include "absl/status/statusor.h"
+#include "server/member/environment.h"
+#include "sim/member/context.h"
+
+namespace lockstep::sim::member {
+
+// The node counts its steps in the run's counters and digest. `context` and `env` outlive it.
+absl::StatusOr<std::unique_ptr<runtime::RunningNode>> StartSimulatedNode(Context& context,
+                                                                         runtime::MemberEnvironment& env,
+                                                                         std::unique_ptr<runtime::Network> network,
+                                                                         const runtime::GroupOptions& options,
+                                                                         const runtime::NodeParts& parts);
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_SIMULATED_NODE_H_

@@ -1,0 +1,217 @@
+#include "sim/member/simulation.h"
+
+#include <algorithm>
+#include <exception>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "kvsm/cluster_version.h"
+#include "kvsm/image.h"
+#include "kvsm/machine.h"
+#include "sim/invariant.h"
+#include "sim/member/nemesis.h"
+#include "sim/member/workload.h"
+
+namespace lockstep::sim::member {
+namespace {
+
+// A run fails if this many tasks run without time passing.
+constexpr uint64_t kTasksAtOneTimeMax = 200'000;
+
+std::string ImageOf(const Host& host) {
+  kvsm::Image image(host.store());
+  std::string bytes;
+  for (std::string piece; !(piece = image.Read(1 << 20)).empty();) bytes += piece;
+  return bytes;
+}
+
+class Simulation {
+ public:
+  explicit Simulation(World& world)
+      : world_(world),
+        context_(world),
+        fleet_(context_),
+        api_(context_),
+        workload_(context_, fleet_, api_),
+        auth_(context_, fleet_, api_),
+        operator_(context_, fleet_, api_),
+        nemesis_(context_, fleet_, operator_, auth_),
+        recovery_(context_, fleet_, api_) {}
+  // The processes end first, because they call the clients' connections.
+  ~Simulation() {
+    for (Host& host : fleet_.all()) host.Retire();
+  }
+
+  HistoryVerdict Run() {
+    operator_.Found();
+    workload_.Start();
+    nemesis_.Start();
+    const Scenario& scenario = world_.scenario;
+    while (!world_.failed() && world_.now < scenario.safety_micros && world_.step < scenario.steps_max) RunNextTask();
+    if (!world_.failed() && world_.checks.heals) Recover();
+    return world_.failed() || !world_.checks.history ? HistoryVerdict::kNotChecked : workload_.Finish();
+  }
+
+ private:
+  void RunNextTask() {
+    Host* next = nullptr;
+    int64_t due = context_.tasks.next_due().value_or(INT64_MAX);
+    for (Host& host : fleet_.all()) {
+      const int64_t hosts_due = host.next_due().value_or(INT64_MAX);
+      if (hosts_due >= due) continue;
+      due = hosts_due;
+      next = &host;
+    }
+    tasks_at_this_time_ = due == world_.now ? tasks_at_this_time_ + 1 : 0;
+    if (tasks_at_this_time_ > kTasksAtOneTimeMax)
+      return world_.Fail("Liveness", kNoNode, "tasks run in an endless loop");
+    world_.now = due;
+    ++world_.events;
+    next == nullptr ? context_.tasks.RunNext() : next->RunNextTask();
+    for (Host& host : fleet_.all()) host.Reap();
+    if (next != nullptr && world_.scenario.fault_ppm[Fault::kVersionChange] != 0) CheckVersion(*next);
+  }
+
+  // A cluster may not use a version that one of its members lacks, whether that member runs or not.
+  void CheckVersion(const Host& host) {
+    if (host.state() == nullptr || host.store()->cluster_version() <= kvsm::kClusterVersionAuth) return;
+    for (const Host& other : fleet_.all()) {
+      if (other.cluster() != host.cluster() || other.expectation() != Host::Expectation::kNone) continue;
+      if (!other.command_line().is_old_release) continue;
+      world_.Fail("ClusterVersion", {host.number(), 0},
+                  absl::StrCat("the cluster is at version ", host.store()->cluster_version(), ", but server ",
+                               other.number(), " runs a release that supports only version 2"));
+    }
+  }
+
+  void Recover() {
+    nemesis_.Heal();
+    const int64_t deadline = world_.now + world_.scenario.liveness_bound_micros;
+    Procedure& operators = operator_.procedure();
+    const auto finish = [&](const Procedure& procedure) {
+      while (!world_.failed() && !procedure.is_idle() && world_.now < deadline) RunNextTask();
+      if (!procedure.is_idle() && world_.checks.liveness) {
+        world_.Fail("Liveness", kNoNode, "after the healing, this never happened: " + procedure.Describe());
+      }
+      return !world_.failed() && procedure.is_idle();
+    };
+    if (!finish(operators)) return;
+    PlanUpgrade();
+    PlanService();
+    if (!finish(recovery_)) return;
+    operator_.TryOlderCopy();
+    if (!finish(operators)) return;
+    PlanComparison();
+    if (finish(recovery_)) context_.Reach(Goal::kRecovered);
+  }
+
+  void PlanUpgrade() {
+    const std::vector<Host*> members = fleet_.Members();
+    const auto is_old = [](const Host* host) { return host->command_line().is_old_release; };
+    if (std::ranges::any_of(members, is_old) && !std::ranges::all_of(members, is_old)) {
+      PlanCall(*members.front(), OperationKind::kWrite, 0);
+      recovery_.Do([this] { context_.Reach(Goal::kMixedVersionsServed); });
+    }
+    for (Host* host : members) {
+      if (!is_old(host)) continue;
+      recovery_.Await("an old member runs", [host] { return host->can_be_stopped(); });
+      recovery_.Do([host] {
+        host->command_line().is_old_release = false;
+        if (host->can_be_stopped()) host->Shutdown();
+      });
+    }
+    for (const Host* host : members) {
+      recovery_.Await(absl::StrCat("server ", host->number(), " is ready at the newest cluster version"), [host] {
+        return host->is_ready() && host->is_listening() && host->store()->cluster_version() == kvsm::kClusterVersionMax;
+      });
+    }
+    if (std::ranges::any_of(members, is_old)) recovery_.Do([this] { context_.Reach(Goal::kVersionRaised); });
+  }
+
+  void PlanCall(const Host& host, OperationKind kind, uint32_t key) {
+    recovery_.Retry(
+        absl::StrCat("server ", host.number(), " serves a ", ToString(kind)),
+        [this, &host, kind, key](Workload::Done done) { workload_.CallOnce(host, kind, key, std::move(done)); });
+  }
+
+  // Every key is read before anything overwrites it, so that a lost write shows.
+  void PlanService() {
+    recovery_.Do([this] {
+      workload_.Stop();
+      auth_.Stop();
+    });
+    const std::vector<Host*> members = fleet_.Members();
+    for (uint32_t key = 0; key < world_.scenario.keys; ++key)
+      PlanCall(*context_.Pick(members), OperationKind::kRead, key);
+    for (const Host* host : members) {
+      PlanCall(*host, OperationKind::kWrite, 0);
+      PlanCall(*host, OperationKind::kRead, 0);
+      if (host->cluster()->parent == nullptr) continue;
+      recovery_.Retry("the inherited keys are read",
+                      [this, host](Workload::Done done) { workload_.ReadInherited(*host, std::move(done)); });
+    }
+  }
+
+  void PlanComparison() {
+    recovery_.Await("all members have applied the same entries", [this] {
+      const std::vector<Host*> members = fleet_.Members();
+      const Host& first = *members.front();
+      const bool is_level = std::ranges::all_of(members, [&first](const Host* host) {
+        return host->is_ready() && host->state()->applied_index == host->state()->log.last_index() &&
+               host->state()->applied_index == first.state()->applied_index;
+      });
+      if (!is_level) return false;
+      const std::string image = ImageOf(first);
+      for (const Host* host : members) {
+        if (host == &first || ImageOf(*host) == image) continue;
+        world_.Fail("StatesAgree", {host->number(), 0},
+                    absl::StrCat("at index ", first.state()->applied_index, " the state differs from that of server ",
+                                 first.number()));
+      }
+      return true;
+    });
+  }
+
+  World& world_;
+  Context context_;
+  Fleet fleet_;
+  Api api_;
+  Workload workload_;
+  AuthClients auth_;
+  Operator operator_;
+  Nemesis nemesis_;
+  Procedure recovery_;
+  uint64_t tasks_at_this_time_ = 0;
+};
+
+}  // namespace
+
+RunResult Simulate(const Scenario& scenario, Choices& choices, Observer* observer, const Checks& checks) {
+  World world(scenario, choices, observer, checks);
+  Simulation simulation(world);
+  RunResult result;
+  try {
+    const InvariantScope scope;
+    result.history = simulation.Run();
+  } catch (const InvariantError& error) {
+    world.Fail("InternalInvariant", kNoNode, error.what());
+  } catch (const std::exception& error) {
+    world.Fail("UncaughtException", kNoNode, error.what());
+  }
+  result.violation = world.violation;
+  result.counters = world.counters;
+  result.steps = world.step;
+  result.events = world.events;
+  result.simulated_micros = world.now;
+  result.digest = world.digest.Finish();
+  result.draws = choices.draws();
+  // The teardown must neither draw from the run's choices nor add to its trace.
+  world.over = true;
+  world.faults_on = false;
+  return result;
+}
+
+}  // namespace lockstep::sim::member

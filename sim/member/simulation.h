@@ -1,0 +1,14 @@
+// The run loop of the member stack, and what must happen after the healing.
+#ifndef LOCKSTEP_SIM_MEMBER_SIMULATION_H_
+#define LOCKSTEP_SIM_MEMBER_SIMULATION_H_
+
+#include "sim/run.h"
+
+namespace lockstep::sim::member {
+
+// Requires: scenario.stack() is Stack::kMember.
+RunResult Simulate(const Scenario& scenario, Choices& choices, Observer* observer = nullptr, const Checks& checks = {});
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_SIMULATION_H_

@@ -1,0 +1,92 @@
+#include "sim/member/stalled_client.h"
+
+#include <algorithm>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "sim/member/process.h"
+
+namespace lockstep::sim::member {
+namespace {
+
+constexpr std::string_view kRequest = "GET /metrics HTTP/1.1\r\nHost: member\r\n\r\n";
+constexpr size_t kBytesPerRound = 32 << 10;
+constexpr int64_t kRoundMicros = 2'000;
+constexpr int kPausedRoundsMax = 20;
+
+// The state that the client and the member's end of the connection share.
+struct Pipe {
+  runtime::ConnectionHandler* handler = nullptr;  // It is null once the member has closed the connection.
+  bool is_paused = false;
+  int paused_rounds = 0;
+  size_t request_bytes = 0;
+  size_t responses = 0;
+  size_t response_bytes = 0;
+};
+
+class StalledConnection final : public runtime::Connection {
+ public:
+  explicit StalledConnection(std::shared_ptr<Pipe> pipe) : pipe_(std::move(pipe)) {}
+  ~StalledConnection() override { pipe_->handler = nullptr; }
+
+  void SetHandler(runtime::ConnectionHandler& handler) override { pipe_->handler = &handler; }
+  void Write(std::vector<runtime::SharedBytes> parts) override {
+    for (const runtime::SharedBytes& part : parts) {
+      pipe_->response_bytes += part.size();
+      const std::string_view bytes = part.view();
+      for (size_t at = bytes.find(kStatusLine); at != std::string_view::npos; at = bytes.find(kStatusLine, at + 1)) {
+        ++pipe_->responses;
+      }
+    }
+  }
+  size_t unsent_bytes() const override { return pipe_->response_bytes; }
+  void SetReadPaused(bool paused) override { pipe_->is_paused = paused; }
+  std::string peer_name() const override { return ""; }
+
+ private:
+  static constexpr std::string_view kStatusLine = "HTTP/1.1 ";
+
+  const std::shared_ptr<Pipe> pipe_;
+};
+
+void Send(Pipe& pipe) {
+  const std::span<char> space = pipe.handler->SpaceForBytes();
+  const size_t count = std::min(space.size(), kBytesPerRound);
+  for (size_t i = 0; i < count; ++i) space[i] = kRequest[(pipe.request_bytes + i) % kRequest.size()];
+  pipe.request_bytes += count;
+  pipe.handler->OnBytes(count);
+}
+
+void RunRound(Context& context, Process& process, NodeId node, const std::shared_ptr<Pipe>& pipe) {
+  if (pipe->handler == nullptr) return;
+  const size_t unanswered_bytes = pipe->request_bytes - pipe->responses * kRequest.size();
+  if (pipe->response_bytes + unanswered_bytes > kClientBufferBytes) {
+    return context.world.Fail("BuffersBounded", node,
+                              absl::StrCat("the member holds more than its budget of ", kClientBufferBytes,
+                                           " bytes for one client that does not read"));
+  }
+  if (!pipe->is_paused) {
+    Send(*pipe);
+  } else if (++pipe->paused_rounds == kPausedRoundsMax) {
+    context.Reach(Goal::kStalledClientPaused);
+    return pipe->handler->OnClosed(absl::UnavailableError("the client has gone"));
+  }
+  process.tasks().RunAfter(kRoundMicros, [&context, &process, node, pipe] { RunRound(context, process, node, pipe); });
+}
+
+}  // namespace
+
+void StartStalledClient(Context& context, const Host& host) {
+  Process& process = *host.process();
+  const auto pipe = std::make_shared<Pipe>();
+  process.network().Inject(ClientAddress(host.number(), *host.cluster()), std::make_unique<StalledConnection>(pipe));
+  process.tasks().RunAfter(
+      0, [&context, &process, node = NodeId{host.number(), 0}, pipe] { RunRound(context, process, node, pipe); });
+}
+
+}  // namespace lockstep::sim::member

@@ -1,0 +1,71 @@
+// Workload reads, writes and compare-and-sets registers in all clusters of a run, and checks the responses.
+//
+// Each cluster has its own keys and its own history, which must be linearizable. A cluster that was restored or forced
+// must also hold what its parent had written up to ClusterRecord::inherited_revision.
+#ifndef LOCKSTEP_SIM_MEMBER_WORKLOAD_H_
+#define LOCKSTEP_SIM_MEMBER_WORKLOAD_H_
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "kvsm/api/kv.pb.h"
+#include "sim/command.h"
+#include "sim/member/api.h"
+#include "sim/member/context.h"
+#include "sim/member/fleet.h"
+
+namespace lockstep::sim::member {
+
+inline constexpr Method kRange{"/etcdserverpb.KV/Range", "/v3/kv/range"};
+// All registers lie in this range of keys.
+inline constexpr const char* kRegistersBegin = "k/";
+inline constexpr const char* kRegistersEnd = "k0";
+
+class Workload {
+ public:
+  // It receives true if the call has succeeded.
+  using Done = std::function<void(bool)>;
+
+  // The arguments outlive this object.
+  Workload(Context& context, Fleet& fleet, Api& api);
+
+  // The clients make calls from Start until Stop.
+  void Start();
+  void Stop() { is_stopped_ = true; }
+
+  // Makes one call besides those of the clients. Only one such call may be open.
+  void CallOnce(const Host& host, OperationKind kind, uint32_t key, Done done);
+  // Reads and checks the keys that the cluster of `host` has inherited. Requires: it has a parent.
+  void ReadInherited(const Host& host, Done done);
+
+  // Decides the histories of all clusters.
+  HistoryVerdict Finish();
+
+ private:
+  void Think(uint32_t client);
+  void Act(uint32_t client);
+  void Invoke(const Host& host, Command operation, Done done);
+  // `revision` is that of the write that the operation made or saw, and 0 if there is none.
+  void Complete(ClusterRecord& cluster, const Command& operation, const runtime::RpcStatus& status, uint64_t result,
+                int64_t revision);
+  void CheckHeader(ClusterRecord& cluster, const etcdserverpb::ResponseHeader& header);
+  void CheckInherited(const ClusterRecord& cluster, const etcdserverpb::RangeResponse& response);
+  void Report(const Command& operation, Answer answer, uint64_t result);
+  std::string TextOf(uint64_t value) const;
+
+  Context& context_;
+  World& world_;
+  Fleet& fleet_;
+  Api& api_;
+  const uint32_t clients_;
+  std::vector<uint64_t> last_seen_;  // This is the value that a compare-and-set of each key expects.
+  uint64_t next_value_ = 1;
+  uint64_t next_sequence_ = 1;
+  bool is_stopped_ = false;
+};
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_WORKLOAD_H_
