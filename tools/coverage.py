@@ -1,0 +1,136 @@
+#!/usr/bin/env python3
+"""./run coverage: reports, per folder, the share of shipped lines that the simulator executes.
+
+The libraries in the chosen folders are built with gcov's instrumentation, in a separate Bazel output base. Each stack
+then runs fresh seeds for an equal share of the time. A library that the simulator does not link counts as not executed.
+"""
+
+import argparse
+import collections
+import concurrent.futures
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+
+ROOT = pathlib.Path(__file__).resolve().parent.parent
+OUTPUT = ROOT / ".build" / "coverage"
+OUTPUT_BASE = pathlib.Path.home() / ".cache" / "lockstep-bazel-coverage"
+SIMULATOR = "//cli:lockstep"
+SHIPPED = ["client", "core", "kvsm", "runtime", "server"]
+STACKS = ["core", "full", "service", "member"]
+# These folders hold test doubles and reference models, which no shipped program runs.
+NOT_SHIPPED = re.compile(r"(^|/)testing/|^kvsm/model/|^runtime/memory/")
+# The sandbox makes the compiler record paths below this directory.
+SANDBOX_PREFIX = pathlib.PurePath("/proc/self/cwd")
+
+# For each source file, this maps each line that has code to whether it was executed.
+Lines = dict[str, dict[int, bool]]
+
+
+def bazel(*arguments: str) -> str:
+    """Runs Bazel in the coverage output base and returns its standard output."""
+    command = ["bazel", f"--output_base={OUTPUT_BASE}", *arguments]
+    return subprocess.run(command, cwd=ROOT, check=True, stdout=subprocess.PIPE, text=True).stdout
+
+
+def build(folders: list[str]) -> pathlib.Path:
+    """Builds the simulator and the libraries in `folders`, and returns the directory that holds bazel-out."""
+    packages = " + ".join(f"//{folder}/..." for folder in folders)
+    libraries = bazel("query", f"kind(cc_library, {packages}) except attr(testonly, 1, {packages})").split()
+    instrumented = ",".join(f"^//{folder}[/:]" for folder in folders)
+    options = ["--collect_code_coverage", f"--instrumentation_filter={instrumented}", "--symlink_prefix=/"]
+    bazel("build", *options, SIMULATOR, *libraries)
+    execution_root = pathlib.Path(bazel("info", "execution_root").strip())
+    bazel("shutdown")
+    return execution_root
+
+
+def simulate(execution_root: pathlib.Path, stacks: list[str], minutes: float) -> bool:
+    """Runs a campaign of each stack. Returns false if one of them finds a violation."""
+    program = next(execution_root.glob("bazel-out/*-opt/bin/cli/lockstep"))
+    counters = {"GCOV_PREFIX": str(OUTPUT / "counters"), "GCOV_PREFIX_STRIP": str(len(SANDBOX_PREFIX.parts) - 1)}
+    passed = True
+    for stack in stacks:
+        log = OUTPUT / f"{stack}.log"
+        print(f"Simulating --stack={stack}; the summary goes to {log}", file=sys.stderr)
+        # The counters are not atomic, so each campaign uses one thread.
+        command = [str(program), "fuzz", f"--stack={stack}", f"--minutes={minutes / len(stacks)}", "--jobs=1"]
+        with log.open("w") as summary:
+            result = subprocess.run(command, cwd=OUTPUT, env=os.environ | counters, stdout=summary, stderr=summary)
+        if result.returncode != 0:
+            print(f"coverage: the campaign exited with status {result.returncode}; see {log}", file=sys.stderr)
+            passed = False
+    return passed
+
+
+def read_object(execution_root: pathlib.Path, notes: pathlib.Path) -> list[tuple[str, int, bool]]:
+    """Returns the file, the number and the state of every line in one object file."""
+    # gcov expects the compiler's notes beside the counters.
+    copy = OUTPUT / "counters" / notes.relative_to(execution_root)
+    copy.parent.mkdir(parents=True, exist_ok=True)
+    shutil.copyfile(notes, copy)
+    report = subprocess.run(["gcov", "--json-format", "--stdout", copy], check=True, capture_output=True).stdout
+    return [
+        (os.path.normpath(file["file"]), line["line_number"], line["count"] > 0)
+        for file in json.loads(report)["files"]
+        for line in file["lines"]
+    ]
+
+
+def collect(execution_root: pathlib.Path, folders: list[str]) -> Lines:
+    """Merges the results of all object files. A line in a header counts once."""
+    prefixes = tuple(f"{folder}/" for folder in folders)
+    lines: Lines = collections.defaultdict(dict)
+    objects = list(execution_root.glob("bazel-out/*-opt/bin/**/*.gcno"))
+    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+        for results in pool.map(lambda notes: read_object(execution_root, notes), objects):
+            for path, number, executed in results:
+                if path.startswith(prefixes) and not NOT_SHIPPED.search(path):
+                    lines[path][number] = lines[path].get(number, False) or executed
+    return lines
+
+
+def report(lines: Lines) -> None:
+    """Prints the table of folders, and writes the lines that were not executed to a file."""
+    by_folder: dict[str, list[bool]] = collections.defaultdict(list)
+    missed_path = OUTPUT / "not-executed.txt"
+    with missed_path.open("w") as missed:
+        for path, states in sorted(lines.items()):
+            by_folder[os.path.dirname(path)].extend(states.values())
+            missed.writelines(f"{path}:{number}\n" for number, executed in sorted(states.items()) if not executed)
+    print(f"{'folder':<28}{'lines':>8}{'executed':>10}")
+    for folder, executed in sorted(by_folder.items()):
+        print(f"{folder:<28}{len(executed):>8}{sum(executed) / len(executed):>10.1%}")
+    print(f"The lines that were not executed are listed in {missed_path}")
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(prog="./run coverage", description=__doc__)
+    parser.add_argument("folders", nargs="*", metavar="FOLDER", default=SHIPPED, help="default: " + " ".join(SHIPPED))
+    parser.add_argument("--minutes", type=float, default=10, help="total simulation time (default: 10)")
+    parser.add_argument("--stack", action="append", choices=STACKS, help="may be repeated (default: all stacks)")
+    arguments = parser.parse_args()
+    folders = [folder.rstrip("/") for folder in arguments.folders]
+    for folder in folders:
+        if folder.split("/")[0] not in SHIPPED or not (ROOT / folder).is_dir():
+            parser.error(f"{folder} is not a folder of shipped code; choose one in {', '.join(SHIPPED)}")
+    if arguments.minutes <= 0:
+        parser.error("--minutes must be positive")
+
+    shutil.rmtree(OUTPUT, ignore_errors=True)
+    OUTPUT.mkdir(parents=True)
+    try:
+        execution_root = build(folders)
+        passed = simulate(execution_root, arguments.stack or STACKS, arguments.minutes)
+        report(collect(execution_root, folders))
+    except subprocess.CalledProcessError as error:
+        sys.exit(f"coverage: {error.cmd[0]} exited with status {error.returncode}\n{(error.stderr or b'').decode()}")
+    return 0 if passed else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
