@@ -222,6 +222,12 @@ void KeyClients::MixedTxn(uint32_t number) {
   } else if (kind < 8) {
     look(request.add_success());
     put(request.add_success());
+    if (kind == 7) {
+      // This put keeps the key's value, and is refused if there is no such key.
+      auto& keeping = *request.mutable_success(1)->mutable_request_put();
+      keeping.clear_value();
+      keeping.set_ignore_value(true);
+    }
   } else {
     auto& deletion = *request.add_success()->mutable_request_delete_range();
     deletion.set_key("x");
