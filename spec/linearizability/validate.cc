@@ -1,5 +1,6 @@
 #include "spec/linearizability/validate.h"
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -23,14 +24,23 @@ class Validator {
       std::string fault = Fault(id);
       if (fault.empty()) continue;
       const uint32_t line = history_.invoke_line(id);
-      return absl::InvalidArgumentError(absl::StrCat("operation ", id,
-                                                     line > 0 ? absl::StrCat(" (line ", line, ")") : "", ", ",
-                                                     history_.Describe(id), ": ", fault));
+      const std::string described = HasNames(history_.operation(id)) ? ", " + history_.Describe(id) : "";
+      return absl::InvalidArgumentError(
+          absl::StrCat("operation ", id, line > 0 ? absl::StrCat(" (line ", line, ")") : "", described, ": ", fault));
     }
     return absl::OkStatus();
   }
 
  private:
+  // Returns true if all keys of `op` have names, without which it cannot be described.
+  bool HasNames(const Operation& op) const {
+    const auto has_name = [this](const auto& part) { return part.key < history_.key_count(); };
+    if (op.kind != OperationKind::kTransaction) return has_name(op);
+    const Transaction& transaction = history_.TransactionOf(op);
+    return has_name(op) && std::ranges::all_of(transaction.guards, has_name) &&
+           std::ranges::all_of(transaction.then, has_name) && std::ranges::all_of(transaction.otherwise, has_name);
+  }
+
   absl::Status CheckInitial() {
     for (const auto& [key, value] : semantics_.initial_by_key) {
       if (key >= history_.key_count()) {

@@ -60,7 +60,7 @@ TEST(ValidateTest, NamesTheLine) {
   const std::string fault = Fault([](OperationId id, Operation& op) {
     if (id == 1) op.key = 9;
   });
-  EXPECT_EQ(fault.find("operation 1 (line 3)"), 0u) << fault;
+  EXPECT_EQ(fault, "operation 1 (line 3): its key 9 has no name");
 }
 
 TEST(ValidateTest, ArgumentsHaveTheModelsTypes) {
