@@ -211,6 +211,28 @@ TEST_F(DriverTest, SnapshotsCompactTheLogAndCatchFollowersUp) {
   EXPECT_EQ(cluster->machine(behind).map().size(), 101u);
 }
 
+// A transfer takes several snapshot intervals here. If the leader compacted its log meanwhile, each snapshot that the
+// follower installs would already be too old.
+TEST_F(DriverTest, AFollowerCatchesUpWhileWritesContinue) {
+  core.snapshot_interval_entries = 5;
+  core.snapshot_trailing_entries = 0;
+  core.snapshot_chunk_bytes = 200;
+  uint32_t leader = Start(3);
+  const uint32_t behind = Other(leader);
+  cluster->LosePower(behind);
+  leader = cluster->AwaitLeader();
+  for (int i = 0; i < 100; ++i) Put(leader, "k" + std::to_string(i), Text(200, i));
+  ASSERT_TRUE(cluster->Start(behind).ok());
+  const auto has_caught_up = [&] {
+    return cluster->driver(behind).state().applied_index + 1 >= cluster->driver(leader).state().applied_index;
+  };
+  for (int i = 0; i < 2000 && !has_caught_up(); ++i) {
+    Put(leader, "k", "v");
+    cluster->clock().Advance(1000);
+  }
+  EXPECT_TRUE(has_caught_up());
+}
+
 // Notes what is asked of it.
 class NotingMachine final : public StateMachine {
  public:

@@ -20,7 +20,7 @@ constexpr uint64_t kLogBytesMax = uint64_t{8} << 30;
 
 void Snapshotter::Take(LogPosition last_included, const ConfigurationEntry& configuration) {
   const bool on_disk = host_.machine.durable() != nullptr;
-  if (taking_ || restoring_ || (on_disk && NeedsLog())) {
+  if (taking_ || restoring_ || NeedsLog()) {
     callbacks_.input(input::SnapshotTaken{last_included.index, 0, false});
     return;
   }
@@ -33,6 +33,7 @@ void Snapshotter::Take(LogPosition last_included, const ConfigurationEntry& conf
       }));
     });
   }
+  bytes_since_image_ = 0;
   Freeze(/*wants_image=*/true, [this, last_included, configuration](Frozen frozen) {
     // It is read between the machine's other calls.
     if (calls_.has_thread())
@@ -144,6 +145,8 @@ void Snapshotter::EndTaking(LogPosition last_included, const absl::StatusOr<uint
 void Snapshotter::SendChunk(Message message, uint64_t group) {
   const auto& chunk = std::get<InstallSnapshot>(message.body);
   const NodeId peer = message.dest;
+  // The peer will need the log behind this image. If that is compacted meanwhile, it needs another image, for ever.
+  is_needed_ = true;
   host_.snapshots.ReadChunk(
       chunk.last_included, chunk.offset, chunk.bytes,
       lifetime_.Guard([this, message = std::move(message), group, peer](absl::StatusOr<Payload> payload) {
