@@ -83,7 +83,13 @@ void Driver::TakeSnapshot() {
 void Driver::TakeImage(NodeId peer) {
   const Index applied = applier_.applied();
   if (!applier_.is_whole() || snapshotter_.restoring() || applied < state_.log.base_index()) return;
-  if (MayGiveCheckpoints() && Takes(peer, checkpoint_form_)) return snapshotter_.TakeCheckpoint(peer);
+  // A peer that switches to another form can get an image only once another entry has been committed. Of two voters
+  // nobody else could acknowledge that entry, so the second voter gets an image at once.
+  const NodeSet& voters = state_.configuration().voters;
+  const bool is_second_voter = voters.size() == 2 && voters.contains(peer);
+  if (!is_second_voter && MayGiveCheckpoints() && Takes(peer, checkpoint_form_)) {
+    return snapshotter_.TakeCheckpoint(peer);
+  }
   const LogPosition last = {applied, *state_.log.TermAt(applied)};
   const std::optional<Snapshot>& current = host_.snapshots.current();
   if (!current.has_value() || current->last_included != last || host_.snapshots.checkpoint_form().empty()) {

@@ -182,15 +182,18 @@ class MemberTest(unittest.TestCase):
             self.assertTrue(member.settle(), member.log())
         return wait_for(lambda: next((member for member in members if member.leads()), None), 'a leader')
 
-    def add_member(self, existing, engine, number, cluster):
-        wait_for(lambda: 'header' in existing.call('cluster/member/add', peerURLs=[peer_url(number)]), 'member add')
+    def add_member(self, existing, engine, number, cluster, is_learner=False):
+        request = {'peerURLs': [peer_url(number)], 'isLearner': is_learner}
+        wait_for(lambda: 'header' in existing.call('cluster/member/add', **request), 'member add')
         return self.member(engine, number, cluster, ['--initial-cluster-state=existing']).start()
 
     def member_from_checkpoint(self):
         """Returns the only member of a cluster, whose state has arrived as the files of another member."""
         first = self.member('disk', flags=['--election-timeout=1000']).start()
         first.fill(BEYOND_THE_LOG + 500)
-        second = self.add_member(first, 'disk', 2, [1, 2])
+        # A second voter would be sent an image.
+        second = self.add_member(first, 'disk', 2, [1, 2], is_learner=True)
+        wait_for(lambda: 'header' in first.call('cluster/member/promote', ID=second.id()), 'member promote')
         leaving = first.id()
         wait_for(lambda: 'header' in second.call('cluster/member/remove', ID=leaving) or not first.is_running(),
                  'member remove')
