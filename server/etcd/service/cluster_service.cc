@@ -67,8 +67,9 @@ void ClusterService::Register(RpcMethods& methods) {
 
 void ClusterService::Run(const kvsm::Asker& asker, std::string_view method, std::string_view bytes, Done done) {
   const kvsm::Auth& auth = context_.keys().auth();
-  // Who may ask is known for certain once everything before this node's term is applied.
-  if (auth.revision() > 1 && context_.leads() && !context_.duties.has_begun()) {
+  if (!context_.leads()) return done(StatusOf(Error::kLeaderChanged), "");
+  // The users and the table of members are current only once everything before this node's term is applied.
+  if (!context_.duties.has_begun()) {
     context_.scheduler.RunAfter(kHearingMicros, [=, this, method = std::string(method), bytes = std::string(bytes)] {
       Run(asker, method, bytes, done);
     });
