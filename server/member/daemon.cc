@@ -58,7 +58,7 @@ struct Daemon::Parts {
                  .clients = daemon.clients_,
                  .certificates = certificates,
                  .health = health}),
-        pages(daemon.env_, daemon.settings_, daemon.book_, health, metrics) {}
+        pages(daemon.env_, daemon.settings_, daemon.book_, *daemon.node_, health, metrics) {}
 
   MemberWatch members;
   AutoCompaction compaction;

@@ -1,12 +1,37 @@
 #include "server/member/pages.h"
 
+#include <iterator>
 #include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "server/etcd/service/member_id.h"
 #include "server/member/members_page.h"
 
 namespace lockstep::runtime {
+
+// A single member that has added a second voter and then restarted cannot replay its log without that voter, which in
+// turn needs this page to learn its id. So the page then lists the log's configuration in place of the table.
+//
+// The page cannot say whether the other voter has run before and lost its files. That is safe here: every quorum
+// includes this member, and the other one has not led, or this log would end with a later term.
+MembersPage Pages::ListMembers() const {
+  MembersPage page = book_.ListMembers();
+  const Log& log = node_.state().log;
+  const ConfigurationEntry& entry = log.configuration();
+  const MemberRecord& record = book_.record();
+  const NodeSet members = entry.configuration.Members();
+  const bool is_pair = members.size() == 2 && entry.configuration.voters == members && members.contains(record.self);
+  if (!is_pair || entry.index <= log.base_index() || log.TermAt(entry.index) != log.TermAt(log.last_index()))
+    return page;
+  const NodeId newcomer = *std::prev(members.end());
+  const auto address = record.addresses.find(newcomer);
+  if (newcomer == record.self || newcomer.number <= page.last_number || address == record.addresses.end()) return page;
+  if (log.ConfigurationAt(entry.index - 1).configuration.voters != NodeSet{record.self}) return page;
+  page.members = {{MemberOf(record.self), settings_.name, settings_.peer_urls, settings_.client_urls},
+                  {MemberOf(newcomer), "", {FormatUrl({settings_.listen_peers.front().is_secure, address->second})}}};
+  return page;
+}
 
 void Pages::Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply) {
   const auto done = [&reply](HttpResponse response) { reply->Respond(std::move(response)); };
@@ -18,7 +43,7 @@ void Pages::Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& 
     return done({.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = metrics_.Write()});
   }
   if (request.path == "/members") {
-    return done({.content_type = "application/json", .body = EncodeMembersPage(book_.ListMembers())});
+    return done({.content_type = "application/json", .body = EncodeMembersPage(ListMembers())});
   }
   if (request.path.starts_with("/recording")) {
     return done(env_.ServeRecordingPage(settings_.data_dir + "/member/recording", request));

@@ -14,6 +14,7 @@
 #include "server/member/environment.h"
 #include "server/member/health_pages.h"
 #include "server/member/member_book.h"
+#include "server/member/members_page.h"
 #include "server/member/metrics_page.h"
 #include "server/member/settings.h"
 
@@ -22,16 +23,19 @@ namespace lockstep::runtime {
 class Pages {
  public:
   // Everything outlives this object.
-  Pages(MemberEnvironment& env, const Settings& settings, const MemberBook& book, HealthPages& health,
-        const MetricsPage& metrics)
-      : env_(env), settings_(settings), book_(book), health_(health), metrics_(metrics) {}
+  Pages(MemberEnvironment& env, const Settings& settings, const MemberBook& book, const Group& node,
+        HealthPages& health, const MetricsPage& metrics)
+      : env_(env), settings_(settings), book_(book), node_(node), health_(health), metrics_(metrics) {}
 
   void Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply);
 
  private:
+  MembersPage ListMembers() const;
+
   MemberEnvironment& env_;
   const Settings& settings_;
   const MemberBook& book_;
+  const Group& node_;
   HealthPages& health_;
   const MetricsPage& metrics_;
 };

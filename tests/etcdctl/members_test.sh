@@ -171,4 +171,20 @@ expect 'whoever joins' 'added to cluster' ctl member add m2 --peer-urls="${peer_
 join 2 "$cluster_initial,m2=${peer_url[2]}"
 await_ready 2
 expect 'has them too' 3 etcdctl --endpoints="${client_url[2]}" get after --print-value-only
+
+# ---- A single member adds a voter, and restarts before that voter has started. It then has no quorum to replay its log.
+stop_cluster
+cluster_folder="$folder/pair"
+cluster_initial="m1=${peer_url[1]}"
+mkdir -p "$cluster_folder"
+start_member 1
+await_ready 1
+expect 'a second voter is added' 'added to cluster' ctl member add m2 --peer-urls="${peer_url[2]}"
+await 'the configuration has it' '"members":"(1 2)"' cat "$cluster_folder/m1.log"
+stop_member 1
+start_member 1
+await 'the first member listens again' '"listening"' cat "$cluster_folder/m1.log"
+join 2 "$cluster_initial,m2=${peer_url[2]}"
+await_ready 2
+expect 'the pair serves writes' OK ctl put pair 2
 echo PASS
