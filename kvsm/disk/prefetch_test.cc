@@ -30,10 +30,10 @@ class PrefetchTest : public testing::Test {
       const Revision revision = i + 2;
       engine->Append({Key(i), value, revision, revision, 1, 0, 0});
       if (i % 100 == 0) {
-        ASSERT_TRUE(engine->EndTurn().ok());
+        ASSERT_TRUE(EndTurnDespiteBackpressure().ok());
       }
     }
-    ASSERT_TRUE(engine->EndTurn().ok());
+    ASSERT_TRUE(EndTurnDespiteBackpressure().ok());
     ASSERT_TRUE(database_->Sync()().ok());
     // Nothing is in memory after a start.
     engine.reset();
@@ -71,6 +71,15 @@ class PrefetchTest : public testing::Test {
   std::unique_ptr<Engine> engine;
 
  private:
+  // On a busy machine the flushes fall behind, and the engine asks its caller to try again.
+  absl::Status EndTurnDespiteBackpressure() {
+    absl::Status status = engine->EndTurn();
+    for (int attempt = 0; absl::IsResourceExhausted(status) && attempt < 100; ++attempt) {
+      status = database_->Sync()();
+      if (status.ok()) status = engine->EndTurn();
+    }
+    return status;
+  }
   void Open() {
     auto database = DiskDatabase::Open({.folder = folder_, .cache_bytes = DiskOptions::kCacheBytesMin, .lasts = true});
     ASSERT_TRUE(database.ok()) << database.status();

@@ -21,7 +21,11 @@ bool IsMetadata(std::string_view name) {
   return name.starts_with("MANIFEST-") || name.ends_with(".dbtmp") || name.ends_with(".log");
 }
 
-IOStatus Aborted() { return IOStatus::IOError("the database is closing"); }
+// For any other error of a flush, RocksDB 7.8 rolls back all column families, and fails an assertion if one of them had
+// nothing to flush.
+IOStatus Aborted() {
+  return rocksdb::status_to_io_status(rocksdb::Status::ShutdownInProgress("the database is closing"));
+}
 
 }  // namespace
 

@@ -85,7 +85,9 @@ StateFiles::Poll StateFiles::Defragment() {
 }
 
 void StateFiles::BeginSync() {
-  if (options_.memory != nullptr) return;
+  // Requests must not pile up behind a slow flush: RocksDB 7.8 fails an assertion if one of them then meets an I/O
+  // error.
+  if (options_.memory != nullptr || SumOf(rocksdb::DB::Properties::kNumImmutableMemTable) != 0) return;
   rocksdb::FlushOptions options;
   options.wait = false;
   options.allow_write_stall = true;
