@@ -1,10 +1,11 @@
 #include "server/http/http2_session.h"
 
-#include <malloc.h>
 #include <nghttp2/nghttp2.h>
 
 #include <array>
+#include <cstddef>
 #include <cstdlib>
+#include <cstring>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -52,21 +53,29 @@ struct Http2Session::Callbacks {
   static Http2Session& Of(void* user) { return *static_cast<Http2Session*>(user); }
 
   // nghttp2 allocates through these functions, so that its streams, queued frames and partial headers are charged.
-  static void* Counted(void* block, void* user) {
-    Of(user).library_bytes_ += malloc_usable_size(block);
-    return block;
+  // Each block records its own size, because the allocator's rounding would make the budget differ between runs.
+  struct alignas(std::max_align_t) BlockHeader {
+    size_t bytes;
+  };
+  static BlockHeader* HeaderOf(void* block) {
+    return block == nullptr ? nullptr : static_cast<BlockHeader*>(block) - 1;
   }
-  static void* Allocate(size_t size, void* user) { return Counted(std::malloc(size), user); }
-  static void* AllocateZeroed(size_t count, size_t size, void* user) { return Counted(std::calloc(count, size), user); }
   static void* Reallocate(void* block, size_t size, void* user) {
-    const size_t before = malloc_usable_size(block);
-    void* const moved = std::realloc(block, size);
-    if (moved != nullptr || size == 0) Of(user).library_bytes_ -= before;
-    return Counted(moved, user);
+    const size_t before = block == nullptr ? 0 : HeaderOf(block)->bytes;
+    auto* const header = static_cast<BlockHeader*>(std::realloc(HeaderOf(block), sizeof(BlockHeader) + size));
+    if (header == nullptr) return nullptr;
+    header->bytes = sizeof(BlockHeader) + size;
+    Of(user).library_bytes_ += header->bytes - before;
+    return header + 1;
+  }
+  static void* Allocate(size_t size, void* user) { return Reallocate(nullptr, size, user); }
+  static void* AllocateZeroed(size_t count, size_t size, void* user) {
+    void* const block = Allocate(count * size, user);
+    return block == nullptr ? nullptr : std::memset(block, 0, count * size);
   }
   static void Free(void* block, void* user) {
-    Of(user).library_bytes_ -= malloc_usable_size(block);
-    std::free(block);
+    if (block != nullptr) Of(user).library_bytes_ -= HeaderOf(block)->bytes;
+    std::free(HeaderOf(block));
   }
 
   static int OnBeginHeaders(nghttp2_session* session, const nghttp2_frame* frame, void* user) {
