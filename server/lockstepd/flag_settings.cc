@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "kvsm/disk/disk_options.h"
 #include "runtime/codec/frame.h"
+#include "server/lockstepd/log_file.h"
 #include "server/member/posix/memory_limit.h"
 
 namespace lockstep::runtime {

@@ -13,7 +13,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "server/lockstepd/flag_settings.h"
-#include "server/telemetry/log_file.h"
+#include "server/lockstepd/log_file.h"
 #include "server/telemetry/log_lines.h"
 
 namespace lockstep::runtime {

@@ -24,12 +24,12 @@
 #include "runtime/posix/open_files.h"
 #include "runtime/version.h"
 #include "server/lockstepd/flag_settings.h"
+#include "server/lockstepd/log_file.h"
 #include "server/lockstepd/restore_flags.h"
 #include "server/member/member_server.h"
 #include "server/member/posix/backup_path.h"
 #include "server/member/posix/posix_environment.h"
 #include "server/member/restore.h"
-#include "server/telemetry/log_file.h"
 
 // The allocator's, where it is linked (BUILD.bazel): gives back to the system what is free.
 extern "C" void MallocExtension_ReleaseFreeMemory() __attribute__((weak));

@@ -11,7 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "kvsm/cluster_version.h"
-#include "server/telemetry/log_file.h"
+#include "server/telemetry/log_rotation.h"
 
 namespace lockstep::runtime {
 

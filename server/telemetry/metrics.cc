@@ -1,34 +1,11 @@
 #include "server/telemetry/metrics.h"
 
-#include <dirent.h>
-#include <sys/resource.h>
-#include <unistd.h>
-
-#include <ctime>
-#include <fstream>
-
 #include "absl/strings/str_cat.h"
 
 namespace lockstep::runtime {
 namespace {
 
-// Static initialization runs before main, so this is the time at which the process started.
-const std::time_t kStartTime = std::time(nullptr);
-
 absl::string_view View(std::string_view text) { return {text.data(), text.size()}; }
-
-double Seconds(const timeval& time) {
-  return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_usec) / 1e6;
-}
-
-int CountOpenFiles() {
-  DIR* folder = opendir("/proc/self/fd");
-  if (folder == nullptr) return 0;
-  int count = 0;
-  while (readdir(folder) != nullptr) ++count;
-  closedir(folder);
-  return count - 3;  // Itself and its parent are listed, and what lists them is open.
-}
 
 }  // namespace
 
@@ -65,25 +42,6 @@ void MetricsText::Value(const Durations& durations, const Labels& labels) {
   }
   Line("_sum", static_cast<double>(durations.total_micros()) / 1e6, labels);
   Line("_count", static_cast<double>(sum), labels);
-}
-
-void MetricsText::AddProcess() {
-  rusage usage{};
-  getrusage(RUSAGE_SELF, &usage);
-  uint64_t pages = 0;
-  uint64_t resident = 0;
-  std::ifstream("/proc/self/statm") >> pages >> resident;
-  const auto page_bytes = static_cast<double>(sysconf(_SC_PAGESIZE));
-  rlimit files{};
-  getrlimit(RLIMIT_NOFILE, &files);
-  Counter("process_cpu_seconds_total", "Time that this process has run, in seconds.",
-          Seconds(usage.ru_utime) + Seconds(usage.ru_stime));
-  Gauge("process_start_time_seconds", "When this process started, in seconds since the Unix epoch.",
-        static_cast<double>(kStartTime));
-  Gauge("process_resident_memory_bytes", "Memory in use.", static_cast<double>(resident) * page_bytes);
-  Gauge("process_virtual_memory_bytes", "Memory that is mapped.", static_cast<double>(pages) * page_bytes);
-  Gauge("process_open_fds", "Open files and connections.", CountOpenFiles());
-  Gauge("process_max_fds", "How many there may be.", static_cast<double>(files.rlim_cur));
 }
 
 }  // namespace lockstep::runtime

@@ -4,19 +4,24 @@
 #include <sys/file.h>
 
 #include <cerrno>
+#include <chrono>
+#include <cstdlib>
 #include <filesystem>
+#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "kvsm/disk/database.h"
 #include "server/etcd/files/etcd_state.h"
 #include "server/etcd/restore/staging.h"
 #include "server/member/etcd_advice.h"
-#include "server/member/posix/etcd_replay.h"
+#include "server/member/etcd_replay.h"
 
 namespace lockstep::runtime {
 namespace {
 
 constexpr size_t kPieceBytes = 1 << 20;
+constexpr uint64_t kScratchCacheBytes = 64 << 20;
 
 // Copies a pipe to an unlinked temporary file, because a backup is read more than once.
 absl::StatusOr<BboltInput> Spool(const Descriptor& pipe, const std::string& path, const RestoreContext& context) {
@@ -47,6 +52,19 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenFile(const std::string& path
   return ReadBackup(path, *std::move(input), skip_hash_check, context);
 }
 
+// RestoreBackup removes this database after it has read the source.
+absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> OpenScratchEngine(const RestoreContext& context) {
+  kvsm::DiskOptions options;
+  options.folder = context.files.PlaceOf(absl::StrCat(kRestoreDirectory, "/keys"));
+  options.cache_bytes = kScratchCacheBytes;
+  options.lasts = false;
+  options.failed = [&log = context.log](const absl::Status& why) {
+    log.Error("the restore failed: run it again", {{"why", std::string(why.message())}});
+    std::_Exit(2);
+  };
+  return kvsm::DiskDatabase::Open(options);
+}
+
 absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenEtcdDirectory(const std::string& directory,
                                                                   const RestoreContext& context) {
   const std::string path = EtcdDatabasePath(directory);
@@ -61,8 +79,18 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenEtcdDirectory(const std::str
   if (!input.ok()) return input.status();
   const auto database = ReadEtcdDatabase(path, *std::move(input), context);
   if (!database.ok()) return database.status();
-  return ReplayEtcdWal(**database, directory + "/member/wal",
-                       context.files.PlaceOf(absl::StrCat(kRestoreDirectory, "/keys")), context.log);
+  auto scratch = OpenScratchEngine(context);
+  if (!scratch.ok()) return scratch.status();
+  EtcdReplay replay{.wal_directory = directory + "/member/wal",
+                    .read_file = [](const std::string& file) { return ReadWhole(SystemCalls::Kernel(), file); },
+                    .scratch = *std::move(scratch),
+                    .back_off = [] { std::this_thread::sleep_for(std::chrono::milliseconds(100)); }};
+  // ReplayEtcdWal reports a directory that cannot be listed as a missing WAL.
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator(replay.wal_directory, error)) {
+    replay.file_names.push_back(entry.path().filename());
+  }
+  return ReplayEtcdWal(**database, replay, context.log);
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "server/telemetry/log_file.h"
+#include "server/lockstepd/log_file.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>

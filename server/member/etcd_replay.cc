@@ -1,16 +1,10 @@
-#include "server/member/posix/etcd_replay.h"
+#include "server/member/etcd_replay.h"
 
 #include <algorithm>
-#include <chrono>
-#include <cstdlib>
-#include <filesystem>
-#include <thread>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "kvsm/disk/database.h"
-#include "runtime/posix/file_calls.h"
 #include "server/etcd/files/etcd_entry.h"
 #include "server/etcd/files/etcd_log.h"
 #include "server/etcd/service/kv_machine.h"
@@ -20,20 +14,15 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr int kBcryptCost = 10;
-constexpr uint64_t kScratchCacheBytes = 64 << 20;
 constexpr int kWriteAttempts = 600;
-constexpr std::chrono::milliseconds kWritePause(100);
 
 // Returns the names of the WAL files that may have entries after `index`, in order.
-absl::StatusOr<std::vector<std::string>> WalFiles(const std::string& directory, uint64_t index) {
-  std::vector<std::string> names;
-  std::error_code error;
-  for (const auto& file : std::filesystem::directory_iterator(directory, error)) {
-    if (EtcdLog::FirstIndexOf(file.path().filename().string()).has_value()) names.push_back(file.path().filename());
-  }
-  if (error || names.empty()) {
+absl::StatusOr<std::vector<std::string>> WalFiles(const EtcdReplay& replay, uint64_t index) {
+  std::vector<std::string> names = replay.file_names;
+  std::erase_if(names, [](const std::string& name) { return !EtcdLog::FirstIndexOf(name).has_value(); });
+  if (names.empty()) {
     return absl::FailedPreconditionError(absl::StrCat(
-        directory,
+        replay.wal_directory,
         ": the member's log is not there, and the database may lack its last entries. If etcd had --wal-dir, put "
         "that folder here"));
   }
@@ -45,13 +34,13 @@ absl::StatusOr<std::vector<std::string>> WalFiles(const std::string& directory, 
   return names;
 }
 
-absl::StatusOr<EtcdLog> ReadWal(const std::string& directory, uint64_t after) {
-  const auto names = WalFiles(directory, after);
+absl::StatusOr<EtcdLog> ReadWal(const EtcdReplay& replay, uint64_t after) {
+  const auto names = WalFiles(replay, after);
   if (!names.ok()) return names.status();
   EtcdLog wal(after);
   for (const std::string& name : *names) {
-    const std::string path = absl::StrCat(directory, "/", name);
-    const auto content = ReadWhole(SystemCalls::Kernel(), path);
+    const std::string path = absl::StrCat(replay.wal_directory, "/", name);
+    const auto content = replay.read_file(path);
     if (!content.ok()) return content.status();
     if (absl::Status status = wal.Take(path, *content, name == names->back()); !status.ok()) return status;
   }
@@ -67,10 +56,10 @@ std::string HashLoggedPassword(const proto::EtcdEntry& entry, const std::string&
 }
 
 // Writes the pending changes of `machine`, and waits while the engine applies backpressure.
-absl::Status Flush(kvsm::Machine& machine) {
+absl::Status Flush(const EtcdReplay& replay, kvsm::Machine& machine) {
   absl::Status status = machine.EndTurn();
   for (int attempt = 1; absl::IsResourceExhausted(status) && attempt < kWriteAttempts; ++attempt) {
-    std::this_thread::sleep_for(kWritePause);
+    replay.back_off();
     status = machine.EndTurn();
   }
   return status;
@@ -78,31 +67,20 @@ absl::Status Flush(kvsm::Machine& machine) {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<SnapshotSource>> ReplayEtcdWal(EtcdState& database, const std::string& wal_directory,
-                                                              const std::string& scratch_directory,
+absl::StatusOr<std::unique_ptr<SnapshotSource>> ReplayEtcdWal(EtcdState& database, const EtcdReplay& replay,
                                                               const LogLines& log) {
-  const auto wal = ReadWal(wal_directory, database.log_index());
+  const auto wal = ReadWal(replay, database.log_index());
   if (!wal.ok()) return wal.status();
 
-  kvsm::DiskOptions options;
-  options.folder = scratch_directory;
-  options.cache_bytes = kScratchCacheBytes;
-  options.lasts = false;
-  options.failed = [&log](const absl::Status& why) {
-    log.Error("the restore failed: run it again", {{"why", std::string(why.message())}});
-    std::_Exit(2);
-  };
-  auto storage = kvsm::DiskDatabase::Open(options);
-  if (!storage.ok()) return storage.status();
-  KvMachine machine(*std::move(storage));
+  KvMachine machine(replay.scratch);
   if (absl::Status status = machine.Restore(database); !status.ok()) return status;
   machine.OnRestored();
   kvsm::Machine& state = *machine.state();
-  if (absl::Status status = Flush(state); !status.ok()) return status;
+  if (absl::Status status = Flush(replay, state); !status.ok()) return status;
   for (const proto::EtcdEntry& entry : wal->entries()) {
     ApplyEtcdEntry(
         entry, [&entry](const std::string& password) { return HashLoggedPassword(entry, password); }, state);
-    if (absl::Status status = Flush(state); !status.ok()) return status;
+    if (absl::Status status = Flush(replay, state); !status.ok()) return status;
   }
 
   const uint64_t last_index = database.log_index() + wal->entries().size();

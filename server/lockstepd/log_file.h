@@ -1,8 +1,8 @@
 // LogFile: a file of log lines that is begun anew once it is full.
 //
 // The full one keeps its folder and gets the time into its name: member.log becomes member-2026-12-21T03-04-05.678.log.
-#ifndef LOCKSTEP_SERVER_TELEMETRY_LOG_FILE_H_
-#define LOCKSTEP_SERVER_TELEMETRY_LOG_FILE_H_
+#ifndef LOCKSTEP_SERVER_LOCKSTEPD_LOG_FILE_H_
+#define LOCKSTEP_SERVER_LOCKSTEPD_LOG_FILE_H_
 
 #include <cstdint>
 #include <functional>
@@ -13,15 +13,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "server/telemetry/log_rotation.h"
 
 namespace lockstep::runtime {
-
-struct LogRotation {
-  uint64_t bytes_max = 0;   // Of one file.
-  int64_t days_max = 0;     // Older files are removed; 0: none for their age.
-  size_t files_max = 0;     // Beside the current one; 0: any number.
-  bool local_time = false;  // In the names.
-};
 
 // From --log-rotation-config-json. Errors: InvalidArgument.
 absl::StatusOr<LogRotation> ParseLogRotation(const std::string& json);
@@ -60,4 +54,4 @@ absl::StatusOr<LogOutput> OpenLogOutputs(const std::vector<std::string>& outputs
 
 }  // namespace lockstep::runtime
 
-#endif  // LOCKSTEP_SERVER_TELEMETRY_LOG_FILE_H_
+#endif  // LOCKSTEP_SERVER_LOCKSTEPD_LOG_FILE_H_

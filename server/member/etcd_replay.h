@@ -1,0 +1,35 @@
+// Applies the tail of an etcd member's WAL to the state in its database.
+#ifndef LOCKSTEP_SERVER_MEMBER_ETCD_REPLAY_H_
+#define LOCKSTEP_SERVER_MEMBER_ETCD_REPLAY_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "kvsm/storage.h"
+#include "runtime/snapshot_store.h"
+#include "server/etcd/files/etcd_state.h"
+#include "server/telemetry/log_lines.h"
+
+namespace lockstep::runtime {
+
+struct EtcdReplay {
+  std::string wal_directory;
+  std::vector<std::string> file_names;  // These are all names in that directory, in any order.
+  std::function<absl::StatusOr<std::string>(const std::string& path)> read_file;
+  // The state is built here. Null selects the memory engine.
+  std::shared_ptr<kvsm::Storage> scratch;
+  // It waits for about 100 ms, and is called while `scratch` applies backpressure.
+  std::function<void()> back_off;
+};
+
+// Loads `database`, applies the later entries of the WAL, and returns the image of the result. Equal inputs yield equal
+// images. Errors: FailedPrecondition if there is no WAL; DataLoss with the place; those of the files.
+absl::StatusOr<std::unique_ptr<SnapshotSource>> ReplayEtcdWal(EtcdState& database, const EtcdReplay& replay,
+                                                              const LogLines& log);
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_MEMBER_ETCD_REPLAY_H_
