@@ -121,7 +121,18 @@ void Simulation::ScheduleProgressCheck() {
   world_.After(world_.scenario.election_timeout_micros, event);
 }
 
+void Simulation::UpgradeOutdatedServers() {
+  for (Server& node : servers_) {
+    if (world_.failed() || !Has(healthy_, node.id().number) || !node.up() || !node.is_outdated()) continue;
+    world_.Inject(Fault::kVersionChange, FaultPhase::kOnce, node.id());
+    node.Crash();
+    node.Start();
+  }
+}
+
 void Simulation::CheckProgress() {
+  UpgradeOutdatedServers();
+  if (world_.failed()) return;
   const std::optional<int64_t> recovered_at = clients_.first_write_at();
   if (phase_ == Phase::kRecover && recovered_at.has_value() && *recovered_at <= deadline_) {
     phase_ = Phase::kSettle;

@@ -60,6 +60,8 @@ class Server {
   virtual Index applied() const = 0;
   virtual uint64_t machine_hash() const = 0;
   virtual size_t open_requests() const = 0;
+  // Returns true if the server runs a release that lacks the cluster's version, so that its peers refuse it.
+  virtual bool is_outdated() const { return false; }
 
   // ---- What happens to it ----
   // An event that names this server. One that is not of this life is dropped, one that comes during a pause waits.

@@ -39,6 +39,8 @@ class Simulation {
   void HealIfElectionIsBlocked();
   // Leaves a server that the cluster must do without in some broken condition.
   LinkSet Break(Server& node, ServerSet healthy);
+  // Restarts each healthy server whose release the cluster has left behind with the current one, as its operator must.
+  void UpgradeOutdatedServers();
   void CheckProgress();
   void ScheduleProgressCheck();
   // What is not yet as it must be in the end; empty if nothing is.

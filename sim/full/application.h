@@ -59,6 +59,8 @@ class Replica {
   virtual uint64_t Hash();
   // Returns the application version that the node announces to its peers, or 0 for none.
   virtual uint32_t version() const { return 0; }
+  // Returns true if the cluster has moved to a higher version. The node's next process must support that version.
+  virtual bool is_outdated() const { return false; }
 
   // The node's driver and connections, which last until Detach.
   virtual void Attach(runtime::Driver& /*driver*/, runtime::Peers& /*peers*/) {}

@@ -72,6 +72,7 @@ class StackNode final : public Server, private runtime::NodeObserver {
   const Log& durable_log() const override;
   Index applied() const override { return state().applied_index; }
   uint64_t machine_hash() const override;
+  bool is_outdated() const override { return replica_ != nullptr && replica_->is_outdated(); }
   size_t open_requests() const override;
 
   void Handle(const QueuedEvent& event) override;

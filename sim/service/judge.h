@@ -93,6 +93,8 @@ class Judge {
   void OnUnawaited(NodeId node, const runtime::Command& command, std::string_view reply);
 
   const Ledger& ledger() const { return ledger_; }
+  // Returns the cluster version after the last command that any node has applied, or 0 if no command has set it.
+  uint32_t cluster_version() const { return cluster_version_; }
   void Reached(ServiceGoal goal) { ++world_.counters.service[static_cast<size_t>(goal)]; }
   // `own`: no other request has these bytes, so that the command is recognised in the log.
   Asked Ask(uint32_t server, std::string request, bool own = false);
@@ -204,6 +206,7 @@ class Judge {
   };
   std::map<int64_t, Promised> promises_;
   std::map<int64_t, Term> kept_in_;
+  uint32_t cluster_version_ = 0;
   std::map<std::string, std::vector<Held>> held_;  // By line.
 };
 

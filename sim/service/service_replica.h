@@ -53,6 +53,7 @@ class ServiceReplica final : public Replica,
   uint64_t Executed(const runtime::Command& command, std::string_view reply) override;
   uint64_t Hash() override;
   uint32_t version() const override { return version_; }
+  bool is_outdated() const override { return version_ < judge_.cluster_version(); }
   void Attach(runtime::Driver& driver, runtime::Peers& peers) override;
   void Detach() override;
   void OnRoleChanged() override { services_.OnRoleChanged(); }
