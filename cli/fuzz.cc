@@ -249,8 +249,7 @@ int RunFuzz(const Program& program, int argc, char** argv) {
         ->check(CLI::IsMember({"full", "service", "member", "core"}));
     app.add_flag(
         "--disk-engine", arguments.disk_engine,
-        "With --stack=service: half of the servers keep their keys in the engine on disk, and each changes its "
-        "engine when it starts again");
+        "With --stack=service: some servers use the disk engine in every run (without it, in a third of the runs)");
   }
   app.add_flag("--list-faults", arguments.list_faults, "Print the faults and what they do");
   app.add_option("--start-seed", arguments.start_seed, "The first seed (without it, drawn anew each time and printed)");

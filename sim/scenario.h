@@ -29,8 +29,8 @@ struct Scenario {
   // lease reads, so no campaign sets it.
   bool suspends_lease_holders = false;
 
-  // With services: every other life of a server keeps its keys in the engine on disk, if the program has one
-  // (disk_runner.h); one that has none keeps all in memory, with the same answers.
+  // If true, the servers that `durable_every` selects keep their state in RocksDB on their simulated disks. A program
+  // that does not link RocksDB (disk_runner.h) does without.
   bool disk_engine = false;
 
   // The cluster: servers 1..servers exist; the first `founders` form the first configuration, the last

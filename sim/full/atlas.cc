@@ -97,8 +97,8 @@ void Atlas::LoseFiles(StackNode& node) {
   // What is in doubt there stays: what it cannot do without must be certain.
   node.disk().Crash([] { return true; });
   const Log& log = node.durable_log();
-  // Without a term there is nothing yet that it could have promised.
-  if (node.state().id != node.id() || node.state().current_term == 0) {
+  // Without a term on its disk there is nothing yet that it could have promised.
+  if (StoredTerm(node.disk(), node.identity()) == 0) {
     return RestartLater(node);
   }
   std::string gone = "log/";

@@ -49,6 +49,15 @@ std::vector<std::string> NeededSegments(const runtime::MemoryDisk& disk, const r
   return paths;
 }
 
+Term StoredTerm(const runtime::MemoryDisk& disk, const runtime::LogIdentity& identity) {
+  runtime::MemoryDisk copy = disk;
+  runtime::MemoryClock clock;
+  runtime::DiskFaults none;
+  runtime::MemoryFiles files(copy, clock, none);
+  const auto replayed = runtime::ReplayLog(files, "log", identity);
+  return replayed.ok() ? replayed->index.term() : 0;
+}
+
 std::vector<Cut> CutsBesideVote(const runtime::MemoryDisk& disk, const runtime::LogIdentity& identity) {
   runtime::MemoryDisk copy = disk.Durable();
   runtime::MemoryClock clock;

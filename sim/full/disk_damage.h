@@ -23,6 +23,9 @@ bool ShowsDamage(const runtime::MemoryDisk& disk, const runtime::LogIdentity& id
 // and later ones follow them. As a process would read it.
 std::vector<std::string> NeededSegments(const runtime::MemoryDisk& disk, const runtime::LogIdentity& identity);
 
+// Returns the term in the log on `disk`, or 0 if there is no readable log.
+Term StoredTerm(const runtime::MemoryDisk& disk, const runtime::LogIdentity& identity);
+
 // A place in a file.
 struct Cut {
   std::string path;

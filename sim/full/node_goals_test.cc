@@ -1,6 +1,7 @@
 // Tests that runs of whole nodes reach the code around the driver, and that the checks of that code can fail.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <string>
 
 #include "sim/choices.h"
@@ -9,6 +10,7 @@
 #include "sim/full/removal_check.h"
 #include "sim/run.h"
 #include "sim/scenario.h"
+#include "sim/swarm.h"
 
 namespace lockstep::sim {
 namespace {
@@ -39,6 +41,12 @@ TEST(NodeGoalsTest, RunsWithMembersAndSharedCallersReachEveryGoal) {
     all.Add(result.counters);
   }
   ASSERT_EQ(all.service.size(), kNodeGoalNames.size());
+  // The remaining goals need late founders and lagging learners, which a campaign's own scenarios have.
+  for (uint64_t seed = 1; seed <= 600 && std::ranges::count(all.service, 0u) != 0; ++seed) {
+    const RunResult result = RunOf(DrawScenario(seed, {.stack = Stack::kFull}));
+    EXPECT_FALSE(result.violation.has_value()) << "seed " << seed << ": " << result.violation->evidence;
+    all.Add(result.counters);
+  }
   for (size_t i = 0; i < kNodeGoalNames.size(); ++i) EXPECT_GT(all.service[i], 0u) << kNodeGoalNames[i];
 }
 

@@ -179,7 +179,7 @@ std::optional<Difference> Member::Step() {
   }
   const auto check = static_cast<uint8_t>(inputs.checks()[static_cast<size_t>(at_++)]);
   if (traces::StepCheck(state_, effects_) != check) {
-    return Differ(step_, step_, absl::StrCat(ToString(taken_.input.event), " led to something else then"));
+    return Differ(step_, step_, absl::StrCat(lockstep::ToString(taken_.input.event), " led to something else then"));
   }
   if (at_ < inputs.inputs_size() || (inputs.digest_high() == 0 && inputs.digest_low() == 0)) return std::nullopt;
   if (traces::StateDigest(state_) == Fingerprint{inputs.digest_high(), inputs.digest_low()}) return std::nullopt;

@@ -2,12 +2,11 @@
 
 #include <google/protobuf/util/json_util.h>
 
-#include <optional>
-
+#include "absl/strings/str_cat.h"
 #include "core/check.h"
 #include "kvsm/api/auth.pb.h"
 #include "server/http/http2_client.h"
-#include "sim/member/json_call.h"
+#include "sim/member/rpc_response.h"
 
 namespace lockstep::sim::member {
 namespace {
@@ -18,6 +17,21 @@ using runtime::RpcStatus;
 constexpr Method kAuthenticate{"/etcdserverpb.Auth/Authenticate", "/v3/auth/authenticate"};
 constexpr int64_t kStreamTimeoutMicros = 2'000'000;
 
+bool IsInternal(RpcCode code) {
+  return code == RpcCode::kInternal || code == RpcCode::kUnknown || code == RpcCode::kDataLoss ||
+         code == RpcCode::kUnimplemented;
+}
+
+// Browsers cannot set Authorization on a WebSocket, so it has two more places for a token.
+void AddToken(const std::string& token, Choices& choices, HttpCall& call) {
+  if (token.empty()) return;
+  const uint64_t place = choices.Below(call.protocol == Protocol::kWebSocket ? 4 : 2);
+  if (place == 0) call.headers["authorization"] = token;
+  if (place == 1) call.headers["token"] = token;
+  if (place == 2) call.headers["cookie"] = "theme=dark; token=" + token;
+  if (place == 3) call.headers["sec-websocket-protocol"] = "Bearer, " + token;
+}
+
 }  // namespace
 
 bool Is(const RpcStatus& status, kvsm::Error error) { return status.text == kvsm::InfoOf(error).text; }
@@ -26,7 +40,7 @@ bool HadNoEffect(const RpcStatus& status) {
   // The last text is MemoryNetwork's for a refused connection.
   return status.code == RpcCode::kInvalidArgument || status.code == RpcCode::kPermissionDenied ||
          status.code == RpcCode::kUnauthenticated || Is(status, kvsm::Error::kNotSupportedForLearner) ||
-         status.text.ends_with("nobody answers there");
+         Is(status, kvsm::Error::kDiskFull) || status.text.ends_with("nobody answers there");
 }
 
 struct Api::Channel {
@@ -36,17 +50,11 @@ struct Api::Channel {
   runtime::Http2Client client;
 };
 
-struct Api::OpenCall {
-  OpenCall(uint64_t number, runtime::Scheduler& scheduler) : id(number), timer(scheduler) {}
+struct Api::OpenFetch {
+  explicit OpenFetch(runtime::Scheduler& scheduler) : timer(scheduler) {}
 
-  const uint64_t id;
-  const Host* host = nullptr;
-  uint64_t generation = 0;
-  std::string address;
-  std::string user;
-  std::function<void(const RpcStatus&)> done;
-  std::shared_ptr<Channel> channel;
-  std::optional<JsonCall> json;
+  std::unique_ptr<HttpExchange> exchange;
+  std::function<void(const HttpResult&)> done;
   runtime::Timer timer;
 };
 
@@ -55,62 +63,110 @@ Api::Api(Context& context)
 
 Api::~Api() = default;
 
-void Api::Start(const Host& host, const std::string& user, const Method& method,
-                const google::protobuf::Message& request, AddResponse add_response,
-                std::function<void(const RpcStatus&)> done) {
-  const uint64_t id = next_call_++;
-  OpenCall& call = *(calls_[id] = std::make_unique<OpenCall>(id, context_.tasks));
-  call.host = &host;
-  call.generation = host.generation();
-  call.address = ClientAddress(host.number(), *host.cluster());
-  call.user = user;
-  call.done = std::move(done);
-  const auto known = tokens_.find({host.cluster()->number, user});
-  const std::string token = known == tokens_.end() ? "" : known->second;
-  const bool streams = method.kind != Method::Kind::kUnary;
-  const int64_t timeout = streams ? kStreamTimeoutMicros : context_.world.scenario.request_timeout_micros;
-
-  if (!streams && context_.world.choices.Below(4) != 3) {
-    std::shared_ptr<Channel>& channel = channels_[{call.address, user}];
-    if (channel == nullptr) channel = std::make_shared<Channel>(context_, network_, call.address);
-    call.channel = channel;
-    channel->client.SetToken(token);
-    channel->client.Call(method.grpc_name, request.SerializeAsString(), timeout,
-                         [this, id, add_response](const RpcStatus& status, const std::string& message) {
-                           if (status.ok()) {
-                             LOCKSTEP_CHECK(add_response().ParseFromString(message));
-                             context_.Reach(Goal::kGrpcResponse);
-                           }
-                           Finish(id, status);
-                         });
-    return;
-  }
-
-  JsonCall::Request json{.address = call.address, .path = method.json_path, .token = token, .streams = streams};
-  json.ends_at_first = method.kind == Method::Kind::kFirstOfStream;
-  LOCKSTEP_CHECK(google::protobuf::util::MessageToJsonString(request, &json.body).ok());
-  call.timer.Set(timeout, [this, id] { Finish(id, {RpcCode::kDeadlineExceeded, "timeout"}); });
-  call.json.emplace(network_, std::move(json),
-                    [this, &call, add_response](const RpcStatus& status, const std::vector<std::string>& messages) {
-                      for (const std::string& message : messages) {
-                        LOCKSTEP_CHECK(google::protobuf::util::JsonStringToMessage(message, &add_response()).ok());
-                        context_.Reach(Goal::kJsonResponse);
-                      }
-                      call.timer.Set(0, [this, id = call.id, status] { Finish(id, status); });
-                    });
+std::string Api::token(const ClusterRecord& cluster, const std::string& user) const {
+  const auto known = tokens_.find({cluster.number, user});
+  return known == tokens_.end() ? "" : known->second;
 }
 
-void Api::Finish(uint64_t id, const RpcStatus& status) {
-  const std::unique_ptr<OpenCall> call = std::move(calls_.extract(id).mapped());
-  // The connection may be half open, so later calls make another.
-  const auto channel = channels_.find({call->address, call->user});
-  if (status.code == RpcCode::kDeadlineExceeded && channel != channels_.end() && channel->second == call->channel) {
-    channels_.erase(channel);
+void Api::Fetch(HttpCall call, int64_t timeout_micros, std::function<void(const HttpResult&)> done,
+                std::function<bool(const HttpResult&)> is_enough) {
+  const uint64_t id = next_id_++;
+  OpenFetch& fetch = *(fetches_[id] = std::make_unique<OpenFetch>(context_.tasks));
+  fetch.done = std::move(done);
+  const auto finish = [this, id, target = call.target] {
+    const std::unique_ptr<OpenFetch> ended = std::move(fetches_.extract(id).mapped());
+    const HttpResult& result = ended->exchange->result();
+    if (result.is_malformed) context_.world.Fail("WellFormedResponses", kNoNode, target + ": " + result.error);
+    ended->done(result);
+  };
+  fetch.timer.Set(timeout_micros, finish);
+  fetch.exchange = HttpExchange::Start(network_, context_.world.choices, std::move(call),
+                                       [&fetch, finish, is_enough = std::move(is_enough)](const HttpResult& result) {
+                                         if (result.has_ended() || (is_enough != nullptr && is_enough(result))) {
+                                           fetch.timer.Set(0, finish);
+                                         }
+                                       });
+}
+
+void Api::Start(const Host& host, const std::string& user, const Method& method,
+                const google::protobuf::Message& request, AddResponse add_response, Finish done) {
+  Finish finish = [this, &host, user, name = method.grpc_name, generation = host.generation(),
+                   done = std::move(done)](const RpcStatus& status) {
+    if (IsInternal(status.code)) {
+      context_.world.Fail("WellFormedResponses", {host.number(), 0}, absl::StrCat(name, " fails with: ", status.text));
+    }
+    const bool needs_login = Is(status, kvsm::Error::kUserEmpty) || Is(status, kvsm::Error::kInvalidAuthToken) ||
+                             Is(status, kvsm::Error::kAuthOldRevision);
+    if (needs_login && !user.empty() && host.generation() == generation) LogIn(host, user);
+    done(status);
+  };
+  if (method.kind == Method::Kind::kUnary && context_.world.choices.Below(4) != 3) {
+    return CallOnChannel(host, user, method, request, std::move(add_response), std::move(finish));
   }
-  const bool needs_login = Is(status, kvsm::Error::kUserEmpty) || Is(status, kvsm::Error::kInvalidAuthToken);
-  if (needs_login && !call->user.empty() && call->host->generation() == call->generation)
-    LogIn(*call->host, call->user);
-  call->done(status);
+  CallOnOwnConnection(host, user, method, request, std::move(add_response), std::move(finish));
+}
+
+void Api::CallOnChannel(const Host& host, const std::string& user, const Method& method,
+                        const google::protobuf::Message& request, AddResponse add_response, Finish finish) {
+  const std::pair<std::string, std::string> key(ClientAddress(host.number(), *host.cluster()), user);
+  std::shared_ptr<Channel>& channel = channels_[key];
+  if (channel == nullptr) channel = std::make_shared<Channel>(context_, network_, key.first);
+  const uint64_t id = next_id_++;
+  channel_calls_[id] = channel;
+  channel->client.SetToken(token(*host.cluster(), user));
+  channel->client.Call(method.grpc_name, request.SerializeAsString(), context_.world.scenario.request_timeout_micros,
+                       [this, id, key, add_response = std::move(add_response), finish = std::move(finish)](
+                           const RpcStatus& status, const std::string& message) {
+                         const std::shared_ptr<Channel> used = std::move(channel_calls_.extract(id).mapped());
+                         // The connection may be half open, so later calls make another.
+                         if (status.code == RpcCode::kDeadlineExceeded && channels_[key] == used) channels_.erase(key);
+                         if (status.ok()) {
+                           LOCKSTEP_CHECK(add_response().ParseFromString(message));
+                           context_.Reach(Goal::kGrpcResponse);
+                         }
+                         finish(status);
+                       });
+}
+
+void Api::CallOnOwnConnection(const Host& host, const std::string& user, const Method& method,
+                              const google::protobuf::Message& request, AddResponse add_response, Finish finish) {
+  Choices& choices = context_.world.choices;
+  const bool streams = method.kind != Method::Kind::kUnary;
+  const bool is_grpc = method.json_path == nullptr || choices.Below(4) == 3;
+  HttpCall call{.protocol = is_grpc ? Protocol::kHttp2 : static_cast<Protocol>(choices.Below(3)),
+                .address = ClientAddress(host.number(), *host.cluster()),
+                .target = is_grpc ? method.grpc_name : method.json_path};
+  AddToken(token(*host.cluster(), user), choices, call);
+  if (is_grpc) {
+    call.headers["content-type"] = "application/grpc";
+    call.keeps_sending = method.kind == Method::Kind::kOpenStream && choices.Below(2) != 0;
+    runtime::AppendGrpcMessage(request.SerializeAsString(), call.body);
+  } else {
+    google::protobuf::util::JsonPrintOptions options;
+    options.preserve_proto_field_names = choices.Below(2) != 0;
+    options.always_print_enums_as_ints = choices.Below(2) != 0;
+    LOCKSTEP_CHECK(google::protobuf::util::MessageToJsonString(request, &call.body, options).ok());
+  }
+
+  const auto decode = [is_grpc, streams](const HttpResult& result) {
+    return is_grpc ? DecodeGrpcResponse(result) : DecodeGatewayResponse(result, streams);
+  };
+  const bool ends_at_first = method.kind == Method::Kind::kFirstOfStream;
+  const Goal goal = is_grpc                                 ? Goal::kGrpcResponse
+                    : call.protocol == Protocol::kWebSocket ? Goal::kWebSocketResponse
+                                                            : Goal::kJsonResponse;
+  const auto done = [=, this](const HttpResult& result) {
+    const RpcResponse response = decode(result);
+    for (const std::string& message : response.messages) {
+      LOCKSTEP_CHECK(is_grpc ? add_response().ParseFromString(message)
+                             : google::protobuf::util::JsonStringToMessage(message, &add_response()).ok());
+      context_.Reach(goal);
+    }
+    if (ends_at_first && !response.messages.empty()) return finish({});
+    finish(response.status.value_or(RpcStatus{RpcCode::kDeadlineExceeded, "timeout"}));
+  };
+  Fetch(std::move(call), streams ? kStreamTimeoutMicros : context_.world.scenario.request_timeout_micros, done,
+        [=](const HttpResult& result) { return ends_at_first && !decode(result).messages.empty(); });
 }
 
 void Api::LogIn(const Host& host, const std::string& user) {

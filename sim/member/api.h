@@ -1,6 +1,7 @@
-// Api makes calls to the client ports of simulated members, as gRPC over HTTP/2 or as JSON over HTTP/1.1.
+// Api makes calls to the client ports of simulated members: as gRPC, or as JSON over HTTP/1.1, HTTP/2 or a WebSocket.
 //
-// All gRPC calls of a user to one address share a connection. A user logs in when a response asks for it.
+// Most unary calls of a user to one address share a gRPC connection. A user logs in when a response asks for it. The
+// run fails if a call ends with an internal error, or if its response is malformed.
 #ifndef LOCKSTEP_SIM_MEMBER_API_H_
 #define LOCKSTEP_SIM_MEMBER_API_H_
 
@@ -20,14 +21,20 @@
 #include "server/rpc/rpc.h"
 #include "sim/member/context.h"
 #include "sim/member/host.h"
+#include "sim/member/http_exchange.h"
 
 namespace lockstep::sim::member {
 
 struct Method {
-  enum class Kind : uint8_t { kUnary, kWholeStream, kFirstOfStream };
+  enum class Kind : uint8_t {
+    kUnary,
+    kWholeStream,    // The server ends the stream.
+    kFirstOfStream,  // The client ends it after the first message.
+    kOpenStream,     // It ends at the client's timeout.
+  };
 
-  const char* grpc_name;  // It is null for streams, which go through the gateway.
-  const char* json_path;
+  const char* grpc_name;
+  const char* json_path;  // It is null if the gateway does not have the method.
   Kind kind = Kind::kUnary;
 };
 
@@ -44,7 +51,8 @@ bool HadNoEffect(const runtime::RpcStatus& status);
 
 class Api {
  public:
-  // `responses` is empty unless the status is OK, and has one element for a unary method.
+  // If the status is OK, `responses` has one element for a unary method. A stream that has failed keeps those that had
+  // arrived.
   template <typename Response>
   using Done = std::function<void(const runtime::RpcStatus& status, const std::vector<Response>& responses)>;
 
@@ -61,19 +69,27 @@ class Api {
         [responses, done = std::move(done)](const runtime::RpcStatus& status) { done(status, *responses); });
   }
 
-  bool has_token(const ClusterRecord& cluster, const std::string& user) const {
-    return tokens_.contains({cluster.number, user});
-  }
+  // Sends a plain HTTP request. `done` runs once, in a task of its own, when the result has ended, when `is_enough`
+  // returns true for it, or at the timeout. `is_enough` may be null.
+  void Fetch(HttpCall call, int64_t timeout_micros, std::function<void(const HttpResult&)> done,
+             std::function<bool(const HttpResult&)> is_enough = nullptr);
+
+  // Returns an empty string if the user has not logged in.
+  std::string token(const ClusterRecord& cluster, const std::string& user) const;
 
  private:
-  struct OpenCall;
   struct Channel;
+  struct OpenFetch;
   using AddResponse = std::function<google::protobuf::Message&()>;
+  using Finish = std::function<void(const runtime::RpcStatus&)>;
   using Login = std::pair<uint32_t, std::string>;  // It consists of a cluster's number and a user.
 
   void Start(const Host& host, const std::string& user, const Method& method, const google::protobuf::Message& request,
-             AddResponse add_response, std::function<void(const runtime::RpcStatus&)> done);
-  void Finish(uint64_t id, const runtime::RpcStatus& status);
+             AddResponse add_response, Finish done);
+  void CallOnChannel(const Host& host, const std::string& user, const Method& method,
+                     const google::protobuf::Message& request, AddResponse add_response, Finish finish);
+  void CallOnOwnConnection(const Host& host, const std::string& user, const Method& method,
+                           const google::protobuf::Message& request, AddResponse add_response, Finish finish);
   void LogIn(const Host& host, const std::string& user);
 
   Context& context_;
@@ -81,8 +97,9 @@ class Api {
   std::map<Login, std::string> tokens_;
   std::set<Login> logging_in_;
   std::map<std::pair<std::string, std::string>, std::shared_ptr<Channel>> channels_;  // The key is address and user.
-  uint64_t next_call_ = 1;
-  std::map<uint64_t, std::unique_ptr<OpenCall>> calls_;
+  uint64_t next_id_ = 1;
+  std::map<uint64_t, std::shared_ptr<Channel>> channel_calls_;  // A channel lasts while it has a call.
+  std::map<uint64_t, std::unique_ptr<OpenFetch>> fetches_;
 };
 
 }  // namespace lockstep::sim::member

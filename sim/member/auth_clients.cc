@@ -13,14 +13,10 @@ namespace {
 using kvsm::Error;
 using runtime::RpcStatus;
 
-constexpr Method kUserAdd{"/etcdserverpb.Auth/UserAdd", "/v3/auth/user/add"};
-constexpr Method kRoleAdd{"/etcdserverpb.Auth/RoleAdd", "/v3/auth/role/add"};
-constexpr Method kUserGrantRole{"/etcdserverpb.Auth/UserGrantRole", "/v3/auth/user/grant"};
-constexpr Method kGrantPermission{"/etcdserverpb.Auth/RoleGrantPermission", "/v3/auth/role/grant"};
 constexpr Method kRevokePermission{"/etcdserverpb.Auth/RoleRevokePermission", "/v3/auth/role/revoke"};
 constexpr Method kAuthEnable{"/etcdserverpb.Auth/AuthEnable", "/v3/auth/enable"};
 constexpr Method kMemberList{"/etcdserverpb.Cluster/MemberList", "/v3/cluster/member/list"};
-constexpr Method kWatch{nullptr, "/v3/watch", Method::Kind::kFirstOfStream};
+constexpr Method kWatch{"/etcdserverpb.Watch/Watch", "/v3/watch", Method::Kind::kFirstOfStream};
 
 constexpr const char* kSecret = "secret";
 constexpr int64_t kProbeMicros = 150'000;

@@ -18,6 +18,11 @@
 
 namespace lockstep::sim::member {
 
+inline constexpr Method kUserAdd{"/etcdserverpb.Auth/UserAdd", "/v3/auth/user/add"};
+inline constexpr Method kRoleAdd{"/etcdserverpb.Auth/RoleAdd", "/v3/auth/role/add"};
+inline constexpr Method kUserGrantRole{"/etcdserverpb.Auth/UserGrantRole", "/v3/auth/user/grant"};
+inline constexpr Method kGrantPermission{"/etcdserverpb.Auth/RoleGrantPermission", "/v3/auth/role/grant"};
+
 class AuthClients {
  public:
   // The arguments outlive this object.

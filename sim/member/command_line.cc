@@ -16,6 +16,8 @@ std::string ClientAddress(uint32_t server, const ClusterRecord& cluster) {
   return absl::StrCat(StackWires::HostName(server), ":", 2000 + cluster.number);
 }
 
+std::string MetricsAddress(uint32_t server) { return StackWires::HostName(server) + ":2381"; }
+
 runtime::Settings SettingsOf(const Context& context, uint32_t server, const ClusterRecord& cluster,
                              const CommandLine& line) {
   const Scenario& scenario = context.world.scenario;
@@ -24,6 +26,7 @@ runtime::Settings SettingsOf(const Context& context, uint32_t server, const Clus
   settings.data_dir = kDataDirectory;
   settings.listen_clients = {{.address = ClientAddress(server, cluster)}};
   settings.client_urls = {runtime::FormatUrl(settings.listen_clients.front())};
+  settings.listen_metrics = {{.address = MetricsAddress(server)}};
   settings.listen_peers = {{.address = StackWires::Address(server)}};
   settings.peer_urls = {PeerUrl(server)};
   settings.names_peer_urls = true;
@@ -38,10 +41,22 @@ runtime::Settings SettingsOf(const Context& context, uint32_t server, const Clus
   settings.heartbeat_micros = scenario.heartbeat_micros;
   settings.election_timeout_micros = scenario.election_timeout_micros;
   settings.snapshot_entries = scenario.options.snapshot_interval_entries;
-  settings.recording_bytes = 0;
+  settings.recording_bytes = context.tuning.recording_bytes;
+  settings.records_answers = settings.recording_bytes != 0;
   settings.client_buffer_bytes_max = kClientBufferBytes;
+  settings.response_bytes_max = kClientBufferBytes / 2;
   settings.state_check_interval_micros = 1'500'000;
-  settings.compaction_revisions = 20;
+  settings.compaction_micros = context.tuning.compacts_by_time ? 1'000'000 : 0;
+  settings.compaction_revisions = context.tuning.compacts_by_time ? 0 : 20;
+  settings.keepalive_interval_micros = 1'000'000;
+  settings.keepalive_timeout_micros = 2'000'000;
+  if (context.tuning.jwt_method != nullptr) {
+    settings.auth_token = absl::StrCat("jwt,ttl=3s,sign-method=", context.tuning.jwt_method, ",priv-key=", kJwtKeyPath);
+  }
+  if (context.tuning.restricts_hosts) {
+    settings.hosts = {StackWires::HostName(server)};
+    settings.origins = {kTrustedOrigin};
+  }
   settings.backups_are_images = context.tuning.backups_are_images;
   settings.checks_state_at_start = context.tuning.checks_state_at_start;
   settings.threshold_divisor = context.tuning.threshold_divisor;

@@ -12,6 +12,9 @@
 namespace lockstep::sim::member {
 
 inline constexpr const char* kDataDirectory = "data";
+// Every machine has this file, outside its simulated disk.
+inline constexpr const char* kJwtKeyPath = "/etc/jwt.pem";
+inline constexpr const char* kTrustedOrigin = "http://console.example";
 
 struct CommandLine {
   std::vector<uint32_t> initial_cluster;  // These are the numbers of the servers.
@@ -25,6 +28,7 @@ std::string PeerUrl(uint32_t server);
 // Each cluster has its own client port, so that a request can only reach the cluster that it is meant for. All clusters
 // share the peer URLs and the token.
 std::string ClientAddress(uint32_t server, const ClusterRecord& cluster);
+std::string MetricsAddress(uint32_t server);
 
 runtime::Settings SettingsOf(const Context& context, uint32_t server, const ClusterRecord& cluster,
                              const CommandLine& line);

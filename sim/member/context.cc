@@ -15,6 +15,13 @@ Tuning DrawTuning(Choices& choices) {
   tuning.checks_state_at_start = choices.Below(4) != 3;
   tuning.threshold_divisor = choices.Below(2) != 0 ? 1000 : 1;
   tuning.calls_per_client = choices.Below(4) == 3 ? 4 : 1;
+  constexpr const char* kJwtMethods[] = {nullptr, nullptr, "HS256", "EdDSA"};
+  tuning.jwt_method = kJwtMethods[choices.Below(std::size(kJwtMethods))];
+  tuning.restricts_hosts = choices.Below(2) != 0;
+  tuning.compacts_by_time = choices.Below(4) == 3;
+  tuning.logs_everything = choices.Below(4) == 3;
+  constexpr uint64_t kRecordingBytes[] = {0, 0, 0, 16 << 10, 1 << 20};
+  tuning.recording_bytes = kRecordingBytes[choices.Below(std::size(kRecordingBytes))];
   return tuning;
 }
 

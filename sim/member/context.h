@@ -39,6 +39,11 @@ struct Tuning {
   bool checks_state_at_start = true;
   uint64_t threshold_divisor = 1;
   uint32_t calls_per_client = 1;
+  const char* jwt_method = nullptr;  // Null selects simple tokens.
+  bool restricts_hosts = false;      // If true, members have --host-whitelist and --cors.
+  bool compacts_by_time = false;
+  bool logs_everything = false;  // If false, only a run that is observed formats its log lines.
+  uint64_t recording_bytes = 0;
 };
 
 // Each member may buffer this much for its clients.

@@ -5,9 +5,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "server/etcd/restore/sha256.h"
 #include "server/member/daemon.h"
+#include "server/member/etcd_replay.h"
 #include "server/member/member_server.h"
 #include "server/member/restore.h"
+#include "sim/member/etcd_wal.h"
 #include "sim/member/process.h"
 #include "sim/server_disk.h"
 
@@ -25,13 +28,26 @@ std::string_view MessageOf(std::string_view line) {
   return line.substr(0, line.rfind('}'));
 }
 
+// The backup stands in for etcd's database, which has the same format without the SHA-256 at the end.
+absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenEtcdDirectory(const Backup& backup,
+                                                                           const runtime::RestoreContext& context) {
+  const auto database = runtime::ReadEtcdDatabase(
+      "db", runtime::BboltInput::Of(backup.bytes.substr(0, backup.bytes.size() - runtime::Sha256::kBytes)), context);
+  if (!database.ok()) return database.status();
+  runtime::EtcdReplay replay{.wal_directory = "wal"};
+  for (const auto& [name, content] : backup.etcd_wal) replay.file_names.push_back(name);
+  replay.read_file = [&backup](const std::string& path) { return backup.etcd_wal.at(path.substr(path.find('/') + 1)); };
+  return runtime::ReplayEtcdWal(**database, replay, context.log);
+}
+
 }  // namespace
 
 // What runs in a process.
 struct Host::Program {
   Program(Context& context, uint32_t number, runtime::Settings given)
       : settings(std::move(given)),
-        log(context.world.observer != nullptr ? runtime::LogLevel::kInfo : runtime::LogLevel::kError,
+        log(context.world.observer != nullptr || context.tuning.logs_everything ? runtime::LogLevel::kInfo
+                                                                                : runtime::LogLevel::kError,
             [this, &context, number](std::string_view line) {
               if (line.starts_with(R"({"level":"error")")) last_error = MessageOf(line);
               context.Log(number, MessageOf(line));
@@ -138,18 +154,39 @@ void Host::Start() {
   }
   process_ = std::make_unique<Process>(context_, number_, disk_);
   program_ = std::make_unique<Program>(context_, number_, SettingsOf(context_, number_, *cluster_, line_));
-  if (!damage_.has_value()) process_->DrawStartupFaults();
+  const bool switches_engine = used_disk_engine_ == !line_.uses_disk_engine;
+  const bool rewrites_directory = is_forcing_ || switches_engine || restore_ != RestoreState::kNone;
+  if (!damage_.has_value()) process_->DrawStartupFaults(rewrites_directory);
   process_->tasks().RunAfter(0, [this] { restore_ == RestoreState::kToRun ? RunRestore() : RunServer(); });
+}
+
+absl::Status Host::Restore(const Backup& backup) {
+  const auto open = [&backup](const std::string& path, bool skip_hash_check, const runtime::RestoreContext& context) {
+    if (!backup.etcd_wal.empty()) return OpenEtcdDirectory(backup, context);
+    return runtime::ReadBackup(path, runtime::BboltInput::Of(backup.bytes), skip_hash_check, context);
+  };
+  return runtime::RestoreBackup(*process_, "backup", open, program_->settings, program_->log, backup.options);
+}
+
+// The operator first tries a copy with one wrong bit, in a place that a checksum covers.
+void Host::TryDamagedBackup() {
+  Backup damaged = backup_;
+  damaged.options.skip_hash_check = false;
+  if (damaged.etcd_wal.empty()) {
+    damaged.bytes[world_.choices.Below(damaged.bytes.size())] ^= 1;
+  } else {
+    std::string& file = damaged.etcd_wal.rbegin()->second;
+    file[file.find(kEtcdWalMetadata)] ^= 1;
+  }
+  if (Restore(damaged).ok()) return Fail("WrongBackupRefused", "a damaged backup was restored");
+  context_.Reach(Goal::kDamagedBackupRefused);
 }
 
 void Host::RunRestore() {
   context_.Log(number_, "lockstepd restore");
-  const auto open = [this](const std::string& path, bool skip_hash_check, const runtime::RestoreContext& context) {
-    return runtime::ReadBackup(path, runtime::BboltInput::Of(backup_.bytes), skip_hash_check, context);
-  };
   const bool is_repeated = !disk_->Paths().empty();
-  const absl::Status status =
-      runtime::RestoreBackup(*process_, "backup", open, program_->settings, program_->log, backup_.options);
+  if (!is_repeated && world_.faults_on && world_.choices.Below(4) == 3) TryDamagedBackup();
+  const absl::Status status = Restore(backup_);
   is_exiting_ = true;
   if (process_->is_dead()) {
     restore_ = RestoreState::kInterrupted;
@@ -157,7 +194,7 @@ void Host::RunRestore() {
   } else if (status.ok() || (is_repeated && absl::IsFailedPrecondition(status))) {
     // A refusal means that an earlier attempt had come far enough.
     restore_ = RestoreState::kNone;
-  } else if (!process_->has_failed_stat()) {
+  } else if (!process_->has_failed_stat() && !(process_->has_had_full_disk() && absl::IsResourceExhausted(status))) {
     Fail("UnexpectedExit", "the restore failed: " + status.ToString());
   }
 }
@@ -232,6 +269,8 @@ void Host::OnFailure(const absl::Status& why) {
   const bool is_joining = line_.joins && !used_disk_engine_.has_value();
   if (damage_.has_value()) {
     ++failed_starts_;
+  } else if (process_->has_had_full_disk() && state() == nullptr && absl::IsResourceExhausted(why)) {
+    context_.Reach(Goal::kFullDiskReported);
   } else if (process_->has_failed_stat() && state() == nullptr) {
     context_.Reach(Goal::kStatFailureRefused);
   } else if (expectation_ == Expectation::kRefusal ||
@@ -276,7 +315,7 @@ void Host::Reap() {
 }
 
 void Host::EndProcess() {
-  const bool has_started = state() != nullptr;
+  const bool has_started = !process_->is_starting();
   process_->BeginTeardown();
   program_.reset();
   disk_ = process_->EndTeardown();

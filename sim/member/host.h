@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -30,6 +31,8 @@ class Process;
 struct Backup {
   std::string bytes;
   runtime::RestoreOptions options;
+  // If there are WAL files, the restore imports the data directory of an etcd member with `bytes` as its database.
+  std::map<std::string, std::string> etcd_wal;
 };
 
 class Host {
@@ -110,6 +113,8 @@ class Host {
 
   void StartSoon(int64_t delay_micros);
   void Start();
+  absl::Status Restore(const Backup& backup);
+  void TryDamagedBackup();
   void RunRestore();
   void RunServer();
   void OnStarted();

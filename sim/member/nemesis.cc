@@ -2,15 +2,17 @@
 
 #include <utility>
 
+#include "sim/member/bad_requests.h"
 #include "sim/member/process.h"
 #include "sim/member/stalled_client.h"
 
 namespace lockstep::sim::member {
 
-Nemesis::Nemesis(Context& context, Fleet& fleet, Operator& person, AuthClients& auth)
+Nemesis::Nemesis(Context& context, Fleet& fleet, Api& api, Operator& person, AuthClients& auth)
     : context_(context),
       world_(context.world),
       fleet_(fleet),
+      api_(api),
       operator_(person),
       auth_(auth),
       tick_timer_(context.tasks),
@@ -39,7 +41,9 @@ void Nemesis::Heal() {
   context_.wires.Cut({}, 0, 0);
   fleet_.stranger().Retire();
   for (Host& host : fleet_.all()) {
-    if (host.process() != nullptr) host.process()->SlowDiskUntil(0);
+    if (host.process() == nullptr) continue;
+    host.process()->SlowDiskUntil(0);
+    host.process()->FillDiskUntil(0);
   }
   if (world_.observer != nullptr) world_.observer->OnHealed(world_.now);
 }
@@ -80,6 +84,7 @@ void Nemesis::StrikeNetwork() {
 
 void Nemesis::StrikeProcesses() {
   if (Host* host = Victim(Fault::kSlowDisk)) host->process()->SlowDiskUntil(world_.now + context_.DrawDuration());
+  if (Host* host = Victim(Fault::kDiskFull)) host->process()->FillDiskUntil(world_.now + 4 * context_.DrawDuration());
   if (Host* host = Victim(Fault::kCrash)) host->Crash();
   if (Host* host = Victim(Fault::kShutdown)) host->Shutdown();
   if (Host* host = Victim(Fault::kEngineSwitch)) {
@@ -105,7 +110,7 @@ void Nemesis::StrikeProcesses() {
   }
   if (const Host* host = world_.Strikes(Fault::kStalledClient) ? fleet_.PickListeningMember() : nullptr) {
     world_.Inject(Fault::kStalledClient, FaultPhase::kOnce, {host->number(), 0});
-    StartStalledClient(context_, *host);
+    world_.choices.Below(2) == 0 ? StartStalledClient(context_, *host) : SendUnreadRequests(context_, api_, *host);
   }
 }
 

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "runtime/memory/memory_files.h"
+#include "sim/member/api.h"
 #include "sim/member/auth_clients.h"
 #include "sim/member/context.h"
 #include "sim/member/fleet.h"
@@ -15,7 +16,7 @@ namespace lockstep::sim::member {
 class Nemesis {
  public:
   // The arguments outlive this object.
-  Nemesis(Context& context, Fleet& fleet, Operator& person, AuthClients& auth);
+  Nemesis(Context& context, Fleet& fleet, Api& api, Operator& person, AuthClients& auth);
 
   void Start();
   // Ends all faults.
@@ -38,6 +39,7 @@ class Nemesis {
   Context& context_;
   World& world_;
   Fleet& fleet_;
+  Api& api_;
   Operator& operator_;
   AuthClients& auth_;
   ClusterRecord strangers_cluster_;

@@ -5,9 +5,13 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "kvsm/api/cluster.pb.h"
 #include "kvsm/api/maintenance.pb.h"
+#include "kvsm/machine.h"
 #include "kvsm/members.h"
+#include "sim/member/etcd_wal.h"
+#include "sim/member/workload.h"
 
 namespace lockstep::sim::member {
 namespace {
@@ -17,8 +21,11 @@ using kvsm::Error;
 constexpr Method kMemberAdd{"/etcdserverpb.Cluster/MemberAdd", "/v3/cluster/member/add"};
 constexpr Method kMemberRemove{"/etcdserverpb.Cluster/MemberRemove", "/v3/cluster/member/remove"};
 constexpr Method kMemberPromote{"/etcdserverpb.Cluster/MemberPromote", "/v3/cluster/member/promote"};
-constexpr Method kSnapshot{nullptr, "/v3/maintenance/snapshot", Method::Kind::kWholeStream};
+constexpr Method kSnapshot{"/etcdserverpb.Maintenance/Snapshot", "/v3/maintenance/snapshot",
+                           Method::Kind::kWholeStream};
 
+// A restored member reports twice a second whom it waits for.
+constexpr int64_t kRefusalReportMicros = 1'200'000;
 constexpr size_t kMembersMax = 5;
 constexpr size_t kClustersMax = 3;
 // A leader looks at what its peers have acknowledged once a second.
@@ -31,6 +38,12 @@ bool HasStored(const Host& host, const NodeSet& voters) {
   const ConfigurationEntry& entry = host.state()->log.configuration();
   return entry.index <= host.stable_index() && entry.configuration.voters == voters &&
          entry.configuration.learners.empty() && !entry.configuration.joint();
+}
+
+bool ListsUnstartedMember(const Host& host, const std::string& peer_url) {
+  return std::ranges::any_of(host.store()->members().all(), [&peer_url](const auto& row) {
+    return row.second.name().empty() && row.second.peerurls(0) == peer_url;
+  });
 }
 
 }  // namespace
@@ -109,7 +122,15 @@ void Operator::Add(Host& host) {
   etcdserverpb::MemberAddRequest add;
   add.add_peerurls(PeerUrl(host.number()));
   add.set_islearner(as_learner);
-  procedure_.Send<etcdserverpb::MemberAddResponse>(kMemberAdd, add, Error::kPeerUrlExists);
+  procedure_.Retry("the member is added", [this, add](std::function<void(bool)> done) {
+    const Host* asked = fleet_.PickListeningMember();
+    if (asked == nullptr) return done(false);
+    // The cluster may need the new member for its quorum, so the list of members is the only way to learn of success.
+    if (ListsUnstartedMember(*asked, add.peerurls(0))) return done(true);
+    api_.Call<etcdserverpb::MemberAddResponse>(*asked, kRoot, kMemberAdd, add, [done](const auto& status, const auto&) {
+      done(status.ok() || Is(status, Error::kPeerUrlExists));
+    });
+  });
   procedure_.Do([this, &host] {
     CommandLine line = DrawCommandLine(MemberNumbers());
     line.initial_cluster.push_back(host.number());
@@ -180,6 +201,11 @@ void Operator::Restore() {
   }
   const auto backup = std::make_shared<Backup>();
   backup->options.bump_revision = choices.Below(2) != 0 ? 1000 : 0;
+  backup->options.skip_hash_check = choices.Below(4) == 3;
+  const std::string prefix = absl::StrCat("imported/", context_.clusters.size(), "/");
+  const bool imports = !context_.tuning.backups_are_images && choices.Below(2) != 0;
+  const EtcdWal wal = imports ? DrawEtcdWal(choices, prefix) : EtcdWal();
+  backup->etcd_wal = wal.files;
   const auto revision = std::make_shared<int64_t>(0);
   procedure_.Retry("a backup is saved", [this, backup, revision](std::function<void(bool)> done) {
     const Host* host = fleet_.PickListeningMember();
@@ -188,20 +214,64 @@ void Operator::Restore() {
     api_.Call<etcdserverpb::SnapshotResponse>(
         *host, kRoot, kSnapshot, etcdserverpb::SnapshotRequest(),
         [backup, done = std::move(done)](const runtime::RpcStatus& status, const auto& responses) {
+          backup->bytes.clear();
           for (const etcdserverpb::SnapshotResponse& response : responses) backup->bytes += response.blob();
           done(status.ok());
         });
   });
   procedure_.Do([this, revision] { AddCluster().inherited_revision = *revision; });
+  const bool begins_wrong = servers.size() > 1 && choices.Below(3) == 2;
+  if (begins_wrong) InstallDifferently(servers, backup);
   for (const uint32_t server : servers) {
+    // The member that was restored differently comes last, so that the others meet it first.
+    if (begins_wrong && server == servers.back()) procedure_.Sleep(kRefusalReportMicros);
     procedure_.Do([this, server, servers, backup] {
-      fleet_[server].Install(context_.clusters.back(), DrawCommandLine(servers), *backup);
+      Host& host = fleet_[server];
+      if (host.expectation() == Host::Expectation::kRefusal) context_.Reach(Goal::kDifferentRestoreKeptOut);
+      host.Install(context_.clusters.back(), DrawCommandLine(servers), *backup);
     });
     procedure_.Sleep(context_.DrawDuration() / 4);
   }
   Settle();
   procedure_.Do([this, is_alone = servers.size() == 1] {
     context_.Reach(is_alone ? Goal::kRestoredAlone : Goal::kRestoredTogether);
+  });
+  if (imports) CheckImportedKeys(prefix, wal.keys);
+}
+
+void Operator::InstallDifferently(const std::vector<uint32_t>& servers, const std::shared_ptr<const Backup>& backup) {
+  procedure_.Do([this, servers, backup] {
+    Backup wrong = *backup;
+    CommandLine line = DrawCommandLine(servers);
+    if (world_.choices.Below(2) == 0) {
+      wrong.options.bump_revision += 1;
+    } else {
+      line.initial_cluster.push_back(kServersMax + 2);
+    }
+    Host& host = fleet_[servers.back()];
+    host.Install(context_.clusters.back(), std::move(line), std::move(wrong));
+    host.Expect(Host::Expectation::kRefusal);
+  });
+}
+
+void Operator::CheckImportedKeys(const std::string& prefix, const std::map<std::string, std::string>& expected) {
+  etcdserverpb::RangeRequest range;
+  range.set_key(prefix);
+  range.set_range_end(prefix + "~");
+  procedure_.Retry("the imported keys are read", [=, this](std::function<void(bool)> done) {
+    const Host* host = fleet_.PickListeningMember();
+    if (host == nullptr) return done(false);
+    api_.Call<etcdserverpb::RangeResponse>(
+        *host, kRoot, kRange, range, [=, this](const auto& status, const auto& responses) {
+          if (!status.ok()) return done(false);
+          std::map<std::string, std::string> found;
+          for (const auto& pair : responses.front().kvs()) found[pair.key()] = pair.value();
+          if (found != expected) {
+            world_.Fail("InheritedWrites", kNoNode, "the imported keys are not those that etcd's Raft log leaves");
+          }
+          context_.Reach(Goal::kEtcdImported);
+          done(true);
+        });
   });
 }
 

@@ -3,7 +3,9 @@
 #define LOCKSTEP_SIM_MEMBER_OPERATOR_H_
 
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "runtime/memory/memory_files.h"
@@ -53,6 +55,9 @@ class Operator {
   void Add(Host& host);
   void Remove(NodeId node);
   void StartWithEmptyDirectory(Host& founder);
+  // Restores the last of `servers` with other data or flags than the rest will have. It must not become ready.
+  void InstallDifferently(const std::vector<uint32_t>& servers, const std::shared_ptr<const Backup>& backup);
+  void CheckImportedKeys(const std::string& prefix, const std::map<std::string, std::string>& expected);
   // Waits until every member has been ready, and has stored a committed configuration of exactly these members.
   void Settle();
   bool IsWitnessed(const OlderCopy& copy);

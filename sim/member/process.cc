@@ -4,7 +4,9 @@
 #include <deque>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "kvsm/disk/database.h"
+#include "sim/member/command_line.h"
 #include "sim/member/directories.h"
 #include "sim/member/simulated_node.h"
 #include "sim/rocks/disk_engine_options.h"
@@ -12,6 +14,12 @@
 
 namespace lockstep::sim::member {
 namespace {
+
+// Returns an Ed25519 key in PKCS #8, whose signatures are deterministic. Its text also serves as an HMAC secret.
+std::string JwtKey() {
+  const std::string der = absl::HexStringToBytes("302e020100300506032b657004220420") + std::string(32, 'k');
+  return "-----BEGIN PRIVATE KEY-----\n" + absl::Base64Escape(der) + "\n-----END PRIVATE KEY-----\n";
+}
 
 class SimulatedExecutor final : public runtime::Executor {
  public:
@@ -63,11 +71,13 @@ Process::Process(Context& context, uint32_t server, std::shared_ptr<runtime::Mem
   if (context.tuning.links_checkpoints) disk_->SetPlace("/disk");
 }
 
-void Process::DrawStartupFaults() {
+void Process::DrawStartupFaults(bool rewrites_directory) {
   if (is_stranger()) return;
   Choices& choices = world_.choices;
   // A plain start has a few operations, and an engine switch or a restore has hundreds.
-  if (world_.Strikes(Fault::kCrashAtStartup)) operations_until_death_ = 1 + choices.Below(8 << choices.Below(6));
+  const bool may_die = world_.faults_on && world_.scenario.fault_ppm[Fault::kCrashAtStartup] != 0;
+  const bool dies = rewrites_directory && may_die ? choices.Below(3) != 0 : world_.Strikes(Fault::kCrashAtStartup);
+  if (dies) operations_until_death_ = 1 + choices.Below(8 << choices.Below(6));
   if (world_.Strikes(Fault::kStatFailure)) stats_until_failure_ = 1 + choices.Below(8);
 }
 
@@ -92,6 +102,13 @@ int64_t Process::DelayMicros() {
   if (is_dead_) return 0;
   const int64_t delay = world_.DiskDelay();
   return world_.now < slow_until_ ? delay * world_.choices.Between(8, 64) : delay;
+}
+
+void Process::FillDiskUntil(int64_t micros) {
+  full_until_ = micros;
+  if (micros == 0) return;
+  has_had_full_disk_ = true;
+  full_bytes_ = disk_->used_bytes() + world_.choices.Below(1 << world_.choices.Below(14));
 }
 
 void Process::Kill() {
@@ -154,6 +171,7 @@ absl::StatusOr<bool> Process::HasContent(const std::string& path) {
 absl::Status Process::RemoveTree(const std::string& path) { return member::RemoveTree(files_, *disk_, path); }
 
 absl::StatusOr<std::string> Process::ReadFile(const std::string& path) {
+  if (path == kJwtKeyPath) return JwtKey();
   return runtime::ReadWholeFile(files_, path, UINT64_MAX);
 }
 
@@ -169,7 +187,7 @@ absl::Status Process::WriteFile(const std::string& directory, const std::string&
 
 runtime::HttpResponse Process::ServeRecordingPage(const std::string& /*directory*/,
                                                   const runtime::HttpRequest& /*request*/) {
-  return {.status = 404, .body = "simulated members keep no recording\n"};
+  return {.status = 404, .body = "the simulator does not serve recordings\n"};
 }
 
 const kvsm::DiskOptions& Process::engine_options() {
@@ -205,13 +223,14 @@ absl::StatusOr<runtime::ClientNetworks> Process::OpenClientNetworks(const runtim
                                                                     runtime::ClientPortEvents /*events*/) {
   runtime::ClientNetworks networks;
   for (const runtime::Url& url : settings.listen_clients) networks.ports[url.address].network = network_.Open();
+  for (const runtime::Url& url : settings.listen_metrics) networks.ports[url.address].network = network_.Open();
   return networks;
 }
 
-absl::StatusOr<std::unique_ptr<runtime::RunningNode>> Process::StartNode(const runtime::Settings& /*settings*/,
+absl::StatusOr<std::unique_ptr<runtime::RunningNode>> Process::StartNode(const runtime::Settings& settings,
                                                                          const runtime::GroupOptions& options,
                                                                          const runtime::NodeParts& parts) {
-  return StartSimulatedNode(context_, *this, network_.Open(), options, parts);
+  return StartSimulatedNode(context_, *this, network_.Open(), settings, options, parts);
 }
 
 }  // namespace lockstep::sim::member

@@ -32,16 +32,21 @@ class Process final : public runtime::MemberEnvironment, private runtime::DiskFa
 
   // ---- Faults.
 
-  // Draws whether the process dies, or fails to examine a path, before EndStartup is called.
-  void DrawStartupFaults();
+  // Draws whether the process dies, or fails to examine a path, before EndStartup is called. A start that
+  // `rewrites_directory` is rare, so it dies more often.
+  void DrawStartupFaults(bool rewrites_directory);
   // Cancels those faults, and lets the process die at any later file operation.
   void EndStartup();
   void SlowDiskUntil(int64_t micros) { slow_until_ = micros; }
+  // The disk has almost no free space until that time. The next process finds it with space again.
+  void FillDiskUntil(int64_t micros);
   void Kill();
+  bool is_starting() const { return is_starting_; }
   bool is_dead() const { return is_dead_; }
   // Returns true if the process has died by calling Exit.
   bool has_exited() const { return has_exited_; }
   bool has_failed_stat() const { return has_failed_stat_; }
+  bool has_had_full_disk() const { return has_had_full_disk_; }
 
   // Call this before destroying what runs in the process.
   void BeginTeardown();
@@ -86,6 +91,7 @@ class Process final : public runtime::MemberEnvironment, private runtime::DiskFa
   }
   absl::Status OnSync(const std::string& /*path*/) override { return MaybeDie(4); }
   absl::Status OnNames(const std::string& /*path*/) override { return MaybeDie(8); }
+  uint64_t capacity_bytes() override { return world_.now < full_until_ ? full_bytes_ : UINT64_MAX; }
   int64_t DelayMicros() override;
 
   // No fault strikes Fleet::stranger.
@@ -110,6 +116,9 @@ class Process final : public runtime::MemberEnvironment, private runtime::DiskFa
   uint64_t operations_until_death_ = 0;  // Zero disables this countdown and the next.
   uint64_t stats_until_failure_ = 0;
   int64_t slow_until_ = 0;
+  int64_t full_until_ = 0;
+  uint64_t full_bytes_ = 0;
+  bool has_had_full_disk_ = false;
   const std::shared_ptr<bool> has_engine_ended_ = std::make_shared<bool>(false);
   std::set<std::string> locked_;
   TaskList tasks_;

@@ -1,11 +1,13 @@
 #include "sim/member/simulated_node.h"
 
+#include <optional>
 #include <utility>
 #include <variant>
 #include <vector>
 
 #include "runtime/group/forwarding_observer.h"
 #include "runtime/group/group.h"
+#include "runtime/group/recorded_observer.h"
 
 namespace lockstep::sim::member {
 namespace {
@@ -52,12 +54,12 @@ class SimulatedNode final : public runtime::RunningNode {
     if (is_started_) group_->Flush();
   }
 
-  absl::Status Start(runtime::MemberEnvironment& env, const runtime::GroupOptions& options,
+  absl::Status Start(runtime::MemberEnvironment& env, const runtime::GroupOptions& options, uint64_t recording_bytes,
                      runtime::StateMachine& machine) {
     auto lock = env.LockDirectory(options.directory);
     if (!lock.ok()) return lock.status();
     lock_ = *std::move(lock);
-    for (std::unique_ptr<runtime::Files>* files : {&files_, &machine_files_}) {
+    for (std::unique_ptr<runtime::Files>* files : {&files_, &machine_files_, &recording_files_}) {
       auto opened = env.OpenDirectory(options.directory);
       if (!opened.ok()) return opened.status();
       *files = *std::move(opened);
@@ -65,14 +67,19 @@ class SimulatedNode final : public runtime::RunningNode {
     auto group = runtime::Group::Open({env.clock(), env.scheduler(), env.entropy(), *files_}, options);
     if (!group.ok()) return group.status();
     group_ = *std::move(group);
+    runtime::NodeObserver* observer = &counter_;
+    if (recording_bytes != 0) {
+      observer = &recorded_.emplace(*recording_files_, env.clock(),
+                                    runtime::RecorderOptionsOf(options, recording_bytes), observer);
+    }
     runtime::Files* const background = runtime::NeedsMachineFiles(options, machine) ? machine_files_.get() : nullptr;
-    absl::Status status = group_->Start({*shared_network_, machine, &counter_, background, {}});
+    absl::Status status = group_->Start({*shared_network_, machine, observer, background, {}});
     is_started_ = status.ok();
     return status;
   }
 
   runtime::Group& group() override { return *group_; }
-  runtime::Recorder* recorder() override { return nullptr; }
+  runtime::Recorder* recorder() override { return recorded_.has_value() ? &recorded_->recorder() : nullptr; }
   std::vector<absl::Status> exposed_directories() const override { return {}; }
 
  private:
@@ -80,6 +87,8 @@ class SimulatedNode final : public runtime::RunningNode {
   std::unique_ptr<runtime::DirectoryLock> lock_;
   std::unique_ptr<runtime::Files> files_;
   std::unique_ptr<runtime::Files> machine_files_;
+  std::unique_ptr<runtime::Files> recording_files_;
+  std::optional<runtime::RecordedObserver> recorded_;
   const std::unique_ptr<runtime::Network> network_;
   const std::unique_ptr<runtime::Network> shared_network_;
   std::unique_ptr<runtime::Group> group_;
@@ -88,13 +97,12 @@ class SimulatedNode final : public runtime::RunningNode {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<runtime::RunningNode>> StartSimulatedNode(Context& context,
-                                                                         runtime::MemberEnvironment& env,
-                                                                         std::unique_ptr<runtime::Network> network,
-                                                                         const runtime::GroupOptions& options,
-                                                                         const runtime::NodeParts& parts) {
+absl::StatusOr<std::unique_ptr<runtime::RunningNode>> StartSimulatedNode(
+    Context& context, runtime::MemberEnvironment& env, std::unique_ptr<runtime::Network> network,
+    const runtime::Settings& settings, const runtime::GroupOptions& options, const runtime::NodeParts& parts) {
   auto node = std::make_unique<SimulatedNode>(context, std::move(network), parts);
-  const absl::Status status = node->Start(env, WithLimitsOf(context.world.scenario, options), parts.machine);
+  const absl::Status status =
+      node->Start(env, WithLimitsOf(context.world.scenario, options), settings.recording_bytes, parts.machine);
   if (!status.ok()) return status;
   return std::unique_ptr<runtime::RunningNode>(std::move(node));
 }

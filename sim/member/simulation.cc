@@ -8,11 +8,13 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "kvsm/api/maintenance.pb.h"
 #include "kvsm/cluster_version.h"
 #include "kvsm/image.h"
 #include "kvsm/machine.h"
 #include "sim/invariant.h"
 #include "sim/member/nemesis.h"
+#include "sim/member/visitors.h"
 #include "sim/member/workload.h"
 
 namespace lockstep::sim::member {
@@ -38,7 +40,8 @@ class Simulation {
         workload_(context_, fleet_, api_),
         auth_(context_, fleet_, api_),
         operator_(context_, fleet_, api_),
-        nemesis_(context_, fleet_, operator_, auth_),
+        visitors_(context_, fleet_, api_),
+        nemesis_(context_, fleet_, api_, operator_, auth_),
         recovery_(context_, fleet_, api_) {}
   // The processes end first, because they call the clients' connections.
   ~Simulation() {
@@ -48,6 +51,7 @@ class Simulation {
   HistoryVerdict Run() {
     operator_.Found();
     workload_.Start();
+    visitors_.Start();
     nemesis_.Start();
     const Scenario& scenario = world_.scenario;
     while (!world_.failed() && world_.now < scenario.safety_micros && world_.step < scenario.steps_max) RunNextTask();
@@ -89,6 +93,7 @@ class Simulation {
 
   void Recover() {
     nemesis_.Heal();
+    visitors_.Stop();
     const int64_t deadline = world_.now + world_.scenario.liveness_bound_micros;
     Procedure& operators = operator_.procedure();
     const auto finish = [&](const Procedure& procedure) {
@@ -124,11 +129,20 @@ class Simulation {
       });
     }
     for (const Host* host : members) {
-      recovery_.Await(absl::StrCat("server ", host->number(), " is ready at the newest cluster version"), [host] {
-        return host->is_ready() && host->is_listening() && host->store()->cluster_version() == kvsm::kClusterVersionMax;
-      });
+      recovery_.Retry(absl::StrCat("server ", host->number(), " is ready at the newest cluster version"),
+                      [this, host](const Workload::Done& done) { ReachNewestVersion(*host, done); });
     }
     if (std::ranges::any_of(members, is_old)) recovery_.Do([this] { context_.Reach(Goal::kVersionRaised); });
+  }
+
+  // The administrator may have left the cluster downgraded.
+  void ReachNewestVersion(const Host& host, const Workload::Done& done) {
+    if (!host.is_ready() || !host.is_listening()) return done(false);
+    if (!host.store()->is_downgraded()) return done(host.store()->cluster_version() == kvsm::kClusterVersionMax);
+    etcdserverpb::DowngradeRequest cancel;
+    cancel.set_action(etcdserverpb::DowngradeRequest::CANCEL);
+    api_.Call<etcdserverpb::DowngradeResponse>(host, kRoot, kDowngrade, cancel,
+                                               [done](const auto&, const auto&) { done(false); });
   }
 
   void PlanCall(const Host& host, OperationKind kind, uint32_t key) {
@@ -182,6 +196,7 @@ class Simulation {
   Workload workload_;
   AuthClients auth_;
   Operator operator_;
+  Visitors visitors_;
   Nemesis nemesis_;
   Procedure recovery_;
   uint64_t tasks_at_this_time_ = 0;

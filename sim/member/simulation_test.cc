@@ -30,6 +30,15 @@ TEST(MemberSimulationTest, ARecordedRunReplaysExactly) {
   }
 }
 
+// A single member that adds a voter needs it at once. Before that voter had caught up, the first seed switched its
+// storage engine, and the second restarted the first member. Each once left the cluster without a quorum for good.
+TEST(MemberSimulationTest, ASecondVoterJoinsDespiteRestarts) {
+  for (const uint64_t seed : {63688189978, 564758829072}) {
+    Choices choices = Choices::Seeded(seed);
+    EXPECT_EQ(Text(Simulate(DrawScenario(seed, {.stack = Stack::kMember}), choices)), "") << seed;
+  }
+}
+
 // The shrinker replaces draws by zeros.
 TEST(MemberSimulationTest, ARunEndsIfEveryDrawIsZero) {
   Choices zeros = Choices::Replay({});
@@ -48,11 +57,17 @@ TEST(MemberSimulationTest, EachOperationReachesItsGoals) {
       {{Fault::kForeignCopy}, {Goal::kForeignCopyRefused}},
       {{Fault::kOlderCopy}, {Goal::kOlderCopyRefused}},
       {{Fault::kMembership, Fault::kWipe}, {Goal::kPromoted, Goal::kRemoved, Goal::kReplaced}},
-      {{Fault::kRestore}, {Goal::kRestoredTogether, Goal::kInheritedKeysRead}},
+      {{Fault::kRestore},
+       {Goal::kRestoredTogether, Goal::kInheritedKeysRead, Goal::kEtcdImported, Goal::kDamagedBackupRefused,
+        Goal::kDifferentRestoreKeptOut}},
       {{Fault::kForceNewCluster}, {Goal::kForced, Goal::kOldClusterServed}},
       {{Fault::kVersionChange}, {Goal::kVersionRaised}},
       {{Fault::kAuthChange, Fault::kCrash}, {Goal::kAuthenticatedWrite, Goal::kProbeDuringReplay}},
-      {{Fault::kStalledClient}, {Goal::kStalledClientPaused}},
+      {{Fault::kStalledClient}, {Goal::kStalledClientPaused, Goal::kUnreadResponsesHeld}},
+      {{Fault::kDiskFull}, {Goal::kFullDiskReported}},
+      {{Fault::kPartition},
+       {Goal::kWebSocketResponse, Goal::kEventsWatched, Goal::kUnhealthyReported, Goal::kHashesCompared,
+        Goal::kLeaseGranted, Goal::kBadRequestRefused}},
   };
   for (const Case& each : cases) {
     std::vector<Goal> missing = each.goals;

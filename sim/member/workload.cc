@@ -7,20 +7,14 @@
 #include "absl/strings/str_cat.h"
 
 namespace lockstep::sim::member {
-namespace {
 
 using runtime::RpcStatus;
-
-constexpr Method kPut{"/etcdserverpb.KV/Put", "/v3/kv/put"};
-constexpr Method kTxn{"/etcdserverpb.KV/Txn", "/v3/kv/txn"};
 
 std::string PrefixOf(const ClusterRecord& cluster) { return absl::StrCat(kRegistersBegin, cluster.number, "/"); }
 
 std::string KeyOf(const ClusterRecord& cluster, uint32_t key) { return absl::StrCat(PrefixOf(cluster), key); }
 
 uint64_t ValueOf(const std::string& text) { return std::stoull(text); }
-
-}  // namespace
 
 Workload::Workload(Context& context, Fleet& fleet, Api& api)
     : context_(context),
@@ -131,13 +125,14 @@ void Workload::Complete(ClusterRecord& cluster, const Command& operation, const 
   world_.digest.Add(operation.sequence << 32 | result << 2 | static_cast<uint64_t>(answer));
   Report(operation, answer, result);
   if (!status.ok()) context_.Log(0, status.text);
+  if (Is(status, kvsm::Error::kDiskFull)) context_.Reach(Goal::kFullDiskReported);
   cluster.history.End(operation.client, answer, result);
   if (world_.checks.history && cluster.history.verdict() == History::Verdict::kNotLinearizable) {
     world_.Fail("Linearizability", kNoNode, absl::StrCat("cluster ", cluster.number, ": ", cluster.history.Evidence()));
   }
   if (revision == 0) return;
   last_seen_[operation.key] = cluster.versions[operation.key][revision] = reads ? result : operation.argument;
-  if (!reads && api_.has_token(cluster, kWriter)) context_.Reach(Goal::kAuthenticatedWrite);
+  if (!reads && !api_.token(cluster, kWriter).empty()) context_.Reach(Goal::kAuthenticatedWrite);
 }
 
 void Workload::Report(const Command& operation, Answer answer, uint64_t result) {

@@ -19,9 +19,17 @@
 namespace lockstep::sim::member {
 
 inline constexpr Method kRange{"/etcdserverpb.KV/Range", "/v3/kv/range"};
+inline constexpr Method kPut{"/etcdserverpb.KV/Put", "/v3/kv/put"};
+inline constexpr Method kTxn{"/etcdserverpb.KV/Txn", "/v3/kv/txn"};
 // All registers lie in this range of keys.
 inline constexpr const char* kRegistersBegin = "k/";
 inline constexpr const char* kRegistersEnd = "k0";
+
+// Returns the prefix of the keys of all registers of `cluster`.
+std::string PrefixOf(const ClusterRecord& cluster);
+std::string KeyOf(const ClusterRecord& cluster, uint32_t key);
+// Returns the register's value that a stored value stands for.
+uint64_t ValueOf(const std::string& text);
 
 class Workload {
  public:

@@ -13,7 +13,7 @@ AnsweredRun RunWithAnswers(uint64_t seed, const std::string& folder, const Check
                            std::function<void(traces::proto::Told& told)> plant) {
   Scenario scenario = DrawScenario(seed, {.stack = Stack::kService});
   // The members' clocks are the judge's.
-  scenario.fault_ppm[Fault::kClockDrift] = scenario.fault_ppm[Fault::kClockJump] = 0;
+  for (const Fault fault : {Fault::kClockDrift, Fault::kClockJump, Fault::kSuspend}) scenario.fault_ppm[fault] = 0;
   scenario.clock_drift_ppm_max = 0;
   scenario.clock_error_max_micros = 0;
   Choices choices = Choices::Seeded(seed);

@@ -61,6 +61,13 @@ const std::vector<IncludeRule>& IncludeRules() {
        true},
       // Its tables are larger than what small pages are good for.
       {"sim/explore/", {"sim/", "core/", "spec/"}, {"absl/"}, {}, true},
+      // It implements RocksDB's Env, with fibers in place of threads.
+      {"sim/rocks/",
+       {"sim/", "core/", "kvsm/", "runtime/"},
+       {"absl/", "rocksdb/"},
+       {"runtime/node", "runtime/posix"},
+       true},
+      {"sim/member/http2_exchange", {"sim/", "core/"}, {"absl/", "nghttp2/"}, {}, false},
       {"sim/",
        {"sim/", "core/", "spec/", "kvsm/", "traces/", "runtime/", "server/", "client/"},
        {"absl/", "google/protobuf/", "nlohmann/"},
@@ -209,6 +216,8 @@ void CheckPurity(const SourceTree& tree, Violations& violations) {
     for (const PurityRule& rule : PurityRules()) {
       if (!file.path.starts_with(rule.files)) continue;
       for (size_t i = 0; i < file.code.size(); ++i) {
+        // This header declares the interface of a clock, which the simulator implements.
+        if (file.code[i] == "#include <rocksdb/system_clock.h>") continue;
         for (std::string_view word : rule.words) {
           if (!HasWord(file.code[i], word)) continue;
           violations.push_back(absl::StrCat(file.path, ":", i + 1, ": '", std::string(word), "' has no place in ",

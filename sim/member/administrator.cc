@@ -1,0 +1,252 @@
+#include "sim/member/administrator.h"
+
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "kvsm/api/auth.pb.h"
+#include "kvsm/api/cluster.pb.h"
+#include "kvsm/api/kv.pb.h"
+#include "kvsm/api/lease.pb.h"
+#include "kvsm/api/maintenance.pb.h"
+#include "kvsm/members.h"
+#include "sim/member/auth_clients.h"
+#include "sim/member/workload.h"
+
+namespace lockstep::sim::member {
+namespace {
+
+namespace pb = etcdserverpb;
+
+// This is the name of both the user and the role.
+constexpr const char* kVisitor = "visitor";
+
+template <typename Request>
+Request Named() {
+  Request request;
+  request.set_name(kVisitor);
+  return request;
+}
+
+template <typename Request>
+Request OfRole() {
+  Request request;
+  request.set_role(kVisitor);
+  return request;
+}
+
+template <typename Request>
+Request WithId(int64_t id) {
+  Request request;
+  request.set_id(id);
+  return request;
+}
+
+}  // namespace
+
+void Administrator::Act(const Host& host) {
+  switch (context_.world.choices.Below(10)) {
+    case 8:
+    case 9:
+      return Compact(host);
+    case 0:
+      return CompareHashes();
+    case 1:
+    case 2:
+      return Maintain(host);
+    case 3:
+      return GrantLease(host);
+    case 4:
+    case 5:
+      return ChangeUser(host);
+    case 6:
+      return ChangeRole(host);
+    default:
+      return ReadMuch(host);
+  }
+}
+
+void Administrator::CompareHashes() {
+  const ClusterRecord& cluster = context_.clusters.back();
+  pb::HashKVRequest request;
+  request.set_revision(cluster.newest_revision);
+  for (const Host* host : fleet_.Members()) {
+    api_.Call<pb::HashKVResponse>(
+        *host, kRoot, {"/etcdserverpb.Maintenance/HashKV", "/v3/maintenance/hashkv"}, request,
+        [this, host, &cluster](const runtime::RpcStatus& status, const auto& responses) {
+          if (!status.ok()) return;
+          const pb::HashKVResponse& response = responses.front();
+          const auto [known, is_new] = hashes_.try_emplace(
+              {cluster.number, response.hash_revision(), response.compact_revision()}, response.hash());
+          if (!is_new) context_.Reach(Goal::kHashesCompared);
+          if (known->second == response.hash()) return;
+          context_.world.Fail("StatesAgree", {host->number(), 0},
+                              absl::StrCat("HashKV differs between members at revision ", response.hash_revision()));
+        });
+  }
+}
+
+void Administrator::Compact(const Host& host) {
+  pb::CompactionRequest request;
+  request.set_revision(host.cluster()->newest_revision - context_.world.choices.Between(0, 5));
+  Send<pb::CompactionResponse>(host, {"/etcdserverpb.KV/Compact", "/v3/kv/compaction"}, request);
+}
+
+void Administrator::Maintain(const Host& host) {
+  Choices& choices = context_.world.choices;
+  const Host* const other = fleet_.Pick([this](const Host& any) { return fleet_.IsMember(any) && any.was_ready(); });
+  const uint64_t other_id =
+      other == nullptr ? 0 : kvsm::MemberId(other->node_id().number, other->node_id().incarnation);
+  switch (choices.Below(7)) {
+    case 0:
+      return Send<pb::StatusResponse>(host, {"/etcdserverpb.Maintenance/Status", "/v3/maintenance/status"},
+                                      pb::StatusRequest());
+    case 1:
+      return Send<pb::HashResponse>(host, {"/etcdserverpb.Maintenance/Hash", "/v3/maintenance/hash"},
+                                    pb::HashRequest());
+    case 2:
+      return Send<pb::AlarmResponse>(host, {"/etcdserverpb.Maintenance/Alarm", "/v3/maintenance/alarm"},
+                                     pb::AlarmRequest());
+    case 3:
+      return Send<pb::DefragmentResponse>(host, {"/etcdserverpb.Maintenance/Defragment", "/v3/maintenance/defragment"},
+                                          pb::DefragmentRequest());
+    case 4: {
+      pb::MoveLeaderRequest request;
+      request.set_targetid(other_id);
+      return Send<pb::MoveLeaderResponse>(
+          host, {"/etcdserverpb.Maintenance/MoveLeader", "/v3/maintenance/transfer-leadership"}, request);
+    }
+    case 5: {
+      // Member ids recur in other clusters, with other URLs.
+      if (other == nullptr || other->cluster() != host.cluster()) return;
+      pb::MemberUpdateRequest request;
+      request.set_id(other_id);
+      request.add_peerurls(PeerUrl(other->number()));
+      return Send<pb::MemberUpdateResponse>(host, {"/etcdserverpb.Cluster/MemberUpdate", "/v3/cluster/member/update"},
+                                            request);
+    }
+    default: {
+      pb::DowngradeRequest request;
+      request.set_action(static_cast<pb::DowngradeRequest::DowngradeAction>(choices.Below(3)));
+      request.set_version("2");
+      return Send<pb::DowngradeResponse>(host, kDowngrade, request);
+    }
+  }
+}
+
+void Administrator::GrantLease(const Host& host) {
+  pb::LeaseGrantRequest grant;
+  grant.set_ttl(context_.Pick<int64_t>({1, 60}));
+  api_.Call<pb::LeaseGrantResponse>(
+      host, kRoot, {"/etcdserverpb.Lease/LeaseGrant", "/v3/lease/grant"}, grant,
+      [this, &host, generation = host.generation()](const runtime::RpcStatus& status, const auto& responses) {
+        if (!status.ok()) return;
+        const int64_t id = responses.front().id();
+        if (!lease_ids_.insert(id).second) {
+          context_.world.Fail("LeaseIdsUnique", {host.number(), 0}, absl::StrCat("lease ", id, " is granted again"));
+        }
+        if (host.generation() != generation) return;
+        context_.Reach(Goal::kLeaseGranted);
+        pb::PutRequest put;
+        put.set_key(absl::StrCat("leased/", id % 4));
+        put.set_lease(id);
+        Send<pb::PutResponse>(host, kPut, put);
+        UseLease(host, id);
+      });
+}
+
+void Administrator::UseLease(const Host& host, int64_t id) {
+  switch (context_.world.choices.Below(4)) {
+    case 0:
+      return Send<pb::LeaseLeasesResponse>(host, {"/etcdserverpb.Lease/LeaseLeases", "/v3/lease/leases"},
+                                           pb::LeaseLeasesRequest());
+    case 1:
+      return Send<pb::LeaseKeepAliveResponse>(
+          host, {"/etcdserverpb.Lease/LeaseKeepAlive", "/v3/lease/keepalive", Method::Kind::kFirstOfStream},
+          WithId<pb::LeaseKeepAliveRequest>(id));
+    case 2:
+      return Send<pb::LeaseTimeToLiveResponse>(host, {"/etcdserverpb.Lease/LeaseTimeToLive", "/v3/lease/timetolive"},
+                                               WithId<pb::LeaseTimeToLiveRequest>(id));
+    default:
+      return Send<pb::LeaseRevokeResponse>(host, {"/etcdserverpb.Lease/LeaseRevoke", "/v3/lease/revoke"},
+                                           WithId<pb::LeaseRevokeRequest>(id));
+  }
+}
+
+void Administrator::ChangeUser(const Host& host) {
+  switch (context_.world.choices.Below(8)) {
+    case 0: {
+      auto request = Named<pb::AuthUserChangePasswordRequest>();
+      request.set_password("changed");
+      return Send<pb::AuthUserChangePasswordResponse>(
+          host, {"/etcdserverpb.Auth/UserChangePassword", "/v3/auth/user/changepw"}, request);
+    }
+    case 1:
+      return Send<pb::AuthUserGetResponse>(host, {"/etcdserverpb.Auth/UserGet", "/v3/auth/user/get"},
+                                           Named<pb::AuthUserGetRequest>());
+    case 2:
+      return Send<pb::AuthUserListResponse>(host, {"/etcdserverpb.Auth/UserList", "/v3/auth/user/list"},
+                                            pb::AuthUserListRequest());
+    case 3:
+      return Send<pb::AuthUserDeleteResponse>(host, {"/etcdserverpb.Auth/UserDelete", "/v3/auth/user/delete"},
+                                              Named<pb::AuthUserDeleteRequest>());
+    case 4: {
+      auto request = OfRole<pb::AuthUserRevokeRoleRequest>();
+      request.set_name(kVisitor);
+      return Send<pb::AuthUserRevokeRoleResponse>(host, {"/etcdserverpb.Auth/UserRevokeRole", "/v3/auth/user/revoke"},
+                                                  request);
+    }
+    case 5:
+      return Send<pb::AuthStatusResponse>(host, {"/etcdserverpb.Auth/AuthStatus", "/v3/auth/status"},
+                                          pb::AuthStatusRequest());
+    default: {
+      // The three calls race, so the grant sometimes comes too early.
+      auto add = Named<pb::AuthUserAddRequest>();
+      add.mutable_options()->set_no_password(true);
+      Send<pb::AuthUserAddResponse>(host, kUserAdd, add);
+      Send<pb::AuthRoleAddResponse>(host, kRoleAdd, Named<pb::AuthRoleAddRequest>());
+      auto grant = OfRole<pb::AuthUserGrantRoleRequest>();
+      grant.set_user(kVisitor);
+      return Send<pb::AuthUserGrantRoleResponse>(host, kUserGrantRole, grant);
+    }
+  }
+}
+
+void Administrator::ChangeRole(const Host& host) {
+  switch (context_.world.choices.Below(4)) {
+    case 0:
+      return Send<pb::AuthRoleGetResponse>(host, {"/etcdserverpb.Auth/RoleGet", "/v3/auth/role/get"},
+                                           OfRole<pb::AuthRoleGetRequest>());
+    case 1:
+      return Send<pb::AuthRoleListResponse>(host, {"/etcdserverpb.Auth/RoleList", "/v3/auth/role/list"},
+                                            pb::AuthRoleListRequest());
+    case 2:
+      return Send<pb::AuthRoleDeleteResponse>(host, {"/etcdserverpb.Auth/RoleDelete", "/v3/auth/role/delete"},
+                                              OfRole<pb::AuthRoleDeleteRequest>());
+    default: {
+      auto request = Named<pb::AuthRoleGrantPermissionRequest>();
+      request.mutable_perm()->set_key("leased/");
+      request.mutable_perm()->set_range_end("leased0");
+      return Send<pb::AuthRoleGrantPermissionResponse>(host, kGrantPermission, request);
+    }
+  }
+}
+
+// The request and its response are large enough for flow control, and for the gateway's conversion on another thread.
+void Administrator::ReadMuch(const Host& host) {
+  constexpr int kRanges = 100;
+  pb::TxnRequest txn;
+  txn.add_failure()->mutable_request_range()->set_key(std::string(context_.Pick<size_t>({1, 70'000}), 'x'));
+  for (int i = 0; i < kRanges; ++i) {
+    pb::RangeRequest& range = *txn.add_success()->mutable_request_range();
+    range.set_key(kRegistersBegin);
+    range.set_range_end(kRegistersEnd);
+  }
+  api_.Call<pb::TxnResponse>(host, kRoot, kTxn, txn, [this, &host](const auto& status, const auto& responses) {
+    if (!status.ok()) return;
+    const auto& ranges = responses.front().responses();
+    if (ranges.size() == kRanges && ranges[0].SerializeAsString() == ranges[kRanges - 1].SerializeAsString()) return;
+    context_.world.Fail("Linearizability", {host.number(), 0}, "the ranges of one transaction show different states");
+  });
+}
+
+}  // namespace lockstep::sim::member

@@ -1,0 +1,55 @@
+// Administrator makes the calls that neither the workload nor the operator's procedures make: maintenance, leases,
+// and changes of a user and a role that nobody else uses.
+//
+// What these calls change is part of the state that the members compare, and that backups carry.
+#ifndef LOCKSTEP_SIM_MEMBER_ADMINISTRATOR_H_
+#define LOCKSTEP_SIM_MEMBER_ADMINISTRATOR_H_
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <tuple>
+
+#include "sim/member/api.h"
+#include "sim/member/context.h"
+#include "sim/member/fleet.h"
+
+namespace lockstep::sim::member {
+
+inline constexpr Method kDowngrade{"/etcdserverpb.Maintenance/Downgrade", "/v3/maintenance/downgrade"};
+
+class Administrator {
+ public:
+  // The arguments outlive this object.
+  Administrator(Context& context, Fleet& fleet, Api& api) : context_(context), fleet_(fleet), api_(api) {}
+
+  // Makes one call, or a short sequence of calls, to `host`.
+  void Act(const Host& host);
+
+ private:
+  // Makes a call whose response needs no check besides those of Api.
+  template <typename Response>
+  void Send(const Host& host, const Method& method, const google::protobuf::Message& request) {
+    api_.Call<Response>(host, kRoot, method, request, [](const auto&, const auto&) {});
+  }
+
+  void CompareHashes();
+  void Compact(const Host& host);
+  void Maintain(const Host& host);
+  void GrantLease(const Host& host);
+  void UseLease(const Host& host, int64_t id);
+  void ChangeUser(const Host& host);
+  void ChangeRole(const Host& host);
+  void ReadMuch(const Host& host);
+
+  Context& context_;
+  Fleet& fleet_;
+  Api& api_;
+  std::set<int64_t> lease_ids_;
+  // The key consists of a cluster's number, a revision and a compaction revision.
+  std::map<std::tuple<uint32_t, int64_t, int64_t>, uint32_t> hashes_;
+};
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_ADMINISTRATOR_H_

@@ -1,0 +1,21 @@
+// The requests of faulty clients: malformed ones, and floods whose responses are never read.
+#ifndef LOCKSTEP_SIM_MEMBER_BAD_REQUESTS_H_
+#define LOCKSTEP_SIM_MEMBER_BAD_REQUESTS_H_
+
+#include "sim/member/api.h"
+#include "sim/member/context.h"
+#include "sim/member/host.h"
+
+namespace lockstep::sim::member {
+
+// The arguments of both functions last until the run ends.
+
+// Sends one request that `host` must refuse.
+void SendMalformedRequest(Context& context, Api& api, const Host& host);
+// Sends many requests on HTTP/2 connections, and grants no flow-control window for their responses. The member's
+// client buffers must stay within their budget.
+void SendUnreadRequests(Context& context, Api& api, const Host& host);
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_BAD_REQUESTS_H_

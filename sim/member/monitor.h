@@ -1,0 +1,16 @@
+// The requests of monitoring tools: HTTP pages, and the health check and reflection of gRPC.
+#ifndef LOCKSTEP_SIM_MEMBER_MONITOR_H_
+#define LOCKSTEP_SIM_MEMBER_MONITOR_H_
+
+#include "sim/member/api.h"
+#include "sim/member/context.h"
+#include "sim/member/host.h"
+
+namespace lockstep::sim::member {
+
+// Sends one such request to `host`, and checks the response. The arguments last until the run ends.
+void SendMonitoringRequest(Context& context, Api& api, const Host& host);
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_MONITOR_H_

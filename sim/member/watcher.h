@@ -1,0 +1,16 @@
+// A client that watches the registers of a cluster for a while, and checks the events.
+#ifndef LOCKSTEP_SIM_MEMBER_WATCHER_H_
+#define LOCKSTEP_SIM_MEMBER_WATCHER_H_
+
+#include "sim/member/api.h"
+#include "sim/member/context.h"
+#include "sim/member/host.h"
+
+namespace lockstep::sim::member {
+
+// Starts one watch at `host`. The arguments last until the run ends.
+void StartWatch(Context& context, Api& api, const Host& host);
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_WATCHER_H_
