@@ -2,6 +2,18 @@
 
 load("//tools/cc:defs.bzl", "cc_binary")
 
+# In any other package, a unity build would define the patched file's symbols again, and inline the original's code. There
+# a mutant links one object per file, and the linker keeps the first definition of each symbol, which is the patched one.
+_WITHOUT_UNITY_LIBRARIES = [
+    "//client",
+    "//core",
+    "//runtime/machine",
+    "//runtime/peers",
+    "//runtime/storage/blobs",
+    "//runtime/storage/wal",
+    "//server/common",
+]
+
 def mutant(name, sources, in_sample = False):
     """Defines program NAME_hunt, with patches/NAME.patch applied to `sources` and linked before the originals, and its test.
 
@@ -32,12 +44,15 @@ def mutant(name, sources, in_sample = False):
             "//tests/recording:__pkg__",
         ],
     )
+    packages = {source.partition(":")[0]: None for source in sources}
+    separate = [package + ":separate_objects" for package in packages if package not in _WITHOUT_UNITY_LIBRARIES]
     cc_binary(
         name = name + "_hunt",
         testonly = True,
         srcs = patched,
         copts = ["-w"],
-        deps = [
+        linkopts = ["-Wl,--allow-multiple-definition"] if separate else [],
+        deps = separate + [
             ":hunt",
             "//tools/cc:allocator",
         ],
@@ -49,7 +64,8 @@ def mutant(name, sources, in_sample = False):
         name = name + "_steps",
         srcs = patched,
         copts = ["-w"],
-        deps = ["//tests/proof:seed_steps_main"],
+        linkopts = ["-Wl,--allow-multiple-definition"] if separate else [],
+        deps = separate + ["//tests/proof:seed_steps_main"],
         tags = ["manual"],
     )
     native.sh_test(

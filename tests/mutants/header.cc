@@ -67,6 +67,10 @@ absl::StatusOr<Header> ParseHeader(const std::string& patch) {
   if (header.expectations.empty() == header.missed.empty()) {
     return absl::InvalidArgumentError("a patch says what catches it, or why nothing does");
   }
+  for (const Expectation& expectation : header.expectations) {
+    const bool needs_store = expectation.layer == Layer::kService || expectation.layer == Layer::kMember;
+    if (needs_store && header.runs != Layer::kSimulation) header.runs = expectation.layer;
+  }
   return header;
 }
 

@@ -16,8 +16,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "sim/choices.h"
-#include "sim/disk_runner.h"
 #include "sim/explore/search.h"
+#include "sim/member/run.h"
 #include "sim/run.h"
 #include "sim/swarm.h"
 #include "tests/mutants/searches.h"
@@ -31,8 +31,8 @@ constexpr uint64_t kStepsMax = 100'000;
 using WallClock = std::chrono::steady_clock;
 namespace explore = sim::explore;
 
-constexpr const char* kNames[] = {"invariant", "simulation", "refinement", "history",
-                                  "liveness",  "full stack", "service",    "explorer"};
+constexpr const char* kNames[] = {"invariant",  "simulation", "refinement", "history", "liveness",
+                                  "full stack", "service",    "member",     "explorer"};
 static_assert(std::size(kNames) == kLayers.size());
 
 // What the child tells, in memory that both processes see: it is there whatever way the child ends.
@@ -80,6 +80,7 @@ bool IsOf(Layer layer, const std::string& property) {
     case Layer::kSimulation:
     case Layer::kFullStack:
     case Layer::kService:
+    case Layer::kMember:
     case Layer::kExplorer:
       return true;
   }
@@ -94,6 +95,7 @@ bool Counts(const Hunt& hunt, const std::string& property) {
 
 sim::Stack StackOf(Layer layer) {
   if (layer == Layer::kService) return sim::Stack::kService;
+  if (layer == Layer::kMember) return sim::Stack::kMember;
   return layer == Layer::kFullStack ? sim::Stack::kFull : sim::Stack::kCore;
 }
 
@@ -117,7 +119,7 @@ void RunSeeds(const Hunt& hunt, Report& report) {
     sim::Scenario scenario = sim::DrawScenario(report.at, swarm);
     scenario.steps_max = kStepsMax;
     sim::Choices choices = sim::Choices::Seeded(report.at);
-    const sim::RunResult result = sim::RunWithDiskEngine(scenario, choices, nullptr, ChecksOf(hunt.layer));
+    const sim::RunResult result = sim::RunAnyStack(scenario, choices, nullptr, ChecksOf(hunt.layer));
     if (!result.violation.has_value()) continue;
     if (Counts(hunt, result.violation->property)) {
       return report.Find(result.violation->property, result.violation->evidence);

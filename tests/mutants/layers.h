@@ -22,11 +22,12 @@ enum class Layer : uint8_t {
   kLiveness,    // The same seeds; only progress after the healing.
   kFullStack,   // Swarm seeds of whole nodes; everything but the refinement.
   kService,     // Swarm seeds of whole nodes with the services on them; everything but the refinement.
+  kMember,      // Swarm seeds of whole key-value servers with their operator; every check of that stack.
   kExplorer,    // Every schedule of the core within small bounds; properties, no refinement.
 };
-inline constexpr std::array<Layer, 8> kLayers = {Layer::kInvariant, Layer::kSimulation, Layer::kRefinement,
+inline constexpr std::array<Layer, 9> kLayers = {Layer::kInvariant, Layer::kSimulation, Layer::kRefinement,
                                                  Layer::kHistory,   Layer::kLiveness,   Layer::kFullStack,
-                                                 Layer::kService,   Layer::kExplorer};
+                                                 Layer::kService,   Layer::kMember,     Layer::kExplorer};
 
 const char* ToString(Layer layer);
 std::optional<Layer> LayerNamed(std::string_view name);
