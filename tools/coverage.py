@@ -2,7 +2,8 @@
 """./run coverage: reports, per folder, the share of shipped lines that the simulator executes.
 
 The libraries in the chosen folders are built with gcov's instrumentation, in a separate Bazel output base. Each stack
-then runs fresh seeds for an equal share of the time. A library that the simulator does not link counts as not executed.
+then runs fresh seeds for an equal share of the time. Short replays and a small exhaustive search follow, because only
+they print and fingerprint a core's steps. A library that the simulator does not link counts as not executed.
 """
 
 import argparse
@@ -24,7 +25,10 @@ SHIPPED = ["client", "core", "kvsm", "runtime", "server"]
 STACKS = ["core", "full", "service", "member"]
 # These folders hold test doubles and reference models, which no shipped program runs.
 NOT_SHIPPED = re.compile(r"(^|/)testing/|^kvsm/model/|^runtime/memory/")
-# The sandbox makes the compiler record paths below this directory.
+# This code is below the seams: the simulator replaces it. sim/README.md says which tests cover it.
+BELOW_SEAMS = ["runtime/posix", "runtime/node", "server/lockstepd", "server/member/posix"]
+FILES_BELOW_SEAMS = ("client/client.", "server/telemetry/process_metrics.")
+# Bazel makes the compiler record paths below this directory.
 SANDBOX_PREFIX = pathlib.PurePath("/proc/self/cwd")
 
 # For each source file, this maps each line that has code to whether it was executed.
@@ -37,34 +41,47 @@ def bazel(*arguments: str) -> str:
     return subprocess.run(command, cwd=ROOT, check=True, stdout=subprocess.PIPE, text=True).stdout
 
 
-def build(folders: list[str]) -> pathlib.Path:
-    """Builds the simulator and the libraries in `folders`, and returns the directory that holds bazel-out."""
+def build(folders: list[str]) -> tuple[pathlib.Path, list[pathlib.Path]]:
+    """Builds the simulator and the libraries in `folders`. Returns Bazel's execution root and the compiler's notes."""
     packages = " + ".join(f"//{folder}/..." for folder in folders)
-    libraries = bazel("query", f"kind(cc_library, {packages}) except attr(testonly, 1, {packages})").split()
+    unwanted = f"attr(testonly, 1, {packages}) + attr(tags, manual, {packages})"
+    unwanted += "".join(f" + //{folder}/..." for folder in BELOW_SEAMS)
+    libraries = bazel("query", f"kind(cc_library, {packages}) except ({unwanted})").split()
     instrumented = ",".join(f"^//{folder}[/:]" for folder in folders)
-    options = ["--collect_code_coverage", f"--instrumentation_filter={instrumented}", "--symlink_prefix=/"]
+    # Bazel's own coverage mode would recompile the whole simulator too. The notes are no declared outputs, so the
+    # compiler runs outside the sandbox, and the instrumented objects stay out of the disk cache.
+    options = [f"--per_file_copt={instrumented},-\\.pb\\.cc$@--coverage", "--linkopt=--coverage", "--symlink_prefix=/",
+               "--spawn_strategy=local", "--noremote_upload_local_results"]
     bazel("build", *options, SIMULATOR, *libraries)
+    actions = bazel("aquery", *options, f"mnemonic(CppCompile, set({' '.join(libraries)}))")
     execution_root = pathlib.Path(bazel("info", "execution_root").strip())
     bazel("shutdown")
-    return execution_root
+    stems = re.findall(r"Outputs: .*?(bazel-out\S+)\.o\b", actions)
+    return execution_root, [execution_root / f"{stem}.gcno" for stem in stems]
 
 
 def simulate(execution_root: pathlib.Path, stacks: list[str], minutes: float) -> bool:
-    """Runs a campaign of each stack. Returns false if one of them finds a violation."""
+    """Runs a campaign of each stack, the replays and the search. Returns false if one of them fails."""
     program = next(execution_root.glob("bazel-out/*-opt/bin/cli/lockstep"))
     counters = {"GCOV_PREFIX": str(OUTPUT / "counters"), "GCOV_PREFIX_STRIP": str(len(SANDBOX_PREFIX.parts) - 1)}
-    passed = True
-    for stack in stacks:
-        log = OUTPUT / f"{stack}.log"
-        print(f"Simulating --stack={stack}; the summary goes to {log}", file=sys.stderr)
-        # The counters are not atomic, so each campaign uses one thread.
-        command = [str(program), "fuzz", f"--stack={stack}", f"--minutes={minutes / len(stacks)}", "--jobs=1"]
-        with log.open("w") as summary:
-            result = subprocess.run(command, cwd=OUTPUT, env=os.environ | counters, stdout=summary, stderr=summary)
+    # The counters are not atomic, so each process uses one thread.
+    runs = {stack: ["fuzz", f"--stack={stack}", f"--minutes={minutes / len(stacks)}", "--jobs=1"] for stack in stacks}
+    for path in [*ROOT.glob("traces/scenarios/*.scenario"), *ROOT.glob("traces/golden/*.trace")]:
+        runs[path.name] = ["replay", "--verbose", str(path)]
+    runs["explore"] = ["explore", "--nodes=2", "--terms=1", "--elections=1", "--in-flight=2", "--jobs=1"]
+
+    def run(name: str) -> bool:
+        log = OUTPUT / f"{name}.log"
+        command = [str(program), *runs[name]]
+        with log.open("w") as out:
+            result = subprocess.run(command, cwd=OUTPUT, env=os.environ | counters, stdout=out, stderr=out)
         if result.returncode != 0:
-            print(f"coverage: the campaign exited with status {result.returncode}; see {log}", file=sys.stderr)
-            passed = False
-    return passed
+            print(f"coverage: {name} exited with status {result.returncode}; see {log}", file=sys.stderr)
+        return result.returncode == 0
+
+    print(f"Simulating; the summaries go to {OUTPUT}", file=sys.stderr)
+    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+        return all(list(pool.map(run, runs)))
 
 
 def read_object(execution_root: pathlib.Path, notes: pathlib.Path) -> list[tuple[str, int, bool]]:
@@ -81,15 +98,15 @@ def read_object(execution_root: pathlib.Path, notes: pathlib.Path) -> list[tuple
     ]
 
 
-def collect(execution_root: pathlib.Path, folders: list[str]) -> Lines:
+def collect(execution_root: pathlib.Path, objects: list[pathlib.Path], folders: list[str]) -> Lines:
     """Merges the results of all object files. A line in a header counts once."""
     prefixes = tuple(f"{folder}/" for folder in folders)
     lines: Lines = collections.defaultdict(dict)
-    objects = list(execution_root.glob("bazel-out/*-opt/bin/**/*.gcno"))
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         for results in pool.map(lambda notes: read_object(execution_root, notes), objects):
             for path, number, executed in results:
-                if path.startswith(prefixes) and not NOT_SHIPPED.search(path):
+                is_excluded = path.startswith(FILES_BELOW_SEAMS) or NOT_SHIPPED.search(path)
+                if path.startswith(prefixes) and not is_excluded:
                     lines[path][number] = lines[path].get(number, False) or executed
     return lines
 
@@ -111,7 +128,7 @@ def report(lines: Lines) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(prog="./run coverage", description=__doc__)
     parser.add_argument("folders", nargs="*", metavar="FOLDER", default=SHIPPED, help="default: " + " ".join(SHIPPED))
-    parser.add_argument("--minutes", type=float, default=10, help="total simulation time (default: 10)")
+    parser.add_argument("--minutes", type=float, default=10, help="the campaigns' times together (default: 10)")
     parser.add_argument("--stack", action="append", choices=STACKS, help="may be repeated (default: all stacks)")
     arguments = parser.parse_args()
     folders = [folder.rstrip("/") for folder in arguments.folders]
@@ -124,9 +141,9 @@ def main() -> int:
     shutil.rmtree(OUTPUT, ignore_errors=True)
     OUTPUT.mkdir(parents=True)
     try:
-        execution_root = build(folders)
+        execution_root, notes = build(folders)
         passed = simulate(execution_root, arguments.stack or STACKS, arguments.minutes)
-        report(collect(execution_root, folders))
+        report(collect(execution_root, notes, folders))
     except subprocess.CalledProcessError as error:
         sys.exit(f"coverage: {error.cmd[0]} exited with status {error.returncode}\n{(error.stderr or b'').decode()}")
     return 0 if passed else 1
