@@ -63,12 +63,12 @@ check() {
   fi
 }
 
-# Sources one by one, and with each the new headers that it includes.
+# Checks the sources, and the new headers that they include.
 # shellcheck disable=SC2317  # check calls it by its name
 tidy() {
   local headers
   headers="$(printf '%s\n' "${cpp[@]}" | grep '\.h$' | sed 's/[.]/[.]/g' | paste -sd '|')" || true
-  printf '%s\0' "$@" | xargs -0 -P "$(nproc)" -n 1 tools/tidy.sh "(^|/)(${headers:-none})\$"
+  python3 -B tools/tidy.py "(^|/)(${headers:-none})\$" "$@"
 }
 
 mapfile -t sources < <(printf '%s\n' "${cpp[@]}" | grep '\.cc$')
@@ -76,5 +76,5 @@ check "${#cpp[@]}" clang-format clang-format --dry-run -Werror "${cpp[@]}"
 check "${#sources[@]}" clang-tidy tidy "${sources[@]}"
 check "${#scripts[@]}" shellcheck shellcheck "${scripts[@]}"
 check "${#python[@]}" flake8 flake8 --max-line-length=120 "${python[@]}"
-check "${#typed[@]}" mypy mypy --strict "${typed[@]}"
+check "${#typed[@]}" mypy env MYPYPATH=tools mypy --strict --explicit-package-bases "${typed[@]}"
 exit "$status"

@@ -1,0 +1,75 @@
+#!/usr/bin/env python3
+"""Runs tidy.sh on many sources: tools/tidy.py HEADERS SOURCE...
+
+clang-tidy spends most of its time in headers, so related sources are checked as one translation unit. If such a unit
+has a finding or does not compile, it is split in halves. Only the findings in single sources count.
+"""
+
+import collections
+import concurrent.futures
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+from cc import unity
+
+SOURCES_PER_UNIT = 16
+UNITS = Path(".build/tidy")
+
+
+def may_have_unused_using(text: str) -> bool:
+    """Returns true if a using-declaration looks unused. In a joined unit, another source's use would hide that."""
+    code = re.sub(r"//.*", "", text)
+    return any(not re.search(rf"(?<![\w.])(?<!::){name}\b", code) for name in re.findall(r"using \S+::(\w+);", code))
+
+
+def as_aliases(text: str) -> str:
+    """Rewrites using-declarations as aliases, so that unity.partition sees the names that they introduce."""
+    return re.sub(r"^using (\S+::(\w+));", r"using \2 = \1;", text, flags=re.MULTILINE)
+
+
+def make_units(texts: dict[str, str]) -> list[list[str]]:
+    """Groups the sources of each top-level folder and its subfolder, and keeps tests apart from the others."""
+    groups: dict[tuple[str, bool], dict[str, str]] = collections.defaultdict(dict)
+    units = []
+    for path, text in texts.items():
+        if may_have_unused_using(text):
+            units.append([path])
+        else:
+            groups["/".join(Path(path).parent.parts[:2]), path.endswith("_test.cc")][path] = as_aliases(text)
+    for group in groups.values():
+        units += unity.partition(group, -(-len(group) // SOURCES_PER_UNIT))
+    return [unit for unit in units if unit]
+
+
+def prepare(path: str, text: str) -> str:
+    """Returns a source's text in a form that can share a translation unit."""
+    text = text.replace("\nint main(", "\nint main_" + re.sub(r"\W", "_", path) + "(")
+    return unity.isolate(path, text) if path.endswith("_test.cc") else text
+
+
+def check(headers: str, texts: dict[str, str], unit: list[str]) -> bool:
+    """Returns true if clang-tidy finds nothing in the sources of `unit`. Prints the findings."""
+    if len(unit) == 1:
+        return subprocess.run(["tools/tidy.sh", headers, unit[0]]).returncode == 0
+    joined = UNITS / re.sub(r"[^\w.]", "_", f"{len(unit)}_{unit[0]}")
+    joined.write_text(unity.join(texts, unit), encoding="utf-8")
+    if subprocess.run(["tools/tidy.sh", headers, joined], capture_output=True).returncode == 0:
+        return True
+    half = len(unit) // 2
+    return all([check(headers, texts, unit[:half]), check(headers, texts, unit[half:])])
+
+
+def main() -> int:
+    headers, *paths = sys.argv[1:]
+    texts = {path: prepare(path, Path(path).read_text(encoding="utf-8")) for path in sorted(paths)}
+    UNITS.mkdir(parents=True, exist_ok=True)
+    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+        results = list(pool.map(lambda unit: check(headers, texts, unit), make_units(texts)))
+    return 0 if all(results) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
