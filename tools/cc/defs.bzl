@@ -24,8 +24,8 @@ def _with_headers(name, arguments):
 def cc_library(**arguments):
     native.cc_library(**_with_headers("common", arguments))
 
-def cc_binary(**arguments):
-    native.cc_binary(**_with_headers("common", arguments))
+def cc_binary(precompiled = "common", **arguments):
+    native.cc_binary(**_with_headers(precompiled, arguments))
 
 def cc_test(copts = [], **arguments):
     # What a test says once need not be fast: it costs a fifth less to compile.

@@ -1,0 +1,93 @@
+#!/usr/bin/env python3
+"""Joins C++ sources into a few translation units for a unity build. See README.md."""
+
+import argparse
+import functools
+import re
+import sys
+from pathlib import Path
+
+ANONYMOUS = re.compile(r"^namespace \{$(.*?)^\}  // namespace$", re.MULTILINE | re.DOTALL)
+# These patterns rely on clang-format, which starts every declaration at namespace scope in the first column.
+TYPE = re.compile(r"^(?:struct|class|union|enum(?: class)?|using|concept) (\w+)\b(?!::)", re.MULTILINE)
+CLASS = re.compile(r"^(?:struct|class) ", re.MULTILINE)
+ALIAS = re.compile(r"^using (\w+) = ([^;]+);", re.MULTILINE)
+FUNCTION_OR_VARIABLE = re.compile(r"^(?!using|static_assert|template|struct|class|enum)\w[^=({;\n]*? [*&]*(\w+)"
+                                  r"(?:\[\w*\])?(?: =|[({;])", re.MULTILINE)
+
+
+def local_code(text: str) -> str:
+    """Returns the content of a source's anonymous namespaces."""
+    return "\n".join(ANONYMOUS.findall(text))
+
+
+@functools.cache
+def local_names(text: str) -> set[str]:
+    """Returns the names that a source declares in its anonymous namespaces."""
+    # Template arguments may contain parentheses, which would end a declaration early.
+    blocks = re.sub(r"<[^<>\n]*\([^<>\n]*>", "<>", local_code(text))
+    return set(TYPE.findall(blocks)) | set(FUNCTION_OR_VARIABLE.findall(blocks))
+
+
+def clashing_names(one: str, other: str) -> set[str]:
+    """Returns the file-local names that two sources both declare. C++ allows an identical alias to be repeated."""
+    repeated = {name for name, _ in set(ALIAS.findall(one)) & set(ALIAS.findall(other))}
+    return (local_names(one) & local_names(other)) - repeated
+
+
+def partition(texts: dict[str, str], count: int) -> list[list[str]]:
+    """Distributes sources over parts so that no part declares a file-local name twice.
+
+    Returns more than `count` parts if the names require it.
+    """
+    clashes = {path: {other for other in texts if other != path and clashing_names(text, texts[other])}
+               for path, text in texts.items()}
+    capacity = -(-len(texts) // count)
+    parts: list[list[str]] = [[] for _ in range(count)]
+    for path in sorted(texts, key=lambda path: -len(clashes[path])):
+        free = [part for part in parts if not clashes[path].intersection(part)]
+        if free:
+            next((part for part in free if len(part) < capacity), free[0]).append(path)
+        else:
+            parts.append([path])
+    return [sorted(part) for part in parts]
+
+
+def isolate(path: str, text: str) -> str:
+    """Wraps a test's anonymous namespaces in a namespace of its own, without changing line numbers."""
+    name = re.sub(r"\W", "_", path)
+    return ANONYMOUS.sub(lambda block: f"namespace {name} {{ namespace {{{block[1]}}} }}", text)
+
+
+def join(texts: dict[str, str], paths: list[str]) -> str:
+    """Concatenates sources. Diagnostics, __FILE__ and coverage still name the original files."""
+    joined = "".join(f'#line 1 "{path}"\n{texts[path]}\n' for path in paths)
+    # g++ takes a file that #line names for a header, and warns if a class in it has a member of a file-local type.
+    if any(CLASS.search(ANONYMOUS.sub("", texts[path])) and TYPE.search(local_code(texts[path])) for path in paths):
+        return '#pragma GCC diagnostic ignored "-Wsubobject-linkage"\n' + joined
+    return joined
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("kind", choices=["libraries", "tests"])
+    parser.add_argument("sources", nargs="+")
+    parser.add_argument("--parts", nargs="+", required=True, help="the files to write")
+    arguments = parser.parse_args()
+    texts = {path: Path(path).read_text(encoding="utf-8") for path in arguments.sources}
+    if arguments.kind == "tests":
+        texts = {path: isolate(path, text) for path, text in texts.items()}
+        parts = [list(texts)]
+    else:
+        parts = partition(texts, len(arguments.parts))
+    for path in (path for part in parts[len(arguments.parts):] for path in part):
+        names = {name for other in texts if other != path for name in clashing_names(texts[path], texts[other])}
+        shared = ", ".join(sorted(names))
+        sys.exit(f"{path}: other sources of its unity group also declare {shared}; rename these, or raise the "
+                 "group's extra_parts in unity_build()")
+    for output, part in zip(arguments.parts, parts):
+        Path(output).write_text(join(texts, part), encoding="utf-8")
+
+
+if __name__ == "__main__":
+    main()
