@@ -56,6 +56,8 @@ class MemoryCapTest(unittest.TestCase):
     def test_transactions_for_gigabytes(self) -> None:
         self.start(("memory", "disk", "memory"), {})
         nested = {"request_txn": {"success": [READ] * 60}}
+        # A follower that still loads the data would raise its peak by that.
+        self.assertEqual({member.revision() for member in self.cluster.members}, {self.leader.revision()})
         before = [member.peak_memory_bytes() for member in self.followers]
         cases: list[list[Json]] = [[READ] * 127, [nested] * 60, [SORTED_READ] * 127]
         for member, reads in zip([self.leader, *self.followers], cases):
