@@ -105,7 +105,7 @@ def collect(execution_root: pathlib.Path, objects: list[pathlib.Path], folders: 
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         for results in pool.map(lambda notes: read_object(execution_root, notes), objects):
             for path, number, executed in results:
-                is_excluded = path.startswith(FILES_BELOW_SEAMS) or NOT_SHIPPED.search(path)
+                is_excluded = path.startswith((*BELOW_SEAMS, *FILES_BELOW_SEAMS)) or NOT_SHIPPED.search(path)
                 if path.startswith(prefixes) and not is_excluded:
                     lines[path][number] = lines[path].get(number, False) or executed
     return lines
