@@ -8,6 +8,8 @@
 #include "absl/strings/str_replace.h"
 #include "core/effect.h"
 #include "core/types.h"
+#include "sim/full/goals.h"
+#include "sim/member/goals.h"
 #include "sim/service/goals.h"
 #include "spec/properties/goals.h"
 
@@ -41,10 +43,25 @@ bool IsNeverAsked(sim::Stack stack, std::string_view row) {
   return stack == sim::Stack::kService && (row == "Cancel" || row == "LeaseReadServed" || row == "LeaseReadRefused");
 }
 
+// The member stack observes its servers from outside, so it has no rows for the core.
+std::vector<CoverageSection> MemberCoverage(const sim::Counters& times, const sim::Counters& seeds,
+                                            const std::vector<sim::Fault>& faults) {
+  std::vector<CoverageSection> sections = {{"faults", {}}, {"goals", {}}};
+  for (const sim::Fault fault : faults) {
+    sections[0].rows.push_back({ToString(fault), times.faults[fault], seeds.faults[fault]});
+  }
+  for (size_t i = 0; i < sim::member::kGoalNames.size(); ++i) {
+    const auto at = [i](const std::vector<uint64_t>& counts) { return i < counts.size() ? counts[i] : 0; };
+    sections[1].rows.push_back({sim::member::kGoalNames[i], at(times.service), at(seeds.service)});
+  }
+  return sections;
+}
+
 }  // namespace
 
 std::vector<CoverageSection> CoverageOf(const sim::Counters& times, const sim::Counters& seeds,
                                         const std::vector<sim::Fault>& faults, sim::Stack stack) {
+  if (stack == sim::Stack::kMember) return MemberCoverage(times, seeds, faults);
   std::vector<CoverageSection> sections = {
       {"actions", {}}, {"effects", {}}, {"faults", {}}, {"transitions", {}}, {"goals", {}}};
   for (size_t i = 0; i < sim::kActionCount; ++i) {
@@ -69,6 +86,13 @@ std::vector<CoverageSection> CoverageOf(const sim::Counters& times, const sim::C
     const bool never =
         goal == spec::Goal::kHalted || (goal == spec::Goal::kCompletionOutOfOrder && stack != sim::Stack::kCore);
     sections[4].rows.push_back({Name(goal), at(times.goals), at(seeds.goals), never});
+  }
+  if (stack == sim::Stack::kFull) {
+    sections.push_back({"nodes", {}});
+    for (size_t i = 0; i < sim::kNodeGoalNames.size(); ++i) {
+      const auto at = [i](const std::vector<uint64_t>& counts) { return i < counts.size() ? counts[i] : 0; };
+      sections.back().rows.push_back({sim::kNodeGoalNames[i], at(times.service), at(seeds.service)});
+    }
   }
   if (stack != sim::Stack::kService) return sections;
   sections.push_back({"services", {}});

@@ -35,6 +35,9 @@ class LeaseKeys;
 
 class Leases {
  public:
+  // Takes the size of its pages from the thresholds of `work`, which must outlive every later change.
+  void UseThresholdsOf(const Work& work) { work_ = &work; }
+
   // Null: there is no such lease.
   const Lease* Find(LeaseId id) const;
   // Requires: there is no such lease yet.
@@ -52,8 +55,6 @@ class Leases {
   std::vector<LeaseId> Expired(int64_t log_millis, size_t leases_max) const;
   const absl::btree_map<LeaseId, Lease>& all() const { return leases_; }
   FrozenLeases Freeze() const { return terms_.Freeze(); }
-  // By deadline.
-  const absl::btree_set<std::pair<int64_t, LeaseId>>& by_deadline() const { return by_deadline_; }
 
   // ---- Rows of an engine whose state lasts.
   // Every change from now on is written there, too; null: nowhere.
@@ -73,6 +74,7 @@ class Leases {
   absl::btree_set<std::pair<int64_t, LeaseId>> by_deadline_;
   LeaseTerms terms_;
   Engine* engine_ = nullptr;
+  const Work* work_ = nullptr;
   mutable std::vector<LeaseKeys*> readers_;
 };
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "kvsm/cluster_version.h"
+#include "kvsm/parse.h"
 #include "kvsm/permission.h"
 #include "kvsm/range_request.h"
 #include "kvsm/txn.h"
@@ -17,10 +18,6 @@ using etcdserverpb::AlarmType;
 
 // A request of this kind that cannot be read is refused as one without a key.
 constexpr Error kMalformed = Error::kEmptyKey;
-
-bool Parse(std::string_view body, google::protobuf::MessageLite& request) {
-  return request.ParseFromArray(body.data(), static_cast<int>(body.size()));
-}
 
 bool HasBody(Error error) { return error == Error::kNone || error == Error::kResponseOmitted; }
 
@@ -136,6 +133,7 @@ class Machine::LeasesRest final : public Rest {
 };
 
 Machine::Machine(std::unique_ptr<Engine> engine) : store_(std::move(engine), leases_) {
+  leases_.UseThresholdsOf(work());
   if (store_.engine().lasts()) leases_.KeepIn(&store_.engine());
 }
 
@@ -266,7 +264,7 @@ LeaseId SpreadLeaseId(uint64_t counter) {
   return static_cast<LeaseId>((bits ^ bits >> 31) >> 1);
 }
 
-// The services choose ids themselves (runtime/service/lease_ids.h). Older logs rely on this choice.
+// The services choose ids themselves (server/etcd/service/lease_ids.h). Older logs rely on this choice.
 LeaseId Machine::ChooseLease() {
   while (true) {
     const LeaseId id = SpreadLeaseId(++leases_granted_);

@@ -92,24 +92,32 @@ ServerSet DrawHealthy(const Servers& servers, Index committed, Choices& choices)
     const ServerSet without = healthy & ~Only(server);
     if (choices.Below(2) == 0 && HasQuorumEverywhere(servers, without, committed)) healthy = without;
   }
-  return CanElect(servers, healthy) ? healthy : intact;
+  return healthy;
 }
 
-bool CanElect(const Servers& servers, ServerSet members) {
-  const auto log_of = [](const Server& server) -> const Log& {
-    return server.running() && server.state().id == server.id() ? server.state().log : server.durable_log();
-  };
-  return std::any_of(servers.begin(), servers.end(), [&](const Server& candidate) {
-    if (!Has(members, candidate.id().number)) return false;
-    const Log& log = log_of(candidate);
-    if (!log.configuration().configuration.IsVoter(candidate.id())) return false;
-    ServerSet voters = 0;
-    for (const Server& server : servers) {
-      const bool votes = log_of(server).IsUpToDate({log.last_index(), log.last_term()});
-      if (votes && Has(members, server.id().number)) voters |= Only(server.id().number);
+ServerSet FindBlockedElection(const Servers& servers, Index committed) {
+  for (const Server& candidate : servers) {
+    const State& promoting = candidate.state();
+    if (promoting.log.configuration().index <= committed) continue;
+    for (const Server& learner : servers) {
+      const Term term = learner.state().log.last_term();
+      const bool blocks = term > promoting.log.last_term() && promoting.configuration().IsVoter(learner.id()) &&
+                          learner.state().configuration().learners.contains(learner.id());
+      if (!blocks || !learner.disk_intact() || !candidate.disk_intact()) continue;
+      const ServerSet both = Only(candidate.id().number) | Only(learner.id().number);
+      ServerSet healthy = both;
+      for (const Server& server : servers) {
+        if (server.disk_intact() && server.state().log.last_term() < term) healthy |= Only(server.id().number);
+      }
+      if (!HasQuorumEverywhere(servers, healthy, committed)) continue;
+      for (const Server& server : servers) {
+        const ServerSet without = (healthy & ~Only(server.id().number)) | both;
+        if (HasQuorumEverywhere(servers, without, committed)) healthy = without;
+      }
+      return healthy;
     }
-    return HasQuorum(servers, voters, log.configuration().configuration);
-  });
+  }
+  return 0;
 }
 
 ServerSet WithoutOutsiders(const Servers& servers, ServerSet healthy, Index committed) {

@@ -17,8 +17,20 @@ struct Scenario {
   bool services = false;    // These have the key-value store's services on them (Stack::kService).
   bool by_client = false;   // Of whole nodes: operations go by the client that is shipped.
 
-  // With services: every other life of a server keeps its keys in the engine on disk, if the program has one
-  // (disk_runner.h); one that has none keeps all in memory, with the same answers.
+  // Servers run the whole key-value server (Stack::kMember).
+  bool member_stack = false;
+
+  // If true, operators of whole nodes use AddMember, Promote and Remove, and nodes are given only founders' addresses.
+  bool by_members = false;
+  // With `by_client`, this many clients share one shipped client and its session. Zero means one.
+  uint32_t clients_per_caller = 0;
+  uint32_t caller_window = 0;  // This is the shipped client's limit of calls in flight. Zero means its default.
+  // If true, the fault `suspend` also stops the clock of a leader that holds a lease. That breaks the assumption of
+  // lease reads, so no campaign sets it.
+  bool suspends_lease_holders = false;
+
+  // If true, the servers that `durable_every` selects keep their state in RocksDB on their simulated disks. A program
+  // that does not link RocksDB (disk_runner.h) does without.
   bool disk_engine = false;
 
   // The cluster: servers 1..servers exist; the first `founders` form the first configuration, the last
@@ -89,6 +101,7 @@ struct Scenario {
   int64_t fault_duration_max_micros = 800'000;  // How long they last.
 
   Stack stack() const {
+    if (member_stack) return Stack::kMember;
     if (services) return Stack::kService;
     return full_stack ? Stack::kFull : Stack::kCore;
   }
@@ -102,7 +115,12 @@ void VisitFields(ScenarioT& s, Visitor&& visit) {
   visit("seed", s.seed);
   visit("full_stack", s.full_stack);
   visit("services", s.services);
+  visit("member_stack", s.member_stack);
   visit("by_client", s.by_client);
+  visit("by_members", s.by_members);
+  visit("clients_per_caller", s.clients_per_caller);
+  visit("caller_window", s.caller_window);
+  visit("suspends_lease_holders", s.suspends_lease_holders);
   visit("disk_engine", s.disk_engine);
   visit("servers", s.servers);
   visit("founders", s.founders);
@@ -121,6 +139,7 @@ void VisitFields(ScenarioT& s, Visitor&& visit) {
   visit("options.snapshot_chunk_bytes", s.options.snapshot_chunk_bytes);
   visit("options.resident_entries", s.options.resident_entries);
   visit("options.lease_micros", s.options.lease_micros);
+  visit("options.stalled_checks_max", s.options.stalled_checks_max);
   visit("safety_micros", s.safety_micros);
   visit("liveness_bound_micros", s.liveness_bound_micros);
   visit("calm_timeouts", s.calm_timeouts);

@@ -46,7 +46,7 @@ class Server {
   virtual uint32_t life() const = 0;
   // Whether its disk gives back what was made durable there: what a majority must have.
   virtual bool disk_intact() const = 0;
-  // A founder takes part once all founders have met (runtime/founding). One that still waits for that can be told so by
+  // A founder takes part once all founders have met (runtime/group/bootstrap). One that still waits for that can be told so by
   // one that does not.
   virtual bool waits_for_founders() const { return false; }
   virtual bool knows_founding() const { return true; }
@@ -60,6 +60,8 @@ class Server {
   virtual Index applied() const = 0;
   virtual uint64_t machine_hash() const = 0;
   virtual size_t open_requests() const = 0;
+  // Returns true if the server runs a release that lacks the cluster's version, so that its peers refuse it.
+  virtual bool is_outdated() const { return false; }
 
   // ---- What happens to it ----
   // An event that names this server. One that is not of this life is dropped, one that comes during a pause waits.

@@ -188,6 +188,18 @@ void DrawHost(Choices& choices, Scenario& scenario) {
   if (loses == 1'000'000 && choices.Below(2) == 0) loses = 400'000;
 }
 
+// In half of the runs, many clients share a shipped client, so that it has many calls in flight. In some of these,
+// sessions are shorter than a client's timeout, so that they expire between two retries.
+void DrawCallers(Choices& choices, Scenario& scenario) {
+  if (choices.Below(2) == 0) return;
+  scenario.clients_per_caller = static_cast<uint32_t>(choices.Between(2, 8));
+  scenario.clients = scenario.clients_per_caller * static_cast<uint32_t>(choices.Between(1, 2));
+  scenario.keys = std::max(scenario.keys, scenario.clients / 2);
+  static constexpr uint32_t kWindows[] = {0, 0, 2, 4};
+  scenario.caller_window = OneOf(choices, kWindows);
+  if (choices.Below(2) == 0) scenario.session_ttl_millis = scenario.election_timeout_micros / 1000;
+}
+
 // Leases last for whole seconds: so do runs, all is slower, and clients take their time.
 void DrawServices(Choices& choices, Scenario& scenario) {
   const int64_t times = std::max<int64_t>(1, 100'000 / scenario.election_timeout_micros);
@@ -208,6 +220,53 @@ void DrawServices(Choices& choices, Scenario& scenario) {
   scenario.watch_slice_bytes_max = OneOf(choices, kSlices);
 }
 
+// Many clients share each connection. They think longer, so that a run has about as many operations as another.
+void DrawSharedConnections(Choices& choices, Scenario& scenario) {
+  scenario.clients_per_caller = 8;
+  scenario.clients = static_cast<uint32_t>(choices.Between(8, 16));
+  scenario.think_time_max_micros *= 2;
+}
+
+// RocksDB is for a third of the service stack's runs, and for half of the full stack's runs with states on disk.
+void DrawDiskEngine(Choices& choices, const SwarmOptions& options, Scenario& scenario) {
+  if (scenario.stack() == Stack::kService) {
+    scenario.disk_engine = choices.Below(3) == 0 || options.disk_engine;
+  } else if (scenario.stack() == Stack::kFull) {
+    scenario.disk_engine = (scenario.durable_every != 0 && choices.Below(2) == 0) || options.disk_engine;
+  }
+  if (!scenario.disk_engine) return;
+  // Checkpoints are sent only if every server is on disk.
+  static constexpr uint32_t kEvery[] = {1, 1, 2, 3};
+  scenario.durable_every = OneOf(choices, kEvery);
+  MaybeAdd(choices, options, {Fault::kCrash, Fault::kCrashAtFile, Fault::kLoseUnsynced}, scenario);
+}
+
+// Whole servers have fixed timeouts of about a second, and an operator's procedure takes several of them.
+void DrawMembers(Choices& choices, const SwarmOptions& options, Scenario& scenario) {
+  static constexpr uint32_t kFounders[] = {1, 2, 3, 3, 3, 3, 3, 4, 5};
+  scenario.servers = scenario.founders = options.servers.value_or(OneOf(choices, kFounders));
+  scenario.founding_learners = 0;
+  scenario.election_timeout_micros = choices.Between(150, 300) * 1000;
+  scenario.heartbeat_micros = scenario.election_timeout_micros / 5;
+  scenario.safety_micros = choices.Between(2'000'000, 6'000'000);
+  scenario.liveness_bound_micros = 60'000'000;
+  scenario.fault_interval_micros = choices.Between(150'000, 600'000);
+  scenario.fault_duration_max_micros = choices.Between(100'000, 1'500'000);
+  scenario.request_timeout_micros = choices.Between(500'000, 1'500'000);
+  scenario.think_time_max_micros = choices.Between(30'000, 150'000) * scenario.clients;
+  scenario.keys = std::max(scenario.keys, scenario.clients);
+  static constexpr uint64_t kSnapshotEntries[] = {0, 10, 25};
+  scenario.options.snapshot_interval_entries = OneOf(choices, kSnapshotEntries);
+  scenario.options.lease_micros = 0;
+  // Most faults of a start need restarts to strike at, and power loss makes them harder.
+  MaybeAdd(choices, options, {Fault::kCrashAtStartup, Fault::kLoseUnsynced, Fault::kEngineSwitch}, scenario);
+  MaybeAdd(choices, options, {Fault::kAuthChange, Fault::kCrash}, scenario);
+  MaybeAdd(choices, options, {choices.Below(2) == 0 ? Fault::kRestore : Fault::kForceNewCluster}, scenario);
+  for (const FaultRow& row : FaultTable()) {
+    if (!row.known(Stack::kMember)) scenario.fault_ppm[row.fault] = 0;
+  }
+}
+
 }  // namespace
 
 Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
@@ -216,6 +275,7 @@ Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
   scenario.seed = seed;
   scenario.full_stack = options.stack != Stack::kCore;
   scenario.services = options.stack == Stack::kService;
+  scenario.member_stack = options.stack == Stack::kMember;
   DrawCluster(choices, options, scenario);
   DrawTiming(choices, scenario);
   DrawLimits(choices, scenario);
@@ -233,11 +293,16 @@ Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
   DrawLeases(choices, options, scenario);
   if (scenario.full_stack) DrawHost(choices, scenario);
   if (scenario.services) DrawServices(choices, scenario);
+  if (scenario.member_stack) DrawMembers(choices, options, scenario);
   scenario.by_client = scenario.stack() == Stack::kFull && choices.Below(3) == 0;
-  scenario.disk_engine = scenario.services && options.disk_engine;
   if (scenario.stack() == Stack::kFull && choices.Below(3) == 0) {
     scenario.durable_every = static_cast<uint32_t>(choices.Between(1, 3));
   }
+  if (scenario.by_client) DrawCallers(choices, scenario);
+  scenario.by_members = scenario.stack() == Stack::kFull && choices.Below(3) == 0;
+  if (scenario.by_members) MaybeAdd(choices, options, {Fault::kMembership}, scenario);
+  if (scenario.services && choices.Below(6) == 0) DrawSharedConnections(choices, scenario);
+  DrawDiskEngine(choices, options, scenario);
   return scenario;
 }
 

@@ -572,6 +572,21 @@ MayVote(n) ==
   IN  \E k \in held : IsVoter(ConfigurationAt(n, k), n.id)
 MayCampaign(n) == MayVote(n) /\ ~Installing(n) /\ ~n.failing
 
+Campaign(n) == IF PreVote THEN StartPreElection(StopFollowing(n)) ELSE StartElection(StopFollowing(n), FALSE)
+
+\* A learner can block an election that only it could win. The log of the candidate that sent m promotes the learner in an
+\* uncommitted entry, so the candidate needs its vote, and the learner's log has an entry of a later term instead, so it
+\* refuses. A candidate whose log ends within the learner's committed entries is merely out of date.
+BlocksCandidate(n, m) ==
+  n.id \in Configuration(n).learners /\ ~IsUpToDate(n, m.lastIndex, m.lastTerm) /\ m.lastIndex > n.commitIndex
+
+\* Such a learner campaigns in the candidate's place. Its own vote does not count, and it hands over with its first commit
+\* (ConfigurationCommitted), which discards the promotion.
+CampaignIfBlocking(n, m) ==
+  IF /\ BlocksCandidate(n, m) /\ ~MayVote(n) /\ m.preVote = PreVote
+     /\ n.role = "Follower" /\ n.leader = Nil /\ ~n.voteWithheld /\ ~Installing(n) /\ ~n.failing
+  THEN Campaign(n) ELSE n
+
 -----------------------------------------------------------------------------
 \* Steps.
 
@@ -631,8 +646,7 @@ ElectionTimeout(i, stalled, lags) ==
          follower == IF retried.role = "Follower" THEN retried ELSE BecomeFollower(retried, Nil)
          leavesIt == lags /\ node[i].leader # Nil
      IN  Step(i, IF leavesIt \/ ~MayCampaign(n) THEN [follower EXCEPT !.forwarded = {}]
-                 ELSE IF PreVote THEN StartPreElection(StopFollowing(n))
-                 ELSE StartElection(StopFollowing(n), FALSE))
+                 ELSE Campaign(n))
 
 \* A leader's heartbeat interval has passed. [Raft 5.2, Thesis 6.4]
 HeartbeatTimeout(i) ==
@@ -640,12 +654,13 @@ HeartbeatTimeout(i) ==
   /\ Step(i, BeginRound(RetryWrites(node[i])))
 
 \* A leader must show that a quorum still follows; a transfer that takes too long is given up. [Thesis 6.2, 3.10]
+\* stepDown: no quorum has responded, or none has made progress while entries waited to be committed.
 \* stalled: for an election timeout its disk has done nothing of what it was asked for. What the leader cannot write it can
 \* neither apply nor answer, what it cannot read it cannot send; so it hands over, if the others can do without it.
 \* probe: it has nothing to write, and writes its vote once more: whoever reads for others, or applies, must know whether its disk
 \* works.
-\* DEPARTS: who answered when is not kept, nor what the disk is asked to read and since when, so all of this may happen or
-\* not.
+\* DEPARTS: who answered or made progress when is not kept, nor what the disk is asked to read and since when, so all of
+\* this may happen or not.
 QuorumCheckTimeout(i, giveUp, stepDown, stalled, probe) ==
   /\ Running(i) /\ node[i].role = "Leader"
   /\ giveUp => node[i].transfer # Nil
@@ -677,9 +692,9 @@ AnswerRequestVote(n, m) ==
       voted == SetTermAndVote(n, n.currentTerm, m.source)
       follower == IF n.role = "PreCandidate" THEN BecomeFollower(voted, Nil) ELSE voted
       preAnswered == Send(n, RequestVoteReply(n, m.source, m.electionTerm, TRUE, preGranted))
-  IN  IF m.preVote THEN IF upToDate THEN preAnswered ELSE AskAgain(preAnswered, m.source)
+  IN  IF m.preVote THEN IF upToDate THEN preAnswered ELSE CampaignIfBlocking(AskAgain(preAnswered, m.source), m)
       ELSE IF granted THEN Send(follower, RequestVoteReply(n, m.source, m.electionTerm, FALSE, TRUE))
-      ELSE Send(n, RequestVoteReply(n, m.source, m.electionTerm, FALSE, FALSE))
+      ELSE CampaignIfBlocking(Send(n, RequestVoteReply(n, m.source, m.electionTerm, FALSE, FALSE)), m)
 ReceiveRequestVote(i, m) ==
   /\ Receives(i, m, "RequestVote")
   /\ Step(i, OnMessage(node[i], m, AnswerRequestVote, AnswerRequestVote))
@@ -906,15 +921,15 @@ Applied(i, k) ==
   /\ Step(i, FinishReads([node[i] EXCEPT !.appliedIndex = k]))
 
 \* A snapshot of the state after k is durable; the log is compacted up to `last`, which leaves some entries for those
-\* that lag a little. [Raft 7]
+\* that lag a little. The disk keeps a newer snapshot that an installation has already put there. [Raft 7]
 SnapshotTaken(i, k, last) ==
   /\ Running(i)
   /\ LET n == node[i]
          snapshot == [index |-> k, term |-> TermAt(n, k), configuration |-> ConfigurationAt(n, k)]
+         disk == IF k > n.disk.snapshot.index THEN [CompactTo(n.disk, last) EXCEPT !.snapshot = snapshot] ELSE n.disk
      IN  /\ k > n.snapshot.index /\ k <= n.appliedIndex /\ last >= n.base.index /\ last <= k
          /\ snapshot.configuration.voters # {} \* Else it could not say who the members are.
-         /\ Step(i, CompactTo([n EXCEPT !.snapshot = snapshot,
-                                        !.disk = [CompactTo(@, last) EXCEPT !.snapshot = snapshot]], last))
+         /\ Step(i, CompactTo([n EXCEPT !.snapshot = snapshot, !.disk = disk], last))
 
 \* A chunk is stored: the snapshot is complete, or there is more to come, or the store failed. [Raft 7]
 SnapshotChunkStored(i, result) ==
@@ -1149,10 +1164,17 @@ MatchSoundInv ==
     node[i].role = "Leader" /\ j # i /\ node[j].disk.term <= node[i].currentTerm
       => HoldsUpTo(node[j].disk, node[i], node[i].matchIndex[j])
 
-\* What a node takes for durable is on its disk.
+\* What a node takes for durable is on its disk. An installation may have replaced the log there before the node is told.
+\* Then the disk has that snapshot, which covers all that the node may still apply or acknowledge.
 DurableIndexSoundInv ==
-  \A i \in Server : /\ node[i].disk.term >= node[i].durableTerm
-                    /\ HoldsUpTo(node[i].disk, node[i], node[i].durableIndex)
+  \A i \in Server :
+    LET n == node[i]
+        replaced == \E k \in DOMAIN n.writes : n.writes[k].kind = "Install" /\ n.writes[k].onDisk
+    IN  /\ n.disk.term >= n.durableTerm
+        /\ IF replaced
+           THEN /\ n.disk.snapshot = n.incoming.snapshot
+                /\ HoldsUpTo(n.disk, n, Min(n.durableIndex, Max(n.commitIndex, n.verifiedIndex)))
+           ELSE HoldsUpTo(n.disk, n, n.durableIndex)
 
 IsGrant(m) == m.type = "RequestVoteReply" /\ ~m.preVote /\ m.granted
 
@@ -1181,9 +1203,15 @@ TermDurableBeforeEntryProp ==
   [][\A i \in Server : \A disk \in SurvivingDisks(node'[i]) :
        LastTerm(disk) <= disk.term /\ disk.snapshot.term <= disk.term]_vars
 
+HeldMessages(n) == UNION {n.writes[k].held : k \in DOMAIN n.writes}
+
+\* What an acknowledgement covers is on disk from the moment it is created, until the disk reaches a later term. If it
+\* waits for a write for that long, it is like one that the network has delayed.
 EntryDurableBeforeAckProp ==
-  [][\A m \in {m \in New : m.type = "AppendEntriesReply" /\ m.accepted} :
-       m.matchIndex <= LastIndex(node'[m.source].disk)]_vars
+  [][\A m \in New \cup UNION {HeldMessages(node'[i]) : i \in Server} :
+       m.type = "AppendEntriesReply" /\ m.accepted =>
+         LET disk == node'[m.source].disk
+         IN  disk.term > m.term \/ m.matchIndex <= LastIndex(disk)]_vars
 
 SnapshotDurableBeforeAckProp ==
   [][\A m \in {m \in New : m.type = "InstallSnapshotReply" /\ m.installed} :
@@ -1244,12 +1272,14 @@ RemovedLeaderStepsDownProp ==
        node'[i].role = "Leader" /\ node'[i].commitIndex # node[i].commitIndex =>
          ConfigurationIndex(node'[i]) > node'[i].commitIndex \/ IsVoter(Configuration(node'[i]), i)]_vars
 
-\* Who begins a campaign is a voter, as far as it can know.
+\* Who begins a campaign is a voter, as far as it can know, or a learner that must refuse a candidate that may have
+\* promoted it.
 OnlyVotersCampaignProp ==
   [][\A i \in Server :
        ~Campaigns(node[i]) /\ Campaigns(node'[i]) =>
-         \E k \in Max(node[i].commitIndex, node[i].base.index)..LastIndex(node[i]) :
-           IsVoter(ConfigurationAt(node[i], k), i)]_vars
+         \/ \E k \in Max(node[i].commitIndex, node[i].base.index)..LastIndex(node[i]) :
+              IsVoter(ConfigurationAt(node[i], k), i)
+         \/ \E m \in messages : m.type = "RequestVote" /\ m.dest = i /\ BlocksCandidate(node[i], m)]_vars
 
 \* A round is confirmed by voters alone, a majority of each half.
 LearnerNeverCountedProp ==

@@ -1,7 +1,6 @@
 #include "runtime/rocks/deferring_file_system.h"
 
 #include <cerrno>
-#include <chrono>
 #include <string_view>
 #include <system_error>
 #include <utility>
@@ -14,9 +13,7 @@ using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 using rocksdb::Slice;
 
-constexpr std::chrono::milliseconds kRetryInterval(100);
-
-thread_local std::string expected_flush;
+constexpr int64_t kRetryMicros = 100'000;
 
 std::string_view BaseName(std::string_view path) { return path.substr(path.rfind('/') + 1); }
 
@@ -24,7 +21,11 @@ bool IsMetadata(std::string_view name) {
   return name.starts_with("MANIFEST-") || name.ends_with(".dbtmp") || name.ends_with(".log");
 }
 
-IOStatus Aborted() { return IOStatus::IOError("the database is closing"); }
+// For any other error of a flush, RocksDB 7.8 rolls back all column families, and fails an assertion if one of them had
+// nothing to flush.
+IOStatus Aborted() {
+  return rocksdb::status_to_io_status(rocksdb::Status::ShutdownInProgress("the database is closing"));
+}
 
 }  // namespace
 
@@ -137,26 +138,45 @@ class DeferringFileSystem::FlushedTable final : public rocksdb::FSWritableFile {
 
 // No MANIFEST ever lists a table whose write has failed, so its deletion may overtake the queue. It has to: the queue
 // may be waiting for the space that this table takes.
+//
+// A compaction that drops all of its rows writes an empty table and deletes it again. If that write fails, an assertion
+// in RocksDB 7.8 aborts the process. So a table that may be empty reports its error only when it is opened, which a
+// compaction does with every table that it keeps, before it commits.
 class DeferringFileSystem::OtherTable final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
   OtherTable(DeferringFileSystem& files, std::string path, std::unique_ptr<FSWritableFile> base)
       : FSWritableFileOwnerWrapper(std::move(base)), files_(files), path_(std::move(path)) {}
 
   IOStatus Append(const Slice& data, const IOOptions& options, IODebugContext* debug) override {
-    IOStatus status = FSWritableFileOwnerWrapper::Append(data, options, debug);
-    if (!IsDiskFull(status)) return status;
-    const std::lock_guard lock(files_.mutex_);
-    files_.failed_tables_.insert(path_);
-    return status;
+    size_ += data.size();
+    return Report(error_.ok() ? target()->Append(data, options, debug) : error_);
   }
   IOStatus Append(const Slice& data, const IOOptions& options, const rocksdb::DataVerificationInfo&,
                   IODebugContext* debug) override {
     return Append(data, options, debug);
   }
+  IOStatus Sync(const IOOptions& options, IODebugContext* debug) override {
+    return Report(error_.ok() ? target()->Sync(options, debug) : error_);
+  }
+  IOStatus Close(const IOOptions& options, IODebugContext* debug) override {
+    return Report(target()->Close(options, debug));
+  }
 
  private:
+  static constexpr uint64_t kEmptyTableBytesMax = 4096;
+
+  IOStatus Report(const IOStatus& status) {
+    if (status.ok()) return status;
+    if (error_.ok()) error_ = status;
+    const std::lock_guard lock(files_.tables_mutex_);
+    files_.failed_tables_.emplace(path_, error_);
+    return path_.ends_with(".sst") && size_ <= kEmptyTableBytesMax ? IOStatus::OK() : error_;
+  }
+
   DeferringFileSystem& files_;
   const std::string path_;
+  uint64_t size_ = 0;
+  IOStatus error_;
 };
 
 // ---- The queue.
@@ -167,20 +187,33 @@ void DeferringFileSystem::Release() {
   const std::lock_guard lock(mutex_);
   mode_ = Mode::kDeferring;
   Drain();
-  wake_up_.notify_all();
+  WakeUp();
 }
 
 IOStatus DeferringFileSystem::Retry() {
   const std::lock_guard lock(mutex_);
   Drain();
-  wake_up_.notify_all();
+  WakeUp();
   return error_.ok() && is_queue_stuck_ ? IOStatus::NoSpace() : error_;
 }
 
 void DeferringFileSystem::Abort() {
-  const std::lock_guard lock(mutex_);
   is_aborted_ = true;
-  wake_up_.notify_all();
+  WakeUp();
+}
+
+void DeferringFileSystem::CountRefusal() {
+  ++refusals_;
+  environment_->NotifyAll();
+}
+
+void DeferringFileSystem::WakeUp() {
+  ++wake_ups_;
+  environment_->NotifyAll();
+}
+
+void DeferringFileSystem::AwaitWakeUp(uint64_t seen) {
+  environment_->WaitUntil([&] { return is_aborted_ || wake_ups_ != seen; }, kRetryMicros);
 }
 
 IOStatus DeferringFileSystem::Submit(Operation operation) {
@@ -197,8 +230,7 @@ void DeferringFileSystem::Drain() {
     IOStatus status = queue_.front()();
     if (IsDiskFull(status)) {
       is_queue_stuck_ = true;
-      ++refusals_;
-      return;
+      return CountRefusal();
     }
     error_ = std::move(status);
     queue_.pop_front();
@@ -210,7 +242,10 @@ IOStatus DeferringFileSystem::AwaitQueue() {
   std::unique_lock lock(mutex_);
   for (Drain(); error_.ok() && (is_held() || !queue_.empty()); Drain()) {
     if (is_aborted_) return Aborted();
-    wake_up_.wait_for(lock, kRetryInterval);
+    const uint64_t seen = wake_ups_;
+    lock.unlock();
+    AwaitWakeUp(seen);
+    lock.lock();
   }
   return error_;
 }
@@ -220,12 +255,10 @@ IOStatus DeferringFileSystem::RunWhenPossible(const Operation& operation) {
   if (!IsDiskFull(status)) return status;
   ++waiting_flushes_;
   while (IsDiskFull(status)) {
-    ++refusals_;
-    std::unique_lock lock(mutex_);
-    if (!is_aborted_) wake_up_.wait_for(lock, kRetryInterval);
-    const bool is_aborted = is_aborted_;
-    lock.unlock();
-    status = is_aborted ? Aborted() : operation();
+    const uint64_t seen = wake_ups_;
+    CountRefusal();
+    AwaitWakeUp(seen);
+    status = is_aborted_ ? Aborted() : operation();
   }
   --waiting_flushes_;
   return status;
@@ -233,23 +266,31 @@ IOStatus DeferringFileSystem::RunWhenPossible(const Operation& operation) {
 
 // ---- RocksDB's calls.
 
-void DeferringFileSystem::ExpectFlush(const std::string& path) { expected_flush = path; }
+void DeferringFileSystem::ExpectFlush(const std::string& path) {
+  const std::lock_guard lock(tables_mutex_);
+  expected_flushes_.insert(path);
+}
 
 IOStatus DeferringFileSystem::NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
                                               std::unique_ptr<rocksdb::FSWritableFile>* file, IODebugContext* debug) {
   const std::string_view name = BaseName(path);
   // RocksDB reads its options file back at once, and does without one. Nothing else reads it.
-  if (name.starts_with("OPTIONS-") && mode_ != Mode::kDirect) return IOStatus::NotSupported(path);
+  if (name.starts_with("OPTIONS-")) return IOStatus::NotSupported(path);
   if (IsMetadata(name)) {
     auto metadata = std::make_unique<MetadataFile>(*this);
     IOStatus status = metadata->Create(path, options);
     if (status.ok()) *file = std::move(metadata);
     return status;
   }
-  if (IOStatus status = AwaitQueue(); !status.ok()) return status;
+  bool is_flush = false;
+  {
+    const std::lock_guard lock(tables_mutex_);
+    is_flush = expected_flushes_.erase(path) != 0;
+  }
+  // RocksDB's own threads can wait for the queue. The thread that restores a state has to report the full disk.
+  if (IOStatus status = name.ends_with(".sst") ? AwaitQueue() : Retry(); !status.ok()) return status;
   std::unique_ptr<rocksdb::FSWritableFile> base;
   const auto create = [&] { return target()->NewWritableFile(path, options, &base, debug); };
-  const bool is_flush = std::exchange(expected_flush, {}) == path;
   if (IOStatus status = is_flush ? RunWhenPossible(create) : create(); !status.ok()) return status;
   if (is_flush) {
     *file = std::make_unique<FlushedTable>(*this, path, std::move(base));
@@ -257,6 +298,16 @@ IOStatus DeferringFileSystem::NewWritableFile(const std::string& path, const roc
     *file = std::make_unique<OtherTable>(*this, path, std::move(base));
   }
   return IOStatus::OK();
+}
+
+IOStatus DeferringFileSystem::NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions& options,
+                                                  std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
+                                                  IODebugContext* debug) {
+  {
+    const std::lock_guard lock(tables_mutex_);
+    if (const auto failed = failed_tables_.find(path); failed != failed_tables_.end()) return failed->second;
+  }
+  return target()->NewRandomAccessFile(path, options, file, debug);
 }
 
 IOStatus DeferringFileSystem::NewDirectory(const std::string& path, const IOOptions& options,
@@ -274,7 +325,7 @@ IOStatus DeferringFileSystem::RenameFile(const std::string& from, const std::str
 
 IOStatus DeferringFileSystem::DeleteFile(const std::string& path, const IOOptions& options, IODebugContext* debug) {
   {
-    const std::lock_guard lock(mutex_);
+    const std::lock_guard lock(tables_mutex_);
     if (failed_tables_.erase(path) != 0) return target()->DeleteFile(path, options, debug);
   }
   // RocksDB finds a file that could not be deleted again in a later scan.

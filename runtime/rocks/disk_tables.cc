@@ -92,6 +92,8 @@ struct DiskTables::Changes {
   std::unordered_map<std::string, std::optional<std::string>> newest;
   // Of a state that is being restored, in which nobody asks for anything yet: its tables.
   std::deque<LoadedTable> loaded;
+  // A crash may still leave any of these states, because the one that replaced them is not durable yet.
+  std::vector<std::shared_ptr<State>> superseded;
 };
 
 // ---- Rows.
@@ -208,7 +210,9 @@ absl::StatusOr<std::unique_ptr<DiskTables>> DiskTables::Make(const DiskTablesOpt
                                  .lasts = options.lasts,
                                  .failed = options.failed,
                                  .memory = options.memory,
-                                 .is_killed = options.is_killed},
+                                 .is_killed = options.is_killed,
+                                 .environment = options.environment,
+                                 .thresholds = options.thresholds},
                                 families);
   if (!files.ok()) return files.status();
   return std::unique_ptr<DiskTables>(new DiskTables(options, *std::move(files), rocksdb::NewLRUCache(rows_bytes)));
@@ -357,6 +361,7 @@ absl::Status DiskTables::RestoreFiles(LogPosition last, const Checkpoint& files,
   rows_ = rocksdb::NewLRUCache(options_.cache_bytes / kRowsPart);
   state_ = std::make_shared<State>(files_, files_->kept_state());
   state_->serves = true;
+  changes_->superseded.clear();
   changes_->batch.Clear();
   changes_->newest.clear();
   const auto found = Open(notes);
@@ -369,12 +374,14 @@ absl::Status DiskTables::RestoreFiles(LogPosition last, const Checkpoint& files,
 }
 
 absl::Status DiskTables::Restore(LogPosition last, std::span<const Note> notes, SnapshotSource& source) {
-  const std::shared_ptr<State> old = std::exchange(state_, std::make_shared<State>(files_, files_->MakeState()));
+  std::vector<std::shared_ptr<State>>& superseded = changes_->superseded;
+  superseded.push_back(std::exchange(state_, std::make_shared<State>(files_, files_->MakeState())));
   changes_->batch.Clear();
   changes_->newest.clear();
   std::deque<LoadedTable>& loaded = changes_->loaded;
   const size_t tables = options_.tables.size();
-  for (size_t i = 0; i < tables; ++i) loaded.emplace_back(*files_, i + 1, options_.cache_bytes / kLoadedPart / tables);
+  const uint64_t bytes_max = std::min(options_.loaded_bytes_max, options_.cache_bytes / kLoadedPart / tables);
+  for (size_t i = 0; i < tables; ++i) loaded.emplace_back(*files_, i + 1, bytes_max);
   absl::Status status = options_.load(source);
   for (LoadedTable& table : loaded) {
     if (status.ok()) status = table.Write();
@@ -383,7 +390,13 @@ absl::Status DiskTables::Restore(LogPosition last, std::span<const Note> notes, 
   loaded.clear();
   if (status.ok() && options_.lasts) status = files_->Sync();
   changes_->batch.Clear();
-  (status.ok() ? old : state_)->is_gone = true;
+  if (status.ok()) {
+    for (const std::shared_ptr<State>& old : std::exchange(superseded, {})) old->is_gone = true;
+  } else if (!state_->serves) {
+    state_->is_gone = true;
+    state_ = std::move(superseded.back());
+    superseded.pop_back();
+  }
   return status;
 }
 

@@ -54,11 +54,21 @@ rocksdb::Status StatusOf(const absl::Status& status) {
   return absl::IsResourceExhausted(status) ? rocksdb::Status::NoSpace(text) : rocksdb::Status::IOError(text);
 }
 
+// Removes a received database that has not been opened. A start would take what is left of it for the newest database
+// as long as it has its CURRENT, so that goes first, and durably.
+rocksdb::Status DiscardStateFolder(rocksdb::Env& env, const std::string& folder) {
+  std::vector<std::string> names;
+  rocksdb::Status status = List(env, folder, names);
+  if (status.ok() && std::ranges::count(names, kCurrent + 1) != 0) status = env.DeleteFile(folder + kCurrent);
+  if (status.ok() && !names.empty()) status = SyncFolder(env, folder);
+  return status.ok() ? RemoveFolder(env, folder) : status;
+}
+
 // Reads the file of another node, and writes it.
 rocksdb::Status ReadInto(rocksdb::Env& env, const Checkpoint& files, size_t part, const std::string& to) {
   std::unique_ptr<rocksdb::WritableFile> file;
   rocksdb::Status status = env.NewWritableFile(to, &file, rocksdb::EnvOptions());
-  std::string piece(kReadBytes, '\0');
+  std::string piece(std::min<uint64_t>(kReadBytes, files.parts()[part].bytes), '\0');
   for (uint64_t offset = 0; status.ok() && offset < files.parts()[part].bytes;) {
     const auto read = files.Read(part, offset, piece);
     if (!read.ok()) return StatusOf(read.status());
@@ -152,7 +162,10 @@ rocksdb::Status SyncManifest(rocksdb::Env& env, const std::string& folder) {
   std::unique_ptr<rocksdb::RandomRWFile> manifest;
   if (status.ok()) status = env.NewRandomRWFile(folder + "/" + name.substr(0, name.find('\n')), &manifest, {});
   if (status.ok()) status = manifest->Sync();
-  return status.ok() ? SyncFolder(env, folder) : status;
+  if (status.ok()) status = SyncFolder(env, folder);
+  // RocksDB does not sync the name of the folder that it creates. A parent that may not be read cannot be synced.
+  std::unique_ptr<rocksdb::Directory> parent;
+  return status.ok() && env.NewDirectory(folder + "/..", &parent).ok() ? parent->Fsync() : status;
 }
 
 rocksdb::Status CopyFile(rocksdb::Env& env, const std::string& from, const std::string& to, uint64_t size) {
@@ -171,7 +184,7 @@ rocksdb::Status LinkFile(rocksdb::Env& env, const std::string& from, const std::
 }
 
 rocksdb::Status MakeStateFolder(rocksdb::Env& env, const std::string& folder, const Checkpoint& files) {
-  rocksdb::Status status = RemoveFolder(env, folder);
+  rocksdb::Status status = DiscardStateFolder(env, folder);
   if (status.ok()) status = env.CreateDirIfMissing(folder);
   for (size_t i = 0; i < files.parts().size() && status.ok(); ++i) {
     const Checkpoint::Part& part = files.parts()[i];
@@ -182,7 +195,9 @@ rocksdb::Status MakeStateFolder(rocksdb::Env& env, const std::string& folder, co
   if (status.ok()) status = SyncFolder(env, folder);
   if (status.ok()) status = env.RenameFile(folder + kNextCurrent, folder + kCurrent);
   if (status.ok()) status = SyncFolder(env, folder);
-  return status.ok() ? SyncFolder(env, folder.substr(0, folder.rfind('/'))) : status;
+  if (status.ok()) status = SyncFolder(env, folder.substr(0, folder.rfind('/')));
+  if (!status.ok()) DiscardStateFolder(env, folder).PermitUncheckedError();
+  return status;
 }
 
 }  // namespace lockstep::runtime

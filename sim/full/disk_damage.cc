@@ -3,15 +3,15 @@
 #include <algorithm>
 #include <optional>
 
-#include "runtime/data/file_data_store.h"
 #include "runtime/memory/memory_clock.h"
-#include "runtime/wal/replay.h"
+#include "runtime/storage/blobs/file_data_store.h"
+#include "runtime/storage/wal/replay.h"
 
 namespace lockstep::sim {
 
 bool ShowsDamage(const runtime::MemoryDisk& disk, const runtime::LogIdentity& identity, const std::string& path,
                  uint64_t offset, uint64_t size) {
-  if (path == "identity" || path.starts_with("snapshots/")) return true;
+  if (path == "identity" || path.starts_with("snapshots/") || path.ends_with(".sst")) return true;
   const bool outside = path.starts_with("data/");
   if (!outside && !path.starts_with("log/log-")) return false;
   // Only read; but a view of files needs a disk that it may change.
@@ -47,6 +47,15 @@ std::vector<std::string> NeededSegments(const runtime::MemoryDisk& disk, const r
     if (segment != replayed->end.segment && (paths.empty() || paths.back() != path)) paths.push_back(path);
   }
   return paths;
+}
+
+Term StoredTerm(const runtime::MemoryDisk& disk, const runtime::LogIdentity& identity) {
+  runtime::MemoryDisk copy = disk;
+  runtime::MemoryClock clock;
+  runtime::DiskFaults none;
+  runtime::MemoryFiles files(copy, clock, none);
+  const auto replayed = runtime::ReplayLog(files, "log", identity);
+  return replayed.ok() ? replayed->index.term() : 0;
 }
 
 std::vector<Cut> CutsBesideVote(const runtime::MemoryDisk& disk, const runtime::LogIdentity& identity) {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "runtime/memory/memory_files.h"
-#include "runtime/wal/record.h"
+#include "runtime/storage/wal/record.h"
 
 namespace lockstep::sim {
 
@@ -22,6 +22,9 @@ bool ShowsDamage(const runtime::MemoryDisk& disk, const runtime::LogIdentity& id
 // The segments that a log cannot do without and whose loss it must notice: they hold entries that are not compacted,
 // and later ones follow them. As a process would read it.
 std::vector<std::string> NeededSegments(const runtime::MemoryDisk& disk, const runtime::LogIdentity& identity);
+
+// Returns the term in the log on `disk`, or 0 if there is no readable log.
+Term StoredTerm(const runtime::MemoryDisk& disk, const runtime::LogIdentity& identity);
 
 // A place in a file.
 struct Cut {

@@ -2,16 +2,19 @@
 //
 // A value is the text "argument/command", padded to the size that the command shall have, so that what is read tells
 // which operation wrote it.
+#include "sim/full/map_application.h"
+
 #include <charconv>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "runtime/crc32c.h"
 #include "runtime/machine/file_machine.h"
+#include "runtime/machine/forwarding_machine.h"
 #include "runtime/machine/map_machine.h"
 #include "runtime/machine/sessions.h"
-#include "sim/full/application.h"
 #include "sim/full/session_codec.h"
+#include "sim/full/stored_state.h"
 
 namespace lockstep::sim {
 namespace {
@@ -25,19 +28,20 @@ uint64_t LeadingNumber(std::string_view text) {
 std::string KeyText(uint32_t key) { return absl::StrCat("k", key); }
 
 // The inner machine, which notes what reaches it.
-class NotingMachine final : public runtime::StateMachine {
+class NotingMachine final : public runtime::ForwardingMachine {
  public:
-  explicit NotingMachine(bool takes_long) : takes_long_(takes_long) {}
+  NotingMachine(runtime::StateMachine& map, bool takes_long) : ForwardingMachine(map), takes_long_(takes_long) {}
   bool takes_long() const override { return takes_long_; }
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     for (const runtime::Command& command : commands) {
       executed_.emplace_back(command.index, OperationOf(command.bytes));
     }
-    map_.Apply(commands, replies);
+    inner_.Apply(commands, replies);
   }
-  absl::StatusOr<std::string> Lookup(std::string_view query) override { return map_.Lookup(query); }
-  std::unique_ptr<runtime::SnapshotSource> Freeze() override { return map_.Freeze(); }
-  absl::Status Restore(runtime::SnapshotSource& source) override { return map_.Restore(source); }
+  size_t ApplySome(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
+    Apply(commands, replies);
+    return commands.size();
+  }
 
   uint64_t TakeExecuted(Index index) {
     for (auto at = executed_.begin(); at != executed_.end() && at->first <= index; at = executed_.begin()) {
@@ -52,15 +56,15 @@ class NotingMachine final : public runtime::StateMachine {
   static uint64_t OperationOf(std::string_view bytes) { return LeadingNumber(bytes.substr(bytes.rfind('/') + 1)); }
 
   const bool takes_long_;
-  runtime::MapMachine map_;
   std::vector<std::pair<Index, uint64_t>> executed_;  // Not taken yet, ascending.
 };
 
 class MapReplica final : public Replica {
  public:
-  // `files`: null for a state in memory.
-  MapReplica(bool takes_long, runtime::Files* files)
-      : inner_(takes_long),
+  // If `files` is not null, a FileMachine keeps the state of `map` there.
+  MapReplica(std::unique_ptr<runtime::StateMachine> map, bool takes_long, runtime::Files* files)
+      : map_(std::move(map)),
+        inner_(*map_, takes_long),
         on_disk_(files == nullptr ? nullptr : std::make_unique<runtime::FileMachine>(*files, kStateFolder, inner_)),
         sessions_(on_disk_ == nullptr ? static_cast<runtime::StateMachine&>(inner_) : *on_disk_) {}
   runtime::StateMachine& machine() override { return sessions_; }
@@ -69,6 +73,7 @@ class MapReplica final : public Replica {
   }
 
  private:
+  const std::unique_ptr<runtime::StateMachine> map_;
   NotingMachine inner_;
   const std::unique_ptr<runtime::FileMachine> on_disk_;
   runtime::SessionMachine sessions_;
@@ -76,12 +81,21 @@ class MapReplica final : public Replica {
 
 class MapApplication final : public Application, private SessionCodec {
  public:
-  MapApplication(const CommandTable& commands, int64_t ttl_millis) : SessionCodec(ttl_millis), commands_(commands) {}
+  MapApplication(const CommandTable& commands, int64_t ttl_millis, MapOpener open_map)
+      : SessionCodec(ttl_millis), commands_(commands), open_map_(std::move(open_map)) {}
 
   // In some lives it works in the background, as machines do whose commands take long.
   std::unique_ptr<Replica> MakeReplica(const ReplicaHost& host) override {
-    return std::make_unique<MapReplica>((host.node.number + host.life) % 4 == 0, host.files);
+    const bool takes_long = (host.node.number + host.life) % 4 == 0;
+    if (open_map_ != nullptr && host.disk.has_value()) {
+      return std::make_unique<MapReplica>(open_map_(*host.disk), takes_long, nullptr);
+    }
+    return std::make_unique<MapReplica>(std::make_unique<runtime::MapMachine>(), takes_long, host.files);
   }
+  std::unique_ptr<runtime::StateMachine> OpenStoredState(const ServerDisk& disk) override {
+    return open_map_ == nullptr ? nullptr : WithSessions(open_map_(disk));
+  }
+  bool ComparesStateAt(Index index) const override { return open_map_ == nullptr || IsSampled(index); }
   OperationCodec* codec() override { return this; }
 
   std::string EncodePlain(Payload payload) override {
@@ -118,6 +132,7 @@ class MapApplication final : public Application, private SessionCodec {
   }
 
   const CommandTable& commands_;
+  const MapOpener open_map_;
   std::vector<Payload> written_by_;  // By argument.
 };
 
@@ -139,7 +154,12 @@ uint64_t HashOf(runtime::StateMachine& machine) {
 }
 
 std::unique_ptr<Application> MakeMapApplication(const CommandTable& commands, int64_t session_ttl_millis) {
-  return std::make_unique<MapApplication>(commands, session_ttl_millis);
+  return MakeMapApplication(commands, session_ttl_millis, nullptr);
+}
+
+std::unique_ptr<Application> MakeMapApplication(const CommandTable& commands, int64_t session_ttl_millis,
+                                                MapOpener open_map) {
+  return std::make_unique<MapApplication>(commands, session_ttl_millis, std::move(open_map));
 }
 
 }  // namespace lockstep::sim

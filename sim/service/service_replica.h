@@ -1,7 +1,7 @@
 // ServiceReplica: the key-value store's services on one node, for one life: what lockstepd puts on its node, with the
 // run's connections in the place of a transport.
 //
-// Machine, services and submitter are those of runtime/service; what they say to other nodes goes as notes over the
+// Machine, services and submitter are those of server/etcd/service; what they say to other nodes goes as notes over the
 // node's own connections. Besides, what the node applies is entered in the ledger, and reads are shown to the monitor.
 #ifndef LOCKSTEP_SIM_SERVICE_SERVICE_REPLICA_H_
 #define LOCKSTEP_SIM_SERVICE_SERVICE_REPLICA_H_
@@ -13,15 +13,16 @@
 #include <utility>
 #include <vector>
 
-#include "runtime/answers/answer_watch.h"
 #include "runtime/driver/consensus.h"
 #include "runtime/driver/driver.h"
+#include "runtime/memory/memory_entropy.h"
 #include "runtime/peers/peers.h"
-#include "runtime/rpc/memory_rpc.h"
-#include "runtime/rpc/rpc.h"
-#include "runtime/service/kv_machine.h"
-#include "runtime/service/services.h"
-#include "runtime/service/side_channel.h"
+#include "server/common/side_channel.h"
+#include "server/etcd/history/answer_watch.h"
+#include "server/etcd/service/kv_machine.h"
+#include "server/etcd/service/services.h"
+#include "server/rpc/memory_rpc.h"
+#include "server/rpc/rpc.h"
 #include "sim/full/application.h"
 #include "sim/service/connections.h"
 #include "sim/service/habits.h"
@@ -52,6 +53,7 @@ class ServiceReplica final : public Replica,
   uint64_t Executed(const runtime::Command& command, std::string_view reply) override;
   uint64_t Hash() override;
   uint32_t version() const override { return version_; }
+  bool is_outdated() const override { return version_ < judge_.cluster_version(); }
   void Attach(runtime::Driver& driver, runtime::Peers& peers) override;
   void Detach() override;
   void OnRoleChanged() override { services_.OnRoleChanged(); }
@@ -95,6 +97,7 @@ class ServiceReplica final : public Replica,
   MemberHistory& history_;
   const uint32_t version_;
   bool has_passed_check_ = false;
+  runtime::MemoryEntropy entropy_;  // It is not the run's, whose draws may repeat in a replay, because tokens must not.
   runtime::KvMachine machine_;
   runtime::Services services_;
   std::unique_ptr<runtime::AnswerWatch> answer_watch_;  // Null: nobody wants to know what clients are told.

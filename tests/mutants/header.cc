@@ -54,7 +54,7 @@ absl::StatusOr<Header> ParseHeader(const std::string& patch) {
   for (absl::string_view line : absl::StrSplit(patch, '\n')) {
     if (absl::StartsWith(line, "--- ")) in_head = false;
     if (absl::StartsWith(line, "+++ b/core/")) header.runs = Layer::kSimulation;
-    if (absl::StartsWith(line, "+++ b/kvsm/") || absl::StartsWith(line, "+++ b/runtime/service/")) {
+    if (absl::StartsWith(line, "+++ b/kvsm/") || absl::StartsWith(line, "+++ b/server/etcd/service/")) {
       header.runs = Layer::kService;
     }
     if (absl::StartsWith(line, "+++ b/kvsm/disk/")) header.disk_engine = true;
@@ -66,6 +66,10 @@ absl::StatusOr<Header> ParseHeader(const std::string& patch) {
   }
   if (header.expectations.empty() == header.missed.empty()) {
     return absl::InvalidArgumentError("a patch says what catches it, or why nothing does");
+  }
+  for (const Expectation& expectation : header.expectations) {
+    const bool needs_store = expectation.layer == Layer::kService || expectation.layer == Layer::kMember;
+    if (needs_store && header.runs != Layer::kSimulation) header.runs = expectation.layer;
   }
   return header;
 }

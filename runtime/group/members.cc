@@ -1,0 +1,258 @@
+#include "runtime/group/members.h"
+
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "runtime/group/promotion.h"
+
+namespace lockstep::runtime {
+namespace {
+
+constexpr int kLooksWithoutLeader = 4;
+constexpr int kJoinPolls = 10;
+constexpr int kJoinTries = 25;
+constexpr size_t kAddressBytesMax = 300;
+// How far behind a learner may be that is given a vote.
+constexpr Index kBehindMax = 1000;
+
+// The first byte of a note.
+constexpr char kIsAnybodyThere = '?';  // The address to which it was sent follows, except from released nodes.
+constexpr char kHere = '!';            // The same address follows, except from released nodes.
+constexpr char kAmIMember = 'm';
+constexpr char kRemoved = '-';  // The index of the configuration without it follows.
+
+}  // namespace
+
+Members::Members(Host host) : host_(std::move(host)), look_timer_(host_.scheduler) {
+  host_.peers.SetNoteReceiver(host_.group, Topic::kMembers,
+                              [this](NodeId source, std::string_view bytes) { Receive(source, bytes); });
+  look_timer_.Set(0, [this] { Look(); });
+}
+
+Members::~Members() {
+  lifetime_.End();
+  host_.peers.SetNoteReceiver(host_.group, Topic::kMembers, nullptr);
+  for (const auto& [node, joining] : std::exchange(joining_, {})) {
+    joining.done({absl::CancelledError("this node ends"), effect::Reason::kHalted, kNoNode, 0, ""});
+  }
+}
+
+void Members::Send(NodeId dest, char kind, std::string_view text) {
+  host_.peers.SendNote(host_.group, Topic::kMembers, dest, std::string(1, kind).append(text));
+}
+
+// ---- Joining and leaving -------------------------------------------------------------------------------
+
+void Members::Refuse(const absl::Status& why, AnswerDone done) {
+  host_.scheduler.RunAfter(0, [this, alive = lifetime_.alive(), why, done = std::move(done)] {
+    done({why, effect::Reason::kNone, *alive ? host_.state().leader : kNoNode, 0, ""});
+  });
+}
+
+// Only the leader knows who can be reached and who has caught up.
+bool Members::RefusesHere(const AnswerDone& done) {
+  const State& state = host_.state();
+  if (state.role == Role::kLeader) return false;
+  const absl::Status why = StatusOf({0, effect::OutcomeKind::kRejected, effect::Reason::kNotLeader, state.leader});
+  host_.scheduler.RunAfter(0, [why, leader = state.leader, done] {
+    done({why, effect::Reason::kNotLeader, leader, 0, ""});
+  });
+  return true;
+}
+
+void Members::Change(const ConfigurationChange& change, const AnswerDone& done) {
+  const auto asked = host_.change(change, done);
+  if (!asked.ok()) Refuse(asked.status(), done);
+}
+
+void Members::Add(NodeId node, const std::string& address, AnswerDone done) {
+  if (node.number == 0 || address.empty() || address.size() > kAddressBytesMax) {
+    return Refuse(absl::InvalidArgumentError("a member has a number from 1, and an address: HOST:PORT"),
+                  std::move(done));
+  }
+  if (RefusesHere(done)) return;
+  if (joining_.contains(node)) return Refuse(absl::UnavailableError("it is being added already"), std::move(done));
+  joining_[node] = {.address = address,
+                    .done = std::move(done),
+                    .timer = std::make_unique<Timer>(host_.scheduler),
+                    .previous_address = host_.peers.AddressOf(node),
+                    .previous_was_set = host_.peers.IsAddressSet(node)};
+  // A node cannot connect to itself, so the leader's own address is taken on trust.
+  if (node == host_.state().id) return Join(node);
+  host_.peers.SetAddress(node, address);
+  AskJoining(node);
+}
+
+void Members::AskJoining(NodeId node) {
+  Joining& joining = joining_.at(node);
+  if (++joining.tries > kJoinTries) return AbandonJoin(node);
+  Send(node, kIsAnybodyThere, joining.address);
+  joining.timer->Set(host_.poll_micros * kJoinPolls / kJoinTries, [this, node] { AskJoining(node); });
+}
+
+// The node has not answered. It is reached as before, so that a mistyped address does not cut off a member.
+void Members::AbandonJoin(NodeId node) {
+  Joining joining = std::move(joining_.extract(node).mapped());
+  const absl::Status trouble = host_.peers.trouble(node);
+  host_.peers.UnsetAddress(node);
+  if (joining.previous_was_set) {
+    host_.peers.SetAddress(node, joining.previous_address);
+  } else if (!joining.previous_address.empty()) {
+    host_.peers.SuggestAddress(node, joining.previous_address);
+  }
+  // An address may have been replicated meanwhile.
+  UseAddresses(host_.state().configuration().addresses);
+  Refuse(absl::UnavailableError(absl::StrCat("nobody answers as node ", ToString(node), " at ", joining.address,
+                                             ": start it, then add it",
+                                             trouble.ok() ? "" : absl::StrCat(" (", trouble.message(), ")"))),
+         std::move(joining.done));
+}
+
+// It has answered.
+void Members::Join(NodeId node) {
+  auto joining = joining_.extract(node);
+  added_addresses_[node] = joining.mapped().address;
+  const Configuration& now = host_.state().configuration();
+  ConfigurationChange change;
+  // One that is a member already keeps its vote: only its address is another.
+  change.members.push_back({now.IsVoter(node) ? ChangeKind::kAddVoter : ChangeKind::kAddLearner, node});
+  for (NodeId member : now.Members()) {
+    // An address that another Add is still trying must not be replicated.
+    const auto tried = joining_.find(member);
+    const std::string known = tried == joining_.end() ? host_.peers.AddressOf(member) : tried->second.previous_address;
+    const bool is_anywhere = known.starts_with("0.0.0.0:") || known.starts_with("[::]:");
+    if (member != node && !known.empty() && !is_anywhere) change.addresses.push_back({member, known});
+  }
+  change.addresses.push_back({node, joining.mapped().address});
+  Change(change, joining.mapped().done);
+}
+
+void Members::Promote(NodeId node, AnswerDone done) {
+  if (RefusesHere(done)) return;
+  const State& state = host_.state();
+  if (!state.configuration().learners.contains(node)) {
+    return Refuse(absl::FailedPreconditionError(absl::StrCat("node ", ToString(node), " is no learner")),
+                  std::move(done));
+  }
+  Index has = 0;
+  for (const Peer& peer : state.leading.peers) {
+    if (peer.id == node && peer.progress.recently_active) has = peer.progress.match_index;
+  }
+  const Index last = state.log.last_index();
+  if (has == 0 || has + kBehindMax < last || !HasCaughtUp(state, node)) {
+    return Refuse(absl::UnavailableError(absl::StrCat("node ", ToString(node), " has ", has, " of ", last,
+                                                      " entries: ask again when it has caught up")),
+                  std::move(done));
+  }
+  Change({{{ChangeKind::kAddVoter, node}}, Transition::kAuto, {}}, done);
+}
+
+void Members::Remove(NodeId node, AnswerDone done) {
+  if (RefusesHere(done)) return;
+  if (!host_.state().configuration().IsMember(node)) {
+    return Refuse(absl::FailedPreconditionError(absl::StrCat("node ", ToString(node), " is no member")),
+                  std::move(done));
+  }
+  Change({{{ChangeKind::kRemove, node}}, Transition::kAuto, {}},
+         [this, alive = lifetime_.alive(), node, done = std::move(done)](const Answer& answer) {
+           const bool tells = *alive && answer.status.ok() && node != host_.state().id;
+           if (tells) Send(node, kRemoved, absl::StrCat(answer.index));
+           done(answer);
+         });
+}
+
+// ---- Who is where --------------------------------------------------------------------------------------
+
+void Members::OnConfigurationChanged(const ConfigurationEntry& entry) {
+  // Not within the driver's turn.
+  host_.scheduler.RunAfter(0, lifetime_.Guard([this, addresses = entry.configuration.addresses] {
+    UseAddresses(addresses);
+    TrackMembership();
+  }));
+}
+
+void Members::UseAddresses(const std::vector<MemberAddress>& addresses) {
+  for (const auto& [node, address] : addresses) {
+    if (node == host_.state().id || joining_.contains(node)) continue;
+    const auto added = added_addresses_.find(node);
+    if (added != added_addresses_.end() && added->second == host_.peers.AddressOf(node)) {
+      added->second = address;
+      host_.peers.SetAddress(node, address);
+    } else {
+      host_.peers.SuggestAddress(node, address);
+    }
+  }
+}
+
+// ---- Whether this node is one --------------------------------------------------------------------------
+
+// Only a configuration after `joined_` can remove this node. Earlier ones lack it because it had not joined yet.
+void Members::TrackMembership() {
+  const State& state = host_.state();
+  // An entry behind the log's base may have been truncated, so it counts only if it is found again.
+  if (joined_.has_value() && *joined_ > state.log.base_index()) joined_.reset();
+  bool was_member = false;
+  for (const ConfigurationEntry& entry : state.log.configurations()) {
+    const bool is_member = entry.configuration.IsMember(state.id);
+    if (is_member && !was_member) joined_ = entry.index;
+    was_member = is_member;
+  }
+  if (joined_.has_value() && *joined_ > left_) left_ = 0;
+}
+
+void Members::Look() {
+  look_timer_.Set(host_.poll_micros, [this] { Look(); });
+  TrackMembership();
+  if (!joined_.has_value() || is_removed()) return;
+  const State& state = host_.state();
+  const ConfigurationEntry& latest = state.log.configuration();
+  if (!latest.configuration.IsMember(state.id) && latest.index <= state.commit_index && state.role != Role::kLeader) {
+    return Leave(latest.index);
+  }
+  // A node that was down during its removal, or did not see it committed, hears from no leader. It asks the others.
+  looks_without_leader_ = state.leader == kNoNode ? looks_without_leader_ + 1 : 0;
+  if (looks_without_leader_ < kLooksWithoutLeader) return;
+  for (NodeId member : latest.configuration.Members()) {
+    if (member != state.id) Send(member, kAmIMember);
+  }
+}
+
+void Members::Receive(NodeId source, std::string_view bytes) {
+  if (bytes.empty()) return;
+  const State& state = host_.state();
+  const ConfigurationEntry committed = state.log.ConfigurationAt(state.commit_index);
+  const std::string_view text = bytes.substr(1);
+  Index index = 0;
+  switch (bytes[0]) {
+    case kIsAnybodyThere:
+      return Send(source, kHere, text);
+    case kHere:
+      // A late answer to an earlier Add says nothing about this address.
+      if (joining_.contains(source) && (text.empty() || text == joining_.at(source).address)) Join(source);
+      return;
+    case kAmIMember:
+      if (committed.index != 0 && !committed.configuration.IsMember(source)) {
+        Send(source, kRemoved, absl::StrCat(committed.index));
+      }
+      return;
+    case kRemoved:
+      if (!absl::SimpleAtoi(std::string(text), &index)) return;
+      return Leave(index);
+    default:
+      return;
+  }
+}
+
+void Members::Leave(Index index) {
+  TrackMembership();
+  if (!joined_.has_value() || index <= *joined_ || is_removed()) return;
+  left_ = index;
+  host_.scheduler.RunAfter(0, lifetime_.Guard([this, index] {
+    host_.removed(absl::CancelledError(absl::StrCat("node ", ToString(host_.state().id),
+                                                    " was removed from the cluster, by the configuration at ", index,
+                                                    ": to join again it takes a new folder and the next incarnation")));
+  }));
+}
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,43 @@
+#include "server/etcd/service/errors.h"
+
+#include <string>
+
+namespace lockstep::runtime {
+
+using kvsm::Error;
+
+RpcStatus StatusOf(Error error) {
+  const kvsm::ErrorInfo& info = kvsm::InfoOf(error);
+  return {static_cast<RpcCode>(info.code), std::string(info.text)};
+}
+
+std::string PrintedInGo(Error error) {
+  const RpcStatus status = StatusOf(error);
+  const char* const code = status.code == RpcCode::kPermissionDenied  ? "PermissionDenied"
+                           : status.code == RpcCode::kUnauthenticated ? "Unauthenticated"
+                                                                      : "InvalidArgument";
+  return std::string("rpc error: code = ") + code + " desc = " + status.text;
+}
+
+RpcStatus EtcdStatusOf(RequestError error) {
+  switch (error) {
+    case RequestError::kTimeout:
+      return StatusOf(Error::kTimeout);
+    case RequestError::kLeaderFailed:
+      return StatusOf(Error::kTimeoutDueToLeaderFail);
+    case RequestError::kLeaderChanged:
+      return StatusOf(Error::kLeaderChanged);
+    case RequestError::kNoLeader:
+      // etcd's clients recognise this status and retry.
+      return {RpcCode::kDeadlineExceeded, "context deadline exceeded"};
+    case RequestError::kTooManyRequests:
+      return StatusOf(Error::kTooManyRequests);
+    case RequestError::kTooLarge:
+      return StatusOf(Error::kRequestTooLarge);
+    case RequestError::kStopped:
+      break;
+  }
+  return StatusOf(Error::kStopped);
+}
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,120 @@
+#include "server/etcd/service/submitter.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/etcd/service/errors.h"
+
+namespace lockstep::runtime {
+namespace {
+
+using kvsm::CommandKind;
+using kvsm::Error;
+
+// What clients ask for, as they say it; the others are the services' own, or come by CallLeader.
+bool IsClients(CommandKind kind) {
+  return kind <= CommandKind::kLeaseRevoke || kind == CommandKind::kAlarm || kind == CommandKind::kChangeAuth;
+}
+
+// Only the replies to these commands can be large, since they hold keys and values.
+bool MayReturnKeys(CommandKind kind) { return kvsm::PlainKind(kind) <= CommandKind::kTxn; }
+
+// Leaves space for the fields around a forwarded reply.
+constexpr uint64_t kForwardedBytesMax = Pieces::kUnfinishedBytesMax - 1024;
+
+Pieces::Limits PiecesLimits(const ServiceOptions& options) {
+  constexpr uint64_t kUnfinishedBytesMin = 256 << 20;  // Requests of any allowed size arrive in pieces too.
+  return {options.Threshold(Pieces::kPieceBytes),
+          std::clamp(3 * options.response_bytes_max, kUnfinishedBytesMin, Pieces::kUnfinishedBytesMax)};
+}
+
+}  // namespace
+
+Submitter::Submitter(Clock& clock, Scheduler& scheduler, const LogClock& log_clock, ResponseBudget& responses,
+                     const ServiceOptions& options)
+    : scheduler_(scheduler),
+      log_clock_(log_clock),
+      responses_(responses),
+      options_(options),
+      router_(clock, scheduler, *this,
+              {.timeout_micros = options.request_timeout_micros,
+               .limits = PiecesLimits(options),
+               .batch_max = options.Threshold(RequestRouter::Options().batch_max),
+               .status_of = EtcdStatusOf}) {}
+
+void Submitter::Submit(const kvsm::Asker& asker, CommandKind kind, std::string_view body, Done done) {
+  SubmitAndKeep(asker, kind, body,
+                [done = std::move(done)](const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes&) {
+                  done(status, reply);
+                });
+}
+
+void Submitter::SubmitAndKeep(const kvsm::Asker& asker, CommandKind kind, std::string_view body, KeepingDone done) {
+  if (IsClients(kind) && body.size() > options_.request_bytes_max) {
+    scheduler_.RunAfter(0, [done = std::move(done)] { done(StatusOf(Error::kRequestTooLarge), {}, {}); });
+    return;
+  }
+  LeaderRequest request{.body = std::string(body)};
+  request.reply_bytes_max = std::min<uint64_t>(responses_.limit(), kForwardedBytesMax);
+  kvsm::AddAsker(asker, kind, request.body);
+  request.kind = static_cast<uint32_t>(kind);
+  router_.Route(std::move(request), nullptr,
+                [done = std::move(done)](const RpcStatus& status, const SharedBytes& bytes) {
+                  if (!status.ok()) return done(status, {}, {});
+                  const auto reply = kvsm::DecodeReply(bytes.view());
+                  if (!reply.has_value()) return done({RpcCode::kInternal, "a reply that no machine gives"}, {}, {});
+                  done(StatusOf(reply->error), *reply, bytes);
+                });
+}
+
+void Submitter::CallLeader(const kvsm::Asker& asker, std::string method, std::string_view request, CallDone done) {
+  if (request.size() > options_.request_bytes_max) {
+    scheduler_.RunAfter(0, [done = std::move(done)] { done(StatusOf(Error::kRequestTooLarge), ""); });
+    return;
+  }
+  router_.Route(
+      {.method = std::move(method), .body = std::string(request), .user = asker.user, .user_since = asker.since},
+      [this, asker](const LeaderRequest& call, CallDone call_done) {
+        local_call_(asker, call.method, call.body, std::move(call_done));
+      },
+      [done = std::move(done)](const RpcStatus& status, const SharedBytes& response) {
+        done(status, response.view());
+      });
+}
+
+SharedBytes Submitter::EncodeCommand(const LeaderRequest& request) {
+  return SharedBytes(kvsm::EncodeCommand(static_cast<CommandKind>(request.kind), log_clock_.Millis(consensus_->state()),
+                                         request.body));
+}
+
+// Counts the reply against the budget. If it was omitted or is too large, the status says what the command did.
+LeaderReply Submitter::AdmitReply(uint32_t raw_kind, SharedBytes bytes, RequestRouter::ReplyRoute route,
+                                  uint64_t bytes_max) {
+  if (route == RequestRouter::ReplyRoute::kLocal) bytes_max = responses_.limit();
+  if (route == RequestRouter::ReplyRoute::kFromLeader) bytes_max = responses_.WriteRoom();
+  if (route == RequestRouter::ReplyRoute::kToFollower && bytes_max == 0) bytes_max = kForwardedBytesMax;
+  const auto kind = static_cast<CommandKind>(raw_kind);
+  const auto reply = MayReturnKeys(kind) ? kvsm::DecodeReply(bytes.view()) : std::nullopt;
+  if (reply.has_value() && (reply->error == Error::kResponseOmitted || reply->body.size() > bytes_max)) {
+    return {.status = ResponseBudget::Omitted(kind, *reply, std::min<size_t>(bytes_max, responses_.limit())),
+            .body = {}};
+  }
+  return {.status = {}, .body = responses_.Count(std::move(bytes))};
+}
+
+std::optional<LeaderReply> Submitter::RefuseForwarded(uint32_t kind) {
+  const RpcStatus refusal = forwarded_check_ ? forwarded_check_(static_cast<CommandKind>(kind)) : RpcStatus();
+  if (refusal.ok()) return std::nullopt;
+  // A new leader may not have applied the entry that allows the command yet, so the follower retries.
+  return LeaderReply{.not_leader = consensus_ == nullptr || !log_clock_.is_running(consensus_->state()),
+                     .status = refusal,
+                     .body = {}};
+}
+
+void Submitter::CallForwarded(const LeaderRequest& request, CallDone done) {
+  kvsm::Asker asker;
+  if (!request.user.empty()) asker = {kvsm::Asker::Kind::kUser, request.user, request.user_since};
+  local_call_(asker, request.method, request.body, std::move(done));
+}
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,84 @@
+// Submitter sends the key-value store's commands and leader-only calls through a RequestRouter. It adds the caller and
+// the log time to each command, enforces the size limits of requests and responses, and reports errors as etcd does.
+#ifndef LOCKSTEP_SERVER_ETCD_SERVICE_SUBMITTER_H_
+#define LOCKSTEP_SERVER_ETCD_SERVICE_SUBMITTER_H_
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "kvsm/command.h"
+#include "runtime/clock.h"
+#include "runtime/driver/consensus.h"
+#include "runtime/driver/log_clock.h"
+#include "server/common/request_router.h"
+#include "server/common/side_channel.h"
+#include "server/etcd/service/options.h"
+#include "server/etcd/service/response_budget.h"
+#include "server/rpc/rpc.h"
+
+namespace lockstep::runtime {
+
+class Submitter final : private RequestRouter::Protocol {
+ public:
+  // Commands that a leader proposes get their time from `log_clock`.
+  Submitter(Clock& clock, Scheduler& scheduler, const LogClock& log_clock, ResponseBudget& responses,
+            const ServiceOptions& options);
+
+  // From now on commands go to this node, and over this channel. `start` is drawn anew at each start.
+  void Attach(Consensus& consensus, SideChannel& channel, uint64_t start) {
+    consensus_ = &consensus;
+    router_.Attach(consensus, channel, start);
+  }
+
+  // The machine's errors come as `status`; `reply` lasts as long as the call.
+  using Done = std::function<void(const RpcStatus& status, const kvsm::Reply& reply)>;
+  // For `asker`, whom the machine judges; nobody, for what members do of their own accord and machines always allow.
+  // Never within the call. Errors besides the machine's: kRequestTooLarge, kTimeout and kTimeoutDueToLeaderFail (it may
+  // have been done), kTooManyRequests, kStopped, kNoLeader; RpcCode::kDeadlineExceeded, if no leader was there to take
+  // it.
+  void Submit(const kvsm::Asker& asker, kvsm::CommandKind kind, std::string_view body, Done done);
+  // The same for a caller who may need more than one turn for the reply: its body lies in `bytes`, and lasts with them.
+  using KeepingDone = std::function<void(const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes& bytes)>;
+  void SubmitAndKeep(const kvsm::Asker& asker, kvsm::CommandKind kind, std::string_view body, KeepingDone done);
+
+  // Calls a method where the leader is: here by `local`, or there. `response` lasts as long as the call.
+  using CallDone = RequestRouter::CallDone;
+  using LocalCall =
+      std::function<void(const kvsm::Asker& asker, std::string_view method, std::string_view request, CallDone done)>;
+  void SetLocalCall(LocalCall local) { local_call_ = std::move(local); }
+  void CallLeader(const kvsm::Asker& asker, std::string method, std::string_view request, CallDone done);
+
+  // The leader refuses a forwarded command with the status that `check` returns for its kind, unless that is OK.
+  void SetForwardedCheck(std::function<RpcStatus(kvsm::CommandKind)> check) { forwarded_check_ = std::move(check); }
+
+  // These five are described in RequestRouter.
+  void OnRoleChanged(const State& state) { router_.OnRoleChanged(state); }
+  void ReceiveFromPeer(NodeId source, std::string_view bytes) { router_.ReceiveFromPeer(source, bytes); }
+  bool MayAwait(Term term) const { return router_.MayAwait(term); }
+  size_t open() const { return router_.open(); }
+  uint64_t failed() const { return router_.failed(); }
+
+ private:
+  SharedBytes EncodeCommand(const LeaderRequest& request) override;
+  LeaderReply AdmitReply(uint32_t kind, SharedBytes bytes, RequestRouter::ReplyRoute route,
+                         uint64_t bytes_max) override;
+  std::optional<LeaderReply> RefuseForwarded(uint32_t kind) override;
+  void CallForwarded(const LeaderRequest& request, CallDone done) override;
+
+  Scheduler& scheduler_;
+  const LogClock& log_clock_;
+  ResponseBudget& responses_;
+  const ServiceOptions& options_;
+  const Consensus* consensus_ = nullptr;
+  LocalCall local_call_;
+  std::function<RpcStatus(kvsm::CommandKind)> forwarded_check_;
+  RequestRouter router_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_ETCD_SERVICE_SUBMITTER_H_

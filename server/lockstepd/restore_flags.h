@@ -1,0 +1,30 @@
+// Parses the command line of lockstepd, which either serves or restores.
+//
+// A restore is written `restore BACKUP` or, as with etcdutl, `snapshot restore BACKUP`. Flags may stand before, between
+// and after these words.
+#ifndef LOCKSTEP_SERVER_LOCKSTEPD_RESTORE_FLAGS_H_
+#define LOCKSTEP_SERVER_LOCKSTEPD_RESTORE_FLAGS_H_
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "server/lockstepd/flags.h"
+#include "server/member/restore_options.h"
+
+namespace lockstep::runtime {
+
+struct CommandLine {
+  FlagValues flags;
+  // The path to restore from. It is unset if the process is to serve.
+  std::optional<std::string> backup;
+  RestoreOptions restore;
+};
+
+// Errors: those of ReadFlags; InvalidArgument for a malformed restore command, or a restore flag without one.
+absl::StatusOr<CommandLine> ReadCommandLine(const std::vector<std::string>& arguments, const Environment& environment);
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_LOCKSTEPD_RESTORE_FLAGS_H_

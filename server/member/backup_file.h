@@ -1,0 +1,37 @@
+// Reads a backup that `etcdctl snapshot save` made of this program or of etcd, as a stream of an image (kvsm/image.h).
+#ifndef LOCKSTEP_SERVER_MEMBER_BACKUP_FILE_H_
+#define LOCKSTEP_SERVER_MEMBER_BACKUP_FILE_H_
+
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "runtime/files.h"
+#include "runtime/snapshot_store.h"
+#include "server/etcd/files/bbolt_reader.h"
+#include "server/member/restore_progress.h"
+#include "server/telemetry/log_lines.h"
+
+namespace lockstep::runtime {
+
+class EtcdState;
+
+// These objects must outlive the source that is opened with them.
+struct RestoreContext {
+  // The data directory, after BeginRestore. Temporary files go into its restore directory.
+  Files& files;
+  RestoreProgress& progress;
+  const LogLines& log;
+};
+
+// Verifies and opens the backup in `input`. `path` names it in errors. Errors: DataLoss; those of the files.
+absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadBackup(const std::string& path, BboltInput input,
+                                                           bool skip_hash_check, const RestoreContext& context);
+
+// Opens a database of etcd that has no SHA-256 at its end. The errors are the same.
+absl::StatusOr<std::unique_ptr<EtcdState>> ReadEtcdDatabase(const std::string& path, BboltInput input,
+                                                            const RestoreContext& context);
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_MEMBER_BACKUP_FILE_H_

@@ -1,0 +1,84 @@
+#include "server/member/client_servers.h"
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <utility>
+
+namespace lockstep::runtime {
+namespace {
+
+constexpr size_t kRequestOverheadBytes = 512 << 10;    // etcd's.
+constexpr int64_t kIdleWhereShortMicros = 10'000'000;  // Then a client's connection is closed if others wait.
+
+HttpOptions MakeHttpOptions(const Settings& settings) {
+  HttpOptions options;
+  options.message_bytes_max = settings.request_bytes_max + kRequestOverheadBytes;
+  options.body_bytes_max = 2 * options.message_bytes_max;  // Bytes are longer in JSON.
+  options.calls_max = settings.calls_max;
+  options.buffer_bytes_max = settings.client_buffer_bytes_max;
+  options.oversize_bytes_max = std::max(settings.client_buffer_bytes_max / 2, settings.response_bytes_max);
+  options.connections_max = settings.client_connections_max;
+  options.hosts = settings.hosts;
+  options.origins = settings.origins.empty() ? std::vector<std::string>{"*"} : settings.origins;
+  if (settings.keepalive_interval_micros > 0) options.keepalive_interval_micros = settings.keepalive_interval_micros;
+  if (settings.keepalive_timeout_micros > 0) options.keepalive_timeout_micros = settings.keepalive_timeout_micros;
+  return options;
+}
+
+}  // namespace
+
+ClientServers::ClientServers(MemberEnvironment& env, const Settings& settings, const LogLines& log, SeldomLines& seldom,
+                             const RpcMethods& methods, HttpPages pages, HttpService& page_service)
+    : env_(env),
+      settings_(settings),
+      log_(log),
+      seldom_(seldom),
+      client_service_{.clock = env.clock(),
+                      .scheduler = env.scheduler(),
+                      .methods = methods,
+                      .pages = std::move(pages),
+                      .options = MakeHttpOptions(settings),
+                      .counters = {}},
+      page_service_(page_service) {}
+
+absl::Status ClientServers::Listen() {
+  const auto paused = [this](const absl::Status& why, int64_t micros) {
+    accept_paused_micros_ += micros;
+    seldom_.Info("new clients wait until idle ones are gone", {{"why", std::string(why.message())}});
+    client_server_->LeaveIdle(kIdleWhereShortMicros);
+  };
+  auto networks = env_.OpenClientNetworks(settings_, seldom_, {.refused = [this] { ++refused_; }, .paused = paused});
+  if (!networks.ok()) return networks.status();
+  networks_ = *std::move(networks);
+  client_server_ = std::make_unique<HttpServer>(client_service_, [this](const absl::Status& why) {
+    if (absl::IsResourceExhausted(why)) {
+      seldom_.Warn("closed a client connection because the client buffers are full",
+                   {{"why", std::string(why.message())}});
+    } else {
+      log_.Debug("a client's connection has ended", {{"why", std::string(why.message())}});
+    }
+  });
+  page_server_ = std::make_unique<HttpServer>(page_service_);
+  if (absl::Status status = ListenAt(settings_.listen_clients, *client_server_); !status.ok()) return status;
+  return ListenAt(settings_.listen_metrics, *page_server_);
+}
+
+absl::Status ClientServers::ListenAt(const std::vector<Url>& urls, HttpServer& server) {
+  std::set<std::string> addresses;
+  for (const Url& url : urls) addresses.insert(url.address);
+  for (const std::string& address : addresses) {
+    const ClientNetworks::Port& port = networks_.ports.at(address);
+    const auto chosen = server.Listen(*port.network, address, port.is_encrypted);
+    if (!chosen.ok()) return chosen.status();
+    log_.Info("listening", {{"address", *chosen}});
+  }
+  return absl::OkStatus();
+}
+
+void ClientServers::Close() {
+  client_server_.reset();
+  page_server_.reset();
+}
+
+}  // namespace lockstep::runtime

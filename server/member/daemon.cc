@@ -1,0 +1,289 @@
+#include "server/member/daemon.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "runtime/recording/recorder.h"
+#include "server/etcd/service/member_id.h"
+#include "server/http/shared_port.h"
+#include "server/member/auto_compaction.h"
+#include "server/member/certificate_watch.h"
+#include "server/member/health_pages.h"
+#include "server/member/join.h"
+#include "server/member/member_watch.h"
+#include "server/member/metrics_page.h"
+#include "server/member/networks.h"
+#include "server/member/pages.h"
+#include "server/member/refusals.h"
+#include "server/member/service_options.h"
+#include "server/member/space_guard.h"
+#include "server/rpc/reflection.h"
+
+namespace lockstep::runtime {
+namespace {
+
+constexpr int64_t kDrainMicros = 500'000;
+constexpr int64_t kDrainStepMicros = 10'000;
+constexpr int64_t kHandOverMicros = 2'000'000;
+constexpr int64_t kHeartbeatsAfterHandOver = 2;
+constexpr uint64_t kResidentEntries = 8192;
+constexpr std::string_view kForMembers =
+    "This port is for members: the certificate must be valid for the host of a member's peer URL.\n";
+// Half of etcd's spread: of few members, two seldom begin within a round trip of each other even so.
+constexpr uint32_t kElectionSpreadPercent = 50;
+
+}  // namespace
+
+// Made once there is a node and clients are listened for; gone before the node is.
+struct Daemon::Parts {
+  explicit Parts(Daemon& daemon)
+      : members(daemon.env_, daemon.log_, *daemon.peers_.network, daemon.book_, daemon.services_,
+                daemon.node_watch_.peers(), *daemon.node_, daemon.stopped_),
+        compaction(
+            daemon.env_.clock(), daemon.env_.scheduler(), daemon.settings_, daemon.log_, daemon.machine_,
+            [&daemon] { return daemon.node_->state().role == Role::kLeader; },
+            [&daemon](int64_t revision) { daemon.services_.Compact(revision); }),
+        certificates(
+            daemon.env_, daemon.log_,
+            {{"clients", daemon.clients_.certificate_expiry()}, {"members", daemon.peers_.certificate_expiry}}),
+        health(daemon.env_.scheduler(), daemon.machine_, daemon.services_, daemon.publication_, *daemon.node_),
+        metrics({.env = daemon.env_,
+                 .settings = daemon.settings_,
+                 .machine = daemon.machine_,
+                 .timed_machine = daemon.timed_machine_,
+                 .services = daemon.services_,
+                 .node = *daemon.node_,
+                 .node_watch = daemon.node_watch_,
+                 .clients = daemon.clients_,
+                 .certificates = certificates,
+                 .health = health}),
+        pages(daemon.env_, daemon.settings_, daemon.book_, *daemon.node_, health, metrics) {}
+
+  MemberWatch members;
+  AutoCompaction compaction;
+  CertificateWatch certificates;
+  HealthPages health;
+  MetricsPage metrics;
+  Pages pages;
+};
+
+absl::StatusOr<std::unique_ptr<Daemon>> Daemon::Start(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom,
+                                                      Resources resources, std::function<void()> ready,
+                                                      std::function<void(const absl::Status&)> stopped) {
+  if (absl::Status status = resources.data->OpenEngine(); !status.ok()) return status;
+  std::unique_ptr<Daemon> daemon(
+      new Daemon(env, log, seldom, std::move(resources), std::move(ready), std::move(stopped)));
+  const Settings& settings = daemon->settings_;
+  log.Info("starting", {{"name", settings.name},
+                        {"member", absl::StrFormat("%x", MemberOf(daemon->book_.record().self))},
+                        {"cluster", absl::StrFormat("%x", daemon->book_.record().cluster_id)},
+                        {"data-dir", settings.data_dir}});
+  const auto warn = [&log](const absl::Status& why) {
+    if (!why.ok()) log.Warn("other users can reach the data", {{"why", std::string(why.message())}});
+  };
+  warn(env.MakePrivate(settings.data_dir));
+  absl::Status status = daemon->OpenNode();
+  if (status.ok()) {
+    // What tells the member whose log reaches furthest, when a majority is lost.
+    const LogPosition last = daemon->node_->state().last_log();
+    log.Info("opened", {{"last-term", absl::StrCat(last.term)}, {"last-index", absl::StrCat(last.index)}});
+  }
+  if (status.ok()) status = daemon->clients_.Listen();
+  if (status.ok()) status = daemon->data_->FinishStart();
+  if (!status.ok()) return status;
+  for (const absl::Status& why : daemon->running_->exposed_directories()) warn(why);
+  daemon->Begin();
+  return daemon;
+}
+
+JsonGateway::Aside Daemon::Aside(const std::unique_ptr<Executor>& executor) {
+  // The executors are constructed after their users, so the pointer is read only when there is work.
+  return [this, &executor](std::function<void()> work, std::function<void()> done) {
+    executor->Run(std::move(work), lifetime_.Guard(std::move(done)));
+  };
+}
+
+Daemon::Daemon(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom, Resources resources,
+               std::function<void()> ready, std::function<void(const absl::Status&)> stopped)
+    : env_(env),
+      data_(std::move(resources.data)),
+      settings_(data_->settings()),
+      log_(log),
+      seldom_(seldom),
+      ready_(std::move(ready)),
+      stopped_(std::move(stopped)),
+      machine_(data_->TakeStorage()),
+      timed_machine_(env.clock(), machine_),
+      book_(env, settings_, machine_, data_->record()),
+      service_monitor_(log, book_, stopped_),
+      services_(env.clock(), env.scheduler(), machine_,
+                MakeServiceOptions(settings_, book_.record(), env.entropy(), service_monitor_, std::move(resources.jwt),
+                                   Aside(password_worker_), settings_.keeps_on_disk ? Aside(reader_) : nullptr)),
+      founding_(env, settings_, log, book_, kRequestMicros, [this] { return node_->status(); }),
+      node_watch_(env, log, seldom_, book_, services_, founding_, stopped_),
+      gateway_(env.scheduler(), methods_, Aside(worker_)),
+      page_service_{.clock = env.clock(),
+                    .scheduler = env.scheduler(),
+                    .methods = no_methods_,
+                    .pages = [this](const HttpRequest& request,
+                                    const std::shared_ptr<HttpReply>& reply) { parts_->pages.Serve(request, reply); },
+                    .options = {},
+                    .counters = {}},
+      refusal_service_{.clock = env.clock(),
+                       .scheduler = env.scheduler(),
+                       .methods = no_methods_,
+                       .pages =
+                           [](const HttpRequest&, const std::shared_ptr<HttpReply>& reply) {
+                             reply->Respond({.status = 403, .body = std::string(kForMembers)});
+                           },
+                       .options = {},
+                       .counters = {}},
+      page_server_(page_service_),
+      refusal_server_(refusal_service_),
+      clients_(
+          env, settings_, log, seldom_, methods_,
+          [this](const HttpRequest& request, const std::shared_ptr<HttpReply>& reply) {
+            if (!settings_.has_gateway || !gateway_.Serve(request, reply)) parts_->pages.Serve(request, reply);
+          },
+          page_service_),
+      publication_(env.scheduler(), book_, services_, [this] { OnPublished(); }),
+      peers_(std::move(resources.peers)),
+      worker_(env.MakeExecutor()),
+      password_worker_(env.MakeExecutor()),
+      reader_(env.MakeExecutor()) {
+  AddMethods();
+  health_.Set("", false);
+}
+
+void Daemon::AddMethods() {
+  RpcMethods all;
+  services_.Register(all);
+  if (settings_.records_answers) {
+    answer_watch_ =
+        std::make_unique<AnswerWatch>(env_.clock(), AnswersSalt(book_.record().cluster_id, settings_.answers_salt),
+                                      [this](const traces::proto::Told& told) {
+                                        if (node_ != nullptr && running_->recorder() != nullptr)
+                                          running_->recorder()->Keep(told);
+                                      });
+    all = answer_watch_->Watch(all);
+  }
+  const Refusals refusals = {
+      .is_learner =
+          [this] { return node_->state().log.configuration().configuration.learners.contains(book_.record().self); },
+      .apart = [this] { return founding_.apart(); },
+      .awaits_members = [this](const std::shared_ptr<RpcCall>& call,
+                               std::function<void()> again) { return publication_.Await(call, std::move(again)); }};
+  GuardMethods(all, refusals, methods_);
+  health_.Register(methods_);
+  RegisterReflection(methods_);
+}
+
+Daemon::~Daemon() {
+  lifetime_.End();
+  // Calls end before what they ask: first the clients', then the node's. Both may still have work for the worker.
+  clients_.Close();
+  publication_.Stop();
+  parts_.reset();
+  node_ = nullptr;
+  running_.reset();
+}
+
+std::unique_ptr<Network> Daemon::SharePeerPort(Network& below) {
+  const auto choose = [this](const Connection& connection) -> HttpServer& {
+    const absl::Status status = ChecksPeerHosts(settings_) ? book_.CheckMember(connection) : absl::OkStatus();
+    if (status.ok()) return page_server_;
+    node_watch_.OnTrouble("whoever asks for a page", status);
+    return refusal_server_;
+  };
+  return WithAllPeerAddresses(std::make_unique<SharedPortNetwork>(env_.scheduler(), below, choose), settings_);
+}
+
+absl::Status Daemon::OpenNode() {
+  const MemberRecord& record = book_.record();
+  GroupOptions options;
+  options.cluster = record.cluster_id;
+  options.id = record.self;
+  options.application_version = settings_.cluster_version_max;
+  if (record.is_founder) options.founding = FoundingConfiguration(settings_, record);
+  options.unsafe_may_vote_twice = settings_.may_vote_twice;
+  options.directory = settings_.data_dir + "/member";
+  options.listen_address = settings_.listen_peers.front().address;
+  options.announced_address = ParseUrl(settings_.peer_urls.front())->address;
+  options.addresses = record.addresses;
+  options.checks_certificate_names = !settings_.listen_peers.front().is_secure;
+  options.checks_certificate_hosts = ChecksPeerHosts(settings_);
+  options.driver.election_timeout_micros = settings_.election_timeout_micros;
+  options.driver.election_spread_percent = kElectionSpreadPercent;
+  options.driver.heartbeat_micros = settings_.heartbeat_micros;
+  options.driver.core.resident_entries = kResidentEntries;
+  if (settings_.snapshot_entries != 0) options.driver.core.snapshot_interval_entries = settings_.snapshot_entries;
+  auto node = env_.StartNode(settings_, options,
+                             {timed_machine_, node_watch_, [this](Network& below) { return SharePeerPort(below); }});
+  if (!node.ok()) return node.status();
+  running_ = *std::move(node);
+  node_ = &running_->group();
+  node_->SetNoteReceiver([this](NodeId source, std::string_view bytes) { services_.ReceiveFromPeer(source, bytes); });
+  services_.SetMembersChanged([this] {
+    publication_.OnMembersChanged();
+    parts_->members.OnMembersChanged();
+  });
+  space_guard_ = std::make_unique<SpaceGuard>(env_, log_, *node_, machine_);
+  services_.Attach(*space_guard_, *this, env_.entropy().Draw());
+  return absl::OkStatus();
+}
+
+void Daemon::RememberLog() {
+  const absl::Status status = book_.KeepHasLog();
+  if (status.ok()) return;
+  log_.Warn("cannot record that this member has a log; the next start would not notice the loss of member/",
+            {{"why", std::string(status.message())}});
+}
+
+void Daemon::Begin() {
+  if (node_->has_driver()) RememberLog();
+  parts_ = std::make_unique<Parts>(*this);
+  publication_.Begin(*node_);
+  parts_->members.Begin();
+  parts_->certificates.Begin();
+  parts_->compaction.Begin();
+}
+
+void Daemon::OnPublished() {
+  RememberLog();
+  health_.Set("", true);
+  // In words that tools wait for.
+  log_.Info("published", {{"name", settings_.name}});
+  log_.Info("enabled capabilities for version", {{"version", settings_.advertised_version}});
+  log_.Info("ready to serve client requests", {{"name", settings_.name}});
+  ready_();
+}
+
+void Daemon::Shutdown(std::function<void()> done) {
+  log_.Info("stopping");
+  health_.Set("", false);
+  publication_.Stop();
+  parts_->members.Stop();
+  parts_->compaction.Stop();
+  const auto go_on = [this, done = std::move(done), told = std::make_shared<bool>(false)] {
+    if (std::exchange(*told, true)) return;
+    clients_.Shutdown();
+    // Members that have not heard of the new leader yet may still pass requests on: they are told.
+    env_.scheduler().RunAfter(kHeartbeatsAfterHandOver * settings_.heartbeat_micros, lifetime_.Guard([this, done] {
+      Drain(done, env_.clock().ReadMonotonic().micros + kDrainMicros);
+    }));
+  };
+  node_->HandOver(lifetime_.Guard([this, go_on](const Answer& answer) {
+    if (!answer.status.ok()) log_.Info("leadership stays", {{"why", std::string(answer.status.message())}});
+    go_on();
+  }));
+  env_.scheduler().RunAfter(kHandOverMicros, lifetime_.Guard([go_on] { go_on(); }));
+}
+
+void Daemon::Drain(std::function<void()> done, int64_t until_micros) {
+  if (clients_.connections() == 0 || env_.clock().ReadMonotonic().micros >= until_micros) return done();
+  env_.scheduler().RunAfter(
+      kDrainStepMicros, lifetime_.Guard([this, done = std::move(done), until_micros] { Drain(done, until_micros); }));
+}
+
+}  // namespace lockstep::runtime

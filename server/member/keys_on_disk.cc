@@ -1,0 +1,83 @@
+#include "server/member/keys_on_disk.h"
+
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "runtime/group/save_snapshot.h"
+#include "server/etcd/service/kv_machine.h"
+
+namespace lockstep::runtime {
+namespace {
+
+constexpr const char* kFolder = "/keys";
+// Under this name nobody takes them for a state any more, whatever is gone of them already.
+constexpr const char* kGone = "/keys.gone";
+
+kvsm::DiskOptions MakeOptions(MemberEnvironment& env, const Settings& settings, const LogLines& log) {
+  kvsm::DiskOptions options;
+  options.folder = settings.data_dir + kFolder;
+  if (settings.keeps_on_disk) options.cache_bytes = settings.cache_bytes;
+  options.failed = [&env, &log](const absl::Status& why) {
+    log.Error("the files of the keys fail: this member stops", {{"why", std::string(why.message())}});
+    env.Exit();
+  };
+  return options;
+}
+
+absl::Status SaveKeys(MemberEnvironment& env, const Settings& settings, const MemberRecord& record,
+                      const LogLines& log) {
+  auto database = env.OpenEngine(MakeOptions(env, settings, log));
+  if (!database.ok()) return database.status();
+  KvMachine machine(*std::move(database));
+  const std::string folder = settings.data_dir + "/member";
+  auto files = env.OpenDirectory(folder);
+  if (!files.ok()) return files.status();
+  const auto lock = env.LockDirectory(folder);
+  if (!lock.ok()) return lock.status();
+  return SaveSnapshot(**files, env.entropy(), {.identity = {record.cluster_id, 0, record.self}}, machine);
+}
+
+}  // namespace
+
+absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> OpenKeys(MemberEnvironment& env, const Settings& settings,
+                                                             const LogLines& log) {
+  if (!settings.keeps_on_disk) return nullptr;
+  kvsm::DiskOptions options = MakeOptions(env, settings, log);
+  options.clock_micros = [&clock = env.clock()] { return clock.ReadMonotonic().micros; };
+  return env.OpenEngine(std::move(options));
+}
+
+std::string KeysFolder(const Settings& settings) { return settings.data_dir + kFolder; }
+
+absl::StatusOr<bool> HasKeys(MemberEnvironment& env, const Settings& settings, const LogLines& log) {
+  auto exists = env.Exists(KeysFolder(settings));
+  if (!exists.ok() || !*exists) return exists;
+  const auto database = env.OpenEngine(MakeOptions(env, settings, log));
+  if (!database.ok()) return database.status();
+  return (*database)->has_state();
+}
+
+absl::Status SaveKeysAsSnapshot(MemberEnvironment& env, const Settings& settings, const MemberRecord& record,
+                                const LogLines& log) {
+  log.Info("keys and values leave the disk: they are written as a snapshot first");
+  const absl::Status status = SaveKeys(env, settings, record, log);
+  if (status.ok()) return status;
+  return absl::Status(status.code(), absl::StrCat(KeysFolder(settings), ": ", std::string(status.message())));
+}
+
+absl::Status RemoveRetiredKeys(MemberEnvironment& env, const Settings& settings) {
+  return env.RemoveEngine(settings.data_dir + kGone);
+}
+
+absl::Status RemoveKeys(MemberEnvironment& env, const Settings& settings) {
+  absl::Status status = RemoveRetiredKeys(env, settings);
+  if (!status.ok()) return status;
+  auto files = env.OpenDirectory(settings.data_dir);
+  if (!files.ok()) return files.status();
+  status = (*files)->Rename(kFolder + 1, kGone + 1);
+  if (status.ok()) status = (*files)->SyncDirectory("");
+  return status.ok() ? RemoveRetiredKeys(env, settings) : status;
+}
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,69 @@
+// MemberData opens a member's data directory at startup.
+//
+//     member.json    the member's identity and the addresses of its peers (member_file.h)
+//     member/        the Raft log and snapshots (runtime/group/data_directory.h)
+//     keys/          the state of the disk engine (keys_on_disk.h)
+//
+// A start that fails deletes no data. A directory that has lost one of these parts is refused, and the disk engine's
+// files outlive an engine switch until the memory engine has loaded the snapshot that replaces them.
+#ifndef LOCKSTEP_SERVER_MEMBER_MEMBER_DATA_H_
+#define LOCKSTEP_SERVER_MEMBER_MEMBER_DATA_H_
+
+#include <memory>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "kvsm/storage.h"
+#include "server/member/environment.h"
+#include "server/member/member_file.h"
+#include "server/member/settings.h"
+#include "server/telemetry/log_lines.h"
+
+namespace lockstep::runtime {
+
+class MemberData {
+ public:
+  // Locks the directory, reads the member's identity if it has one, and carries out --force-new-cluster. `env` and
+  // `log` must outlive the result and its storage.
+  static absl::StatusOr<std::unique_ptr<MemberData>> Open(MemberEnvironment& env, const Settings& settings,
+                                                          const LogLines& log);
+  // Removes `keys/` again if OpenEngine has created it and FinishStart was not called. The storage must be closed by
+  // then.
+  ~MemberData();
+
+  // Returns false for a new member, until SetIdentity has stored the result of its Introduction.
+  bool has_identity() const { return has_identity_; }
+  absl::Status SetIdentity(const MemberRecord& record);
+  // Opens the storage engine. Requires: has_identity().
+  absl::Status OpenEngine();
+
+  // Returns the settings, completed by what the member remembers.
+  const Settings& settings() const { return settings_; }
+  const MemberRecord& record() const { return record_; }
+  // Transfers the disk engine to the caller. Returns null for the memory engine.
+  std::shared_ptr<kvsm::Storage> TakeStorage() { return std::move(storage_); }
+
+  // Removes the files that an engine switch has made obsolete. The caller invokes it once the node has loaded its state
+  // and nothing else can make the start fail, before the event loop runs.
+  absl::Status FinishStart();
+
+ private:
+  MemberData(MemberEnvironment& env, Settings settings, const LogLines& log)
+      : env_(env), log_(log), settings_(std::move(settings)) {}
+  absl::Status LoadIdentity();
+
+  MemberEnvironment& env_;
+  const LogLines& log_;
+  std::unique_ptr<DirectoryLock> lock_;
+  Settings settings_;
+  MemberRecord record_;
+  std::shared_ptr<kvsm::Storage> storage_;
+  bool has_identity_ = false;
+  bool has_created_keys_ = false;
+  bool has_saved_keys_ = false;  // The snapshot has replaced `keys/`.
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_MEMBER_MEMBER_DATA_H_

@@ -1,0 +1,43 @@
+#include "server/member/networks.h"
+
+#include "absl/strings/str_cat.h"
+
+namespace lockstep::runtime {
+namespace {
+
+class JointListener final : public Listener {
+ public:
+  explicit JointListener(std::vector<std::unique_ptr<Listener>> listeners) : listeners_(std::move(listeners)) {}
+  std::string address() const override { return listeners_.front()->address(); }
+
+ private:
+  const std::vector<std::unique_ptr<Listener>> listeners_;
+};
+
+}  // namespace
+
+void LogRefusal(SeldomLines& log, const std::string& role, const std::string& address, const absl::Status& why) {
+  // The port is left out, because each connection comes from another one.
+  log.Info(absl::StrCat("a ", role, " is refused"),
+           {{"address", address.substr(0, address.rfind(':'))}, {"why", std::string(why.message())}});
+}
+
+absl::StatusOr<std::unique_ptr<Listener>> ManyAddresses::Listen(const std::string& address, Accept accept) {
+  std::vector<std::string> addresses = {address};
+  addresses.insert(addresses.end(), more_.begin(), more_.end());
+  std::vector<std::unique_ptr<Listener>> listeners;
+  for (const std::string& next : addresses) {
+    auto listener = below_->Listen(next, accept);
+    if (!listener.ok()) return listener.status();
+    listeners.push_back(*std::move(listener));
+  }
+  return std::make_unique<JointListener>(std::move(listeners));
+}
+
+std::unique_ptr<Network> WithAllPeerAddresses(std::unique_ptr<Network> below, const Settings& settings) {
+  std::vector<std::string> more;
+  for (size_t i = 1; i < settings.listen_peers.size(); ++i) more.push_back(settings.listen_peers[i].address);
+  return std::make_unique<ManyAddresses>(std::move(below), std::move(more));
+}
+
+}  // namespace lockstep::runtime

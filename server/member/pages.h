@@ -1,0 +1,45 @@
+// Pages: what is served beside the calls, at the paths and in the words that etcd has for it.
+//
+//     /health, /livez, /readyz   health_pages.h
+//     /metrics                   metrics_page.h
+//     /members                   members_page.h
+//     /recording                 posix/recording_page.h
+//     /version
+#ifndef LOCKSTEP_SERVER_MEMBER_PAGES_H_
+#define LOCKSTEP_SERVER_MEMBER_PAGES_H_
+
+#include <memory>
+
+#include "server/http/http_pages.h"
+#include "server/member/environment.h"
+#include "server/member/health_pages.h"
+#include "server/member/member_book.h"
+#include "server/member/members_page.h"
+#include "server/member/metrics_page.h"
+#include "server/member/settings.h"
+
+namespace lockstep::runtime {
+
+class Pages {
+ public:
+  // Everything outlives this object.
+  Pages(MemberEnvironment& env, const Settings& settings, const MemberBook& book, const Group& node,
+        HealthPages& health, const MetricsPage& metrics)
+      : env_(env), settings_(settings), book_(book), node_(node), health_(health), metrics_(metrics) {}
+
+  void Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply);
+
+ private:
+  MembersPage ListMembers() const;
+
+  MemberEnvironment& env_;
+  const Settings& settings_;
+  const MemberBook& book_;
+  const Group& node_;
+  HealthPages& health_;
+  const MetricsPage& metrics_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_MEMBER_PAGES_H_

@@ -1,0 +1,110 @@
+#include "server/member/settings.h"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+
+namespace lockstep::runtime {
+namespace {
+
+absl::Status Refuse(const std::string& flag, const std::string& why) {
+  return absl::InvalidArgumentError(absl::StrCat("--", flag, ": ", why));
+}
+
+// FNV-1a.
+uint64_t Hash(std::string_view text) {
+  uint64_t hash = 0xcbf29ce484222325;
+  for (const char c : text) hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3;
+  return hash;
+}
+
+}  // namespace
+
+absl::StatusOr<Url> ParseUrl(const std::string& text) {
+  Url url;
+  std::string_view rest = text;
+  if (rest.starts_with("unix://") || rest.starts_with("unixs://")) {
+    url.is_secure = rest.starts_with("unixs://");
+    const std::string path = text.substr(text.find("//") + 2);
+    if (path.empty()) return absl::InvalidArgumentError(absl::StrCat("'", text, "' names no socket file"));
+    url.address = "unix://" + path;
+    return url;
+  }
+  if (rest.starts_with("https://")) {
+    url.is_secure = true;
+    rest.remove_prefix(8);
+  } else if (rest.starts_with("http://")) {
+    rest.remove_prefix(7);
+  } else {
+    return absl::InvalidArgumentError(absl::StrCat("'", text, "' is no http://, https://, unix:// or unixs:// URL"));
+  }
+  if (rest.ends_with('/')) rest.remove_suffix(1);
+  const size_t colon = rest.rfind(':');
+  const std::string_view port = colon == std::string_view::npos ? "" : rest.substr(colon + 1);
+  const bool is_port = !port.empty() && port.size() <= 5 &&
+                       std::all_of(port.begin(), port.end(), [](char c) { return c >= '0' && c <= '9'; });
+  if (!is_port || rest.find('/') != std::string_view::npos) {
+    return absl::InvalidArgumentError(absl::StrCat("'", text, "' is no URL of a host and a port"));
+  }
+  url.address = rest;
+  return url;
+}
+
+std::string FormatUrl(const Url& url) {
+  const bool is_unix = url.address.starts_with("unix://");
+  const std::string rest = is_unix ? url.address.substr(url.address.find(':')) : "://" + url.address;
+  return absl::StrCat(is_unix ? "unix" : "http", url.is_secure ? "s" : "", rest);
+}
+
+absl::Status CheckInitialCluster(const Settings& settings) {
+  const auto mine = settings.initial_cluster.find(settings.name);
+  if (mine == settings.initial_cluster.end()) {
+    return Refuse("initial-cluster", absl::StrCat("no member is called '", settings.name, "', as --name says"));
+  }
+  if (mine->second == settings.peer_urls) return absl::OkStatus();
+  return Refuse("initial-cluster",
+                absl::StrCat("'", settings.name, "' has the URLs ", absl::StrJoin(mine->second, ","),
+                             ", but --initial-advertise-peer-urls says ", absl::StrJoin(settings.peer_urls, ",")));
+}
+
+std::optional<int64_t> ParseDuration(std::string_view text) {
+  static constexpr std::pair<std::string_view, double> kUnits[] = {{"ms", 1e3},   {"us", 1},   {"ns", 1e-3},
+                                                                   {"h", 3600e6}, {"m", 60e6}, {"s", 1e6}};
+  if (text == "0") return 0;
+  if (text.empty()) return std::nullopt;
+  double micros = 0;
+  while (!text.empty()) {
+    double value = 0;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+    if (error != std::errc() || value < 0) return std::nullopt;
+    text.remove_prefix(static_cast<size_t>(end - text.data()));
+    const auto* unit = std::find_if(std::begin(kUnits), std::end(kUnits),
+                                    [text](const auto& candidate) { return text.starts_with(candidate.first); });
+    if (unit == std::end(kUnits)) return std::nullopt;
+    text.remove_prefix(unit->first.size());
+    micros += value * unit->second;
+  }
+  if (micros > 9e15) return std::nullopt;
+  return static_cast<int64_t>(micros);
+}
+
+bool AuthenticatesPeers(const Settings& settings) {
+  return settings.listen_peers.front().is_secure && !settings.peer_tls.files.authority.empty();
+}
+
+bool ChecksPeerHosts(const Settings& settings) {
+  return AuthenticatesPeers(settings) && !settings.peer_tls.skips_host_check;
+}
+
+uint64_t FoundedClusterId(const Settings& settings) {
+  std::string text = settings.token;
+  for (const auto& [name, urls] : settings.initial_cluster) {
+    absl::StrAppend(&text, "\n", name, "=", absl::StrJoin(urls, ","));
+  }
+  return std::max<uint64_t>(1, Hash(text));
+}
+
+}  // namespace lockstep::runtime

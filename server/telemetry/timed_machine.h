@@ -1,0 +1,44 @@
+// TimedMachine: a state machine whose work is timed.
+#ifndef LOCKSTEP_SERVER_TELEMETRY_TIMED_MACHINE_H_
+#define LOCKSTEP_SERVER_TELEMETRY_TIMED_MACHINE_H_
+
+#include <span>
+#include <string>
+#include <vector>
+
+#include "runtime/clock.h"
+#include "runtime/machine/forwarding_machine.h"
+#include "server/telemetry/metrics.h"
+
+namespace lockstep::runtime {
+
+class TimedMachine final : public ForwardingMachine {
+ public:
+  // Everything outlives this object.
+  TimedMachine(const Clock& clock, StateMachine& machine) : ForwardingMachine(machine), clock_(clock) {}
+
+  void Apply(std::span<const Command> commands, std::vector<std::string>& replies) override {
+    inner_.Apply(commands, replies);
+    commands_ += commands.size();
+  }
+  size_t ApplySome(std::span<const Command> commands, std::vector<std::string>& replies) override {
+    const int64_t begun = clock_.ReadMonotonic().micros;
+    const size_t applied = inner_.ApplySome(commands, replies);
+    applied_.Add(clock_.ReadMonotonic().micros - begun);
+    commands_ += applied;
+    return applied;
+  }
+
+  // Of batches.
+  const Durations& applied() const { return applied_; }
+  uint64_t commands() const { return commands_; }
+
+ private:
+  const Clock& clock_;
+  Durations applied_;
+  uint64_t commands_ = 0;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_TELEMETRY_TIMED_MACHINE_H_
