@@ -10,7 +10,10 @@
 
 #include "core/check.h"
 
-// These symbols are null unless the program runs under the sanitizer that defines them.
+// These symbols are null unless the program runs under the sanitizer that defines them. Its own headers may have
+// declared them already.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wredundant-decls"
 // NOLINTBEGIN(bugprone-reserved-identifier,readability-identifier-naming)
 extern "C" {
 [[gnu::weak]] void __sanitizer_start_switch_fiber(void** fake_stack, const void* bottom, size_t size);
@@ -22,6 +25,7 @@ extern "C" {
 [[gnu::weak]] void __tsan_switch_to_fiber(void* fiber, unsigned flags);
 }
 // NOLINTEND(bugprone-reserved-identifier,readability-identifier-naming)
+#pragma GCC diagnostic pop
 
 namespace lockstep::sim {
 namespace {
