@@ -31,8 +31,8 @@ std::string_view MessageOf(std::string_view line) {
 // The backup stands in for etcd's database, which has the same format without the SHA-256 at the end.
 absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenEtcdDirectory(const Backup& backup,
                                                                            const runtime::RestoreContext& context) {
-  const auto database = runtime::ReadEtcdDatabase(
-      "db", runtime::BboltInput::Of(backup.bytes.substr(0, backup.bytes.size() - runtime::Sha256::kBytes)), context);
+  const std::string_view bytes(backup.bytes.data(), backup.bytes.size() - runtime::Sha256::kBytes);
+  const auto database = runtime::ReadEtcdDatabase("db", runtime::BboltInput::Of(bytes), context);
   if (!database.ok()) return database.status();
   runtime::EtcdReplay replay{.wal_directory = "wal"};
   for (const auto& [name, content] : backup.etcd_wal) replay.file_names.push_back(name);
