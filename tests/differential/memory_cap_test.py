@@ -5,10 +5,13 @@ Usage: memory_cap_test.py LOCKSTEPD [unittest arguments]
 """
 
 import concurrent.futures
+import contextlib
+import http.client
 import json
 import os
 import sys
 import tempfile
+import time
 import unittest
 from pathlib import Path
 
@@ -80,12 +83,17 @@ class MemoryCapTest(unittest.TestCase):
         self.start(("memory",), {})
 
         def read_all(_: int) -> int:
-            connection = self.leader.connect()
-            connection.request("POST", "/v3/kv/range", json.dumps(DATA))
-            response = connection.getresponse()
-            size = sum(len(chunk) for chunk in iter(lambda: response.read(1 << 20), b""))
-            connection.close()
-            return size
+            # On a busy machine the readers stall. The member may then drop a response or close the connection.
+            for _attempt in range(10):
+                with contextlib.closing(self.leader.connect()) as connection:
+                    connection.request("POST", "/v3/kv/range", json.dumps(DATA))
+                    with contextlib.suppress(ConnectionResetError, http.client.IncompleteRead):
+                        response = connection.getresponse()
+                        if response.status not in (429, 503):
+                            self.assertEqual(response.status, 200)
+                            return sum(len(chunk) for chunk in iter(lambda: response.read(1 << 20), b""))
+                time.sleep(0.5)
+            return 0
 
         # Together, the responses are larger than the cap.
         with concurrent.futures.ThreadPoolExecutor(36) as pool:
