@@ -10,7 +10,6 @@ from pathlib import Path
 ANONYMOUS = re.compile(r"^namespace \{$(.*?)^\}  // namespace$", re.MULTILINE | re.DOTALL)
 # These patterns rely on clang-format, which starts every declaration at namespace scope in the first column.
 TYPE = re.compile(r"^(?:struct|class|union|enum(?: class)?|using|concept) (\w+)\b(?!::)", re.MULTILINE)
-CLASS = re.compile(r"^(?:struct|class) ", re.MULTILINE)
 ALIAS = re.compile(r"^using (\w+) = ([^;]+);", re.MULTILINE)
 FUNCTION_OR_VARIABLE = re.compile(r"^(?!using|static_assert|template|struct|class|enum)\w[^=({;\n]*? [*&]*(\w+)"
                                   r"(?:\[\w*\])?(?: =|[({;])", re.MULTILINE)
@@ -63,9 +62,7 @@ def join(texts: dict[str, str], paths: list[str]) -> str:
     """Concatenates sources. Diagnostics, __FILE__ and coverage still name the original files."""
     joined = "".join(f'#line 1 "{path}"\n{texts[path]}\n' for path in paths)
     # g++ takes a file that #line names for a header, and warns if a class in it has a member of a file-local type.
-    if any(CLASS.search(ANONYMOUS.sub("", texts[path])) and TYPE.search(local_code(texts[path])) for path in paths):
-        return '#pragma GCC diagnostic ignored "-Wsubobject-linkage"\n' + joined
-    return joined
+    return '#pragma GCC diagnostic ignored "-Wsubobject-linkage"\n' + joined
 
 
 def main() -> None:
