@@ -64,8 +64,18 @@ programs_run() {
   "$folder/installed/bin/lockstep" check "$root/tests/histories_test/histories/register.edn"
   "$folder/installed/bin/lockstepd" --version
 }
+# Succeeds if the directory $1 has README.md and every file of docs/, unchanged.
+has_manual() { cmp README.md "$1/README.md" && diff -r --exclude=BUILD.bazel docs "$1/docs"; }
+packages_have_manual() {
+  local name
+  for name in lockstep lockstepd liblockstep-dev; do
+    dpkg-deb --extract .build/packages/"$name"_*.deb "$folder/$name" || return
+    has_manual "$folder/$name/usr/share/doc/$name/manual" || return
+  done
+}
 
 check 'installs into an empty folder' ./run install --prefix="$folder/installed"
+check 'the manual is installed' has_manual "$folder/installed/share/doc/lockstep/manual"
 check 'each header compiles alone' headers_stand_alone
 check 'every header path of earlier releases compiles' released_headers_compile
 check 'each library is whole' libraries_are_whole
@@ -115,6 +125,7 @@ with_bazel() {
 }
 
 check 'packages are made' ./run package
+check 'each package has the manual' packages_have_manual
 check 'the daemon from its package' unshare --mount --pid --net --fork --kill-child "$here/throwaway.sh" "$folder" \
   "$here/daemon.sh" "$(echo "$root"/.build/packages/lockstepd_*.deb)"
 check 'the quick start with CMake' with_packages 'Build with CMake'

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# ./run install: puts the program, the daemon, headers and libraries where this machine finds them.
+# ./run install: puts the program, the daemon, headers, libraries and the manual where this machine finds them.
 #
 #   ./run install [--prefix=DIR]       DIR is /usr/local if nothing is said; settings and data then lie below /
 #
@@ -45,6 +45,7 @@ for file in "$here"/files/*.cmake; do put 644 "$file" "$prefix/lib/cmake/Lockste
 for file in "$here"/../../examples/*.cc; do
   install -D -m 644 "$file" "$stage$prefix/share/doc/liblockstep-dev/examples/${file##*/}"
 done
+(umask 022 && "$here/manual.py" "$here/../.." "$stage$prefix/share/doc/lockstep/manual")
 put 644 "$here/files/lockstepd.service" "$prefix/lib/systemd/system/lockstepd.service"
 put 644 "$here/files/sysusers.conf" "$prefix/lib/sysusers.d/lockstepd.conf"
 put 644 "$here/files/tmpfiles.conf" "$prefix/lib/tmpfiles.d/lockstepd.conf"
@@ -57,6 +58,7 @@ fi
 [[ -z $stage ]] || exit 0
 
 echo "Lockstep $version is in $prefix; the daemon's settings are in $settings"
+echo "The manual starts at $prefix/share/doc/lockstep/manual/README.md"
 # The daemon's user and its folder, as the package makes them.
 if [[ $above == '' && $EUID -eq 0 ]] && command -v systemd-sysusers >/dev/null; then
   systemd-sysusers "$prefix/lib/sysusers.d/lockstepd.conf"
