@@ -15,7 +15,7 @@ Starts three members of the key-value store on this machine, prints how to reach
                   members at the port above that. Everything listens on 127.0.0.1 only.
   -- FLAGS        passed to every member, for example -- --log-level=debug; .build/lockstepd --help lists them
 
-Members in production: server/lockstepd/OPERATING.md.
+To run a cluster in production, see docs/operations/cluster.md.
 END
 }
 

@@ -101,7 +101,7 @@ TEST(FlagsTest, EachOfEtcdsIsKnownAndThePageExplainsIt) {
   EXPECT_TRUE(IsUnknownVariable("ETCD_NMAE"));
   EXPECT_FALSE(IsUnknownVariable("ETCDCTL_API"));
 
-  const std::string page = ReadText("server/lockstepd/FLAGS.md");
+  const std::string page = ReadText("docs/flags.md");
   const auto expect_section = [&page](const std::string& title, const auto& belongs) {
     std::string rows;
     for (const Flag& flag : AllFlags()) {
@@ -109,13 +109,13 @@ TEST(FlagsTest, EachOfEtcdsIsKnownAndThePageExplainsIt) {
       const std::string fallback = flag.fallback.empty() ? "" : " = `" + std::string(flag.fallback) + "`";
       rows += "| `" + std::string(flag.name) + "`" + fallback + " | " + std::string(flag.help) + " |\n";
     }
-    EXPECT_NE(page.find("## " + title + "\n\n| flag | means |\n|---|---|\n" + rows + "\n"), std::string::npos)
+    EXPECT_NE(page.find("## " + title + "\n\n| flag | description |\n|---|---|\n" + rows + "\n"), std::string::npos)
         << "the page lacks these rows, in this order, below '" << title << "':\n"
         << rows;
   };
-  expect_section("They work", [](FlagKind kind) { return kind != FlagKind::kIgnored && kind != FlagKind::kRefused; });
-  expect_section("They mean nothing here", [](FlagKind kind) { return kind == FlagKind::kIgnored; });
-  expect_section("They are refused", [](FlagKind kind) { return kind == FlagKind::kRefused; });
+  expect_section("Supported flags", [](FlagKind kind) { return kind != FlagKind::kIgnored && kind != FlagKind::kRefused; });
+  expect_section("Ignored flags", [](FlagKind kind) { return kind == FlagKind::kIgnored; });
+  expect_section("Rejected flags", [](FlagKind kind) { return kind == FlagKind::kRefused; });
 }
 
 TEST(FlagsTest, KubeadmsCommandLineWillDo) {

@@ -1,4 +1,4 @@
-// Operator carries out the procedures of server/lockstepd/OPERATING.md on the newest cluster, one at a time.
+// Operator carries out the procedures of docs/operations on the newest cluster, one at a time.
 #ifndef LOCKSTEP_SIM_MEMBER_OPERATOR_H_
 #define LOCKSTEP_SIM_MEMBER_OPERATOR_H_
 

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# The commands of server/lockstepd/OPERATING.md, run as they stand: a member joins, leaves, loses its disk; a majority is lost; backup and restore.
+# Runs the commands of docs/operations/cluster.md and backup.md exactly as they are written.
 #
-#   pages_test.sh LOCKSTEPD MANUAL [FOLDER]
+#   pages_test.sh LOCKSTEPD CLUSTER_PAGE BACKUP_PAGE [FOLDER]
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 program="$(readlink -f "$1")"
-manual="$(readlink -f "$2")"
-folder="${3:-${TEST_TMPDIR:-$(mktemp -d)}}/pages"
+manual=("$(readlink -f "$2")" "$(readlink -f "$3")")
+folder="${4:-${TEST_TMPDIR:-$(mktemp -d)}}/pages"
 source "$here/cluster.sh"
 cluster_ports_from=28000
 trap stop_cluster EXIT
@@ -18,7 +18,7 @@ fail() {
   exit 1
 }
 # The indented lines of a page.
-commands() { awk -v title="$1" '/^#/ { on = ($0 == title) } on && /^    /' "$manual"; }
+commands() { awk -v title="$1" '/^#/ { on = ($0 == title) } on && /^    /' "${manual[@]}"; }
 # As in the pages; what only takes its time is tried again.
 etcdctl() {
   local tries
@@ -42,8 +42,8 @@ lockstepd() {
   "$program" "$@" "${patience[@]}" 2>"$folder/$name.log" &
   pids[$name]=$!
   member_pid[$name]=$! # So that it is stopped at the end.
-  # Restored members get ready only together.
-  [[ $2 == --data-dir=new/* && $name != m3 ]] || cluster_folder="$folder" await_named "$name"
+  # Founders and restored members become ready only when the last one runs.
+  [[ $* != *--initial-cluster-state=existing* && $* != *--force-new-cluster* && $name != m3 ]] || await_named "$name"
 }
 await_named() {
   local tries
@@ -58,27 +58,32 @@ await_named() {
 page() {
   local text
   text="$(commands "## $1")"
-  [[ -n $text ]] || fail "no page '$1' in $manual"
+  [[ -n $text ]] || fail "no page '$1' in ${manual[*]}"
   echo "== $1"
   eval "$text" || fail "page '$1'"
 }
 value() { ETCDCTL_ENDPOINTS="$1" command etcdctl get greeting --print-value-only; }
 
 mkdir -p "$folder"
-start_cluster "$program" "$folder" 3 "${patience[@]}"
-assign_urls 4
-for number in 1 2 3 4; do declare "C$number=${client_url[$number]}" "P$number=${peer_url[$number]}"; done
-CLUSTER="$cluster_initial"
+for number in 1 2 3 4; do
+  assign_urls "$number"
+  declare "C$number=${client_url[$number]}" "P$number=${peer_url[$number]}"
+done
+CLUSTER="m1=$P1,m2=$P2,m3=$P3"
 export ETCDCTL_ENDPOINTS="$C1,$C2,$C3"
 cd "$folder"
-eval "$(commands '# Operating members')"
+eval "$(commands '# Running a cluster')"
+
+page 'Bootstrap a cluster'
+await_named m1
+await_named m2
 etcdctl put greeting hello
 
-page 'A member joins'
+page 'Add a member'
 [[ $(value "$C4") == hello ]] || fail 'the new member has not the keys'
 command etcdctl member list | grep -q "started, m4.*false" || fail 'it is no voter'
 
-page 'A member leaves'
+page 'Remove a member'
 for ((tries = 0; tries < 100; tries++)); do
   kill -0 "${pids[m4]}" 2>/dev/null || break
   sleep 0.1
@@ -86,19 +91,19 @@ done
 kill -0 "${pids[m4]}" 2>/dev/null && fail 'its process goes on'
 grep -q 'has been removed from the cluster' "$folder/m4.log" || fail 'it does not say why it ended'
 
-stop_member 3 KILL
+stop_member m3 KILL
 rm -rf "$folder/m3"
 export ETCDCTL_ENDPOINTS="$C1,$C2"
 etcdctl put greeting hello # Once there is a leader.
-page 'A member has lost its disk'
+page 'Replace a member that lost its disk'
 [[ $(value "$C3") == hello ]] || fail 'the member that came back has not the keys'
 
-for name in 1 2 m3; do stop_member "$name" KILL; done
+for name in m1 m2 m3; do stop_member "$name" KILL; done
 rm -rf "$folder/m2" "$folder/m3"
-page 'A majority is lost'
+page 'Recover from the loss of a majority'
 [[ $(value "$C1") == hello && $(value "$C2") == hello ]] || fail 'the keys of the last member are not there'
 
-page 'Backup'
+page 'Back up'
 stop_cluster
 page 'Restore' >"$folder/restored"
 grep -q '^hello$' "$folder/restored" || fail 'the restored cluster has not the keys'

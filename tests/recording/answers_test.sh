@@ -35,7 +35,7 @@ client get other
 record
 cd "$folder/three"
 for number in 1 2 3; do declare "C$number=${client_url[$number]}"; done
-page="$(awk '/^#/ { on = ($0 == "## Was every answer right?") } on && /^    /' "$manual")"
+page="$(awk '/^#/ { on = ($0 == "## Check client responses") } on && /^    /' "$manual")"
 [[ -n $page ]] || fail "no such page in $manual"
 eval "$page" >verdict || fail "the page's commands: $(cat verdict)"
 cat verdict

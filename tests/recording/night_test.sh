@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The page "What happened last night?" of server/lockstepd/OPERATING.md: its commands are run as they stand, after a night in
-# which a leader died.
+# Runs the commands of "Replay an outage" in docs/operations/incidents.md exactly as they are written, after a leader
+# was killed.
 #
 #   night_test.sh LOCKSTEPD LOCKSTEP MANUAL
 #
@@ -58,7 +58,7 @@ sleep 1.5
 
 for number in 1 3; do declare "C$number=${client_url[$number]}"; done
 cd "$folder"
-page="$(awk '/^#/ { on = ($0 == "## What happened last night?") } on && /^    /' "$manual")"
+page="$(awk '/^#/ { on = ($0 == "## Replay an outage") } on && /^    /' "$manual")"
 [[ -n $page ]] || fail "no such page in $manual"
 eval "$page" >story || fail "the page's commands: $(cat story)"
 cat story
