@@ -17,9 +17,10 @@ namespace {
 constexpr size_t kSpaceBytes = 64 << 10;
 constexpr size_t kPieceBytes = 64 << 10;
 constexpr size_t kUnsentBytesMax = 1 << 20;
-constexpr size_t kReplyBytesMax = 1 << 30;
-constexpr int64_t kDeadlineStepMicros = 20'000;
+constexpr size_t kReplyBytesMax = INT32_MAX;
 constexpr int32_t kWindowBytes = 64 << 20;
+constexpr int32_t kStreamWindowBytes = 4 << 20;
+constexpr int64_t kTimeoutMillisMax = 99'999'999;  // The header has room for eight digits.
 
 nghttp2_nv Header(std::string_view name, std::string_view value) {
   const auto bytes = [](std::string_view text) {
@@ -30,69 +31,182 @@ nghttp2_nv Header(std::string_view name, std::string_view value) {
 
 }  // namespace
 
-struct Http2Client::Pending {
-  Done done;
-  int64_t deadline_micros = 0;
-  std::string out;
-  size_t sent = 0;
-  GrpcMessageReader reader{kReplyBytesMax};
-  std::string reply;
-  RpcStatus status{RpcCode::kUnavailable, "the call ended without a status"};
+class Http2Client::Stream final : public OpenRpc {
+ public:
+  Stream(Http2Client& client, const RpcRequest& request, RpcHandler& handler)
+      : client_(client), handler_(handler), number_(++client.last_number_), is_last_(request.is_last) {
+    client_.streams_.emplace_hint(client_.streams_.end(), number_, this);
+    AppendGrpcMessage(request.message, out_);
+  }
+  ~Stream() override {
+    client_.streams_.erase(number_);
+    if (id_ == 0) return;
+    client_.active_.erase(id_);
+    nghttp2_submit_rst_stream(client_.session_, NGHTTP2_FLAG_NONE, id_, NGHTTP2_CANCEL);
+    client_.SendSoon();
+  }
+
+  void Send(std::string_view message) override {
+    if (id_ == 0) return;
+    out_.erase(0, std::exchange(sent_, 0));
+    AppendGrpcMessage(message, out_);
+    nghttp2_session_resume_data(client_.session_, id_);
+    client_.SendSoon();
+  }
+  void SetPaused(bool paused) override {
+    if (std::exchange(is_paused_, paused) == paused || id_ == 0) return;
+    Acknowledge(0);
+    client_.SendSoon();
+  }
+  bool may_have_run() const override { return may_have_run_; }
+
+  void Activate(int32_t id) {
+    id_ = id;
+    client_.active_.emplace_hint(client_.active_.end(), id, this);
+  }
+
+  ssize_t Read(uint8_t* out, size_t size, uint32_t& flags) {
+    if (!client_.has_server_settings_ || sent_ == out_.size()) return NGHTTP2_ERR_DEFERRED;
+    may_have_run_ = true;
+    const size_t count = std::min(size, out_.size() - sent_);
+    std::memcpy(out, out_.data() + sent_, count);
+    sent_ += count;
+    if (is_last_ && sent_ == out_.size()) flags |= NGHTTP2_DATA_FLAG_EOF;
+    return static_cast<ssize_t>(count);
+  }
+
+  void OnHeader(std::string_view name, std::string_view value) {
+    if (name == "grpc-message") status_.text = PercentDecode(value);
+    if (name != "grpc-status") return;
+    int code = -1;
+    std::from_chars(value.data(), value.data() + value.size(), code);
+    const bool known = code >= 0 && code <= static_cast<int>(RpcCode::kUnauthenticated);
+    status_.code = known ? static_cast<RpcCode>(code) : RpcCode::kUnknown;
+    if (status_.ok()) status_.text.clear();
+  }
+
+  void OnData(std::string_view bytes) {
+    Acknowledge(bytes.size());
+    const RpcStatus read = reader_.Add(bytes, [this](std::string_view message) {
+      client_.Notify({number_, std::string(message)});
+      return true;
+    });
+    if (read.ok()) return;
+    nghttp2_submit_rst_stream(client_.session_, NGHTTP2_FLAG_NONE, id_, NGHTTP2_CANCEL);
+    Fail({RpcCode::kInternal, "the response cannot be read: " + read.text});
+  }
+
+  // The server has ended its side, or the stream has been reset with `error`.
+  void OnClosed(uint32_t error) {
+    if (error == NGHTTP2_REFUSED_STREAM) may_have_run_ = false;
+    client_.active_.erase(std::exchange(id_, 0));
+    client_.Notify({number_, std::nullopt});
+  }
+  void Fail(RpcStatus status) {
+    status_ = std::move(status);
+    OnClosed(NGHTTP2_NO_ERROR);
+  }
+
+  // The handler may destroy this object.
+  void Deliver(const std::optional<std::string>& message) {
+    message.has_value() ? handler_.OnMessage(*message) : handler_.OnEnded(RpcStatus(status_));
+  }
+
+ private:
+  // Opens the stream's flow-control window again, unless the call is paused.
+  void Acknowledge(size_t bytes) {
+    unacknowledged_ += bytes;
+    if (!is_paused_) nghttp2_session_consume_stream(client_.session_, id_, std::exchange(unacknowledged_, 0));
+  }
+
+  Http2Client& client_;
+  RpcHandler& handler_;
+  const uint64_t number_;
+  const bool is_last_;
+  int32_t id_ = 0;  // It is zero unless the stream is in `active_`.
+  std::string out_;
+  size_t sent_ = 0;
+  bool may_have_run_ = false;
+  bool is_paused_ = false;
+  size_t unacknowledged_ = 0;
+  GrpcMessageReader reader_{kReplyBytesMax};
+  RpcStatus status_{RpcCode::kUnavailable, "the call ended without a status"};
+};
+
+// One invocation of Call, with its deadline.
+class Http2Client::Unary final : public RpcHandler {
+ public:
+  Unary(Http2Client& client, const RpcRequest& request, Done done)
+      : client_(client), done_(std::move(done)), timer_(client.scheduler_), call_(client.Open(request, *this)) {
+    timer_.Set(request.timeout_micros, [this] { OnEnded({RpcCode::kDeadlineExceeded, "context deadline exceeded"}); });
+  }
+
+  void OnMessage(std::string_view message) override { reply_ = message; }
+  // `done` may destroy the client, so it runs in a task of its own.
+  void OnEnded(const RpcStatus& status) override {
+    call_.reset();
+    timer_.Set(0, [this, status] {
+      const auto self = client_.unary_calls_.extract(this);
+      done_(status, status.ok() ? std::move(reply_) : "");
+    });
+  }
+
+ private:
+  Http2Client& client_;
+  const Done done_;
+  std::string reply_;
+  Timer timer_;
+  std::unique_ptr<OpenRpc> call_;
 };
 
 struct Http2Client::Callbacks {
   static Http2Client& Of(void* user) { return *static_cast<Http2Client*>(user); }
 
-  static Pending* Find(void* user, int32_t id) {
-    const auto at = Of(user).calls_.find(id);
-    return at == Of(user).calls_.end() ? nullptr : at->second.get();
+  static Stream* Find(void* user, int32_t id) {
+    const auto at = Of(user).active_.find(id);
+    return at == Of(user).active_.end() ? nullptr : at->second;
   }
 
   static int OnHeader(nghttp2_session*, const nghttp2_frame* frame, const uint8_t* name, size_t name_size,
                       const uint8_t* value, size_t value_size, uint8_t, void* user) {
-    Pending* call = Find(user, frame->hd.stream_id);
-    if (call == nullptr) return 0;
-    const std::string_view key(reinterpret_cast<const char*>(name), name_size);
-    const std::string_view text(reinterpret_cast<const char*>(value), value_size);
-    if (key == "grpc-message") call->status.text = PercentDecode(text);
-    if (key != "grpc-status") return 0;
-    int code = 0;
-    std::from_chars(text.data(), text.data() + text.size(), code);
-    const bool known = code >= 0 && code <= static_cast<int>(RpcCode::kUnauthenticated);
-    call->status.code = known ? static_cast<RpcCode>(code) : RpcCode::kUnknown;
-    if (call->status.ok()) call->status.text.clear();
+    if (Stream* stream = Find(user, frame->hd.stream_id)) {
+      stream->OnHeader({reinterpret_cast<const char*>(name), name_size},
+                       {reinterpret_cast<const char*>(value), value_size});
+    }
     return 0;
   }
 
-  static int OnData(nghttp2_session*, uint8_t, int32_t id, const uint8_t* data, size_t size, void* user) {
-    Pending* call = Find(user, id);
-    if (call == nullptr) return 0;
-    const RpcStatus read =
-        call->reader.Add({reinterpret_cast<const char*>(data), size}, [call](std::string_view message) {
-          call->reply = message;
-          return true;
-        });
-    if (!read.ok()) call->status = read;
+  static int OnData(nghttp2_session* session, uint8_t, int32_t id, const uint8_t* data, size_t size, void* user) {
+    nghttp2_session_consume_connection(session, size);
+    if (Stream* stream = Find(user, id)) stream->OnData({reinterpret_cast<const char*>(data), size});
     return 0;
   }
 
-  static int OnStreamClosed(nghttp2_session*, int32_t id, uint32_t, void* user) {
-    auto node = Of(user).calls_.extract(id);
-    if (node.empty()) return 0;
-    const RpcStatus status = node.mapped()->status;
-    Of(user).End(std::move(node.mapped()), status);
+  static int OnFrame(nghttp2_session* session, const nghttp2_frame* frame, void* user) {
+    const nghttp2_frame_hd& head = frame->hd;
+    if (head.type == NGHTTP2_SETTINGS && !std::exchange(Of(user).has_server_settings_, true)) {
+      for (const auto& [id, stream] : Of(user).active_) nghttp2_session_resume_data(session, id);
+    }
+    const bool is_end =
+        (head.type == NGHTTP2_HEADERS || head.type == NGHTTP2_DATA) && (head.flags & NGHTTP2_FLAG_END_STREAM) != 0;
+    if (!is_end || nghttp2_session_get_stream_local_close(session, head.stream_id) != 0) return 0;
+    // The server has finished a call whose client side is still open.
+    if (Stream* stream = Find(user, head.stream_id)) {
+      nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, head.stream_id, NGHTTP2_CANCEL);
+      stream->OnClosed(NGHTTP2_NO_ERROR);
+    }
+    return 0;
+  }
+
+  static int OnStreamClosed(nghttp2_session*, int32_t id, uint32_t error, void* user) {
+    if (Stream* stream = Find(user, id)) stream->OnClosed(error);
     return 0;
   }
 
   static ssize_t Read(nghttp2_session*, int32_t id, uint8_t* out, size_t size, uint32_t* flags, nghttp2_data_source*,
                       void* user) {
-    Pending* call = Find(user, id);
-    if (call == nullptr) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
-    const size_t count = std::min(size, call->out.size() - call->sent);
-    std::memcpy(out, call->out.data() + call->sent, count);
-    call->sent += count;
-    if (call->sent == call->out.size()) *flags |= NGHTTP2_DATA_FLAG_EOF;
-    return static_cast<ssize_t>(count);
+    Stream* const stream = Find(user, id);
+    return stream == nullptr ? ssize_t{NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE} : stream->Read(out, size, *flags);
   }
 
   static const nghttp2_session_callbacks* Table() {
@@ -101,6 +215,7 @@ struct Http2Client::Callbacks {
       LOCKSTEP_CHECK(nghttp2_session_callbacks_new(&made) == 0);
       nghttp2_session_callbacks_set_on_header_callback(made, OnHeader);
       nghttp2_session_callbacks_set_on_data_chunk_recv_callback(made, OnData);
+      nghttp2_session_callbacks_set_on_frame_recv_callback(made, OnFrame);
       nghttp2_session_callbacks_set_on_stream_close_callback(made, OnStreamClosed);
       return made;
     }();
@@ -108,67 +223,78 @@ struct Http2Client::Callbacks {
   }
 };
 
-Http2Client::Http2Client(const Clock& clock, Scheduler& scheduler, Network& network, std::string address)
-    : clock_(clock),
-      scheduler_(scheduler),
+Http2Client::Http2Client(const Clock& /*clock*/, Scheduler& scheduler, Network& network, std::string address,
+                         bool is_secure)
+    : scheduler_(scheduler),
       network_(network),
       address_(std::move(address)),
+      is_secure_(is_secure),
       space_(kSpaceBytes),
-      deadline_timer_(scheduler) {}
+      send_timer_(scheduler),
+      deliver_timer_(scheduler),
+      disconnect_timer_(scheduler) {}
 
 Http2Client::~Http2Client() {
-  lifetime_.End();
+  unary_calls_.clear();
   nghttp2_session_del(session_);
 }
 
 void Http2Client::Connect() {
-  LOCKSTEP_CHECK(nghttp2_session_client_new(&session_, Callbacks::Table(), this) == 0);
+  nghttp2_option* option = nullptr;
+  LOCKSTEP_CHECK(nghttp2_option_new(&option) == 0);
+  nghttp2_option_set_no_auto_window_update(option, 1);
+  LOCKSTEP_CHECK(nghttp2_session_client_new2(&session_, Callbacks::Table(), this, option) == 0);
+  nghttp2_option_del(option);
   const std::array<nghttp2_settings_entry, 2> settings = {
-      nghttp2_settings_entry{NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kWindowBytes},
+      nghttp2_settings_entry{NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kStreamWindowBytes},
       nghttp2_settings_entry{NGHTTP2_SETTINGS_ENABLE_PUSH, 0}};
   nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, settings.data(), settings.size());
   nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, 0, kWindowBytes);
+  has_server_settings_ = false;
   connection_ = network_.Connect(address_, *this);
 }
 
 void Http2Client::Call(std::string_view method, std::string_view message, int64_t timeout_micros, Done done) {
+  const RpcRequest request{.method = method, .message = message, .token = token_, .timeout_micros = timeout_micros};
+  auto call = std::make_unique<Unary>(*this, request, std::move(done));
+  const Unary* const key = call.get();
+  unary_calls_[key] = std::move(call);
+}
+
+std::unique_ptr<OpenRpc> Http2Client::Open(const RpcRequest& request, RpcHandler& handler) {
   if (session_ == nullptr) Connect();
-  auto call = std::make_unique<Pending>();
-  call->done = std::move(done);
-  call->deadline_micros = clock_.ReadMonotonic().micros + timeout_micros;
-  AppendGrpcMessage(message, call->out);
-  const std::string timeout = absl::StrCat(std::max<int64_t>(1, timeout_micros / 1000), "m");
-  const std::array<nghttp2_nv, 8> headers = {
-      Header(":method", "POST"),       Header(":scheme", "http"), Header(":path", method),
-      Header(":authority", address_),  Header("te", "trailers"),  Header("content-type", "application/grpc"),
-      Header("grpc-timeout", timeout), Header("token", token_)};
-  const size_t header_count = headers.size() - (token_.empty() ? 1 : 0);
+  auto stream = std::make_unique<Stream>(*this, request, handler);
+  const std::string_view authority = address_.starts_with("unix:") ? "localhost" : std::string_view(address_);
+  std::array<nghttp2_nv, 9> headers = {
+      Header(":method", "POST"),       Header(":scheme", is_secure_ ? "https" : "http"),
+      Header(":path", request.method), Header(":authority", authority),
+      Header("te", "trailers"),        Header("content-type", "application/grpc")};
+  size_t count = 6;
+  const int64_t millis = (request.timeout_micros + 999) / 1000;
+  const std::string timeout = absl::StrCat(millis, "m");
+  if (millis > 0 && millis <= kTimeoutMillisMax) headers[count++] = Header("grpc-timeout", timeout);
+  if (!request.token.empty()) headers[count++] = Header("token", request.token);
+  if (request.has_leader) headers[count++] = Header("hasleader", "true");
   nghttp2_data_provider body{{.ptr = nullptr}, Callbacks::Read};
-  const int32_t id = nghttp2_submit_request(session_, nullptr, headers.data(), header_count, &body, nullptr);
+  const int32_t id = nghttp2_submit_request(session_, nullptr, headers.data(), count, &body, nullptr);
   if (id < 0) {
-    // No stream is left on this connection: the next call makes another.
-    scheduler_.RunAfter(0, [this, alive = lifetime_.alive(), kept = std::shared_ptr<Pending>(std::move(call))] {
-      kept->done({RpcCode::kUnavailable, "the connection is used up"}, "");
-      if (*alive) Reset(absl::UnavailableError("the connection is used up"));
-    });
-    return;
+    // The connection has no stream id left, so the next call opens another one.
+    stream->Fail({RpcCode::kUnavailable, "the connection is used up"});
+    OnClosed(absl::UnavailableError("the connection is used up"));
+    return stream;
   }
-  calls_[id] = std::move(call);
-  if (!deadline_timer_.is_set()) deadline_timer_.Set(kDeadlineStepMicros, [this] { CheckDeadlines(); });
+  stream->Activate(id);
   SendSoon();
+  return stream;
 }
 
 void Http2Client::SendSoon() {
-  if (send_scheduled_) return;
-  send_scheduled_ = true;
-  scheduler_.RunAfter(0, lifetime_.Guard([this] {
-    send_scheduled_ = false;
-    Send();
-  }));
+  if (!send_timer_.is_set()) send_timer_.Set(0, [this] { Send(); });
 }
 
 void Http2Client::Send() {
-  while (session_ != nullptr && connection_->unsent_bytes() < kUnsentBytesMax) {
+  // Nothing is handed to a connection that has closed, so that new calls on it count as not sent.
+  while (session_ != nullptr && !disconnect_timer_.is_set() && connection_->unsent_bytes() < kUnsentBytesMax) {
     std::string out;
     const uint8_t* data = nullptr;
     while (out.size() < kPieceBytes) {
@@ -185,44 +311,36 @@ void Http2Client::Send() {
 
 void Http2Client::OnBytes(size_t count) {
   if (session_ == nullptr) return;
+  received_bytes_ += count;
   const ssize_t taken = nghttp2_session_mem_recv(session_, reinterpret_cast<const uint8_t*>(space_.data()), count);
   if (taken < 0) return OnClosed(absl::InternalError(nghttp2_strerror(static_cast<int>(taken))));
   if (nghttp2_session_want_read(session_) == 0) return OnClosed(absl::UnavailableError("the server has gone away"));
   SendSoon();
 }
 
-// Within a call of the connection, which therefore lasts until the turn's end.
+// This runs within a call of the connection, which therefore must last until the task ends.
 void Http2Client::OnClosed(const absl::Status& why) {
-  scheduler_.RunAfter(0, lifetime_.Guard([this, why] { Reset(why); }));
+  if (!disconnect_timer_.is_set()) disconnect_timer_.Set(0, [this, why] { Disconnect(why); });
 }
 
-void Http2Client::Reset(const absl::Status& why) {
-  connection_.reset();
-  nghttp2_session_del(std::exchange(session_, nullptr));
+void Http2Client::Disconnect(const absl::Status& why) {
   const RpcStatus status{RpcCode::kUnavailable, absl::StrCat(address_, ": ", std::string(why.message()))};
-  for (auto& [id, call] : std::exchange(calls_, {})) End(std::move(call), status);
+  disconnect_timer_.Stop();
+  connection_.reset();
+  while (!active_.empty()) active_.begin()->second->Fail(status);
+  nghttp2_session_del(std::exchange(session_, nullptr));
 }
 
-// Tells the caller, not within what brought the end about.
-void Http2Client::End(std::unique_ptr<Pending> call, const RpcStatus& status) {
-  scheduler_.RunAfter(0, lifetime_.Guard([kept = std::shared_ptr<Pending>(std::move(call)), status] {
-    kept->done(status, status.ok() ? std::move(kept->reply) : "");
-  }));
+void Http2Client::Notify(Notification notification) {
+  notifications_.push_back(std::move(notification));
+  if (!deliver_timer_.is_set()) deliver_timer_.Set(0, [this] { Deliver(); });
 }
 
-void Http2Client::CheckDeadlines() {
-  const int64_t now = clock_.ReadMonotonic().micros;
-  for (auto at = calls_.begin(); at != calls_.end();) {
-    if (at->second->deadline_micros > now) {
-      ++at;
-      continue;
-    }
-    nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, at->first, NGHTTP2_CANCEL);
-    End(std::move(at->second), {RpcCode::kDeadlineExceeded, "context deadline exceeded"});
-    at = calls_.erase(at);
-    SendSoon();
+void Http2Client::Deliver() {
+  for (const Notification& notification : std::exchange(notifications_, {})) {
+    const auto at = streams_.find(notification.stream);
+    if (at != streams_.end()) at->second->Deliver(notification.message);
   }
-  if (!calls_.empty()) deadline_timer_.Set(kDeadlineStepMicros, [this] { CheckDeadlines(); });
 }
 
 }  // namespace lockstep::runtime

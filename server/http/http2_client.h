@@ -1,51 +1,68 @@
-// Http2Client: gRPC calls to one server over one connection, which is made when it is needed: for members of a cluster
-// that pass requests on to their leader.
+// Http2Client makes gRPC calls to one server over one connection, which it opens when a call needs it.
 #ifndef LOCKSTEP_SERVER_HTTP_HTTP2_CLIENT_H_
 #define LOCKSTEP_SERVER_HTTP_HTTP2_CLIENT_H_
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "runtime/clock.h"
-#include "runtime/lifetime.h"
 #include "runtime/network.h"
 #include "server/http/grpc_format.h"
+#include "server/rpc/rpc_channel.h"
 #include "server/rpc/rpc_client.h"
 
 struct nghttp2_session;
 
 namespace lockstep::runtime {
 
-class Http2Client final : public RpcClient, private ConnectionHandler {
+class Http2Client final : public RpcClient, public RpcChannel, private ConnectionHandler {
  public:
-  // Everything outlives this object.
-  Http2Client(const Clock& clock, Scheduler& scheduler, Network& network, std::string address);
+  // Everything outlives this object. `is_secure` says whether `network` uses TLS.
+  Http2Client(const Clock& clock, Scheduler& scheduler, Network& network, std::string address, bool is_secure = false);
   ~Http2Client() override;
   Http2Client(const Http2Client&) = delete;
   Http2Client& operator=(const Http2Client&) = delete;
 
   // Waits for the connection. One that breaks, or cannot be made, ends the calls on it with kUnavailable.
   void Call(std::string_view method, std::string_view message, int64_t timeout_micros, Done done) override;
-  // Later calls carry this token, unless it is empty.
+  // Later invocations of Call carry this token, unless it is empty.
   void SetToken(std::string token) { token_ = std::move(token); }
+
+  // No message is sent until the server has answered the connection, so a call to a dead server has not run.
+  std::unique_ptr<OpenRpc> Open(const RpcRequest& request, RpcHandler& handler) override;
+
+  // Closes the connection, and ends its calls with kUnavailable.
+  void Disconnect(const absl::Status& why);
+
   const std::string& address() const { return address_; }
+  size_t open_calls() const { return streams_.size(); }
+  // Returns a total over all connections, which shows whether the server is alive.
+  uint64_t received_bytes() const { return received_bytes_; }
 
  private:
   struct Callbacks;
-  struct Pending;
+  class Stream;
+  class Unary;
+
+  // A message or the status of a call, on its way to the handler.
+  struct Notification {
+    uint64_t stream = 0;
+    std::optional<std::string> message;
+  };
 
   void Connect();
-  void Reset(const absl::Status& why);
   void SendSoon();
   void Send();
-  void End(std::unique_ptr<Pending> call, const RpcStatus& status);
-  void CheckDeadlines();
+  void Notify(Notification notification);
+  void Deliver();
 
   void OnConnected() override {}
   std::span<char> SpaceForBytes() override { return space_; }
@@ -53,18 +70,24 @@ class Http2Client final : public RpcClient, private ConnectionHandler {
   void OnProgress() override { SendSoon(); }
   void OnClosed(const absl::Status& why) override;
 
-  const Clock& clock_;
   Scheduler& scheduler_;
   Network& network_;
   const std::string address_;
+  const bool is_secure_;
   std::string token_;
-  Lifetime lifetime_;
   std::vector<char> space_;
-  std::unique_ptr<Connection> connection_;  // Null: none; made by the next call.
+  std::unique_ptr<Connection> connection_;  // If it is null, the next call opens one.
   nghttp2_session* session_ = nullptr;
-  std::map<int32_t, std::unique_ptr<Pending>> calls_;
-  bool send_scheduled_ = false;
-  Timer deadline_timer_;
+  bool has_server_settings_ = false;
+  uint64_t received_bytes_ = 0;
+  uint64_t last_number_ = 0;
+  std::map<uint64_t, Stream*> streams_;  // These are all calls that exist, by a number that is never reused.
+  std::map<int32_t, Stream*> active_;    // These are the calls that the session has, by HTTP/2 stream id.
+  std::deque<Notification> notifications_;
+  Timer send_timer_;
+  Timer deliver_timer_;
+  Timer disconnect_timer_;
+  std::map<const Unary*, std::unique_ptr<Unary>> unary_calls_;
 };
 
 }  // namespace lockstep::runtime
