@@ -48,7 +48,13 @@ absl::Status Decode(std::string_view bytes, Response& response, int64_t& revisio
 
 }  // namespace
 
-std::unique_ptr<runtime::StateMachine> MakeStore() { return std::make_unique<runtime::KvMachine>(); }
+std::unique_ptr<runtime::StateMachine> MakeStore() { return MakeStore(StoreOptions()); }
+
+std::unique_ptr<runtime::StateMachine> MakeStore(const StoreOptions& options) {
+  auto store = std::make_unique<runtime::KvMachine>();
+  store->SetHistoryLimit(options.history_revisions);
+  return store;
+}
 
 std::string Put(std::string_view key, std::string_view value) {
   etcdserverpb::TxnRequest request;
@@ -76,6 +82,12 @@ std::string DeletePrefix(std::string_view prefix) {
   etcdserverpb::TxnRequest request;
   SetPrefix(prefix, *request.add_success()->mutable_request_delete_range());
   return Encode(request);
+}
+
+std::string Compact(int64_t revision) {
+  etcdserverpb::CompactionRequest request;
+  request.set_revision(revision);
+  return kvsm::EncodeCommand(kvsm::CommandKind::kCompact, 0, request.SerializeAsString());
 }
 
 absl::StatusOr<Change> ChangeOf(std::string_view reply) {

@@ -4,8 +4,8 @@
 //     kv::ChangeOf(node->Propose(kv::Put("colour", "red"), patience).reply)
 //     kv::KeysOf(node->Read(kv::Get("colour"), ReadLevel::kLinearizable, patience).reply)
 //
-// Every change of the store has a number, its revision. Whoever needs more of etcd's data model (transactions, leases,
-// history) writes the commands of kvsm/command.h.
+// Every change of the store has a number, its revision. For transactions, watches, leases, a disk engine and writes on
+// any member, use lockstep/kv_server.h instead.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_KEYS_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_KEYS_H_
 
@@ -21,7 +21,15 @@
 namespace lockstep::kv {
 
 // A store without keys. It answers the commands and questions below, and holds all keys in memory.
+// It compacts its history by itself, with the defaults of StoreOptions.
 std::unique_ptr<runtime::StateMachine> MakeStore();
+
+struct StoreOptions {
+  // The store frees overwritten and deleted values once they are this many revisions old. Zero leaves that to Compact.
+  // Give all members the same value.
+  int64_t history_revisions = 1000;
+};
+std::unique_ptr<runtime::StateMachine> MakeStore(const StoreOptions& options);
 
 // ---- Commands, for Propose. A key is not empty.
 
@@ -31,6 +39,9 @@ std::string PutIfUnchanged(std::string_view key, int64_t modified, std::string_v
 std::string Delete(std::string_view key);
 // Deletes all keys that begin so; an empty prefix: all there are.
 std::string DeletePrefix(std::string_view prefix);
+// Frees the values that were overwritten or deleted before `revision`. Only the status of its ChangeOf is meaningful:
+// OutOfRange if that revision is compacted already or lies in the future.
+std::string Compact(int64_t revision);
 
 struct Change {
   bool done = false;     // False: the key is not as PutIfUnchanged expects.

@@ -23,7 +23,15 @@ class KeysTest : public testing::Test {
     return found;
   }
 
-  const std::unique_ptr<runtime::StateMachine> store_ = MakeStore();
+  // Returns the size of a snapshot.
+  size_t ImageBytes() {
+    const auto source = store_->Freeze();
+    size_t bytes = 0;
+    for (std::string piece; !(piece = *source->Read(1 << 20)).empty();) bytes += piece.size();
+    return bytes;
+  }
+
+  std::unique_ptr<runtime::StateMachine> store_ = MakeStore();
   Index index_ = 0;
 };
 
@@ -59,6 +67,25 @@ TEST_F(KeysTest, APrefixHoldsWhatBeginsSoAndNothingElse) {
   EXPECT_EQ(KeysOf(*store_->Lookup(GetPrefix("", 2)))->count, 5);
   EXPECT_EQ(Do(DeletePrefix("b"))->deleted, 3);
   EXPECT_EQ(Do(DeletePrefix(""))->deleted, 2);
+}
+
+TEST_F(KeysTest, OverwritesOfOneKeyTakeBoundedSpace) {
+  ASSERT_TRUE(Do(Put("old", "kept")).ok());
+  const std::string value(100, 'v');
+  for (int i = 0; i < 20'000; ++i) ASSERT_TRUE(Do(Put("a", value)).ok());
+  EXPECT_LT(ImageBytes(), 1100 * 2 * value.size());
+  EXPECT_THAT(Ask(GetPrefix("")), testing::ElementsAre("a=" + value, "old=kept"));
+}
+
+TEST_F(KeysTest, WithoutAHistoryLimitOnlyCompactFreesOldValues) {
+  store_ = MakeStore({.history_revisions = 0});
+  const std::string value(100, 'v');
+  for (int i = 0; i < 3000; ++i) ASSERT_TRUE(Do(Put("a", value)).ok());
+  EXPECT_GT(ImageBytes(), 3000 * value.size());
+  EXPECT_TRUE(absl::IsOutOfRange(Do(Compact(3002)).status()));
+  EXPECT_TRUE(Do(Compact(3001)).ok());
+  EXPECT_LT(ImageBytes(), 10 * value.size());
+  EXPECT_THAT(Ask(Get("a")), testing::ElementsAre("a=" + value));
 }
 
 TEST_F(KeysTest, WhatIsNoReplyIsRefused) {

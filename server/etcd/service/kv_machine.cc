@@ -72,6 +72,23 @@ bool KvMachine::HaltsAt(const Command& command) {
   return true;
 }
 
+void KvMachine::EnforceHistoryLimit() {
+  kvsm::Machine& machine = *state();
+  // Rounding makes replicas agree again even if one has restored a snapshot that was written without a limit.
+  const int64_t step = std::max<int64_t>(1, history_limit_ / 10);
+  const int64_t revision = (machine.revision() - history_limit_) / step * step;
+  if (revision <= 0 || revision <= machine.compact_revision()) return;
+  etcdserverpb::CompactionRequest request;
+  request.set_revision(revision);
+  kvsm::CommandKind kind = kvsm::CommandKind::kCompact;
+  std::string body = request.SerializeAsString();
+  kvsm::AddAsker(kvsm::Asker::Member(), kind, body);
+  std::string reply;
+  const bool has_more =
+      machine.ApplySome(kvsm::EncodeCommand(kind, 0, body), kvsm::Slice::Whole(machine.work()), reply);
+  LOCKSTEP_CHECK(!has_more);
+}
+
 size_t KvMachine::ApplySome(std::span<const Command> commands, std::vector<std::string>& replies) {
   OnRestored();  // A machine around this one may not have passed it on.
   kvsm::Machine& machine = *state();
@@ -91,6 +108,7 @@ size_t KvMachine::ApplySome(std::span<const Command> commands, std::vector<std::
     }
     const bool checks = kind == kvsm::CommandKind::kCheckState || kind == kvsm::CommandKind::kSetClusterVersion;
     if (checks && check_applied_) check_applied_(commands[applied].index);
+    if (history_limit_ > 0) EnforceHistoryLimit();
   }
   if (machine.is_in_memory()) {
     machine.Collect(std::min(kCollectedPerBatch, machine.work().slice()));

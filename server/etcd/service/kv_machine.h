@@ -59,6 +59,10 @@ class KvMachine final : public StateMachine, private DurableMachine {
   // `unsupported` is called once, instead of applying a command that this program does not know. ApplySome then applies
   // nothing more, so the host must stop the node. Without it such a command is refused like a malformed one. As above.
   void SetUnsupported(std::function<void(const absl::Status&)> unsupported) { unsupported_ = std::move(unsupported); }
+  // Makes the machine compact by itself, so that it keeps at least `revisions` revisions and at most a tenth more. The
+  // result depends only on the commands, so all replicas need the same limit. Zero turns this off. Requires: the state
+  // is in memory.
+  void SetHistoryLimit(int64_t revisions) { history_limit_ = revisions; }
   // What one turn does of long work, in kvsm::Work's units.
   void SetSlice(uint64_t units);
 
@@ -81,6 +85,8 @@ class KvMachine final : public StateMachine, private DurableMachine {
   // Returns true if `command` must not be applied, now or because of an earlier one.
   bool HaltsAt(const Command& command);
 
+  void EnforceHistoryLimit();
+
   // Ends states whose place others have taken, once nobody reads them any more. False: there are none.
   bool EndOld();
 
@@ -90,6 +96,7 @@ class KvMachine final : public StateMachine, private DurableMachine {
   std::function<void(Index)> check_applied_;
   std::function<void(const absl::Status&)> unsupported_;
   bool is_halted_ = false;
+  int64_t history_limit_ = 0;
   std::function<size_t(const Command&)> reply_limit_;
   std::shared_ptr<kvsm::Machine> state_;
   uint64_t restores_ = 0;
