@@ -198,33 +198,25 @@ absl::Status ReadQuota(const FlagValues& flags, Settings& settings) {
 }
 
 absl::Status ReadResponseLimit(const FlagValues& flags, Settings& settings) {
-  // Any single key must be readable, and protobuf parses no message of 2 GiB.
+  // Any single key must be readable.
   const uint64_t least = settings.request_bytes_max + 1024;
-  constexpr uint64_t kMost = (uint64_t{2} << 30) - 1024;
+  constexpr uint64_t kMost = kResponseBytesLimit;
   const uint64_t bytes = flags.Number("max-response-bytes");
   if (bytes != 0 && (bytes < least || bytes > kMost)) {
     return Refuse("max-response-bytes",
                   absl::StrCat("must be 0, or from ", least, " (a little more than --max-request-bytes) to ", kMost));
   }
-  settings.response_bytes_max = bytes != 0 ? bytes : std::clamp(MemoryLimit() / 8, least, kMost);
+  if (bytes != 0) settings.response_bytes_max = bytes;
   return absl::OkStatus();
 }
 
 absl::Status ReadClientLimits(const FlagValues& flags, Settings& settings) {
-  constexpr uint64_t kBufferBytesMin = 16 << 20;
-  constexpr uint64_t kBufferBytesDefault = 256 << 20;
-  // A connection can hold about half of this outside the buffer budget: its allowance, and the state of HTTP/2 and TLS.
-  constexpr uint64_t kMemoryPerConnection = 128 << 10;
-  const uint64_t memory = MemoryLimit();
-  settings.client_connections_max = memory / kMemoryPerConnection;
   const uint64_t buffers = flags.Number("max-client-buffer-bytes");
-  if (buffers != 0 && buffers < kBufferBytesMin) {
-    return Refuse("max-client-buffer-bytes", absl::StrCat("must be 0, or at least ", kBufferBytesMin));
+  if (buffers != 0 && buffers < kClientBufferBytesMin) {
+    return Refuse("max-client-buffer-bytes", absl::StrCat("must be 0, or at least ", kClientBufferBytesMin));
   }
-  settings.client_buffer_bytes_max =
-      buffers != 0 ? buffers : std::clamp(memory / 4, kBufferBytesMin, kBufferBytesDefault);
-  const uint64_t watches = flags.Number("max-watch-bytes");
-  settings.watch_bytes_max = watches != 0 ? watches : memory / 8;
+  if (buffers != 0) settings.client_buffer_bytes_max = buffers;
+  if (const uint64_t watches = flags.Number("max-watch-bytes"); watches != 0) settings.watch_bytes_max = watches;
   return absl::OkStatus();
 }
 
@@ -339,6 +331,7 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags) {
     return Refuse("max-request-bytes",
                   absl::StrCat("at most ", kRequestBytesMax, ": no more fits into a message to another member"));
   }
+  ScaleLimitsToMemory(settings);
   if (absl::Status status = ReadClientLimits(flags, settings); !status.ok()) return status;
   if (absl::Status status = ReadResponseLimit(flags, settings); !status.ok()) return status;
   if (settings.election_timeout_micros < 5 * settings.heartbeat_micros) {

@@ -16,10 +16,11 @@ constexpr int64_t kLookMicrosMin = 100'000;
 
 void AutoCompaction::Begin() {
   if (settings_.compaction_micros == 0 && settings_.compaction_revisions == 0) return;
-  const int64_t step = settings_.compaction_micros == 0 ? kLookMicrosMax : settings_.compaction_micros / 10;
+  const int64_t step =
+      settings_.compaction_micros == 0 ? settings_.compaction_check_micros : settings_.compaction_micros / 10;
   timer_.Set(std::clamp(step, kLookMicrosMin, kLookMicrosMax), [this] { Begin(); });
   const int64_t revision = machine_.state()->revision();
-  if (settings_.compaction_revisions != 0) return CompactTo(revision - settings_.compaction_revisions);
+  if (settings_.compaction_revisions != 0) return LimitRevisions();
   const int64_t now = clock_.ReadMonotonic().micros;
   revisions_[now] = revision;
   const auto kept = revisions_.upper_bound(now - settings_.compaction_micros);
@@ -27,6 +28,16 @@ void AutoCompaction::Begin() {
   const int64_t old = std::prev(kept)->second;
   revisions_.erase(revisions_.begin(), std::prev(kept));
   CompactTo(old);
+}
+
+void AutoCompaction::LimitRevisions() {
+  const kvsm::Machine& keys = *machine_.state();
+  int64_t limit = settings_.compaction_revisions;
+  if (keys.bytes() > settings_.quota_bytes / 2) limit = std::min(limit, settings_.compaction_revisions_near_quota);
+  // A compaction is a write, so frequent checks wait until it frees a tenth of the limit.
+  const bool checks_often = settings_.compaction_check_micros < kLookMicrosMax;
+  if (checks_often && keys.revision() - limit - keys.compact_revision() < limit / 10) return;
+  CompactTo(keys.revision() - limit);
 }
 
 void AutoCompaction::CompactTo(int64_t revision) {

@@ -31,6 +31,7 @@ class AutoCompaction {
   void Stop() { timer_.Stop(); }
 
  private:
+  void LimitRevisions();
   void CompactTo(int64_t revision);
 
   const Clock& clock_;

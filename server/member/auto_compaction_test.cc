@@ -76,6 +76,28 @@ TEST_F(AutoCompactionTest, SoManyRevisionsStay) {
   EXPECT_EQ(compacted_, Revisions({4, 5}));
 }
 
+TEST_F(AutoCompactionTest, FrequentChecksWaitForATenthOfTheLimit) {
+  settings_.compaction_revisions = 100;
+  settings_.compaction_check_micros = 100'000;
+  Put(105);
+  compaction_.Begin();
+  EXPECT_EQ(compacted_, Revisions());
+  Put(10);
+  clock_.Advance(100'000);
+  EXPECT_EQ(compacted_, Revisions({16}));
+}
+
+TEST_F(AutoCompactionTest, FewerRevisionsStayNearTheQuota) {
+  settings_.compaction_revisions = 100;
+  settings_.compaction_revisions_near_quota = 2;
+  Put(5);
+  compaction_.Begin();
+  EXPECT_EQ(compacted_, Revisions());
+  settings_.quota_bytes = 2;
+  clock_.Advance(5 * kMinute);
+  EXPECT_EQ(compacted_, Revisions({4}));
+}
+
 TEST_F(AutoCompactionTest, OnlyWhoeverLeadsCompacts) {
   settings_.compaction_revisions = 2;
   leads_ = false;

@@ -71,6 +71,7 @@ absl::Status ClientServers::ListenAt(const std::vector<Url>& urls, HttpServer& s
     const ClientNetworks::Port& port = networks_.ports.at(address);
     const auto chosen = server.Listen(*port.network, address, port.is_encrypted);
     if (!chosen.ok()) return chosen.status();
+    bound_addresses_.try_emplace(address, *chosen);
     log_.Info("listening", {{"address", *chosen}});
   }
   return absl::OkStatus();

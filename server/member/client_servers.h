@@ -4,7 +4,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -32,6 +34,8 @@ class ClientServers {
   // Ends all connections with their calls.
   void Close();
 
+  // Returns where the server listens for an `address` of the settings. The two differ if its port is 0.
+  const std::string& BoundAddress(const std::string& address) const { return bound_addresses_.at(address); }
   // Of clients, open now.
   size_t connections() const { return client_server_->connections(); }
   // Returns the use of the client port's BufferBudget.
@@ -56,6 +60,7 @@ class ClientServers {
   uint64_t refused_ = 0;
   int64_t accept_paused_micros_ = 0;
   ClientNetworks networks_;
+  std::map<std::string, std::string> bound_addresses_;
   std::unique_ptr<HttpServer> client_server_;
   std::unique_ptr<HttpServer> page_server_;
 };

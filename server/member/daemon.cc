@@ -201,6 +201,10 @@ std::unique_ptr<Network> Daemon::SharePeerPort(Network& below) {
 
 absl::Status Daemon::OpenNode() {
   const MemberRecord& record = book_.record();
+  if (!settings_.has_peer_port && record.addresses.size() > 1) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(settings_.data_dir, " belongs to a cluster of several members, so this one needs its peer URL"));
+  }
   GroupOptions options;
   options.cluster = record.cluster_id;
   options.id = record.self;
@@ -232,6 +236,8 @@ absl::Status Daemon::OpenNode() {
   services_.Attach(*space_guard_, *this, env_.entropy().Draw());
   return absl::OkStatus();
 }
+
+std::string Daemon::WriteMetrics() const { return parts_->metrics.Write(); }
 
 void Daemon::RememberLog() {
   const absl::Status status = book_.KeepHasLog();

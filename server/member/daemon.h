@@ -59,6 +59,12 @@ class Daemon final : private SideChannel {
   const MemberRecord& record() const { return book_.record(); }
   const Group& group() const { return *node_; }
   const KvMachine& machine() const { return machine_; }
+  // Returns the methods that the client port serves, for calls from within this process.
+  const RpcMethods& methods() const { return methods_; }
+  const ClientServers& client_servers() const { return clients_; }
+  const Settings& settings() const { return settings_; }
+  // Returns the content of /metrics.
+  std::string WriteMetrics() const;
 
  private:
   struct Parts;  // Those that work with the node (daemon.cc).

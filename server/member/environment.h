@@ -110,7 +110,7 @@ class MemberEnvironment {
   virtual std::unique_ptr<Executor> MakeExecutor() = 0;
   // Adds the metrics of the process and of its event loop.
   virtual void AddProcessMetrics(MetricsText& metrics) const = 0;
-  // Ends the process at once, after an error that has been logged.
+  // Halts the member at once, as a crash would, after an error that has been logged. Any thread may call it.
   [[noreturn]] virtual void Exit() = 0;
 
   // ---- Files. Every error names its path.

@@ -76,6 +76,8 @@ void MemberServer::AfterStep(const absl::Status& status) {
   callbacks_.started(status);
 }
 
+bool MemberServer::awaits_restored_members() const { return startup_ != nullptr && startup_->restore != nullptr; }
+
 void MemberServer::Shutdown(std::function<void()> done) { daemon_->Shutdown(std::move(done)); }
 
 }  // namespace lockstep::runtime

@@ -46,6 +46,8 @@ class MemberServer {
 
   // Returns null until the member has started.
   const Daemon* daemon() const { return daemon_.get(); }
+  // Returns true while the start waits for the other members of a restored cluster.
+  bool awaits_restored_members() const;
 
  private:
   struct Startup;

@@ -14,6 +14,31 @@ class JointListener final : public Listener {
   const std::vector<std::unique_ptr<Listener>> listeners_;
 };
 
+// A network whose listeners open no port.
+class OutgoingNetwork final : public Network {
+ public:
+  explicit OutgoingNetwork(std::unique_ptr<Network> below) : below_(std::move(below)) {}
+
+  std::unique_ptr<Connection> Connect(const std::string& address, ConnectionHandler& handler) override {
+    return below_->Connect(address, handler);
+  }
+  absl::StatusOr<std::unique_ptr<Listener>> Listen(const std::string& address, Accept /*accept*/) override {
+    return std::make_unique<Unbound>(address);
+  }
+
+ private:
+  class Unbound final : public Listener {
+   public:
+    explicit Unbound(std::string address) : address_(std::move(address)) {}
+    std::string address() const override { return address_; }
+
+   private:
+    const std::string address_;
+  };
+
+  const std::unique_ptr<Network> below_;
+};
+
 }  // namespace
 
 void LogRefusal(SeldomLines& log, const std::string& role, const std::string& address, const absl::Status& why) {
@@ -35,6 +60,7 @@ absl::StatusOr<std::unique_ptr<Listener>> ManyAddresses::Listen(const std::strin
 }
 
 std::unique_ptr<Network> WithAllPeerAddresses(std::unique_ptr<Network> below, const Settings& settings) {
+  if (!settings.has_peer_port) return std::make_unique<OutgoingNetwork>(std::move(below));
   std::vector<std::string> more;
   for (size_t i = 1; i < settings.listen_peers.size(); ++i) more.push_back(settings.listen_peers[i].address);
   return std::make_unique<ManyAddresses>(std::move(below), std::move(more));

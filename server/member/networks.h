@@ -34,7 +34,8 @@ class ManyAddresses final : public Network {
   const std::vector<std::string> more_;
 };
 
-// Returns a network that listens at all peer URLs of `settings` when it is asked to listen at the first.
+// Returns a network that listens at all peer URLs of `settings` when it is asked to listen at the first. If the
+// settings have no peer port, it listens nowhere.
 std::unique_ptr<Network> WithAllPeerAddresses(std::unique_ptr<Network> below, const Settings& settings);
 
 }  // namespace lockstep::runtime

@@ -41,4 +41,17 @@ uint64_t MemoryLimit(const std::string& root) {
   return limit;
 }
 
+void ScaleLimitsToMemory(Settings& settings) {
+  constexpr uint64_t kClientBufferBytesDefault = 256 << 20;
+  // A connection can hold about half of this outside the buffer budget: its allowance, and the state of HTTP/2 and TLS.
+  constexpr uint64_t kMemoryPerConnection = 128 << 10;
+  const uint64_t memory = MemoryLimit();
+  settings.client_connections_max = memory / kMemoryPerConnection;
+  settings.client_buffer_bytes_max = std::clamp(memory / 4, kClientBufferBytesMin, kClientBufferBytesDefault);
+  settings.watch_bytes_max = memory / 8;
+  // Any single key must be readable.
+  settings.response_bytes_max =
+      std::clamp<uint64_t>(memory / 8, settings.request_bytes_max + 1024, kResponseBytesLimit);
+}
+
 }  // namespace lockstep::runtime

@@ -5,11 +5,21 @@
 #include <cstdint>
 #include <string>
 
+#include "server/member/settings.h"
+
 namespace lockstep::runtime {
 
 // Returns the smallest of the machine's memory, RLIMIT_DATA, RLIMIT_AS and the limits of the process's cgroup and its
 // ancestors, in bytes. `root` is the directory that holds proc/ and sys/.
 uint64_t MemoryLimit(const std::string& root = "");
+
+// The largest response that a member may send. Protobuf parses no message of 2 GiB.
+inline constexpr uint64_t kResponseBytesLimit = (uint64_t{2} << 30) - 1024;
+inline constexpr uint64_t kClientBufferBytesMin = 16 << 20;
+
+// Sets the limits of responses, client buffers, client connections and watches to their defaults for MemoryLimit().
+// Requires: `settings.request_bytes_max` has its final value.
+void ScaleLimitsToMemory(Settings& settings);
 
 }  // namespace lockstep::runtime
 

@@ -76,7 +76,10 @@ void PosixEnvironment::AddProcessMetrics(MetricsText& metrics) const {
   metrics.AddProcess();
 }
 
-void PosixEnvironment::Exit() { std::_Exit(1); }
+void PosixEnvironment::Exit() {
+  if (halt_ != nullptr) halt_();
+  std::_Exit(1);
+}
 
 absl::StatusOr<std::unique_ptr<Files>> PosixEnvironment::OpenDirectory(const std::string& path) {
   auto files = PosixFiles::Make(loop_, path, SyncMethod::kThread);

@@ -2,9 +2,11 @@
 #ifndef LOCKSTEP_SERVER_MEMBER_POSIX_POSIX_ENVIRONMENT_H_
 #define LOCKSTEP_SERVER_MEMBER_POSIX_POSIX_ENVIRONMENT_H_
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "runtime/posix/event_loop.h"
 #include "runtime/posix/posix_entropy.h"
@@ -15,8 +17,9 @@ namespace lockstep::runtime {
 
 class PosixEnvironment final : public MemberEnvironment {
  public:
-  // `loop` and `log` outlive this object.
-  PosixEnvironment(EventLoop& loop, const LogLines& log) : loop_(loop), log_(log), entropy_(loop.calls()) {}
+  // `loop` and `log` outlive this object. Exit calls `halt`, which must not return. Without it, Exit ends the process.
+  PosixEnvironment(EventLoop& loop, const LogLines& log, std::function<void()> halt = nullptr)
+      : loop_(loop), log_(log), halt_(std::move(halt)), entropy_(loop.calls()) {}
 
   Clock& clock() override { return loop_; }
   Scheduler& scheduler() override { return loop_; }
@@ -49,6 +52,7 @@ class PosixEnvironment final : public MemberEnvironment {
  private:
   EventLoop& loop_;
   const LogLines& log_;
+  const std::function<void()> halt_;
   PosixEntropy entropy_;
 };
 
