@@ -138,6 +138,7 @@ std::string FailureReport(uint64_t seed, const sim::Violation& violation, const 
                    " does not hold, seed ", seed, ", step ", violation.step, ", ",
                    violation.node == kNoNode ? "cluster" : "node " + ToString(violation.node), ", at ", time, " ms\n");
   absl::StrAppend(&report, "  ", absl::StrReplaceAll(violation.evidence, {{"\n", "\n  "}}), "\n");
+  if (!violation.output.empty()) absl::StrAppend(&report, "\n", violation.output);
   if (!last_lines.empty()) report += "\nThe last happenings:\n";
   for (const std::string& line : last_lines) absl::StrAppend(&report, line, "\n");
   return report;

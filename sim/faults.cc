@@ -16,6 +16,7 @@ constexpr std::array kSharedWithMembers = {
 
 bool FaultRow::known(Stack stack) const {
   if (servers == Servers::kMembers) return stack == Stack::kMember;
+  if (servers == Servers::kEmbedders) return stack == Stack::kFull;
   if (stack == Stack::kMember) return std::ranges::find(kSharedWithMembers, fault) != kSharedWithMembers.end();
   return servers == Servers::kAll || (servers == Servers::kBareCores) == (stack == Stack::kCore);
 }

@@ -113,7 +113,16 @@ namespace lockstep::sim {
   X(AuthChange, "auth-change", Members, 50'000, 600'000,                                                               \
     "an administrator enables authentication, or changes a permission; per interval")                                  \
   X(StalledClient, "stalled-client", Members, 10'000, 200'000,                                                         \
-    "a client sends requests and reads no responses; per interval")
+    "a client sends requests and reads no responses; per interval")                                                    \
+  /* Of programs that embed a node with their own state machine (Stack::kFull). */                                     \
+  X(ApplyStall, "apply-stall", Embedders, 20'000, 300'000, "a state machine's thread hangs for long; per interval")    \
+  X(MachineException, "machine-exception", Embedders, 1'000, 30'000, "Apply or Lookup throws; per call")               \
+  X(Divergence, "divergence", Embedders, 20'000, 300'000,                                                              \
+    "states are compared, and a replica may show another one; per interval")                                           \
+  X(Upgrade, "upgrade", Embedders, 50'000, 500'000,                                                                    \
+    "nodes begin on an older release, and an operator upgrades one; per interval")                                     \
+  X(Backup, "backup", Embedders, 10'000, 100'000, "an operator takes a backup and restores it; per interval")          \
+  X(ClientRestart, "client-restart", Embedders, 20'000, 300'000, "a client is closed and replaced; per interval")
 
 enum class Fault : uint8_t {
 #define LOCKSTEP_FAULT_ENUMERATOR(fault, name, servers, rate_min, rate_max, description) k##fault,
@@ -132,7 +141,7 @@ const char* ToString(Stack stack);
 std::optional<Stack> StackNamed(std::string_view name);
 
 struct FaultRow {
-  enum class Servers : uint8_t { kAll, kBareCores, kWholeNodes, kMembers };
+  enum class Servers : uint8_t { kAll, kBareCores, kWholeNodes, kMembers, kEmbedders };
 
   Fault fault;
   const char* name;

@@ -26,6 +26,8 @@ struct Violation {
   int64_t time_micros = 0;
   NodeId node;           // Where; kNoNode: the cluster.
   std::string evidence;  // What was found, in words.
+  // This is the standard error of a process that crashed or hung, with its stack. Traces do not keep it.
+  std::string output = {};
 };
 
 // ---- What a run exercised ------------------------------------------------------------------------------

@@ -34,8 +34,17 @@ void AddWhatItNeeds(Choices& choices, Scenario& scenario) {
   if (crashes() && choices.Below(2) == 0) rate[Fault::kLoseUnsynced] = 1'000'000;
 }
 
+// Returns the faults of `stack` that are, or are not, specific to embedding programs.
+std::vector<Fault> FaultGroup(Stack stack, bool of_embedders) {
+  std::vector<Fault> faults = FaultsOf(stack);
+  std::erase_if(faults, [of_embedders](Fault fault) {
+    return (RowOf(fault).servers == FaultRow::Servers::kEmbedders) != of_embedders;
+  });
+  return faults;
+}
+
 void DrawFaults(Choices& choices, Scenario& scenario) {
-  const std::vector<Fault> faults = FaultsOf(scenario.stack());
+  const std::vector<Fault> faults = FaultGroup(scenario.stack(), /*of_embedders=*/false);
   const uint64_t kind = choices.Below(20);
   if (kind == 0) return;  // No fault at all: what fails then fails always.
   if (kind <= 9) {
@@ -267,6 +276,17 @@ void DrawMembers(Choices& choices, const SwarmOptions& options, Scenario& scenar
   }
 }
 
+// These faults test features rather than the protocol. They come on top of the others, so that they do not thin them
+// out.
+void DrawEmbedderFaults(Choices& choices, const SwarmOptions& options, Scenario& scenario) {
+  const bool has_faults = scenario.fault_ppm != FaultArray<uint32_t>();
+  for (const Fault fault : FaultGroup(options.stack, /*of_embedders=*/true)) {
+    const bool wanted = options.faults.has_value() ? std::ranges::find(*options.faults, fault) != options.faults->end()
+                                                   : has_faults && choices.Below(5) == 0;
+    if (wanted) scenario.fault_ppm[fault] = DrawRate(choices, fault);
+  }
+}
+
 }  // namespace
 
 Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
@@ -282,7 +302,7 @@ Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
   DrawFaults(choices, scenario);
   DrawClients(choices, scenario);
   if (options.faults.has_value()) {
-    for (const Fault fault : FaultsOf(options.stack)) {
+    for (const Fault fault : FaultGroup(options.stack, /*of_embedders=*/false)) {
       const bool wanted = std::find(options.faults->begin(), options.faults->end(), fault) != options.faults->end();
       uint32_t& ppm = scenario.fault_ppm[fault];
       if (!wanted) ppm = 0;
@@ -303,6 +323,7 @@ Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
   if (scenario.by_members) MaybeAdd(choices, options, {Fault::kMembership}, scenario);
   if (scenario.services && choices.Below(6) == 0) DrawSharedConnections(choices, scenario);
   DrawDiskEngine(choices, options, scenario);
+  DrawEmbedderFaults(choices, options, scenario);
   return scenario;
 }
 

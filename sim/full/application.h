@@ -43,6 +43,11 @@ struct ReplicaHost {
   std::function<bool()> ended;      // Nothing it does reaches anybody any more.
   runtime::Files* files = nullptr;  // Not null: the state may be kept there, in files below kStateFolder.
   std::optional<ServerDisk> disk;   // It is set if `files` is, for a storage engine with its own file access.
+  // This is the disk even if `disk` is not set, for an application that has no machine in memory.
+  std::optional<ServerDisk> spare_disk;
+  // Returns the error, if any, with which a read of the snapshot that is about to be restored shall fail.
+  std::function<absl::Status()> restore_error;
+  uint32_t supported_version = 0;  // This is the highest cluster version that the process supports.
 };
 inline constexpr const char* kStateFolder = "state";
 
@@ -119,6 +124,19 @@ class Application {
   // States are always compared when they are opened, restored or saved as a snapshot.
   virtual bool ComparesStateAt(Index /*index*/) const { return true; }
 
+  // Returns a new machine without sessions and without the run's checks, for experiments on copies of a node's data. It
+  // keeps its state on `disk` if that is not null and the application can. Null means that there are no experiments.
+  // It may throw ProcessExit.
+  virtual std::unique_ptr<runtime::StateMachine> MakePlainMachine(const ServerDisk* /*disk*/) { return nullptr; }
+
+  // Returns a hash of the state of one of this application's machines.
+  virtual uint64_t Hash(runtime::StateMachine& machine);
+  // Returns where the states with these hashes differ, as lines to append to a sentence, or an empty string.
+  virtual std::string DescribeDifference(uint64_t /*here*/, uint64_t /*there*/) const { return ""; }
+  // Returns the same for a state at `index` about which Agrees has returned false.
+  std::string DescribeDisagreement(Index index, uint64_t hash) const {
+    return DescribeDifference(hash, states_.at(index));
+  }
   // Some node's state as of `index` has this hash. Returns whether it had the same everywhere so far.
   bool Agrees(Index index, uint64_t hash) { return states_.try_emplace(index, hash).first->second == hash; }
 
