@@ -1,11 +1,9 @@
 #include "sim/full/node.h"
 
 #include <algorithm>
-#include <span>
 #include <utility>
 
 #include "runtime/storage/blobs/file_data_store.h"
-#include "runtime/storage/wal/replay.h"
 #include "sim/full/disk_damage.h"
 #include "sim/full/goals.h"
 #include "sim/full/node_wrappers.h"
@@ -189,32 +187,6 @@ void StackNode::RefusedByWitness(const absl::Status& why) {
   DetachReplica();
 }
 
-// An operator's slip: the files are somebody else's, or this node's of another life. That must be refused, and harm
-// nothing.
-absl::Status StackNode::TryWrongName() {
-  if (life_ == 1 || !disk_.Exists("identity") || !world_.Strikes(Fault::kWrongName)) return absl::OkStatus();
-  world_.Inject(Fault::kWrongName, FaultPhase::kOnce, id_);
-  runtime::DataDirectoryOptions wrong;
-  wrong.identity = identity_;
-  wrong.segment_bytes = world_.scenario.segment_bytes;
-  switch (world_.choices.Below(3)) {
-    case 0:
-      ++wrong.identity.node.incarnation;
-      break;
-    case 1:
-      ++wrong.identity.node.number;
-      break;
-    default:
-      ++wrong.identity.cluster;
-      break;
-  }
-  runtime::MemoryFiles files(disk_, lanes_[static_cast<size_t>(Lane::kDisk)], faults_);
-  if (runtime::OpenDataDirectory(files, entropy_, wrong).ok()) {
-    world_.Fail("ForeignFilesRefusedProp", id_, "started on files of another name");
-  }
-  return absl::OkStatus();
-}
-
 void StackNode::Refuse(const absl::Status& why) {
   const bool fault = faults_.struck() || absl::IsResourceExhausted(why);
   EndProcess();
@@ -279,32 +251,6 @@ void StackNode::Crash() {
   LosePower();
 }
 
-// The machine may have gone down with the process: of what was not synced any part stays.
-void StackNode::LosePower() {
-  if (!world_.Strikes(Fault::kLoseUnsynced)) return;
-  const bool torn = world_.Strikes(Fault::kTornWrite);
-  if (torn) TearBesideVote();
-  const uint64_t odds = torn ? 1 + world_.choices.Below(7) : 0;  // Of eight: that a sector stays.
-  uint64_t lost = 0, kept = 0;
-  disk_.Crash([&] {
-    const bool keep = odds != 0 && world_.choices.Below(8) < odds;
-    ++(keep ? kept : lost);
-    return keep;
-  });
-  if (lost != 0) world_.Inject(Fault::kLoseUnsynced, FaultPhase::kOnce, id_, kNoNode, static_cast<int64_t>(lost));
-  if (lost != 0 && kept != 0) world_.Inject(Fault::kTornWrite, FaultPhase::kOnce, id_);
-}
-
-// A term must not be lost while entries of it stay. The write that holds both is small, and rare: where a crash strikes
-// it, every other time it is torn just there.
-void StackNode::TearBesideVote() {
-  const std::vector<Cut> cuts = CutsBesideVote(disk_, identity_);
-  if (cuts.empty() || world_.choices.Below(2) == 0) return;
-  const Cut& cut = cuts[world_.choices.Below(cuts.size())];
-  disk_.Tear(cut.path, cut.offset);
-  world_.Inject(Fault::kTornWrite, FaultPhase::kOnce, id_);
-}
-
 void StackNode::RestartLater(int64_t within_micros) {
   QueuedEvent event;
   event.kind = EventKind::kRestart;
@@ -336,58 +282,6 @@ void StackNode::Settle() {
   world_.After(busy_until_ - world_.now, event);
 }
 
-void StackNode::Wipe() {
-  if (runs()) Crash();
-  disk_ = runtime::MemoryDisk();
-  ++id_.incarnation;
-  identity_.node = id_;
-  intact_ = true;
-  must_refuse_ = refused_ = formed_ = false;
-  durable_log_ = Log();
-  durable_log_at_.reset();
-  ++world_.counters.transitions[static_cast<size_t>(Transition::kRejoined)];
-}
-
-void StackNode::LoseDisk(bool refused_next) {
-  intact_ = false;
-  must_refuse_ = must_refuse_ || refused_next;
-}
-
-void StackNode::EmptyDisk() {
-  disk_ = runtime::MemoryDisk();
-  intact_ = formed_ = false;
-  durable_log_ = Log({}, {0, *founding_});
-  durable_log_at_.reset();
-}
-
-void StackNode::Pause() { paused_ = stands_still_ = true; }
-
-void StackNode::Suspend() {
-  if (leads()) Reach(world_, NodeGoal::kLeaderClockStopped);
-  Pause();
-  clock_.Stop(world_.now);
-}
-
-void StackNode::Resume() {
-  if (!paused_) return;
-  clock_.Continue(world_.now);
-  paused_ = false;
-  busy_until_ = 0;
-  TakeBacklog();
-}
-
-// All at once: each lane in its order, the lanes in any order among each other.
-void StackNode::TakeBacklog() {
-  std::vector<QueuedEvent> events;
-  events.swap(backlog_);
-  std::array<int64_t, kLaneCount> delays;
-  for (int64_t& delay : std::span(delays).first(kLaneCount - 1)) delay = world_.choices.Between(0, 3);
-  delays.back() = delays.front();  // Of the machine's own thread, which few nodes have.
-  for (QueuedEvent& event : events) {
-    world_.After(event.kind == EventKind::kTask ? delays[event.detail] : world_.choices.Between(0, 3), event);
-  }
-}
-
 void StackNode::MistakeAddress(NodeId peer, const std::string& address) {
   if (world_.scenario.by_members) {
     if (running()) operator_->Add(peer, address);
@@ -409,28 +303,6 @@ void StackNode::Repair() {
   slow_apply_until_ = 0;
 }
 
-void StackNode::StallDisk(int64_t until) {
-  faults_.Stall(until);
-  stall_.Begin(until);
-}
-
-void StackNode::FillDisk(int64_t until) {
-  faults_.Fill(until);
-  world_.Inject(Fault::kDiskFull, FaultPhase::kOnce, id_, kNoNode, until - world_.now);
-}
-
-const Log& StackNode::durable_log() const {
-  if (durable_log_at_ == disk_.durable_changes()) return durable_log_;
-  durable_log_at_ = disk_.durable_changes();
-  runtime::MemoryDisk durable = disk_.Durable();
-  runtime::DiskFaults none;
-  LaneScheduler nowhere(world_, number_, Lane::kDisk, clock_, life_);
-  runtime::MemoryFiles files(durable, nowhere, none);
-  const auto replayed = runtime::ReplayLog(files, "log", identity_);
-  if (replayed.ok()) durable_log_ = replayed->index.ToStoredLog().log;
-  return durable_log_;
-}
-
 uint64_t StackNode::machine_hash() const {
   try {
     return replica_ == nullptr ? 0 : replica_->Hash();
@@ -442,65 +314,6 @@ uint64_t StackNode::machine_hash() const {
 
 size_t StackNode::open_requests() const {
   return has_driver() ? group_->status().requests + operator_->open_requests() : 0;
-}
-
-// ---- Events --------------------------------------------------------------------------------------------
-
-void StackNode::Handle(const QueuedEvent& event) {
-  if (event.life != 0 && event.life != life_) return;
-  if (paused_ || world_.standing_still == number_) {
-    backlog_.push_back(event);
-    return;
-  }
-  const bool of_disk = event.kind == EventKind::kTask && static_cast<Lane>(event.detail) == Lane::kDisk;
-  if (of_disk && stall_.Keeps(event)) return;
-  if (event.kind == EventKind::kDiskAnswers) return stall_.End();
-  RunNodeCode([this, &event] {
-    if (event.kind == EventKind::kRequest) {
-      TakeRequest(static_cast<uint32_t>(event.argument));
-    } else if (event.kind == EventKind::kCall) {
-      up() ? replica_->Receive(event.argument) : application_.Refuse(event.argument);
-    } else if (event.kind == EventKind::kTask) {
-      RunTask(event);
-    }
-  });
-  if (runs()) Settle();
-  RunNodeCode([this] { EndTurn(); });
-  if (runs() && (stopped_ || faults_.dying())) Settle();
-}
-
-void StackNode::RunNodeCode(const std::function<void()>& code) {
-  try {
-    code();
-  } catch (const ProcessExit& exit) {
-    in_task_ = false;
-    faults_.SetInBackground(false);
-    OnStopped(exit.why);
-  }
-}
-
-void StackNode::EndTurn() {
-  if (up() && !muted()) replica_->Flush();
-}
-
-void StackNode::RunTask(const QueuedEvent& event) {
-  faults_.SetInBackground(static_cast<Lane>(event.detail) == Lane::kDisk);
-  in_task_ = true;
-  if (!lanes_[event.detail].Run(event.argument)) --world_.events;  // It had been called off.
-  in_task_ = false;
-  faults_.SetInBackground(false);
-}
-
-void StackNode::MayStandStill(uint32_t weight) {
-  const uint32_t ppm = world_.scenario.fault_ppm[Fault::kPauseWithin];
-  if (ppm == 0 || !in_task_ || muted() || !world_.faults_on || world_.standing_still != 0) return;
-  if (!world_.choices.Chance(std::min(ppm * weight, 200'000u))) return;
-  const int64_t longest = world_.scenario.fault_duration_max_micros >> world_.choices.Below(4);
-  const int64_t duration = world_.choices.Between(1, std::max<int64_t>(1, longest));
-  world_.Inject(Fault::kPauseWithin, FaultPhase::kOnce, id_, kNoNode, duration);
-  stands_still_ = true;
-  world_.pass_time(number_, duration);
-  TakeBacklog();
 }
 
 }  // namespace lockstep::sim

@@ -129,27 +129,31 @@ class StackNode final : public Server, private runtime::NodeObserver {
   void MakeReplica();
   void DetachReplica();
   void RefusedByWitness(const absl::Status& why);
-  // Runs code of the node. If that ends its process (ProcessExit), the node has stopped, and Settle must follow.
-  void RunNodeCode(const std::function<void()>& code);
   bool has_driver() const { return group_ != nullptr && group_->has_driver(); }
   bool is_founder() const { return founding_.has_value() && id_.incarnation == 0; }
-  absl::Status TryWrongName();
   void Refuse(const absl::Status& why);
   void EndProcess();
-  void LosePower();
-  void TearBesideVote();
   void RestartLater(int64_t within_micros);
   void MaybeCrashSoon();
+  // After the node's code has run: whether it has ended within, or must wait.
+  void Settle();
+  bool muted() const { return ended_ || faults_.dying() || world_.failed(); }
+
+  // node_disk.cc: faults of the disk.
+  absl::Status TryWrongName();
+  void LosePower();
+  void TearBesideVote();
+
+  // node_events.cc: the event loop.
+  // Runs code of the node. If that ends its process (ProcessExit), the node has stopped, and Settle must follow.
+  void RunNodeCode(const std::function<void()>& code);
   void RunTask(const QueuedEvent& event);
   // Between two calls of a task: others may go on before this node does.
   void MayStandStill(uint32_t weight = 1);
   // What came while it stood still is to be handled now.
   void TakeBacklog();
-  // After the node's code has run: whether it has ended within, or must wait.
-  void Settle();
   // A turn of the node's thread is over: what it has made for clients leaves.
   void EndTurn();
-  bool muted() const { return ended_ || faults_.dying() || world_.failed(); }
 
   // node_requests.cc: clients' requests.
   // Asks the driver, and checks the answer before `done` has it.

@@ -1,0 +1,108 @@
+// The faults that strike a StackNode's disk as a whole: power loss, replacement, stalls and an operator's wrong name.
+#include <vector>
+
+#include "runtime/storage/wal/replay.h"
+#include "sim/full/disk_damage.h"
+#include "sim/full/node.h"
+
+namespace lockstep::sim {
+
+// The machine may have gone down with the process: of what was not synced any part stays.
+void StackNode::LosePower() {
+  if (!world_.Strikes(Fault::kLoseUnsynced)) return;
+  const bool torn = world_.Strikes(Fault::kTornWrite);
+  if (torn) TearBesideVote();
+  const uint64_t odds = torn ? 1 + world_.choices.Below(7) : 0;  // Of eight: that a sector stays.
+  uint64_t lost = 0, kept = 0;
+  disk_.Crash([&] {
+    const bool keep = odds != 0 && world_.choices.Below(8) < odds;
+    ++(keep ? kept : lost);
+    return keep;
+  });
+  if (lost != 0) world_.Inject(Fault::kLoseUnsynced, FaultPhase::kOnce, id_, kNoNode, static_cast<int64_t>(lost));
+  if (lost != 0 && kept != 0) world_.Inject(Fault::kTornWrite, FaultPhase::kOnce, id_);
+}
+
+// A term must not be lost while entries of it stay. The write that holds both is small, and rare: where a crash strikes
+// it, every other time it is torn just there.
+void StackNode::TearBesideVote() {
+  const std::vector<Cut> cuts = CutsBesideVote(disk_, identity_);
+  if (cuts.empty() || world_.choices.Below(2) == 0) return;
+  const Cut& cut = cuts[world_.choices.Below(cuts.size())];
+  disk_.Tear(cut.path, cut.offset);
+  world_.Inject(Fault::kTornWrite, FaultPhase::kOnce, id_);
+}
+
+void StackNode::Wipe() {
+  if (runs()) Crash();
+  disk_ = runtime::MemoryDisk();
+  ++id_.incarnation;
+  identity_.node = id_;
+  intact_ = true;
+  must_refuse_ = refused_ = formed_ = false;
+  durable_log_ = Log();
+  durable_log_at_.reset();
+  ++world_.counters.transitions[static_cast<size_t>(Transition::kRejoined)];
+}
+
+void StackNode::LoseDisk(bool refused_next) {
+  intact_ = false;
+  must_refuse_ = must_refuse_ || refused_next;
+}
+
+void StackNode::EmptyDisk() {
+  disk_ = runtime::MemoryDisk();
+  intact_ = formed_ = false;
+  durable_log_ = Log({}, {0, *founding_});
+  durable_log_at_.reset();
+}
+
+// An operator's slip: the files are somebody else's, or this node's of another life. That must be refused, and harm
+// nothing.
+absl::Status StackNode::TryWrongName() {
+  if (life_ == 1 || !disk_.Exists("identity") || !world_.Strikes(Fault::kWrongName)) return absl::OkStatus();
+  world_.Inject(Fault::kWrongName, FaultPhase::kOnce, id_);
+  runtime::DataDirectoryOptions wrong;
+  wrong.identity = identity_;
+  wrong.segment_bytes = world_.scenario.segment_bytes;
+  switch (world_.choices.Below(3)) {
+    case 0:
+      ++wrong.identity.node.incarnation;
+      break;
+    case 1:
+      ++wrong.identity.node.number;
+      break;
+    default:
+      ++wrong.identity.cluster;
+      break;
+  }
+  runtime::MemoryFiles files(disk_, lanes_[static_cast<size_t>(Lane::kDisk)], faults_);
+  if (runtime::OpenDataDirectory(files, entropy_, wrong).ok()) {
+    world_.Fail("ForeignFilesRefusedProp", id_, "started on files of another name");
+  }
+  return absl::OkStatus();
+}
+
+void StackNode::StallDisk(int64_t until) {
+  faults_.Stall(until);
+  stall_.Begin(until);
+}
+
+void StackNode::FillDisk(int64_t until) {
+  faults_.Fill(until);
+  world_.Inject(Fault::kDiskFull, FaultPhase::kOnce, id_, kNoNode, until - world_.now);
+}
+
+const Log& StackNode::durable_log() const {
+  if (durable_log_at_ == disk_.durable_changes()) return durable_log_;
+  durable_log_at_ = disk_.durable_changes();
+  runtime::MemoryDisk durable = disk_.Durable();
+  runtime::DiskFaults none;
+  LaneScheduler nowhere(world_, number_, Lane::kDisk, clock_, life_);
+  runtime::MemoryFiles files(durable, nowhere, none);
+  const auto replayed = runtime::ReplayLog(files, "log", identity_);
+  if (replayed.ok()) durable_log_ = replayed->index.ToStoredLog().log;
+  return durable_log_;
+}
+
+}  // namespace lockstep::sim
