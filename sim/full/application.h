@@ -115,6 +115,8 @@ class Application {
   virtual Conversation* conversation() { return nullptr; }
   // The process on this server has ended.
   virtual void Ended(uint32_t /*server*/) {}
+  // The run is over, and this object is about to be destroyed.
+  virtual void OnRunEnded() {}
   // A kCall event has found no process, or the one it found has ended before it was heard.
   virtual void Refuse(uint64_t /*argument*/) {}
   // Opens the state that a replica left on a copy of its disk, for checks. Null means that it is a FileMachine's.
@@ -130,7 +132,7 @@ class Application {
   virtual std::unique_ptr<runtime::StateMachine> MakePlainMachine(const ServerDisk* /*disk*/) { return nullptr; }
 
   // Returns a hash of the state of one of this application's machines.
-  virtual uint64_t Hash(runtime::StateMachine& machine);
+  virtual uint64_t HashMachineState(runtime::StateMachine& machine);
   // Returns where the states with these hashes differ, as lines to append to a sentence, or an empty string.
   virtual std::string DescribeDifference(uint64_t /*here*/, uint64_t /*there*/) const { return ""; }
   // Returns the same for a state at `index` about which Agrees has returned false.

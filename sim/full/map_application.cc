@@ -140,7 +140,7 @@ class MapApplication final : public Application, private SessionCodec {
 
 uint64_t Replica::Hash() { return HashOf(machine()); }
 
-uint64_t Application::Hash(runtime::StateMachine& machine) { return HashOf(machine); }
+uint64_t Application::HashMachineState(runtime::StateMachine& machine) { return HashOf(machine); }
 
 uint64_t HashOf(runtime::StateMachine& machine) {
   const std::unique_ptr<runtime::SnapshotSource> source = machine.Freeze();
