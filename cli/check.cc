@@ -247,7 +247,7 @@ int RunCheck(int argc, char** argv) {
            if (const std::string error = ParseModel(text, &arguments); !error.empty()) throw CLI::ValidationError(error);
          },
          "What the operations act on: register, key-value, list-append, mutex, lease, set, queue, counter, bank, or a\n"
-         "file that declares functions of your own (spec/linearizability/declared/README.md); without it, the only\n"
+         "file that declares functions of your own (docs/histories.md); without it, the only\n"
          "model that fits them")
       ->type_name("MODEL");
   app.add_option("--clock-error", arguments.clock_error_millis,

@@ -83,7 +83,7 @@ print_theorems() {
 }' "$sources/Theorems.v"
   sed -n '/^Theorem /{:more; /\.$/!{N; b more}; p}' "$sources/Theorems.v" "$sources/Counterexamples.v"
   echo
-  echo "$(theorems | wc -l) theorems proved, without axioms. spec/proof/README.md says what they cover."
+  echo "$(theorems | wc -l) theorems proved, without axioms. docs/verification.md says what they cover."
 }
 
 build_targets() {

@@ -1,0 +1,102 @@
+#!/usr/bin/env python3
+"""Runs the examples of the manual, and compares its reference tables with the program.
+
+Usage: examples_test.py LOCKSTEP
+"""
+
+import os
+import pathlib
+import re
+import shlex
+import subprocess
+import sys
+import tempfile
+import unittest
+
+import page
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+PAGES_WITH_EXAMPLES = ["histories", "replay", "scenarios", "simulation", "verification"]
+LOCKSTEP = None  # The program under test.
+
+
+def read_page(name):
+    return page.parse((ROOT / "docs" / f"{name}.md").read_text(encoding="utf-8"))
+
+
+def lockstep(*arguments, directory=None):
+    return subprocess.run([LOCKSTEP, *arguments], cwd=directory, env={**os.environ, "LOCKSTEP_RUN": "./run"},
+                          stdin=subprocess.DEVNULL, capture_output=True, encoding="utf-8", timeout=120, check=False)
+
+
+def commands(transcript):
+    """Yields each command of a console block with its expected output and exit status."""
+    parts = re.split(r"^\$ (.*)\n", transcript, flags=re.MULTILINE)
+    steps = list(zip(parts[1::2], parts[2::2]))
+    for (command, output), (next_command, next_output) in zip(steps, steps[1:] + [("", "")]):
+        if command != "echo $?":
+            yield command, output, int(next_output) if next_command == "echo $?" else 0
+
+
+def matches(expected, output):
+    """Returns true if `output` equals `expected`, in which `...` stands for any text."""
+    return re.fullmatch(".*".join(map(re.escape, expected.split("..."))), output, re.DOTALL) is not None
+
+
+class ExamplesTest(unittest.TestCase):
+    def test_examples_print_what_the_manual_shows(self):
+        for name in PAGES_WITH_EXAMPLES:
+            with self.subTest(name), tempfile.TemporaryDirectory() as directory:
+                pathlib.Path(directory, "traces").symlink_to(ROOT / "traces")
+                blocks = read_page(name).blocks
+                self.assertIn(["console"], [block.info for block in blocks])
+                for block in blocks:
+                    if len(block.info) == 2:
+                        pathlib.Path(directory, block.info[1]).write_text(block.text, encoding="utf-8")
+                    elif block.info == ["console"]:
+                        self.run_transcript(f"docs/{name}.md:{block.line}", block.text, directory)
+
+    def run_transcript(self, place, transcript, directory):
+        self.assertTrue(transcript.startswith("$ "), f"{place}: a console block must start with a command")
+        for command, expected, status in commands(transcript):
+            program, *arguments = shlex.split(command)
+            self.assertEqual("./run", program, place)
+            result = lockstep(*arguments, directory=directory)
+            report = f"{place}: {command} printed:\n{result.stdout[-3000:]}{result.stderr}"
+            self.assertEqual(status, result.returncode, report)
+            self.assertTrue(matches(expected, result.stdout), report)
+
+    def test_commands_use_options_that_exist(self):
+        verbs = re.findall(r"^  (\w+) ", lockstep("help").stdout, re.MULTILINE)
+        self.assertIn("fuzz", verbs)
+        for name in [*PAGES_WITH_EXAMPLES, "cli", "contributing"]:
+            parsed = read_page(name)
+            text = "\n".join(item.text for item in parsed.spans + parsed.blocks)
+            for verb, rest in re.findall(r"\./run (recording save|explore --model|[\w-]+)([^#\n]*)", text):
+                # `./run` handles --guided itself, with another program.
+                if verb.split()[0] in verbs and "--guided" not in rest:
+                    known = re.findall(r"--[\w-]+", lockstep(*verb.split(), "--help").stdout)
+                    for option in re.findall(r"--[\w-]+", rest):
+                        self.assertIn(option, known, f"docs/{name}.md: ./run {verb}{rest}")
+
+    def test_command_reference_lists_exactly_the_verbs(self):
+        table = re.search(r"^verbs='(.*?)'$", (ROOT / "run").read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL)
+        verbs = set(re.findall(r"^([\w-]+) +\|", table[1], re.MULTILINE))
+        listed = {span.text.split()[1] for span in read_page("cli").spans if span.text.startswith("./run ")}
+        self.assertEqual(verbs, listed - {"VERB"})
+
+    def test_scenario_reference_lists_every_directive(self):
+        spans = [span.text + " " for span in read_page("scenarios").spans]
+        # The error for an unknown word lists the known ones.
+        for prefix in ["", "expect "]:
+            with tempfile.TemporaryDirectory() as directory:
+                pathlib.Path(directory, "unknown.scenario").write_text(f"nodes 1\n{prefix}unknown\n")
+                result = lockstep("replay", "unknown.scenario", directory=directory)
+            for word in re.search(r"one of: (.*)", result.stdout + result.stderr)[1].split(", "):
+                self.assertTrue(any(span.startswith(f"{prefix}{word} ") for span in spans),
+                                f"docs/scenarios.md does not describe `{prefix}{word}`")
+
+
+if __name__ == "__main__":
+    LOCKSTEP = os.path.abspath(sys.argv.pop(1))
+    unittest.main()
