@@ -47,6 +47,8 @@ struct ReplicaHost {
   std::optional<ServerDisk> spare_disk;
   // Returns the error, if any, with which a read of the snapshot that is about to be restored shall fail.
   std::function<absl::Status()> restore_error;
+  // The machine within the sessions passes each command that reaches it to this function.
+  std::function<void(const runtime::Command&)> on_command;
   uint32_t supported_version = 0;  // This is the highest cluster version that the process supports.
 };
 inline constexpr const char* kStateFolder = "state";
