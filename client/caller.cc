@@ -19,13 +19,23 @@ Caller::Caller(const Host& host, const std::vector<std::string>& members, const 
       trouble_(absl::UnavailableError("no member has been reached")),
       pump_timer_(host.scheduler),
       rest_timer_(host.scheduler),
-      patience_timer_(host.scheduler) {
+      patience_timer_(host.scheduler),
+      close_timer_(host.scheduler) {
   for (const std::string& member : members) AddLine(member);
 }
 
-Caller::~Caller() {
+Caller::~Caller() { CancelAll(); }
+
+void Caller::CancelAll() {
   ending_ = true;
   while (!open_.empty()) GiveUp(open_.begin()->first, absl::CancelledError("the client has ended"));
+}
+
+void Caller::Close(int64_t timeout_micros, std::function<void()> closed) {
+  CancelAll();
+  closed_ = std::move(closed);
+  close_timer_.Set(timeout_micros, [this] { std::exchange(closed_, nullptr)(); });
+  pump_timer_.Set(0, [this] { Pump(); });
 }
 
 Caller::Way Caller::WayOf(CallKind kind) {
@@ -33,14 +43,17 @@ Caller::Way Caller::WayOf(CallKind kind) {
   return kind == CallKind::kReadStale ? kStaleReads : kFreshReads;
 }
 
-void Caller::Call(CallKind kind, std::string bytes, Done done) {
+void Caller::Call(CallKind kind, std::string bytes, Done done, int64_t timeout_micros) {
   if (ending_) return;
   const uint64_t id = ++last_id_;
   Open open{.kind = kind, .bytes = std::move(bytes), .done = std::move(done)};
-  open.end_micros = host_.clock.ReadMonotonic().micros + options_.patience_micros;
+  constexpr int64_t kTimeoutMicrosMax = INT64_MAX / 4;  // Adding the time to it cannot overflow.
+  open.timeout_micros = std::min(timeout_micros != 0 ? timeout_micros : options_.patience_micros, kTimeoutMicrosMax);
+  open.end_micros = host_.clock.ReadMonotonic().micros + open.timeout_micros;
+  deadlines_.emplace(open.end_micros, id);
   open_.emplace(id, std::move(open));
   waiting_[WayOf(kind)].insert(id);
-  if (!patience_timer_.is_set()) SetPatience();
+  if (!patience_timer_.is_set() || deadlines_.begin()->first < timer_end_micros_) SetPatience();
   if (!pump_timer_.is_set()) pump_timer_.Set(0, [this] { Pump(); });
 }
 
@@ -88,6 +101,17 @@ void Caller::OnLost(Line& line, const absl::Status& why) {
   Pump();
 }
 
+// Returns the connected member after `line`, in the order of their addresses, or `line` itself if there is no other.
+Line* Caller::NextLine(Line& line) const {
+  Line* first = &line;
+  for (const auto& [address, other] : lines_) {
+    if (!IsOurs(*other)) continue;
+    if (address > line.address()) return other.get();
+    if (address < first->address()) first = other.get();
+  }
+  return first;
+}
+
 void Caller::ChooseLeader() {
   Line* leader = nullptr;
   for (const auto& [address, line] : lines_) {
@@ -110,6 +134,7 @@ void Caller::ChooseLeader() {
 
 void Caller::Pump() {
   if (rest_timer_.is_set()) return;
+  if (closed_ != nullptr) return EndSession();
   if (stale_ == nullptr) {
     std::vector<Line*> up;
     for (const auto& [address, line] : lines_) {
@@ -171,6 +196,14 @@ void Caller::OpenSession() {
   session_attempt_ = last_attempt_;
 }
 
+void Caller::EndSession() {
+  if (session_attempt_ != 0) return;
+  if (session_ == 0) return close_timer_.Set(0, [this] { std::exchange(closed_, nullptr)(); });
+  if (leader_ == nullptr) return;
+  Send(0, *leader_, CallKind::kPropose, runtime::EncodeEndSession(0, session_));
+  session_attempt_ = last_attempt_;
+}
+
 void Caller::Send(uint64_t call, Line& line, CallKind kind, std::string bytes) {
   const uint64_t attempt = ++last_attempt_;
   attempts_.emplace(attempt, Attempt{call, &line});
@@ -199,6 +232,7 @@ void Caller::OnReply(const ClientReply& reply) {
       break;
     case ClientVerdict::kTryAgain:
     case ClientVerdict::kMayHaveHappened:
+      if (open.kind == CallKind::kReadStale && stale_ == attempt.mapped().line) stale_ = NextLine(*stale_);
       WaitAgain(id, open, reply.verdict == ClientVerdict::kMayHaveHappened);
       Rest(reply.why);
       break;
@@ -215,6 +249,8 @@ void Caller::OnReply(const ClientReply& reply) {
 void Caller::OnSession(const ClientReply& reply) {
   session_attempt_ = 0;
   if (reply.verdict != ClientVerdict::kDone) return Rest(reply.why);
+  // A client that has a session sends only one command of its own: the one that ends it.
+  if (std::exchange(session_, 0) != 0) return;
   const auto session = runtime::DecodeSessionReply(reply.bytes.view());
   if (!session.ok()) return Rest(session.status());
   std::from_chars(session->data(), session->data() + session->size(), session_);
@@ -267,16 +303,17 @@ void Caller::Rest(const absl::Status& why) {
 
 void Caller::SetPatience() {
   if (open_.empty()) return;
-  const int64_t delay = open_.begin()->second.end_micros - host_.clock.ReadMonotonic().micros;
+  timer_end_micros_ = deadlines_.begin()->first;
+  const int64_t delay = timer_end_micros_ - host_.clock.ReadMonotonic().micros;
   patience_timer_.Set(std::max<int64_t>(delay, 0), [this] { OnPatienceEnds(); });
 }
 
 void Caller::OnPatienceEnds() {
   const int64_t now = host_.clock.ReadMonotonic().micros;
-  while (!open_.empty() && open_.begin()->second.end_micros <= now) {
-    GiveUp(open_.begin()->first,
-           absl::DeadlineExceededError(absl::StrCat("not answered within ", options_.patience_micros / 1000,
-                                                    " ms; last trouble: ", std::string(trouble_.message()))));
+  while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
+    const uint64_t id = deadlines_.begin()->second;
+    GiveUp(id, absl::DeadlineExceededError(absl::StrCat("not answered within ", open_.at(id).timeout_micros / 1000,
+                                                        " ms; last trouble: ", std::string(trouble_.message()))));
   }
   SetPatience();
   Pump();
@@ -292,6 +329,7 @@ void Caller::End(uint64_t id, Answer answer) {
   auto node = open_.extract(id);
   Open& open = node.mapped();
   waiting_[WayOf(open.kind)].erase(id);
+  deadlines_.erase({open.end_micros, id});
   attempts_.erase(open.attempt);
   if (open.session != 0 && open.session == session_) sequences_.erase(open.sequence);
   open.done(std::move(answer));

@@ -19,6 +19,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -56,8 +57,11 @@ class Caller {
   // Answers what is open; requests that this brings are dropped.
   ~Caller();
 
-  // `done` hears the answer later, and once.
-  void Call(CallKind kind, std::string bytes, Done done);
+  // `done` hears the answer later, and once. A timeout of 0 means `patience_micros`.
+  void Call(CallKind kind, std::string bytes, Done done, int64_t timeout_micros = 0);
+  // Answers what is open and ends the session, so that the members need not keep it until it expires. `closed` runs
+  // later, once the leader has confirmed that or `timeout_micros` have passed. Later calls are dropped.
+  void Close(int64_t timeout_micros, std::function<void()> closed);
 
  private:
   // What has the same way to go: in the order in which it was asked.
@@ -67,6 +71,7 @@ class Caller {
     CallKind kind = CallKind::kPropose;
     std::string bytes;
     Done done;
+    int64_t timeout_micros = 0;
     int64_t end_micros = 0;
     runtime::SessionId session = 0;  // Of a command that has a number in one.
     uint64_t sequence = 0;
@@ -81,11 +86,14 @@ class Caller {
   static Way WayOf(CallKind kind);
   void AddLine(const std::string& address);
   bool IsOurs(const Line& line) const;
+  Line* NextLine(Line& line) const;
   void ChooseLeader();
   void Pump();
   bool Begin(uint64_t id, Open& open, Line& line);
   bool Number(Open& open);
   void OpenSession();
+  void EndSession();
+  void CancelAll();
   void Send(uint64_t call, Line& line, CallKind kind, std::string bytes);
 
   void OnNews(Line& line);
@@ -110,7 +118,8 @@ class Caller {
   Line* stale_ = nullptr;                               // Who is asked what need not be fresh.
 
   uint64_t last_id_ = 0;
-  std::map<uint64_t, Open> open_;  // All have the same patience: in the order in which it ends.
+  std::map<uint64_t, Open> open_;
+  std::set<std::pair<int64_t, uint64_t>> deadlines_;  // These are the `end_micros` and the id of each open request.
   std::array<std::set<uint64_t>, kWays> waiting_;
   uint64_t last_attempt_ = 0;
   std::map<uint64_t, Attempt> attempts_;
@@ -121,10 +130,13 @@ class Caller {
   std::set<uint64_t> sequences_;    // and those whose replies are still wanted.
 
   bool ending_ = false;
-  absl::Status trouble_;  // What went wrong last, for whoever is given up.
+  std::function<void()> closed_;  // It is set while Close waits.
+  absl::Status trouble_;          // What went wrong last, for whoever is given up.
   runtime::Timer pump_timer_;
   runtime::Timer rest_timer_;
   runtime::Timer patience_timer_;
+  int64_t timer_end_micros_ = 0;  // `patience_timer_` is set for this time.
+  runtime::Timer close_timer_;
 };
 
 }  // namespace lockstep::client

@@ -18,6 +18,8 @@ namespace {
 
 using runtime::ClientCallKind;
 
+constexpr int64_t kCloseMicros = 1'000'000;
+
 ClientCallKind KindOf(ReadLevel level) {
   if (level == ReadLevel::kLease) return ClientCallKind::kReadLease;
   return level == ReadLevel::kStale ? ClientCallKind::kReadStale : ClientCallKind::kReadLinearizable;
@@ -68,22 +70,22 @@ class Client::Impl {
     caller.session_ttl_millis = options.session_micros / 1000;
     caller_ =
         std::make_unique<client::Caller>(client::Caller::Host{loop_, loop_, entropy_, *network_}, members, caller);
-    thread_ = std::thread([this] { loop_.Run(); });
+    thread_ = std::thread([this] {
+      loop_.Run();
+      caller_.reset();
+    });
   }
 
   ~Impl() {
     if (!thread_.joinable()) return;
     // Behind everything that has been handed over.
-    loop_.Post([this] {
-      caller_.reset();
-      loop_.Stop();
-    });
+    loop_.Post([this] { caller_->Close(kCloseMicros, [this] { loop_.Stop(); }); });
     thread_.join();
   }
 
   const absl::Status& status() const { return status_; }
 
-  void Call(ClientCallKind kind, std::string bytes, Done done) {
+  void Call(ClientCallKind kind, std::string bytes, Done done, int64_t timeout_micros) {
     if (!status_.ok()) return done({Outcome::kRefused, status_, ""});
     const uint64_t size = bytes.size();
     const size_t count = ++open_;
@@ -92,23 +94,30 @@ class Client::Impl {
       Release(size);
       return done({Outcome::kRefused, absl::ResourceExhaustedError("too many requests of this client are open"), ""});
     }
-    loop_.Post([this, kind, bytes = std::move(bytes), size, done = std::move(done)]() mutable {
-      if (caller_ == nullptr) return;
-      caller_->Call(kind, std::move(bytes), [this, size, done = std::move(done)](Answer answer) {
-        Release(size);
-        done(std::move(answer));
-      });
+    loop_.Post([this, kind, bytes = std::move(bytes), size, timeout_micros, done = std::move(done)]() mutable {
+      caller_->Call(
+          kind, std::move(bytes),
+          [this, size, done = std::move(done)](Answer answer) {
+            Release(size);
+            done(std::move(answer));
+          },
+          timeout_micros);
     });
   }
 
-  Answer Await(ClientCallKind kind, std::string bytes) {
+  std::future<Answer> Begin(ClientCallKind kind, std::string bytes, int64_t timeout_micros) {
+    auto told = std::make_shared<std::promise<Answer>>();
+    auto answer = told->get_future();
+    Call(
+        kind, std::move(bytes), [told](Answer given) { told->set_value(std::move(given)); }, timeout_micros);
+    return answer;
+  }
+
+  Answer Await(ClientCallKind kind, std::string bytes, int64_t timeout_micros) {
     if (std::this_thread::get_id() == thread_.get_id()) {
       return {Outcome::kRefused, absl::FailedPreconditionError("a callback may not wait for its own client"), ""};
     }
-    auto told = std::make_shared<std::promise<Answer>>();
-    auto answer = told->get_future();
-    Call(kind, std::move(bytes), [told](Answer given) { told->set_value(std::move(given)); });
-    return answer.get();
+    return Begin(kind, std::move(bytes), timeout_micros).get();
   }
 
  private:
@@ -135,16 +144,36 @@ Client::~Client() = default;
 
 const absl::Status& Client::status() const { return impl_->status(); }
 
-void Client::Propose(std::string command, Done done) {
-  impl_->Call(ClientCallKind::kPropose, std::move(command), std::move(done));
+void Client::Propose(std::string command, Done done) { Propose(std::move(command), std::move(done), 0); }
+
+void Client::Read(std::string query, ReadLevel level, Done done) { Read(std::move(query), level, std::move(done), 0); }
+
+Answer Client::Propose(std::string command) { return Propose(std::move(command), int64_t{0}); }
+
+Answer Client::Read(std::string query, ReadLevel level) { return Read(std::move(query), level, int64_t{0}); }
+
+void Client::Propose(std::string command, Done done, int64_t timeout_micros) {
+  impl_->Call(ClientCallKind::kPropose, std::move(command), std::move(done), timeout_micros);
 }
 
-void Client::Read(std::string query, ReadLevel level, Done done) {
-  impl_->Call(KindOf(level), std::move(query), std::move(done));
+void Client::Read(std::string query, ReadLevel level, Done done, int64_t timeout_micros) {
+  impl_->Call(KindOf(level), std::move(query), std::move(done), timeout_micros);
 }
 
-Answer Client::Propose(std::string command) { return impl_->Await(ClientCallKind::kPropose, std::move(command)); }
+Answer Client::Propose(std::string command, int64_t timeout_micros) {
+  return impl_->Await(ClientCallKind::kPropose, std::move(command), timeout_micros);
+}
 
-Answer Client::Read(std::string query, ReadLevel level) { return impl_->Await(KindOf(level), std::move(query)); }
+Answer Client::Read(std::string query, ReadLevel level, int64_t timeout_micros) {
+  return impl_->Await(KindOf(level), std::move(query), timeout_micros);
+}
+
+std::future<Answer> Client::ProposeAsync(std::string command, int64_t timeout_micros) {
+  return impl_->Begin(ClientCallKind::kPropose, std::move(command), timeout_micros);
+}
+
+std::future<Answer> Client::ReadAsync(std::string query, ReadLevel level, int64_t timeout_micros) {
+  return impl_->Begin(KindOf(level), std::move(query), timeout_micros);
+}
 
 }  // namespace lockstep

@@ -13,6 +13,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <future>
 #include <memory>
 #include <optional>
 #include <string>
@@ -44,17 +45,11 @@ struct ClientOptions {
   bool checks_certificate_names = true;
 };
 
-enum class ReadLevel : uint8_t {
-  kLinearizable,  // Fresh: a quorum confirms the leader after the read began.
-  kLease,         // Fresh as long as clocks keep within their bounds; needs no round where a lease is held.
-  kStale,         // What some member has.
-};
-
 class Client final {
  public:
   // `members`: "host:port" of one or more; the others are learnt from them. Tries to reach them from now on.
   Client(std::vector<std::string> members, const ClientOptions& options);
-  // Answers what is open. No request may be made any more.
+  // Answers what is open, and waits for at most a second to end its session. No request may be made any more.
   ~Client();
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
@@ -69,6 +64,16 @@ class Client final {
   // Waiting for the answer. Refused on the client's own thread.
   Answer Propose(std::string command);
   Answer Read(std::string query, ReadLevel level = ReadLevel::kLinearizable);
+
+  // These give up after `timeout_micros`. A timeout of 0 means ClientOptions::patience_micros.
+  void Propose(std::string command, Done done, int64_t timeout_micros);
+  void Read(std::string query, ReadLevel level, Done done, int64_t timeout_micros);
+  Answer Propose(std::string command, int64_t timeout_micros);
+  Answer Read(std::string query, ReadLevel level, int64_t timeout_micros);
+  // These return at once. A callback of this client must not wait for the future.
+  std::future<Answer> ProposeAsync(std::string command, int64_t timeout_micros = 0);
+  std::future<Answer> ReadAsync(std::string query, ReadLevel level = ReadLevel::kLinearizable,
+                                int64_t timeout_micros = 0);
 
  private:
   class Impl;

@@ -7,10 +7,12 @@
 
 #include <stdexcept>
 
+#include "runtime/machine/exceptions.h"
+
 namespace lockstep::sim {
 
 // Thrown where LOCKSTEP_CHECK fails, on a thread that has an InvariantScope. what() says which, and where.
-class InvariantError final : public std::logic_error {
+class InvariantError final : public std::logic_error, public runtime::HostException {
  public:
   using std::logic_error::logic_error;
 };

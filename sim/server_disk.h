@@ -4,8 +4,10 @@
 
 #include <cstdint>
 #include <functional>
+#include <utility>
 
 #include "absl/status/status.h"
+#include "runtime/machine/exceptions.h"
 
 namespace lockstep::runtime {
 class DiskFaults;
@@ -33,7 +35,9 @@ struct ServerDisk {
 // ProcessExit is thrown where production code ends its process, for example by a storage engine's `failed` callback.
 // The host catches it around every call into the process, and then destroys the process. It is no std::exception, so
 // that the process itself does not catch it.
-struct ProcessExit {
+struct ProcessExit : runtime::HostException {
+  explicit ProcessExit(absl::Status reason) : why(std::move(reason)) {}
+
   absl::Status why;
 };
 

@@ -9,4 +9,14 @@ static_assert(__cplusplus >= 202002L, "Lockstep needs C++20: compile with -std=c
 
 #include "runtime/rocks/disk_tables.h"
 
+namespace lockstep {
+
+using runtime::DiskRows;
+using runtime::DiskTable;
+using runtime::DiskTables;
+using runtime::DiskTablesOptions;
+using runtime::DurableMachine;
+
+}  // namespace lockstep
+
 #endif  // LOCKSTEP_INCLUDE_LOCKSTEP_DISK_H_

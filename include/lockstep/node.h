@@ -15,12 +15,25 @@ static_assert(__cplusplus >= 202002L, "Lockstep needs C++20: compile with -std=c
 
 namespace lockstep {
 
+// A program needs only the names in this namespace. Answer, Outcome and ReadLevel are declared in it.
 using runtime::Command;
+using runtime::CommandEncoding;
+using runtime::FormerCluster;
+using runtime::LogSeverity;
+using runtime::LogToStandardError;
 using runtime::Node;
 using runtime::NodeObserver;
+using runtime::NodeStatus;
 using runtime::NodeThread;
+using runtime::RaiseFileLimit;
+using runtime::ReadToEnd;
+using runtime::RestoreBackup;
+using runtime::SessionMachine;
+using runtime::SharedBytes;
 using runtime::SnapshotSource;
 using runtime::StateMachine;
+using runtime::TextSource;
+using runtime::TlsFiles;
 
 // The state machine has a thread of its own, so that nothing that it does keeps votes and heartbeats waiting. So
 // answers, notifications and `NodeThread::Run` may not touch it: ask it (Read). Where they do, `driver.machine_thread`
@@ -29,6 +42,8 @@ struct NodeOptions : runtime::NodeOptions {
   NodeOptions() {
     driver.machine_thread = true;
     driver.apply_commands_max = 8192;  // Only questions wait for them.
+    state_check_micros = 600'000'000;
+    log = LogToStandardError;
   }
 };
 

@@ -1,12 +1,36 @@
 #include "runtime/driver/applier.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "core/check.h"
 #include "runtime/driver/cluster_note.h"
 #include "runtime/machine/durable_machine.h"
+#include "runtime/machine/exceptions.h"
 
 namespace lockstep::runtime {
+namespace {
+
+// Prefetching is only a hint, so its exceptions are ignored. Apply meets the same fault if there is one.
+std::function<void()> PrefetchWork(StateMachine& machine, std::span<const Command> commands) {
+  std::function<void()> work;
+  CatchExceptions("Prefetch", [&] {
+    work = machine.Prefetch(commands);
+    return absl::OkStatus();
+  }).IgnoreError();
+  return work;
+}
+
+void RunPrefetch(const std::function<void()>& work) {
+  CatchExceptions("Prefetch", [&work] {
+    if (work != nullptr) work();
+    return absl::OkStatus();
+  }).IgnoreError();
+}
+
+}  // namespace
+
 void Applier::Apply(Index first, Index last, const Log& log) {
   LOCKSTEP_CHECK(idle() && first == applied_ + 1 && last >= first);
   next_ = first;
@@ -23,7 +47,7 @@ Index Applier::EndOfSlice(bool* held) const {
   *held = cache_.Find(next_) != nullptr;
   uint64_t bytes = log_->At(next_).bytes;
   Index last = next_;
-  while (last < last_ && last - next_ + 1 < options_.apply_commands_max) {
+  while (last < last_ && last != boundary_ && last - next_ + 1 < options_.apply_commands_max) {
     bytes += log_->At(last + 1).bytes;
     if (bytes > options_.apply_bytes_max || (cache_.Find(last + 1) != nullptr) != *held) break;
     ++last;
@@ -61,11 +85,11 @@ void Applier::ApplyCommands(Index last, std::vector<Payload> payloads) {
     batch->commands.push_back({index, entry.term, batch->payloads[at].bytes.view()});
   }
   const bool may_wait = calls_.has_thread() || batch->commands.empty();
-  std::function<void()> prefetch = may_wait ? nullptr : host_.machine.Prefetch(batch->commands);
+  std::function<void()> prefetch = may_wait ? nullptr : PrefetchWork(host_.machine, batch->commands);
   if (prefetch == nullptr) return Begin(last, std::move(batch));
   calls_.RunInBackground(
       [batch, prefetch = std::move(prefetch)] {
-        prefetch();
+        RunPrefetch(prefetch);
         return absl::OkStatus();
       },
       lifetime_.Guard([this, last, batch](const absl::Status&) { Begin(last, batch); }));
@@ -89,7 +113,12 @@ void Applier::ApplySome() {
   if (!std::exchange(has_applied_, true)) {
     host_.scheduler.RunAfter(0, lifetime_.Guard([this] { has_applied_ = false; }));
   }
-  EndSome(host_.machine.ApplySome(rest, replies_));
+  size_t applied = 0;
+  const absl::Status status = CatchExceptions("Apply", [&] {
+    applied = host_.machine.ApplySome(rest, replies_);
+    return absl::OkStatus();
+  });
+  if (CheckApplied(status, applied)) EndSome(applied);
 }
 
 // The node may end before the state machine has: what that works on is kept for it.
@@ -97,14 +126,29 @@ void Applier::ApplyAll() {
   auto replies = std::make_shared<std::vector<std::string>>();
   calls_.Run(
       [&machine = host_.machine, batch = batch_, replies] {
-        if (const std::function<void()> prefetch = machine.Prefetch(batch->commands)) prefetch();
-        machine.Apply(batch->commands, *replies);
-        return absl::OkStatus();
+        RunPrefetch(PrefetchWork(machine, batch->commands));
+        return CatchExceptions("Apply", [&] {
+          machine.Apply(batch->commands, *replies);
+          return absl::OkStatus();
+        });
       },
-      lifetime_.Guard([this, replies](const absl::Status&) {
+      lifetime_.Guard([this, replies](const absl::Status& status) {
         replies_ = std::move(*replies);
-        EndSome(replies_.size());
+        if (CheckApplied(status, batch_->commands.size())) EndSome(replies_.size());
       }));
+}
+
+bool Applier::CheckApplied(const absl::Status& status, size_t applied) {
+  if (status.ok() && replies_.size() == applied) return true;
+  const std::vector<Command>& commands = batch_->commands;
+  const Index failed = commands[std::min(done_ + replies_.size(), commands.size() - 1)].index;
+  const std::string why =
+      status.ok() ? absl::StrCat("the state machine added ", replies_.size(), " replies for ", applied, " commands")
+                  : std::string(status.message());
+  callbacks_.failed(absl::InternalError(absl::StrCat(
+      "the entry at index ", failed, " could not be applied: ", why,
+      ". The entry stays in the log and is applied again after a restart: start a program that can apply it")));
+  return false;
 }
 
 void Applier::EndSome(size_t applied) {
@@ -129,7 +173,9 @@ void Applier::Commit() {
   DurableMachine& durable = *host_.machine.durable();
   const LogPosition last = {applied_, log_->At(applied_).term};
   calls_.Run(
-      [&durable, last, notes = ClusterNotes(is_marked_ ? 0 : options_.cluster)] { return durable.Commit(last, notes); },
+      [&durable, last, notes = ClusterNotes(is_marked_ ? 0 : options_.cluster)] {
+        return CatchExceptions("Commit", [&] { return durable.Commit(last, notes); });
+      },
       lifetime_.Guard([this](const absl::Status& status) { Committed(status); }));
 }
 
@@ -147,6 +193,7 @@ void Applier::Committed(const absl::Status& status) {
 }
 
 void Applier::GoOn() {
+  if (is_whole()) callbacks_.slice_ended();
   if (!idle()) return ApplyLater();
   batch_ = std::make_shared<Batch>();
   done_ = 0;

@@ -30,10 +30,12 @@ class Applier {
     std::function<void(Index, std::string reply)> reply;
     // Everything up to `last` has been.
     std::function<void(Index last)> applied;
-    // A payload is damaged: nothing more can be applied.
+    // A payload is damaged, or the state machine has failed: nothing more can be applied.
     std::function<void(absl::Status)> failed;
     // The disk is too full for the state machine's state (an error), or no longer (OK).
     std::function<void(const absl::Status&)> storage;
+    // A slice has been applied and committed, and the next one has not begun.
+    std::function<void()> slice_ended;
   };
   Applier(const Host& host, const DriverOptions& options, const MachineCalls& calls, const PayloadCache& cache,
           Callbacks callbacks)
@@ -45,6 +47,8 @@ class Applier {
 
   // Applies [first, last], whose terms and kinds `log` tells. Requires: idle(); `log` keeps them until then.
   void Apply(Index first, Index last, const Log& log);
+  // Ends a slice at `index`, unless one that reaches further has begun.
+  void EndSliceAt(Index index) { boundary_ = index; }
   bool idle() const { return next_ > last_ && !committing_; }
   // The state machine has been restored to the state after `index`.
   void Restored(Index index) {
@@ -70,6 +74,8 @@ class Applier {
   void Begin(Index last, std::shared_ptr<const Batch> batch);
   void ApplySome();
   void ApplyAll();
+  // Returns true if the state machine has not thrown and has added `applied` replies. Otherwise it stops the node.
+  bool CheckApplied(const absl::Status& status, size_t applied);
   // So many more commands are done.
   void EndSome(size_t applied);
   // Takes a state on disk to the end of the slice; once it is there, GoOn.
@@ -91,6 +97,7 @@ class Applier {
   Index last_ = 0;  // ... up to here.
   Index applied_ = 0;
   Index slice_last_ = 0;
+  Index boundary_ = 0;
   std::shared_ptr<const Batch> batch_ = std::make_shared<Batch>();
   size_t done_ = 0;
   std::vector<std::string> replies_;

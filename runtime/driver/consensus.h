@@ -18,11 +18,7 @@
 
 namespace lockstep::runtime {
 
-enum class ReadLevel : uint8_t {
-  kLinearizable,  // Fresh: a quorum confirms the leader after the read began.
-  kLease,         // Fresh as long as clocks keep within their bounds; needs no round where a lease is held.
-  kStale,         // What this node has.
-};
+using ReadLevel = ::lockstep::ReadLevel;
 
 class Consensus {
  public:

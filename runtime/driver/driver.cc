@@ -9,6 +9,8 @@
 #include "runtime/driver/limits.h"
 #include "runtime/driver/state_at_start.h"
 #include "runtime/machine/durable_machine.h"
+#include "runtime/machine/exceptions.h"
+#include "runtime/machine/sessions.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -59,11 +61,12 @@ Driver::Driver(const Host& host, const DriverOptions& options, const StoredLog& 
       writes_(
           host_.log, [this](Event event) { Enqueue(std::move(event)); },
           [this](const absl::Status& status) { OnCommitted(status); }),
-      calls_(host_, options_),
+      stalls_(host.scheduler, options.apply_timeout_micros, [this] { OnStallChanged(); }),
+      calls_(host_, options_, &stalls_),
       applier_(host_, options_, calls_, cache_,
                {[this](Index index, std::string reply) { OnReply(index, std::move(reply)); },
                 [this](Index last) { OnApplied(last); }, [this](absl::Status why) { Stop(std::move(why)); },
-                [this](const absl::Status& status) { OnStorage(status); }}),
+                [this](const absl::Status& status) { OnStorage(status); }, [this] { exporter_.Poll(); }}),
       log_clock_(host_.clock, host_.machine.timed()),
       snapshotter_(host_, calls_, writes_, applier_,
                    {[this](Event event) { Enqueue(std::move(event)); },
@@ -80,7 +83,10 @@ Driver::Driver(const Host& host, const DriverOptions& options, const StoredLog& 
                       return covers ? std::optional(state_.log.ConfigurationAt(last.index)) : std::nullopt;
                     }},
                    options.cluster),
+      exporter_(host_, calls_, state_, applier_, snapshotter_),
+      backlog_(options.backlog_entries_max, options.backlog_bytes_max),
       checkpoint_form_(CheckpointFormOf(host_)),
+      peer_activity_(host.clock, std::max(options.election_timeout_micros / 2, 2 * options.heartbeat_micros)),
       leadership_(host.clock, host.scheduler,
                   {[this](Term term) {
                      if (observer_ != nullptr) observer_->OnLeading(term);
@@ -118,13 +124,21 @@ absl::StatusOr<Snapshot> Driver::OpenState(const StoredLog& stored, bool& is_the
   DurableMachine* const durable = host_.machine.durable();
   if (durable != nullptr) {
     std::vector<Note> notes;
-    const auto state = durable->Open(notes);
+    const auto state = CatchExceptions("Open", [&] { return durable->Open(notes); });
     if (!state.ok()) return state.status();
     if (absl::Status status = CheckClusterNote(notes, options_.cluster, options_.former_cluster); !status.ok())
       return status;
+    if (HasSessionNotes(notes)) {
+      return absl::FailedPreconditionError(
+          "the state on disk was written with a SessionMachine, and has not been changed: wrap the machine again");
+    }
     const auto goes_on = GoesOnFrom(*state, current, stored.log);
     if (!goes_on.ok()) return goes_on.status();
     if (*goes_on) {
+      // The next start may no longer name the former cluster, so its mark is replaced now.
+      if (!CheckClusterNote(notes, options_.cluster).ok()) {
+        if (absl::Status status = durable->Commit(*state, ClusterNotes(options_.cluster)); !status.ok()) return status;
+      }
       // What a process has left that ended may not be synced. It is built upon from now on.
       if (absl::Status status = durable->Sync()(); !status.ok()) return status;
       if (current.has_value() && current->last_included == *state) return *current;
@@ -149,6 +163,7 @@ absl::Status Driver::Begin(const StoredLog& stored) {
   state_ = *std::move(state);
   applier_.Restored(state_.applied_index);
   cache_.Clear(state_.log.last_index());
+  backlog_.Reset(state_.log.last_index());
   // An installation was cut short before the log was emptied for it.
   if (const Snapshot& from = durable.snapshot; !durable.log.Matches(from.last_included)) {
     writes_.BeginAfter(from.last_included, from.configuration);
@@ -215,7 +230,9 @@ void Driver::TakeTimeouts() {
   take(effect::Timer::kQuorumCheck, input::QuorumCheckTimeout{});
 }
 
-bool Driver::Lags() const { return snapshotter_.restoring() || state_.lags(); }
+bool Driver::Lags() const {
+  return snapshotter_.restoring() || state_.lags() || stalls_.is_stalled() || backlog_.is_full();
+}
 
 void Driver::QueueProposals() {
   if (proposed_.empty()) return;
@@ -246,6 +263,8 @@ void Driver::TakeInput(Queued queued) {
     OnStorage(absl::DeadlineExceededError("the disk stalls: for an election timeout it has done no write of the log"));
   }
   if (!queued.payloads.empty()) AssignPayloads(std::move(queued.payloads), last_before);
+  backlog_.Update(state_);
+  if (catch_up_index_ == 0) FindCatchUpIndex();
   leadership_.Look(state_);
   if (observer_ != nullptr) observer_->OnStep(input_, state_, effects_);
   CarryOutAll();
@@ -255,12 +274,24 @@ void Driver::TakeInput(Queued queued) {
     if (state_.role != Role::kLeader) snapshotter_.Retain({});
   }
   input_payloads_.clear();
+  if (std::holds_alternative<input::QuorumCheckTimeout>(input_.event)) HandOverIfUnfit();
   if (const auto* done = std::get_if<input::WriteDone>(&input_.event)) FreeSends(done->write_id, true);
   if (const auto* failed = std::get_if<input::WriteFailed>(&input_.event)) FreeSends(failed->write_id, false);
   if (const auto* cancel = std::get_if<input::Cancel>(&input_.event)) {
     // What the core no longer knows has been done, or waits to be applied, or has not reached it yet.
     Finish(cancel->request_id, {absl::UnknownError("it may have happened, or may yet: withdrawn by the caller"),
                                 effect::Reason::kCancelled, state_.leader, 0, ""});
+  }
+}
+
+// A heartbeat carries the leader's commit index as far as this log reaches. Until that index is in the leader's own
+// term, more may have been committed than the leader knows.
+void Driver::FindCatchUpIndex() {
+  const auto* const receive = std::get_if<input::Receive>(&input_.event);
+  const bool is_heartbeat = receive != nullptr && std::holds_alternative<Heartbeat>(receive->message.body) &&
+                            receive->message.source == state_.leader;
+  if ((is_heartbeat || state_.role == Role::kLeader) && state_.log.TermAt(state_.commit_index) == state_.current_term) {
+    catch_up_index_ = state_.commit_index;
   }
 }
 
@@ -298,6 +329,7 @@ void Driver::Stop(absl::Status why) {
   heartbeat_timer_.Stop();
   quorum_check_timer_.Stop();
   applier_.Stop();
+  exporter_.Stop();
   inputs_.clear();
   proposed_.clear();
   lookups_.clear();
@@ -312,6 +344,13 @@ void Driver::Stop(absl::Status why) {
 void Driver::Receive(Envelope envelope) {
   if (envelope.group != options_.group) return;
   const Message& message = envelope.message;
+  if (std::holds_alternative<HeartbeatReply>(message.body) ||
+      std::holds_alternative<AppendEntriesReply>(message.body)) {
+    OnPeerResponded(message.source);
+  }
+  // This is backpressure: the leader takes the message for lost, and sends the entries again after later heartbeats.
+  const auto* const append = std::get_if<AppendEntries>(&message.body);
+  if (append != nullptr && !append->entries.empty() && backlog_.is_full()) return;
   if (TellsForm(message.body)) checkpoint_forms_[message.source] = std::move(envelope.checkpoint_form);
   Enqueue(input::Receive{std::move(envelope.message)}, std::move(envelope.payloads));
 }
@@ -335,6 +374,9 @@ bool Driver::MayGiveCheckpoints() const {
   });
 }
 
-void Driver::LoseContact(NodeId peer) { Enqueue(input::PeerUnreachable{peer}); }
+void Driver::LoseContact(NodeId peer) {
+  peer_activity_.OnContactLost(peer);
+  Enqueue(input::PeerUnreachable{peer});
+}
 
 }  // namespace lockstep::runtime

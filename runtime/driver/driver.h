@@ -23,14 +23,18 @@
 #include "core/start.h"
 #include "core/state.h"
 #include "runtime/driver/applier.h"
+#include "runtime/driver/apply_backlog.h"
 #include "runtime/driver/consensus.h"
 #include "runtime/driver/host.h"
 #include "runtime/driver/leadership.h"
 #include "runtime/driver/log_clock.h"
 #include "runtime/driver/machine_calls.h"
 #include "runtime/driver/payload_cache.h"
+#include "runtime/driver/peer_activity.h"
 #include "runtime/driver/requests.h"
 #include "runtime/driver/snapshotter.h"
+#include "runtime/driver/stall_detector.h"
+#include "runtime/driver/state_exporter.h"
 #include "runtime/driver/writes.h"
 #include "runtime/lifetime.h"
 #include "runtime/storage/blobs/data_log.h"
@@ -53,6 +57,13 @@ class Driver final : public Consensus, public MessageReceiver {
   absl::StatusOr<RequestId> Read(std::string query, ReadLevel level, AnswerDone done) override;
   absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange& change, AnswerDone done) override;
   absl::StatusOr<RequestId> TransferLeadership(NodeId target, AnswerDone done) override;
+  // Succeeds once the state includes everything that was committed before this call. It asks the state machine nothing.
+  absl::StatusOr<RequestId> AwaitCurrentState(AnswerDone done);
+  // Streams the state after the entry at `index`, or the current state if that is 0, to `sink`. The answer has the
+  // state's index, and is Aborted if the state has passed `index` before it could be frozen.
+  absl::StatusOr<RequestId> ExportState(Index index, std::shared_ptr<StateSink> sink, AnswerDone done);
+  // Stops the node permanently. It must not be called from an observer.
+  void Stop(absl::Status why);
   // The caller no longer waits: the request ends now, if it has not yet.
   void Cancel(RequestId id);
   // Takes a snapshot of what is applied, if there is anything new.
@@ -67,6 +78,13 @@ class Driver final : public Consensus, public MessageReceiver {
   const absl::Status& stopped() const { return stopped_; }
   // The disk fails or is full; OK while it works.
   const absl::Status& storage() const { return storage_; }
+  // Returns an error while a call of the state machine exceeds DriverOptions::apply_timeout_micros.
+  const absl::Status& machine_status() const { return machine_status_; }
+  // Returns true once the state has caught up with a commit index that a leader has confirmed since the start.
+  bool has_caught_up() const {
+    return catch_up_index_ != 0 && applier_.applied() >= catch_up_index_ && !snapshotter_.restoring();
+  }
+  const PeerActivity& peer_activity() const { return peer_activity_; }
   size_t open_requests() const { return requests_.size(); }
   uint64_t open_request_bytes() const { return requests_.bytes(); }
 
@@ -80,6 +98,12 @@ class Driver final : public Consensus, public MessageReceiver {
     RequestId id = 0;
     int64_t lease_until_micros = 0;
     Term term = 0;  // By lease: in which this node led.
+    bool is_stale = false;
+  };
+  // A leadership transfer whose target has not responded lately. The core would pause writes for it.
+  struct HeldTransfer {
+    RequestId id = 0;
+    NodeId target;
   };
 
   Driver(const Host& host, const DriverOptions& options, const StoredLog& stored, DriverObserver* observer);
@@ -96,8 +120,8 @@ class Driver final : public Consensus, public MessageReceiver {
   bool Lags() const;
   void QueueProposals();
   void TakeInput(Queued queued);
+  void FindCatchUpIndex();
   void AssignPayloads(std::vector<Payload> payloads, Index last_before);
-  void Stop(absl::Status why);
   Now ReadClock() const { return host_.clock.ReadMonotonic(); }
 
   // driver_effects.cc: one for each effect.
@@ -124,6 +148,12 @@ class Driver final : public Consensus, public MessageReceiver {
   int64_t DrawElectionTimeout();
   void FreeSends(WriteId id, bool done);
   void OnCommitted(const absl::Status& status);
+
+  // driver_handover.cc: leadership transfers, and what follows from a stalled state machine.
+  void OnPeerResponded(NodeId peer);
+  void ExpireHeldTransfer(RequestId id);
+  void OnStallChanged();
+  void HandOverIfUnfit();
 
   // driver_requests.cc: callers' requests.
   absl::StatusOr<RequestId> Ask(Request request);
@@ -165,10 +195,15 @@ class Driver final : public Consensus, public MessageReceiver {
   PayloadCache cache_;
   Requests requests_;
   Writes writes_;
+  StallDetector stalls_;
+  absl::Status machine_status_;
   const MachineCalls calls_;
   Applier applier_;
   LogClock log_clock_;
   Snapshotter snapshotter_;
+  StateExporter exporter_;
+  ApplyBacklog backlog_;
+  Index catch_up_index_ = 0;
   const std::string checkpoint_form_;               // That this node gives and takes; empty: none.
   std::map<NodeId, std::string> checkpoint_forms_;  // That others have said they take.
   int64_t committed_micros_ = 0;                    // When the log's last commit ended.
@@ -183,7 +218,12 @@ class Driver final : public Consensus, public MessageReceiver {
   std::vector<Proposed> proposed_;        // For the next turn.
   std::map<Index, RequestId> committed_;  // Proposals that wait to be applied.
   std::vector<Lookup> lookups_;           // For the next turn in which the state machine may be asked.
-  bool is_asking_ = false;                // On its own thread.
+  std::vector<Lookup> asking_;            // The state machine's own thread is answering these.
+
+  PeerActivity peer_activity_;
+  std::vector<HeldTransfer> held_transfers_;
+  NodeId avoided_successor_;  // This node was the last leader before this one, or the last target of a handover.
+  int64_t next_handover_micros_ = INT64_MIN;
 
   Leadership leadership_;
   Timer election_timer_;

@@ -231,6 +231,7 @@ void Driver::Do(effect::ConfigurationChanged& changed) {
 
 void Driver::Do(effect::RoleChanged& changed) {
   if (changed.role != Role::kLeader) snapshotter_.StopSending();
+  if (changed.leader != kNoNode && changed.leader != options_.id) avoided_successor_ = changed.leader;
   if (observer_ != nullptr) observer_->OnRoleChanged(changed);
 }
 

@@ -3,6 +3,7 @@
 #include "core/check.h"
 #include "runtime/driver/driver.h"
 #include "runtime/driver/limits.h"
+#include "runtime/machine/exceptions.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -14,6 +15,10 @@ constexpr size_t kLookupsAtOnce = 16;
 // On its own thread: commands wait for so many.
 constexpr size_t kLookupsInBackground = 64;
 
+absl::StatusOr<std::string> LookUp(StateMachine& machine, std::string_view query) {
+  return CatchExceptions("Lookup", [&] { return machine.Lookup(query); });
+}
+
 }  // namespace
 
 absl::StatusOr<RequestId> Driver::Ask(Request request) {
@@ -24,6 +29,9 @@ absl::StatusOr<RequestId> Driver::Ask(Request request) {
 }
 
 absl::StatusOr<RequestId> Driver::Propose(SharedBytes command, AnswerDone done) {
+  if (backlog_.is_full() && state_.role == Role::kLeader && stopped_.ok()) {
+    return absl::ResourceExhaustedError("too many committed entries wait for the state machine: try again later");
+  }
   const auto id = Ask({RequestKind::kProposal, command.size(), "", std::move(done)});
   if (!id.ok()) return id;
   command = log_clock_.Time(state_, std::move(command));
@@ -38,7 +46,7 @@ absl::StatusOr<RequestId> Driver::Read(std::string query, ReadLevel level, Answe
   const auto id = Ask({RequestKind::kRead, bytes, std::move(query), std::move(done)});
   if (!id.ok()) return id;
   if (level == ReadLevel::kStale) {
-    lookups_.push_back({*id});
+    lookups_.push_back({.id = *id, .is_stale = true});
     ScheduleTurn();
   } else {
     const bool lease = level == ReadLevel::kLease;
@@ -58,9 +66,19 @@ absl::StatusOr<RequestId> Driver::ChangeConfiguration(const ConfigurationChange&
   return id;
 }
 
-absl::StatusOr<RequestId> Driver::TransferLeadership(NodeId target, AnswerDone done) {
+absl::StatusOr<RequestId> Driver::AwaitCurrentState(AnswerDone done) {
   const auto id = Ask({RequestKind::kOther, 0, "", std::move(done)});
-  if (id.ok()) Enqueue(input::TransferLeadership{*id, target});
+  if (id.ok()) Enqueue(input::Read{*id, input::ReadMode::kReadIndex});
+  return id;
+}
+
+absl::StatusOr<RequestId> Driver::ExportState(Index index, std::shared_ptr<StateSink> sink, AnswerDone done) {
+  const auto id = Ask({RequestKind::kOther, 0, "", std::move(done)});
+  if (!id.ok()) return id;
+  exporter_.Add({index, std::move(sink), [this, id = *id](const absl::StatusOr<Index>& exported) {
+                   if (wants_snapshot_) TakeSnapshot();
+                   Finish(id, {.status = exported.status(), .leader = state_.leader, .index = exported.value_or(0)});
+                 }});
   return id;
 }
 
@@ -71,7 +89,7 @@ void Driver::Cancel(RequestId id) {
 void Driver::TakeSnapshot() {
   const Index applied = applier_.applied();
   // Of a state within a command there is none: once that is whole.
-  wants_snapshot_ = !applier_.is_whole();
+  wants_snapshot_ = !applier_.is_whole() || (exporter_.is_running() && host_.machine.durable() == nullptr);
   const bool possible = stopped_.ok() && !wants_snapshot_ && !snapshotter_.taking() && !snapshotter_.restoring() &&
                         applied > state_.snapshot.last_included.index && applied >= state_.log.base_index();
   if (!possible) return;
@@ -138,40 +156,44 @@ void Driver::AnswerLookups() {
     const Lookup& lookup = lookups[i];
     const Request* request = requests_.Find(lookup.id);
     if (request == nullptr) continue;
-    AnswerLookup(lookup, host_.machine.Lookup(request->query));
+    AnswerLookup(lookup, LookUp(host_.machine, request->query));
   }
 }
 
 void Driver::AskInBackground() {
-  if (is_asking_ || lookups_.empty()) return;
+  // Withdrawn reads would pile up behind a call that does not return.
+  if (lookups_.size() > 2 * requests_.size()) {
+    std::erase_if(lookups_, [this](const Lookup& lookup) { return requests_.Find(lookup.id) == nullptr; });
+  }
+  if (!asking_.empty() || lookups_.empty()) return;
   struct Asked {
-    std::vector<Lookup> lookups;
     std::vector<std::string> queries;
     std::vector<absl::StatusOr<std::string>> replies;
   };
   const auto asked = std::make_shared<Asked>();
   size_t taken = 0;
-  for (; taken < lookups_.size() && asked->lookups.size() < kLookupsInBackground; ++taken) {
+  for (; taken < lookups_.size() && asking_.size() < kLookupsInBackground; ++taken) {
     const Request* request = requests_.Find(lookups_[taken].id);
     if (request == nullptr) continue;
-    asked->lookups.push_back(lookups_[taken]);
+    asking_.push_back(lookups_[taken]);
     asked->queries.push_back(request->query);
   }
   lookups_.erase(lookups_.begin(), lookups_.begin() + static_cast<std::ptrdiff_t>(taken));
-  if (asked->lookups.empty()) return;
-  is_asking_ = true;
+  if (asking_.empty()) return;
   calls_.Run(
       [&machine = host_.machine, asked] {
-        machine.ExpectLookups(asked->queries);
-        for (const std::string& query : asked->queries) asked->replies.push_back(machine.Lookup(query));
+        // This is only a hint. One bad query must not fail the others.
+        CatchExceptions("ExpectLookups", [&] {
+          machine.ExpectLookups(asked->queries);
+          return absl::OkStatus();
+        }).IgnoreError();
+        for (const std::string& query : asked->queries) asked->replies.push_back(LookUp(machine, query));
         return absl::OkStatus();
       },
       // Its calls are told in their order, so what is applied now is what the replies are of.
       lifetime_.Guard([this, asked](const absl::Status&) {
-        is_asking_ = false;
-        for (size_t i = 0; i < asked->lookups.size(); ++i) {
-          AnswerLookup(asked->lookups[i], std::move(asked->replies[i]));
-        }
+        const std::vector<Lookup> lookups = std::exchange(asking_, {});
+        for (size_t i = 0; i < lookups.size(); ++i) AnswerLookup(lookups[i], std::move(asked->replies[i]));
         if (!lookups_.empty()) ScheduleTurn();
       }));
 }

@@ -56,6 +56,14 @@ struct DriverOptions {
   // The state machine works on a thread of its own: however long one of its calls takes, votes, heartbeats and the log
   // do not wait. False: on the host's thread, unless it says that it takes long.
   bool machine_thread = false;
+  // A state machine with its own thread counts as stalled once one call has taken this long. The node then reports it,
+  // refuses stale reads and transfers its leadership. Choose several times the longest batch of commands; 0 disables
+  // it.
+  int64_t apply_timeout_micros = 5'000'000;
+  // These bound the committed entries that have arrived since the start and wait to be applied. At either bound, a
+  // follower accepts no entries and a leader refuses proposals with ResourceExhausted.
+  uint64_t backlog_entries_max = 1 << 20;
+  uint64_t backlog_bytes_max = 512 << 20;
   // A state on disk is marked with this cluster, and one with another mark is refused (cluster_note.h). Zero disables
   // both. Node sets it, and sets `former_cluster` to the cluster whose state it takes over.
   uint64_t cluster = 0;
@@ -74,11 +82,13 @@ class DriverObserver {
   virtual void OnConfigurationChanged(const ConfigurationEntry&) {}
   // From when until when this node may act as the leader of `term` outside the log, too (driver/leadership.h): no other
   // one may meanwhile. Begins once everything committed before is applied; may come again in the same term. Only where
-  // leases are on (Options::lease_micros), on all nodes.
+  // leases are on (Options::lease_micros, or GroupOptions::derives_lease as by default in a Node), on all nodes.
   virtual void OnLeading(Term) {}
   virtual void OnSteppingDown(Term) {}
   // The disk fails, is full or stalls (an error), or works again (OK).
   virtual void OnStorage(const absl::Status&) {}
+  // A call of the state machine has exceeded `apply_timeout_micros` (an error), or has returned after that (OK).
+  virtual void OnMachineStalled(const absl::Status&) {}
   // The node has stopped for good: what it found and what an operator can do.
   virtual void OnStopped(const absl::Status&) {}
 };

@@ -37,6 +37,10 @@ absl::Status ValidateLimits(const DriverOptions& options, const Carriers& carrie
     return Refuse("requests.command_bytes_max", options.requests.command_bytes_max, Carried(carriers),
                   "a message to another node and what may wait for it hold");
   }
+  if (options.apply_timeout_micros < 0) return absl::InvalidArgumentError("`apply_timeout_micros` is negative");
+  if (options.backlog_entries_max == 0 || options.backlog_bytes_max == 0) {
+    return absl::InvalidArgumentError("`backlog_entries_max` and `backlog_bytes_max` must be positive");
+  }
   if (core.append_bytes_max > frame) {
     return Refuse("core.append_bytes_max", core.append_bytes_max, frame, "a message to another node holds");
   }

@@ -11,22 +11,24 @@
 
 #include "absl/status/status.h"
 #include "runtime/driver/host.h"
+#include "runtime/driver/stall_detector.h"
 #include "runtime/files.h"
 
 namespace lockstep::runtime {
 
 class MachineCalls {
  public:
-  MachineCalls(const Host& host, const DriverOptions& options)
+  MachineCalls(const Host& host, const DriverOptions& options, StallDetector* stalls = nullptr)
       : background_(host.aside != nullptr ? *host.aside : host.files),
-        has_thread_(options.machine_thread || host.machine.takes_long()) {}
+        has_thread_(options.machine_thread || host.machine.takes_long()),
+        stalls_(stalls) {}
 
   // The state machine works on a thread of its own.
   bool has_thread() const { return has_thread_; }
 
   // Calls it; then `done` runs on the host's thread.
   void Run(const std::function<absl::Status()>& call, const Completion& done) const {
-    if (has_thread_) return RunInBackground(call, done);
+    if (has_thread_) return RunInBackground(call, stalls_ != nullptr ? stalls_->Watch(done) : done);
     done(call());
   }
   // The same for a call that is never made on the host's thread: it must not be followed by others until it has ended.
@@ -39,6 +41,7 @@ class MachineCalls {
  private:
   Files& background_;
   const bool has_thread_;
+  StallDetector* const stalls_;
 };
 
 }  // namespace lockstep::runtime

@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "core/effect.h"
 #include "core/types.h"
+#include "runtime/driver/answer.h"
 
 namespace lockstep::runtime {
 
@@ -26,6 +27,12 @@ struct Answer {
   NodeId leader;      // The leader known here.
   Index index = 0;    // Proposal, change: the entry's index, if done. Read: the state is of at least here.
   std::string reply;  // The state machine's.
+
+  // Converts to the type that a Client returns too, so that a program needs to know only that one.
+  operator ::lockstep::Answer() const {  // NOLINT(google-explicit-constructor)
+    if (status.ok()) return {Outcome::kDone, status, reply};
+    return {absl::IsUnknown(status) ? Outcome::kMayHaveHappened : Outcome::kRefused, status, reply};
+  }
 };
 
 using AnswerDone = std::function<void(Answer)>;
@@ -59,6 +66,8 @@ class Requests {
   // Takes it out, without an answer; nothing if it has been taken out already.
   std::optional<Request> Take(RequestId id);
   Request* Find(RequestId id);
+  // Returns an id for a request of the node itself, which nobody waits for and no budget limits.
+  RequestId ReserveId() { return ++last_id_; }
   // Answers all that are open.
   void EndAll(const absl::Status& status, effect::Reason reason);
 

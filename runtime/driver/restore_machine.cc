@@ -4,18 +4,19 @@
 
 #include "runtime/driver/cluster_note.h"
 #include "runtime/machine/durable_machine.h"
+#include "runtime/machine/exceptions.h"
 
 namespace lockstep::runtime {
 
 absl::Status RestoreMachine(StateMachine& machine, LogPosition last, SnapshotSource& source, uint64_t cluster) {
   DurableMachine* const durable = machine.durable();
-  if (durable == nullptr) return machine.Restore(source);
+  if (durable == nullptr) return CatchExceptions("Restore", [&] { return machine.Restore(source); });
   const Checkpoint* const files = source.checkpoint();
   // Of another form it can only be read, and says then what to do.
   if (files == nullptr || files->form() != durable->checkpoint_form())
-    return durable->Restore(last, ClusterNotes(cluster), source);
+    return CatchExceptions("Restore", [&] { return durable->Restore(last, ClusterNotes(cluster), source); });
   std::vector<Note> notes;
-  return durable->RestoreFiles(last, *files, notes);
+  return CatchExceptions("RestoreFiles", [&] { return durable->RestoreFiles(last, *files, notes); });
 }
 
 }  // namespace lockstep::runtime

@@ -6,7 +6,9 @@
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
 #include "runtime/driver/background_source.h"
+#include "runtime/driver/frozen_state.h"
 #include "runtime/driver/restore_machine.h"
+#include "runtime/machine/exceptions.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -16,11 +18,18 @@ constexpr int kUnusedMax = 20;
 // The log does not grow longer than the image for it, nor than this.
 constexpr uint64_t kLogBytesMax = uint64_t{8} << 30;
 
+absl::Status NotifyRestored(StateMachine& machine) {
+  return CatchExceptions("OnRestored", [&machine] {
+    machine.OnRestored();
+    return absl::OkStatus();
+  });
+}
+
 }  // namespace
 
 void Snapshotter::Take(LogPosition last_included, const ConfigurationEntry& configuration) {
   const bool on_disk = host_.machine.durable() != nullptr;
-  if (taking_ || restoring_ || NeedsLog()) {
+  if (taking_ || restoring_ || NeedsLog() || (exporting_ && !on_disk)) {
     callbacks_.input(input::SnapshotTaken{last_included.index, 0, false});
     return;
   }
@@ -47,18 +56,28 @@ void Snapshotter::Take(LogPosition last_included, const ConfigurationEntry& conf
 void Snapshotter::Freeze(bool wants_image, std::function<void(Frozen)> done) {
   calls_.Run(
       [&machine = host_.machine, wants_image, frozen = frozen_] {
-        if (wants_image) frozen->image = machine.Freeze();
-        if (machine.durable() != nullptr) frozen->sync = machine.durable()->Sync();
-        return absl::OkStatus();
+        if (wants_image) {
+          auto image = FrozenState::Of(machine);
+          if (!image.ok()) return image.status();
+          frozen->image = *std::move(image);
+        }
+        if (machine.durable() == nullptr) return absl::OkStatus();
+        return CatchExceptions("Sync", [&] {
+          frozen->sync = [sync = machine.durable()->Sync()] { return CatchExceptions("Sync", sync); };
+          return absl::OkStatus();
+        });
       },
-      lifetime_.Guard([this, done = std::move(done)](const absl::Status&) { done(std::exchange(*frozen_, {})); }));
+      lifetime_.Guard([this, done = std::move(done)](const absl::Status& status) {
+        if (!status.ok()) return callbacks_.failed(status);
+        done(std::exchange(*frozen_, {}));
+      }));
 }
 
 void Snapshotter::TakeImage(LogPosition last_included, const ConfigurationEntry& configuration, NodeId peer) {
   const auto& current = host_.snapshots.current();
   const bool is_there = current.has_value() && current->last_included == last_included;
   waiting_.insert(peer);
-  if (taking_ || restoring_) return;
+  if (taking_ || restoring_ || exporting_) return;
   LOCKSTEP_CHECK(applier_.applied() == last_included.index);
   taking_ = true;
   bytes_since_image_ = 0;
@@ -83,7 +102,7 @@ void Snapshotter::TakeCheckpoint(NodeId peer) {
   auto copy = std::make_shared<std::function<absl::StatusOr<DurableMachine::Copied>()>>();
   auto copied = std::make_shared<DurableMachine::Copied>();
   const auto run = [copy, copied] {
-    auto result = (*copy)();
+    auto result = CatchExceptions("Copy", *copy);
     if (result.ok()) *copied = *std::move(result);
     return result.status();
   };
@@ -94,10 +113,15 @@ void Snapshotter::TakeCheckpoint(NodeId peer) {
   });
   calls_.Run(
       [&durable = *host_.machine.durable(), copy] {
-        *copy = durable.Copy();
-        return absl::OkStatus();
+        return CatchExceptions("Copy", [&] {
+          *copy = durable.Copy();
+          return absl::OkStatus();
+        });
       },
-      lifetime_.Guard([this, run, end](const absl::Status&) { host_.files.RunInBackground(run, end); }));
+      lifetime_.Guard([this, run, end](const absl::Status& status) {
+        if (!status.ok()) return callbacks_.failed(status);
+        host_.files.RunInBackground(run, end);
+      }));
 }
 
 void Snapshotter::OfferCheckpoint() {
@@ -216,8 +240,7 @@ absl::Status Snapshotter::RestoreAtStart() {
     return absl::OkStatus();
   }
   absl::Status status = RestoreMachine(host_.machine, last, **source, cluster_);
-  if (status.ok()) host_.machine.OnRestored();
-  return status;
+  return status.ok() ? NotifyRestored(host_.machine) : status;
 }
 
 void Snapshotter::Restore(LogPosition last) {
@@ -242,7 +265,7 @@ void Snapshotter::Restored(LogPosition last, const absl::Status& status) {
     return;
   }
   restoring_ = false;
-  host_.machine.OnRestored();
+  if (absl::Status notified = NotifyRestored(host_.machine); !notified.ok()) return callbacks_.failed(notified);
   if (installing_.has_value()) {
     callbacks_.restored(*installing_);
     return EndInstall(true);

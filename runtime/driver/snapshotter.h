@@ -66,6 +66,8 @@ class Snapshotter {
   void TakeCheckpoint(NodeId peer);
 
   bool taking() const { return taking_; }
+  // A state machine has at most one frozen state at a time, so no image is taken while one is being exported.
+  void SetExporting(bool exporting) { exporting_ = exporting; }
 
   // Attaches the bytes of an InstallSnapshot message, then sends it.
   void SendChunk(Message message, uint64_t group);
@@ -117,14 +119,14 @@ class Snapshotter {
   const uint64_t cluster_;
   Lifetime lifetime_;
   bool taking_ = false;
+  bool exporting_ = false;
   // On its way from the state machine's thread.
   const std::shared_ptr<Frozen> frozen_ = std::make_shared<Frozen>();
-  // Of a state on disk.
-  std::set<NodeId> waiting_;                      // Peers that need an image of it.
-  std::optional<DurableMachine::Copied> copied_;  // Files for them.
-  bool is_needed_ = false;                        // The last image.
-  int unused_ = 0;                                // So many heartbeats ago somebody was sent it.
-  uint64_t bytes_since_image_ = 0;                // Applied since it was begun.
+  std::set<NodeId> waiting_;                      // These peers need an image of the state on disk.
+  std::optional<DurableMachine::Copied> copied_;  // These files are about to be offered to them.
+  bool is_needed_ = false;                        // It is true while a peer needs the log after the last image.
+  int unused_ = 0;                                // No peer has been sent that image for this many heartbeats.
+  uint64_t bytes_since_image_ = 0;                // This many bytes have been applied since it was begun.
   std::optional<Snapshot> installing_;
   // To be installed once the state machine has the state that the node began with: its size is the second.
   std::optional<std::pair<effect::InstallSnapshot, uint64_t>> next_install_;

@@ -22,6 +22,8 @@
 
 namespace lockstep::runtime {
 
+class StateMachine;
+
 // A cluster of which a majority is lost for good, and whose data a node of a new cluster takes over (new_cluster.h).
 struct FormerCluster {
   ClusterId cluster = 0;
@@ -41,6 +43,9 @@ struct DataDirectoryOptions {
   std::optional<FormerCluster> former;
   // Opens it although others have refused it as an older copy (RefuseDirectory): there is nothing better left.
   bool may_be_refused = false;
+  // This is the node's state machine, freshly constructed, or null. A takeover from `former` needs it if the machine
+  // keeps its state on disk, because the log then reaches back only to that state.
+  StateMachine* machine = nullptr;
 };
 
 struct DataDirectory {

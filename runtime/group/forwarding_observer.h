@@ -28,6 +28,7 @@ class ForwardingObserver : public NodeObserver {
   void OnLeading(Term term) override { next_.OnLeading(term); }
   void OnSteppingDown(Term term) override { next_.OnSteppingDown(term); }
   void OnStorage(const absl::Status& status) override { next_.OnStorage(status); }
+  void OnMachineStalled(const absl::Status& status) override { next_.OnMachineStalled(status); }
   void OnStopped(const absl::Status& why) override { next_.OnStopped(why); }
   void OnConnected(NodeId peer, Channel channel) override { next_.OnConnected(peer, channel); }
   void OnDisconnected(NodeId peer, Channel channel, const absl::Status& why, bool was_up) override {
@@ -36,6 +37,7 @@ class ForwardingObserver : public NodeObserver {
   void OnTrouble(const std::string& whom, const absl::Status& why) override { next_.OnTrouble(whom, why); }
   void OnFounding(const absl::Status& news) override { next_.OnFounding(news); }
   void OnRemoved(const absl::Status& why) override { next_.OnRemoved(why); }
+  void OnDiverged(NodeId node, const absl::Status& why) override { next_.OnDiverged(node, why); }
 
  private:
   NodeObserver nobody_;

@@ -12,8 +12,13 @@
 #include "runtime/group/bootstrap/witness.h"
 #include "runtime/group/clients/client_addresses.h"
 #include "runtime/group/clients/client_port.h"
+#include "runtime/group/cluster_version.h"
 #include "runtime/group/forwarding_observer.h"
+#include "runtime/group/kind_exchange.h"
+#include "runtime/group/machine_kind.h"
 #include "runtime/group/members.h"
+#include "runtime/group/state_comparison.h"
+#include "runtime/machine/sessions.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -25,6 +30,18 @@ uint64_t CommandBytesMax(const GroupOptions& options) {
 absl::Status NamingDirectory(const GroupOptions& options, const absl::Status& error) {
   if (options.directory.empty()) return error;
   return {error.code(), absl::StrCat(options.directory, ": ", error.message())};
+}
+
+// Checks a takeover against the state machine, and encodes its commands as Propose would.
+absl::Status PrepareTakeover(const GroupHost& host, const GroupOptions& options, FormerCluster& former) {
+  if (host.machine == nullptr) return absl::OkStatus();
+  const MachineKind kind = MachineKindOf(*host.machine);
+  for (std::string& command : former.commands) {
+    if (kind == MachineKind::kSessions && !IsEncoded(options.command_encoding, command)) {
+      command = EncodePlainCommand(0, command);
+    }
+  }
+  return options.checks_machine_kind ? CheckRecordedKind(host.files, kind) : absl::OkStatus();
 }
 
 }  // namespace
@@ -40,16 +57,49 @@ class Group::Relay final : public ForwardingObserver {
 
   void OnRoleChanged(const effect::RoleChanged& changed) override {
     if (group_.client_port_ != nullptr) group_.client_port_->OnRoleChanged();
+    if (changed.leader != kNoNode && std::exchange(leader_term_, changed.term) != changed.term)
+      ++group_.leader_changes_;
+    OnClusterChanged();
     ForwardingObserver::OnRoleChanged(changed);
   }
   void OnConfigurationChanged(const ConfigurationEntry& configuration) override {
     if (group_.members_ != nullptr) group_.members_->OnConfigurationChanged(configuration);
+    OnClusterChanged();
     ForwardingObserver::OnConfigurationChanged(configuration);
   }
   void OnStopped(const absl::Status& why) override {
     if (group_.client_port_ != nullptr) group_.client_port_->OnRoleChanged();
     ForwardingObserver::OnStopped(why);
   }
+
+ private:
+  void OnClusterChanged() {
+    if (group_.kind_exchange_ != nullptr) group_.kind_exchange_->OnClusterChanged();
+    if (group_.version_keeper_ != nullptr) group_.version_keeper_->OnClusterChanged();
+  }
+
+  Group& group_;
+  Term leader_term_ = 0;
+};
+
+// Passes requests to the group whose commands are already encoded for the state machine, as those of clients are.
+class Group::EncodedRequests final : public Consensus {
+ public:
+  explicit EncodedRequests(Group& group) : group_(group) {}
+
+  absl::StatusOr<RequestId> Propose(SharedBytes command, AnswerDone done) override {
+    return group_.ProposeEncoded(std::move(command), std::move(done));
+  }
+  absl::StatusOr<RequestId> Read(std::string query, ReadLevel level, AnswerDone done) override {
+    return group_.Read(std::move(query), level, std::move(done));
+  }
+  absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange& change, AnswerDone done) override {
+    return group_.ChangeConfiguration(change, std::move(done));
+  }
+  absl::StatusOr<RequestId> TransferLeadership(NodeId target, AnswerDone done) override {
+    return group_.TransferLeadership(target, std::move(done));
+  }
+  const State& state() const override { return group_.state(); }
 
  private:
   Group& group_;
@@ -63,11 +113,17 @@ Group::Group(const GroupHost& host, const GroupOptions& options)
 absl::StatusOr<std::unique_ptr<Group>> Group::Open(const GroupHost& host, const GroupOptions& options) {
   if (absl::Status status = ValidateGroupOptions(options); !status.ok()) return status;
   std::unique_ptr<Group> group(new Group(host, options));
+  std::optional<FormerCluster> former = options.former;
+  if (former.has_value()) {
+    if (absl::Status status = PrepareTakeover(host, options, *former); !status.ok())
+      return NamingDirectory(options, status);
+  }
   auto data = OpenDataDirectory(host.files, host.entropy,
                                 {.identity = group->identity(),
                                  .segment_bytes = options.segment_bytes,
                                  .founding = options.founding,
-                                 .former = options.former});
+                                 .former = std::move(former),
+                                 .machine = host.machine});
   if (!data.ok()) return NamingDirectory(options, data.status());
   group->data_ = *std::move(data);
   return group;
@@ -76,6 +132,11 @@ absl::StatusOr<std::unique_ptr<Group>> Group::Open(const GroupHost& host, const 
 absl::Status Group::Start(const GroupParts& parts) {
   LOCKSTEP_CHECK(!parts_.has_value());
   parts_.emplace(parts);
+  sessions_ = parts.machine.session_machine();
+  if (options_.checks_machine_kind) {
+    const absl::Status status = CheckMachineKind(host_.files, data_, MachineKindOf(parts.machine));
+    if (!status.ok()) return NamingDirectory(options_, status);
+  }
   relay_ = std::make_unique<Relay>(*this, parts.observer);
   if (absl::Status status = StartPeers(); !status.ok()) return status;
   return StartFounder();
@@ -88,6 +149,9 @@ absl::Status Group::StartPeers() {
   peers.cluster = options_.cluster;
   peers.self = options_.id;
   peers.application_version = options_.application_version;
+  if (sessions_ != nullptr && sessions_->supported_version() != 0) {
+    peers.application_version = kMachineVersionBase + sessions_->supported_version();
+  }
   peers.listen_address = options_.listen_address;
   peers.announced_address = options_.announced_address;
   peers.send_bytes_max = options_.send_bytes_max;
@@ -136,6 +200,9 @@ absl::Status Group::StartDriver() {
   options.cluster = options_.cluster;
   options.former_cluster = options_.former.has_value() ? options_.former->cluster : 0;
   options.requests.command_bytes_max = CommandBytesMax(options_);
+  if (options_.derives_lease && options.core.lease_micros == 0 && options.core.check_quorum) {
+    options.core.lease_micros = options.election_timeout_micros / 5 * 4;
+  }
   const GroupHooks& hooks = parts_->hooks;
   SnapshotStore& snapshots = hooks.wrap_snapshots ? hooks.wrap_snapshots(*data_.snapshots) : *data_.snapshots;
   MessageSender& sender = hooks.wrap_sender ? hooks.wrap_sender(*peers_) : *peers_;
@@ -143,6 +210,9 @@ absl::Status Group::StartDriver() {
                                parts_->machine, sender, parts_->machine_files},
                               options, data_.stored, relay_.get());
   if (!driver.ok()) return NamingDirectory(options_, driver.status());
+  // A node must be able to start on a full disk. The kind is then inferred again at the next start.
+  const absl::Status recorded = RecordMachineKind(host_.files, MachineKindOf(parts_->machine));
+  if (!recorded.ok() && !absl::IsResourceExhausted(recorded)) return NamingDirectory(options_, recorded);
   driver_ = *std::move(driver);
   data_.stored = {};
   peers_->SetReceiver(options_.group, driver_.get());
@@ -155,8 +225,9 @@ absl::Status Group::StartDriver() {
     removed_ = why;
     relay_->OnRemoved(why);
   };
-  members_ = std::make_unique<Members>(
-      Members::Host{host_.scheduler, *peers_, options_.group, get_state, change, removed, options_.member_poll_micros});
+  const auto is_responsive = [this](NodeId peer) { return driver_->peer_activity().IsResponsive(peer); };
+  members_ = std::make_unique<Members>(Members::Host{host_.scheduler, *peers_, options_.group, get_state, change,
+                                                     removed, options_.member_poll_micros, is_responsive});
   members_->OnConfigurationChanged(state().log.configuration());
 
   Witness::Callbacks callbacks;
@@ -166,8 +237,24 @@ absl::Status Group::StartDriver() {
   callbacks.news = [this](const absl::Status& news) { relay_->OnFounding(news); };
   witness_ = std::make_unique<Witness>(Witness::Host{host_.scheduler, host_.files, *peers_, options_.group, get_state},
                                        std::move(callbacks));
+  StartMachineParts();
   if (hooks.driver_started) hooks.driver_started(*driver_);
   return absl::OkStatus();
+}
+
+void Group::StartMachineParts() {
+  const PartHost host{host_.clock, host_.scheduler, *peers_, *driver_, *relay_, options_};
+  const uint32_t version = sessions_ != nullptr ? sessions_->supported_version() : 0;
+  kind_exchange_ = std::make_unique<KindExchange>(host, MachineKindOf(parts_->machine));
+  if (version != 0) version_keeper_ = std::make_unique<ClusterVersionKeeper>(host, *sessions_);
+  comparison_ = std::make_unique<StateComparison>(host, version);
+}
+
+// These parts refer to the driver, so they must go before it.
+void Group::StopMachineParts() {
+  comparison_.reset();
+  version_keeper_.reset();
+  kind_exchange_.reset();
 }
 
 void Group::StopAsOlderCopy(const absl::Status& why) {
@@ -179,6 +266,7 @@ void Group::StopAsOlderCopy(const absl::Status& why) {
   idle_state_.leader = kNoNode;
   stopped_ = marked.ok() ? why : absl::DataLossError(absl::StrCat(why.message(), " (", marked.message(), ")"));
   peers_->SetReceiver(options_.group, nullptr);
+  StopMachineParts();
   driver_.reset();
   relay_->OnStopped(stopped_);
 }
@@ -192,6 +280,7 @@ void Group::Flush() {
 Group::~Group() {
   client_addresses_.reset();
   client_port_.reset();
+  StopMachineParts();
   members_.reset();
   witness_.reset();
   if (peers_ != nullptr) peers_->SetReceiver(options_.group, nullptr);
@@ -201,102 +290,6 @@ Group::~Group() {
     driver_.reset();
   }
   if (founder_ != nullptr) AnswerRefused();
-}
-
-// ---- Requests ------------------------------------------------------------------------------------------
-
-absl::StatusOr<RequestId> Group::Propose(SharedBytes command, AnswerDone done) {
-  if (driver_ == nullptr) return Refuse(command.size(), std::move(done));
-  return driver_->Propose(std::move(command), std::move(done));
-}
-
-absl::StatusOr<RequestId> Group::Read(std::string query, ReadLevel level, AnswerDone done) {
-  if (driver_ == nullptr) return Refuse(query.size(), std::move(done));
-  return driver_->Read(std::move(query), level, std::move(done));
-}
-
-absl::StatusOr<RequestId> Group::ChangeConfiguration(const ConfigurationChange& change, AnswerDone done) {
-  if (driver_ == nullptr) return Refuse(0, std::move(done));
-  return driver_->ChangeConfiguration(change, std::move(done));
-}
-
-absl::StatusOr<RequestId> Group::TransferLeadership(NodeId target, AnswerDone done) {
-  if (driver_ == nullptr) return Refuse(0, std::move(done));
-  return driver_->TransferLeadership(target, std::move(done));
-}
-
-void Group::HandOver(AnswerDone done) {
-  if (state().role != Role::kLeader) return AnswerLater(absl::OkStatus(), std::move(done));
-  NodeId target;
-  Index most = 0;
-  for (const Peer& peer : state().leading.peers) {
-    const bool fits = state().configuration().voters.contains(peer.id) && peer.progress.recently_active;
-    if (!fits || (target != kNoNode && peer.progress.match_index <= most)) continue;
-    target = peer.id;
-    most = peer.progress.match_index;
-  }
-  if (target == kNoNode) {
-    return AnswerLater(absl::UnavailableError("leadership stays here: no other voter answers that could take it over"),
-                       std::move(done));
-  }
-  if (const auto id = TransferLeadership(target, done); !id.ok()) AnswerLater(id.status(), std::move(done));
-}
-
-void Group::Cancel(RequestId id) {
-  if (driver_ != nullptr) driver_->Cancel(id);
-}
-
-void Group::TakeSnapshot() {
-  if (driver_ != nullptr) driver_->TakeSnapshot();
-}
-
-void Group::ReclaimLogSpace() {
-  data_.log->RemoveSpares();
-  TakeSnapshot();
-}
-
-absl::Status Group::log_space() const {
-  return data_.log->space(driver_ == nullptr ? 0 : driver_->open_request_bytes());
-}
-
-absl::StatusOr<RequestId> Group::Refuse(uint64_t bytes, AnswerDone done) {
-  auto id = refused_.Add({RequestKind::kOther, bytes, "", std::move(done)});
-  if (!id.ok()) return id;
-  if (!refuse_timer_.is_set()) refuse_timer_.Set(0, [this] { AnswerRefused(); });
-  return RequestId{0};  // The request ends at once, so there is nothing to cancel.
-}
-
-void Group::AnswerRefused() {
-  if (!stopped_.ok()) return refused_.EndAll(stopped_, effect::Reason::kHalted);
-  // The founders may have met since the request arrived.
-  const absl::Status why = founder_->status();
-  refused_.EndAll(absl::UnavailableError(why.ok() ? "this node has only just begun: try again" : why.message()),
-                  effect::Reason::kNone);
-}
-
-void Group::AnswerLater(const absl::Status& status, AnswerDone done) {
-  host_.scheduler.RunAfter(0, [status, done = std::move(done)] { done({.status = status}); });
-}
-
-// ---- Membership ----------------------------------------------------------------------------------------
-
-void Group::AddMember(NodeId node, const std::string& address, AnswerDone done) {
-  if (!RefusesMembershipRequest(done)) members_->Add(node, address, std::move(done));
-}
-
-void Group::Promote(NodeId node, AnswerDone done) {
-  if (!RefusesMembershipRequest(done)) members_->Promote(node, std::move(done));
-}
-
-void Group::Remove(NodeId node, AnswerDone done) {
-  if (!RefusesMembershipRequest(done)) members_->Remove(node, std::move(done));
-}
-
-// Returns true if the request cannot be served. `done` is then called later.
-bool Group::RefusesMembershipRequest(const AnswerDone& done) {
-  if (driver_ != nullptr && members_ != nullptr) return false;
-  if (const auto id = Refuse(0, done); !id.ok()) AnswerLater(id.status(), done);
-  return true;
 }
 
 // ---- Clients -------------------------------------------------------------------------------------------
@@ -311,7 +304,8 @@ absl::Status Group::CanServeClients() const {
 absl::Status Group::ServeClients(Network& network, const std::string& address, const std::string& announced) {
   if (absl::Status status = CanServeClients(); !status.ok()) return status;
   const auto& wrap = parts_->hooks.wrap_client_requests;
-  Consensus& target = wrap ? wrap(*this) : *this;
+  encoded_requests_ = std::make_unique<EncodedRequests>(*this);
+  Consensus& target = wrap ? wrap(*encoded_requests_) : *encoded_requests_;
   ClientPort::Member member;
   member.propose = [&target](SharedBytes command, AnswerDone done) {
     return target.Propose(std::move(command), std::move(done));
@@ -345,6 +339,22 @@ std::vector<std::string> Group::member_client_addresses() const {
 
 const State& Group::state() const { return driver_ == nullptr ? idle_state_ : driver_->state(); }
 
+absl::Status Group::ready() const {
+  const absl::Status& stopped = driver_ == nullptr ? stopped_ : driver_->stopped();
+  if (!stopped.ok()) return absl::UnavailableError(absl::StrCat("this node has stopped: ", stopped.message()));
+  if (driver_ == nullptr) return absl::UnavailableError(founder_->status().message());
+  const State& state = driver_->state();
+  if ((members_ != nullptr && members_->is_removed()) || !state.configuration().IsMember(options_.id)) {
+    return absl::UnavailableError("this node is not a member: it has been removed, or has not been added yet");
+  }
+  if (!driver_->machine_status().ok()) return driver_->machine_status();
+  if (!driver_->has_caught_up() ||
+      !state.log.ConfigurationAt(state.applied_index).configuration.IsMember(options_.id)) {
+    return absl::UnavailableError("this node has not caught up with a leader since its start: try again soon");
+  }
+  return absl::OkStatus();
+}
+
 NodeStatus Group::status() const {
   const State& state = this->state();
   return {.id = options_.id,
@@ -365,7 +375,13 @@ NodeStatus Group::status() const {
           .requests = driver_ == nullptr ? 0 : driver_->open_requests(),
           .request_bytes = driver_ == nullptr ? 0 : driver_->open_request_bytes(),
           .is_new = data_.is_new,
-          .removed = members_ != nullptr && members_->is_removed() ? removed_ : absl::OkStatus()};
+          .removed = members_ != nullptr && members_->is_removed() ? removed_ : absl::OkStatus(),
+          .machine = driver_ == nullptr ? absl::OkStatus() : driver_->machine_status(),
+          .diverged = comparison_ == nullptr ? absl::OkStatus() : comparison_->diverged(),
+          .ready = ready(),
+          .cluster_version = sessions_ == nullptr ? 0 : sessions_->cluster_version(),
+          .state_checks_passed = comparison_ == nullptr ? 0 : comparison_->passed(),
+          .leader_changes = leader_changes_};
 }
 
 }  // namespace lockstep::runtime

@@ -2,7 +2,8 @@
 //
 //     requests --> Group --> Driver --> log and snapshots (Files)
 //                    |         `-----> Peers (Network)
-//                    `--> Founder, Witness, Members, ClientPort, ClientAddresses
+//                    `--> Founder, Witness, Members, ClientPort, ClientAddresses,
+//                         KindExchange, ClusterVersionKeeper, StateComparison
 //
 // This is the only assembly. Node (runtime/node) constructs it on Linux, and the simulator (sim/full) constructs it on
 // simulated disks, networks and clocks. A Group owns none of the process's resources.
@@ -40,9 +41,12 @@ namespace lockstep::runtime {
 
 class ClientAddresses;
 class ClientPort;
+class ClusterVersionKeeper;
 class Driver;
 class Founder;
+class KindExchange;
 class Members;
+class StateComparison;
 class Witness;
 
 // The resources that a group needs to open its data directory. All of them outlive the group.
@@ -51,6 +55,8 @@ struct GroupHost {
   Scheduler& scheduler;
   Entropy& entropy;
   Files& files;  // The root of this file system is the group's data directory.
+  // This is the state machine that Start will get. Only a takeover (GroupOptions::former) needs it this early.
+  StateMachine* machine = nullptr;
 };
 
 // Places where a test harness can insert checks. Each hook is optional. A wrapper forwards
@@ -99,11 +105,15 @@ class Group final : public Consensus {
 
   // ---- Requests: see Consensus.
 
+  // With a SessionMachine, GroupOptions::command_encoding says what `command` and the reply are.
   absl::StatusOr<RequestId> Propose(SharedBytes command, AnswerDone done) override;
+  // A stale read is answered Unavailable unless ready() is OK.
   absl::StatusOr<RequestId> Read(std::string query, ReadLevel level, AnswerDone done) override;
   absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange& change, AnswerDone done) override;
   absl::StatusOr<RequestId> TransferLeadership(NodeId target, AnswerDone done) override;
-  // Transfers leadership to the active voter with the longest log. It succeeds at once if this node does not lead.
+  // Succeeds once this node's state includes everything that was committed before the call.
+  absl::StatusOr<RequestId> AwaitCurrentState(AnswerDone done);
+  // Transfers leadership to the responsive voter with the longest log. It succeeds at once if this node does not lead.
   void HandOver(AnswerDone done);
   void Cancel(RequestId id);
   void TakeSnapshot();
@@ -112,6 +122,16 @@ class Group final : public Consensus {
   // keeps a node that can be elected and serve reads. It should call RetryLogAllocation about once a second.
   absl::Status log_space() const;
   void RetryLogAllocation() { data_.log->RetryAllocation(); }
+
+  // ---- Backups and state comparisons.
+
+  // Writes a backup of this node's state to the root of `destination` (backup.h), which outlives the group. At kStale
+  // it needs no quorum and takes whatever the node has applied. Otherwise it includes all that was committed before the
+  // call. The answer has the state's index.
+  void Backup(Files& destination, ReadLevel level, AnswerDone done);
+  // Has all members compare their states (state_comparison.h). Only the leader accepts it. The answer is OK if all
+  // agree, DataLoss if two differ, and Unavailable if a member did not report.
+  void CompareStates(AnswerDone done);
 
   // ---- Clients in other processes (client/client.h).
 
@@ -132,7 +152,8 @@ class Group final : public Consensus {
   void AddMember(NodeId node, const std::string& address, AnswerDone done);
   // Makes a learner a voter. The answer is Unavailable until it has caught up.
   void Promote(NodeId node, AnswerDone done);
-  // Removes a member. That node's observer receives OnRemoved, now or when the node is back.
+  // Removes a member. That node's observer receives OnRemoved, now or when the node is back. The answer is Unavailable
+  // if the remaining voters that respond would not be a majority.
   void Remove(NodeId node, AnswerDone done);
 
   // ---- Peers.
@@ -155,6 +176,8 @@ class Group final : public Consensus {
   // ---- Status.
 
   NodeStatus status() const;
+  // Returns Unavailable, with the reason, unless this node is a working member that has caught up since its start.
+  absl::Status ready() const;
   const State& state() const override;
   // Returns true from the driver's start on, unless the data directory turns out to be an older copy.
   bool has_driver() const { return driver_ != nullptr; }
@@ -164,22 +187,28 @@ class Group final : public Consensus {
 
  private:
   class Relay;
+  class EncodedRequests;
 
   Group(const GroupHost& host, const GroupOptions& options);
   LogIdentity identity() const { return {options_.cluster, options_.group, options_.id}; }
   absl::Status StartPeers();
   absl::Status StartFounder();
   absl::Status StartDriver();
+  void StartMachineParts();
+  void StopMachineParts();
   void StopAsOlderCopy(const absl::Status& why);
-  // Queues the refusal of a request that arrives while there is no driver.
+  absl::StatusOr<RequestId> ProposeEncoded(SharedBytes command, AnswerDone done);
+  void ExportBackup(Files& destination, const AnswerDone& done);
+  // Queues the refusal of a request that arrives while the node is not ready for it.
   absl::StatusOr<RequestId> Refuse(uint64_t bytes, AnswerDone done);
   void AnswerRefused();
-  bool RefusesMembershipRequest(const AnswerDone& done);
+  bool RefusesWithoutDriver(const AnswerDone& done);
   void AnswerLater(const absl::Status& status, AnswerDone done);
 
   const GroupHost host_;
   const GroupOptions options_;
   std::optional<GroupParts> parts_;
+  SessionMachine* sessions_ = nullptr;  // This is the state machine's SessionMachine, if it has one.
   // Each of the following members may use those before it.
   DataDirectory data_;
   std::unique_ptr<Relay> relay_;
@@ -193,6 +222,11 @@ class Group final : public Consensus {
   absl::Status removed_;
   std::unique_ptr<Witness> witness_;
   std::unique_ptr<Members> members_;
+  std::unique_ptr<KindExchange> kind_exchange_;
+  std::unique_ptr<ClusterVersionKeeper> version_keeper_;
+  std::unique_ptr<StateComparison> comparison_;
+  uint64_t leader_changes_ = 0;
+  std::unique_ptr<Consensus> encoded_requests_;  // The client port's requests go through it.
   std::unique_ptr<ClientPort> client_port_;
   std::unique_ptr<ClientAddresses> client_addresses_;
 };

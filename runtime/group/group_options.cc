@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "runtime/driver/limits.h"
+#include "runtime/machine/sessions.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -21,10 +22,15 @@ absl::Status CheckTimeouts(const GroupOptions& options) {
   }
   if (options.hello_timeout_micros <= 0) return Invalid("`hello_timeout_micros` is not positive");
   if (options.member_poll_micros <= 0) return Invalid("`member_poll_micros` is not positive");
+  if (options.state_check_micros < 0) return Invalid("`state_check_micros` is negative");
   return absl::OkStatus();
 }
 
 }  // namespace
+
+bool IsEncoded(CommandEncoding encoding, std::string_view command) {
+  return encoding == CommandEncoding::kDetect ? IsMarkedSessionCommand(command) : encoding == CommandEncoding::kSession;
+}
 
 absl::Status ValidateGroupOptions(const GroupOptions& options) {
   if (options.cluster == 0) return Invalid("`cluster` is 0: draw a number for the cluster, once");

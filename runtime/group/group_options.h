@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "core/configuration.h"
@@ -14,6 +15,20 @@
 #include "runtime/group/data_directory.h"
 
 namespace lockstep::runtime {
+
+// This tells Group::Propose how to treat a command if the state machine is a SessionMachine.
+enum class CommandEncoding : uint8_t {
+  // The results of the Encode functions in sessions.h are passed on, and their replies are returned encoded. Any other
+  // command goes to the wrapped machine, and its reply is that machine's.
+  kDetect,
+  // Every command goes to the wrapped machine. Choose this if commands can begin with bytes from untrusted users.
+  kPlain,
+  // Every command is already encoded. Choose this to relay commands that an earlier release encoded in another process.
+  kSession,
+};
+
+// Returns true if `command` is to be passed to a SessionMachine as it is.
+bool IsEncoded(CommandEncoding encoding, std::string_view command);
 
 struct GroupOptions {
   GroupOptions() {
@@ -42,8 +57,24 @@ struct GroupOptions {
   // the survivor never received are gone. The option is ignored once the takeover is done.
   std::optional<FormerCluster> former;
   // This is the newest version of the replicated application that the program supports. Peers learn it when they
-  // connect (ApplicationVersionOf). Number versions from 3: a peer that states none counts as version 1 or 2.
+  // connect (ApplicationVersionOf). Number versions from 3: a peer that states none counts as version 1 or 2. A
+  // SessionMachine's supported version replaces it.
   uint32_t application_version = 0;
+
+  // ---- The state machine.
+
+  CommandEncoding command_encoding = CommandEncoding::kDetect;
+  // If false, a data directory is opened although it was written with a SessionMachine and this node has none, or the
+  // reverse. That loses data unless the error that it suppresses is mistaken.
+  bool checks_machine_kind = true;
+  // The members compare hashes of their states at this interval, and after each start. A comparison reads the whole
+  // state, and needs Freeze to yield equal bytes for equal states. If it is 0, only CompareStates compares them.
+  int64_t state_check_micros = 0;
+  // If true, a node stops when a majority of the voters agree on a state that differs from its own.
+  bool stops_if_diverged = false;
+  // If true and `driver.core.lease_micros` is 0, a leader holds a lease of 4/5 of the election timeout, so that
+  // OnLeading is called. Reads do not rely on that lease.
+  bool derives_lease = false;
 
   // ---- Locations.
 

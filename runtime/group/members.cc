@@ -148,12 +148,35 @@ void Members::Promote(NodeId node, AnswerDone done) {
   Change({{{ChangeKind::kAddVoter, node}}, Transition::kAuto, {}}, done);
 }
 
+absl::Status Members::CheckQuorumWithout(NodeId removed) const {
+  const State& state = host_.state();
+  if (host_.is_responsive == nullptr || !state.configuration().voters.contains(removed)) return absl::OkStatus();
+  size_t remaining = 0;
+  size_t responsive = 0;
+  std::string silent;
+  for (const NodeId voter : state.configuration().voters) {
+    if (voter == removed) continue;
+    ++remaining;
+    if (voter == state.id || host_.is_responsive(voter)) {
+      ++responsive;
+    } else {
+      absl::StrAppend(&silent, silent.empty() ? "" : ", ", ToString(voter));
+    }
+  }
+  // The core refuses to remove the last voter.
+  if (remaining == 0 || responsive > remaining / 2) return absl::OkStatus();
+  return absl::UnavailableError(
+      absl::StrCat("without node ", ToString(removed), ", only ", responsive, " of ", remaining,
+                   " voters would respond, which is no quorum: first restart or remove ", silent));
+}
+
 void Members::Remove(NodeId node, AnswerDone done) {
   if (RefusesHere(done)) return;
   if (!host_.state().configuration().IsMember(node)) {
     return Refuse(absl::FailedPreconditionError(absl::StrCat("node ", ToString(node), " is no member")),
                   std::move(done));
   }
+  if (absl::Status status = CheckQuorumWithout(node); !status.ok()) return Refuse(status, std::move(done));
   Change({{{ChangeKind::kRemove, node}}, Transition::kAuto, {}},
          [this, alive = lifetime_.alive(), node, done = std::move(done)](const Answer& answer) {
            const bool tells = *alive && answer.status.ok() && node != host_.state().id;

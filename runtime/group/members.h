@@ -41,6 +41,8 @@ class Members {
     std::function<void(const absl::Status&)> removed;
     // This is the interval of the checks for removal. Add waits for ten intervals.
     int64_t poll_micros = 500'000;
+    // Returns true if a peer responds to this leader. If it is null, every peer is assumed to.
+    std::function<bool(NodeId)> is_responsive;
   };
   // Everything outlives this object.
   explicit Members(Host host);
@@ -53,6 +55,7 @@ class Members {
   void Add(NodeId node, const std::string& address, AnswerDone done);
   // Gives a learner its vote. Answers besides: FailedPrecondition if it is none; Unavailable until it has caught up.
   void Promote(NodeId node, AnswerDone done);
+  // Answers besides: Unavailable if the voters that remain and respond would not be a majority.
   void Remove(NodeId node, AnswerDone done);
 
   // The configuration is another. May come from an observer of the driver.
@@ -80,6 +83,7 @@ class Members {
   void TrackMembership();
   void Change(const ConfigurationChange& change, const AnswerDone& done);
   void Refuse(const absl::Status& why, AnswerDone done);
+  absl::Status CheckQuorumWithout(NodeId removed) const;
   bool RefusesHere(const AnswerDone& done);
   void Look();
   void Receive(NodeId source, std::string_view bytes);

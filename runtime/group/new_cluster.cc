@@ -8,7 +8,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/start.h"
+#include "runtime/driver/cluster_note.h"
+#include "runtime/driver/restore_machine.h"
+#include "runtime/driver/state_at_start.h"
 #include "runtime/group/offline_files.h"
+#include "runtime/machine/durable_machine.h"
+#include "runtime/machine/state_machine.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -52,11 +57,57 @@ absl::Status Move(Files& files, const std::string& from, const std::string& to) 
   return status.ok() ? files.SyncDirectory(from) : status;
 }
 
-// What a folder holds of a node, as its core would begin with it.
-absl::StatusOr<State> Begin(const DataDirectory& data, NodeId id) {
+absl::Status CommitLog(OfflineFiles& files, DataDirectory& data) {
+  absl::Status result = absl::InternalError("the log has not answered");
+  data.log->Commit([&result](const absl::Status& status) { result = status; });
+  files.Settle();
+  return result;
+}
+
+absl::Status WriteImage(OfflineFiles& files, DataDirectory& data, LogPosition last,
+                        const ConfigurationEntry& configuration, std::unique_ptr<SnapshotSource> source) {
+  absl::Status result = absl::InternalError("the snapshot has not been taken");
+  data.snapshots->Take(last, configuration, std::move(source),
+                       [&result](const absl::StatusOr<Snapshot>& taken) { result = taken.status(); });
+  files.Settle();
+  return result;
+}
+
+// Opens the empty files of a cluster of one member in the staging directory.
+absl::StatusOr<DataDirectory> OpenStaged(OfflineFiles& staged, Entropy& entropy, DataDirectoryOptions options) {
+  options.former.reset();
+  options.founding.emplace().voters.insert(options.identity.node);
+  return OpenDataDirectory(staged, entropy, options);
+}
+
+// A checkpoint names its cluster and cannot be copied. This makes sure that the state on disk includes it, durably.
+absl::Status AbsorbCheckpoint(const DataDirectory& data, StateMachine& machine, ClusterId cluster) {
+  DurableMachine& durable = *machine.durable();
+  std::vector<Note> notes;
+  const auto state = durable.Open(notes);
+  if (!state.ok()) return state.status();
+  if (absl::Status status = CheckClusterNote(notes, cluster); !status.ok()) return status;
+  const auto goes_on = GoesOnFrom(*state, data.snapshots->current(), data.stored.log);
+  if (!goes_on.ok()) return goes_on.status();
+  if (*goes_on) return durable.Sync()();
+  const auto source = data.snapshots->OpenCurrent();
+  if (!source.ok()) return source.status();
+  absl::Status status = RestoreMachine(machine, data.snapshots->current()->last_included, **source, cluster);
+  if (status.ok()) machine.OnRestored();
+  return status;
+}
+
+// What a folder holds of a node, as its core would begin with it. The snapshot has no bytes if only the state on disk
+// stands for the entries before the log.
+absl::StatusOr<State> Begin(const DataDirectory& data, NodeId id, bool has_state_on_disk) {
   DurableState durable{data.stored.term, data.stored.voted_for, {}, data.stored.log};
-  if (const auto& current = data.snapshots->current(); current.has_value()) {
+  const Log& log = data.stored.log;
+  const auto& current = data.snapshots->current();
+  if (has_state_on_disk && (!current.has_value() || current->last_included.index < log.base_index())) {
+    durable.snapshot = {log.base(), log.configurations().front(), 0};
+  } else if (current.has_value()) {
     durable.snapshot = *current;
+    if (has_state_on_disk && !data.snapshots->checkpoint_form().empty()) durable.snapshot.bytes = 0;
   } else {
     durable.snapshot.configuration = data.stored.log.configurations().front();
   }
@@ -87,23 +138,18 @@ class Copy {
   }
 
  private:
-  absl::Status Commit() {
-    absl::Status result = absl::InternalError("the log has not answered");
-    to_.log->Commit([&result](const absl::Status& status) { result = status; });
-    files_.Settle();
-    return result;
-  }
+  absl::Status Commit() { return CommitLog(files_, to_); }
 
   absl::Status CopySnapshot() {
     const LogPosition last = state_.snapshot.last_included;
     if (last.index == 0) return absl::OkStatus();
-    auto source = from_.snapshots->OpenCurrent();
-    if (!source.ok()) return source.status();
     const ConfigurationEntry configuration{last.index, alone_};
-    absl::Status result = absl::InternalError("the snapshot has not been taken");
-    to_.snapshots->Take(last, configuration, *std::move(source),
-                        [&result](const absl::StatusOr<Snapshot>& taken) { result = taken.status(); });
-    files_.Settle();
+    absl::Status result;
+    if (state_.snapshot.bytes != 0) {
+      auto source = from_.snapshots->OpenCurrent();
+      if (!source.ok()) return source.status();
+      result = WriteImage(files_, to_, last, configuration, *std::move(source));
+    }
     if (result.ok()) to_.log->Reset(last, configuration);
     return result;
   }
@@ -158,19 +204,47 @@ absl::Status Fill(Files& files, Entropy& entropy, const DataDirectoryOptions& op
   former.may_be_refused = true;
   auto from = OpenDataDirectory(old, entropy, former);
   if (!from.ok()) return from.status();
-  const auto state = Begin(*from, options.identity.node);
+  const bool has_state_on_disk = options.machine != nullptr && options.machine->durable() != nullptr;
+  if (has_state_on_disk && !from->snapshots->checkpoint_form().empty()) {
+    if (absl::Status status = AbsorbCheckpoint(*from, *options.machine, former.identity.cluster); !status.ok())
+      return status;
+  }
+  const auto state = Begin(*from, options.identity.node, has_state_on_disk);
   if (!state.ok()) return state.status();
   if (state->current_term == 0) {
     return absl::FailedPreconditionError(
         "this node has never heard of a leader: there is nothing that a new cluster could go on with");
   }
   OfflineFiles beside(files, kFolder);
-  DataDirectoryOptions mine = options;
-  mine.former.reset();
-  mine.founding.emplace().voters.insert(options.identity.node);
-  auto to = OpenDataDirectory(beside, entropy, mine);
+  auto to = OpenStaged(beside, entropy, options);
   if (!to.ok()) return to.status();
-  return Copy(beside, *from, *to, *state, *mine.founding).Run(options.former->commands);
+  return Copy(beside, *from, *to, *state, to->stored.log.configuration().configuration).Run(options.former->commands);
+}
+
+absl::Status CheckHasNoNode(Files& files) {
+  const absl::Status identity = files.Open("identity", OpenMode::kRead).status();
+  if (!identity.ok() && !absl::IsNotFound(identity)) return identity;
+  bool is_used = identity.ok();
+  for (const char* folder : kFolders) {
+    const auto names = files.List(folder);
+    if (!names.ok() && !absl::IsNotFound(names.status())) return names.status();
+    is_used = is_used || (names.ok() && !names->empty());
+  }
+  if (!is_used) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "the directory holds a node's data, which has not been changed: use an empty one");
+}
+
+absl::Status StageSnapshot(OfflineFiles& staged, Entropy& entropy, const DataDirectoryOptions& options,
+                           LogPosition last, std::unique_ptr<SnapshotSource> source) {
+  auto data = OpenStaged(staged, entropy, options);
+  if (!data.ok()) return data.status();
+  const ConfigurationEntry configuration{last.index, data->stored.log.configuration().configuration};
+  if (absl::Status status = WriteImage(staged, *data, last, configuration, std::move(source)); !status.ok())
+    return status;
+  data->log->Reset(last, configuration);
+  data->log->SaveVote(last.term, kNoNode);
+  return CommitLog(staged, *data);
 }
 
 }  // namespace
@@ -178,6 +252,21 @@ absl::Status Fill(Files& files, Entropy& entropy, const DataDirectoryOptions& op
 absl::Status MakeNewCluster(Files& files, Entropy& entropy, const DataDirectoryOptions& options) {
   absl::Status status = files.MakeDirectory(kFolder);
   if (status.ok()) status = Fill(files, entropy, options);
+  if (status.ok()) status = ReplaceFile(files, kFolder, kWhole, "");
+  return status.ok() ? FinishNewCluster(files) : status;
+}
+
+absl::Status MakeClusterFromSnapshot(Files& files, Entropy& entropy, const DataDirectoryOptions& options,
+                                     LogPosition last, std::unique_ptr<SnapshotSource> source,
+                                     const std::function<absl::Status(Files&)>& add_files) {
+  absl::Status status = FinishNewCluster(files);
+  if (status.ok()) status = CheckHasNoNode(files);
+  for (const char* folder : {kFolders[0], kFolders[1], kFolder}) {
+    if (status.ok()) status = files.MakeDirectory(folder);
+  }
+  OfflineFiles staged(files, kFolder);
+  if (status.ok()) status = StageSnapshot(staged, entropy, options, last, std::move(source));
+  if (status.ok()) status = add_files(staged);
   if (status.ok()) status = ReplaceFile(files, kFolder, kWhole, "");
   return status.ok() ? FinishNewCluster(files) : status;
 }

@@ -11,6 +11,9 @@
 #ifndef LOCKSTEP_RUNTIME_GROUP_NEW_CLUSTER_H_
 #define LOCKSTEP_RUNTIME_GROUP_NEW_CLUSTER_H_
 
+#include <functional>
+#include <memory>
+
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "runtime/entropy.h"
@@ -22,6 +25,13 @@ namespace lockstep::runtime {
 // Makes the files of `options.former` those of the node `options.identity`, the only member of its cluster.
 // Errors: FailedPrecondition if there is nothing in them to go on with; what opening them refuses; those of the disk.
 absl::Status MakeNewCluster(Files& files, Entropy& entropy, const DataDirectoryOptions& options);
+
+// Creates the files of `options.identity`, the only member of its cluster, whose state is what `source` yields, as of
+// the entry `last`. `add_files` may add files that must appear together with them.
+// Errors: FailedPrecondition if the directory holds a node's files; those of `source` and of the disk.
+absl::Status MakeClusterFromSnapshot(Files& files, Entropy& entropy, const DataDirectoryOptions& options,
+                                     LogPosition last, std::unique_ptr<SnapshotSource> source,
+                                     const std::function<absl::Status(Files&)>& add_files);
 
 // Finishes what was decided when the process ended, and removes what was not. To be called before the files are opened.
 absl::Status FinishNewCluster(Files& files);

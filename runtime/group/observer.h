@@ -13,7 +13,7 @@
 
 namespace lockstep::runtime {
 
-// Receives the events of the driver (driver/host.h), of the connections (peers/peers.h) and the two below. A callback
+// Receives the events of the driver (driver/host.h), of the connections (peers/peers.h) and those below. A callback
 // must not call the node or the group: schedule such work with RunAfter.
 class NodeObserver : public DriverObserver, public PeersObserver {
  public:
@@ -21,6 +21,9 @@ class NodeObserver : public DriverObserver, public PeersObserver {
   virtual void OnFounding(const absl::Status& /*news*/) {}
   // This node has been removed from the cluster. It keeps running without a vote until its program stops it.
   virtual void OnRemoved(const absl::Status& /*why*/) {}
+  // A state comparison has found that `node`, which may be this one, differs from a majority of the voters. It is
+  // kNoNode if the states differ and no majority agrees.
+  virtual void OnDiverged(NodeId /*node*/, const absl::Status& /*why*/) {}
 };
 
 // A snapshot of a node's status.
@@ -40,12 +43,26 @@ struct NodeStatus {
   // operator can do, and `awaited` lists the missing founders.
   absl::Status founding;
   std::vector<NodeId> awaited;
-  absl::Status storage;        // It is an error while the disk fails or is full.
-  absl::Status stopped;        // It is an error once the node has stopped permanently.
-  size_t requests = 0;         // This many requests are open.
-  uint64_t request_bytes = 0;  // The open requests hold this many bytes.
-  bool is_new = false;         // It is true if this start created the data directory.
-  absl::Status removed;        // It is an error once the node has been removed from the cluster.
+  absl::Status storage;          // It is an error while the disk fails or is full.
+  absl::Status stopped;          // It is an error once the node has stopped permanently.
+  size_t requests = 0;           // This many requests are open.
+  uint64_t request_bytes = 0;    // The open requests hold this many bytes.
+  bool is_new = false;           // It is true if this start created the data directory.
+  absl::Status removed;          // It is an error once the node has been removed from the cluster.
+  absl::Status machine;          // It is an error while the state machine is stalled.
+  absl::Status diverged;         // It is an error if the last comparison did not confirm this node's state but another.
+  absl::Status ready;            // It is OK if this node is a working member that has caught up since its start.
+  uint32_t cluster_version = 0;  // This is the cluster version of the applied state (SessionMachine).
+  uint64_t state_checks_passed = 0;  // A majority has confirmed this node's state this many times since its start.
+  uint64_t leader_changes = 0;       // This node has learned of this many new leaders since its start.
+
+  // Returns the first reason why this node cannot serve requests well, or OK.
+  absl::Status health() const {
+    for (const absl::Status* const status : {&ready, &storage, &diverged}) {
+      if (!status->ok()) return *status;
+    }
+    return leader == kNoNode ? absl::UnavailableError("this node knows no leader") : absl::OkStatus();
+  }
 };
 
 }  // namespace lockstep::runtime

@@ -8,7 +8,8 @@
 // that belongs to it: whenever a process ends, the disk holds the state after one entry, and says which.
 //
 // Nobody copies such a state to make the log shorter: it is its own snapshot. Freeze is called only when another node
-// needs the state, and yields the same bytes as a machine in memory would, so that members may keep theirs differently.
+// needs the state, for a backup and for a state comparison. It yields the same bytes as a machine in memory would, so
+// that members may keep theirs differently.
 // What it yields is read in the background, while commands are applied, and maybe another state restored. Machines that
 // keep their states alike can give each other their files instead, which takes far less work.
 #ifndef LOCKSTEP_RUNTIME_MACHINE_DURABLE_MACHINE_H_
@@ -41,8 +42,8 @@ class DurableMachine {
   virtual ~DurableMachine() = default;
 
   // The node starts. Returns the position of the state on disk, {0, 0} if there is none; `notes` gets the rows kept
-  // with it, in the order of their keys. Called once, before all else. Errors: DataLoss saying what is damaged; those
-  // of the disk.
+  // with it, in the order of their keys. Called before all else, and once: only a start with GroupOptions::former may
+  // call it a second time. Errors: DataLoss saying what is damaged; those of the disk.
   virtual absl::StatusOr<LogPosition> Open(std::vector<Note>& notes) = 0;
 
   // What has been applied since the last Commit makes the state the one after `last`. Writes all of it, the position

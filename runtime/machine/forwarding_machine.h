@@ -40,6 +40,7 @@ class ForwardingMachine : public StateMachine {
   DataStore* data() override { return inner_.data(); }
   TimedCommands* timed() override { return inner_.timed(); }
   DurableMachine* durable() override { return inner_.durable(); }
+  SessionMachine* session_machine() override { return inner_.session_machine(); }
 
  protected:
   StateMachine& inner_;

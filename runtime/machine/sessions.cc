@@ -1,9 +1,9 @@
 #include "runtime/machine/sessions.h"
 
 #include <algorithm>
+#include <stdexcept>
 
 #include "absl/strings/str_cat.h"
-#include "core/check.h"
 #include "runtime/little_endian.h"
 
 namespace lockstep::runtime {
@@ -18,6 +18,23 @@ constexpr int64_t kTtlMillisMax = int64_t{1} << 40;
 // Of notes: the log's time; each session, with its number behind this.
 constexpr std::string_view kTimeKey = "sessions/time";
 constexpr std::string_view kSessionKey = "sessions/of/";
+constexpr std::string_view kVersionKey = "sessions/version";
+
+// The encoders put this mark above the time. It makes the field negative, so a release that does not know the mark
+// ignores the time. The leader overwrites the whole field.
+constexpr int kTimeBits = 44;
+constexpr int64_t kMillisMax = (int64_t{1} << kTimeBits) - 1;
+constexpr uint64_t kMark = 0xC5E55;
+
+// A version command is a head of this kind, this text and the version. The text keeps malformed commands in old logs
+// from being read as one.
+constexpr auto kVersionKind = static_cast<Kind>(5);
+constexpr std::string_view kVersionText = "cluster version";
+
+// A table of format 1 ends after its sessions. Format 2 appends this number and the cluster version, and is written
+// only once that version is above 0.
+constexpr uint64_t kTableFormat = 2;
+constexpr uint64_t kTableBytesMax = uint64_t{1} << 40;
 
 // Between the head and the inner machine's command, or all there is.
 size_t BodyBytes(Kind kind) { return kind == Kind::kCommand ? 24 : kind == Kind::kPlain ? 0 : 8; }
@@ -31,8 +48,20 @@ std::optional<Kind> KindOf(std::string_view command) {
 
 std::string Head(Kind kind, int64_t millis) {
   std::string bytes(1, static_cast<char>(kind));
-  AppendLittle(bytes, static_cast<uint64_t>(millis));
+  AppendLittle(bytes, kMark << kTimeBits | static_cast<uint64_t>(std::clamp<int64_t>(millis, 0, kMillisMax)));
   return bytes;
+}
+
+int64_t MillisOf(uint64_t field) {
+  return static_cast<int64_t>(field >> kTimeBits == kMark ? field & kMillisMax : field);
+}
+
+std::optional<uint32_t> VersionOf(std::string_view command) {
+  const bool is_version = command.size() == kHeadBytes + kVersionText.size() + 4 &&
+                          static_cast<Kind>(command[0]) == kVersionKind &&
+                          command.substr(kHeadBytes).starts_with(kVersionText);
+  if (!is_version) return std::nullopt;
+  return LoadLittle<uint32_t>(command.data() + kHeadBytes + kVersionText.size());
 }
 
 std::string Reply(Verdict verdict, std::string_view reply = "") {
@@ -109,6 +138,38 @@ std::string EncodeEndSession(int64_t millis, SessionId session) {
   return bytes;
 }
 
+std::string EncodeClusterVersion(uint32_t version) {
+  std::string bytes = Head(kVersionKind, 0).append(kVersionText);
+  AppendLittle(bytes, version);
+  return bytes;
+}
+
+bool IsSessionCommand(std::string_view bytes) { return KindOf(bytes).has_value(); }
+
+bool IsMarkedSessionCommand(std::string_view bytes) {
+  return IsSessionCommand(bytes) && LoadLittle<uint64_t>(bytes.data() + 1) >> kTimeBits == kMark;
+}
+
+SessionId SessionOfCommand(std::string_view bytes) {
+  const std::optional<Kind> kind = KindOf(bytes);
+  return kind == Kind::kCommand || kind == Kind::kEnd ? LoadLittle<uint64_t>(bytes.data() + kHeadBytes) : 0;
+}
+
+bool RegistersSession(std::string_view bytes) {
+  return KindOf(bytes) == Kind::kRegister && bytes.size() == kHeadBytes + BodyBytes(Kind::kRegister);
+}
+
+std::string EmptySessionTable() {
+  constexpr uint64_t kEmptyTableBytes = 16;  // The time and the number of sessions are both 0.
+  std::string bytes;
+  AppendLittle(bytes, kEmptyTableBytes);
+  return bytes.append(kEmptyTableBytes, '\0');
+}
+
+bool HasSessionNotes(std::span<const Note> notes) {
+  return std::ranges::any_of(notes, [](const Note& note) { return note.key == kTimeKey; });
+}
+
 absl::StatusOr<std::string> DecodeSessionReply(std::string_view reply) {
   const auto verdict = reply.empty() ? Verdict::kMalformed : static_cast<Verdict>(reply[0]);
   switch (verdict) {
@@ -163,11 +224,15 @@ void SessionMachine::ApplyOne(const Command& command, std::vector<std::string>& 
   std::string_view body = command.bytes;
   const std::optional<Kind> kind = KindOf(body);
   if (!kind.has_value()) {
+    if (const auto version = VersionOf(body); version.has_value()) return RaiseClusterVersion(*version, replies);
     replies.push_back(Reply(Verdict::kMalformed));
     return;
   }
   body.remove_prefix(1);
-  AdvanceTime(static_cast<int64_t>(TakeNumber(body)));
+  const int64_t millis = MillisOf(TakeNumber(body));
+  // The inner machine may read log_millis(), so the commands before this one are applied at their own time.
+  if (millis > log_millis_) Flush(replies);
+  AdvanceTime(millis);
   switch (*kind) {
     case Kind::kPlain:
       return Pass(command, body, {}, replies);
@@ -184,6 +249,23 @@ void SessionMachine::ApplyOne(const Command& command, std::vector<std::string>& 
       return;
     }
   }
+}
+
+absl::Status SessionMachine::CheckVersion(uint64_t version) const {
+  if (version <= supported_version_) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat("the cluster is at version ", version,
+                                                    ", but this program supports only versions up to ",
+                                                    supported_version_, ": upgrade it"));
+}
+
+void SessionMachine::RaiseClusterVersion(uint32_t version, std::vector<std::string>& replies) {
+  Flush(replies);
+  // Apply has no other way to stop the node.
+  if (const absl::Status status = CheckVersion(version); !status.ok()) {
+    throw std::runtime_error(std::string(status.message()));
+  }
+  cluster_version_ = std::max<uint32_t>(cluster_version_, version);
+  replies.push_back(Reply(Verdict::kDone));
 }
 
 std::string SessionMachine::Register(Index index, std::string_view body) {
@@ -230,14 +312,22 @@ void SessionMachine::Pass(const Command& command, std::string_view bytes, Pendin
   pending.reply = replies.size();
   replies.emplace_back();
   pending_.push_back(pending);
-  passing_.push_back({command.index, command.term, bytes});
+  passing_.push_back({command.index, command.term, bytes, log_millis_, cluster_version_});
 }
 
 void SessionMachine::Flush(std::vector<std::string>& replies) {
   if (passing_.empty()) return;
   std::vector<std::string> inner;
-  inner_.Apply(passing_, inner);
-  LOCKSTEP_CHECK(inner.size() == pending_.size());
+  try {
+    inner_.Apply(passing_, inner);
+    if (inner.size() != pending_.size()) {
+      throw std::logic_error(absl::StrCat("it added ", inner.size(), " replies for ", pending_.size(), " commands"));
+    }
+  } catch (...) {
+    // The caller finds the command that failed by the number of replies.
+    replies.resize(pending_[std::min(inner.size(), pending_.size() - 1)].reply);
+    throw;
+  }
   for (size_t i = 0; i < pending_.size(); ++i) {
     const Pending& pending = pending_[i];
     replies[pending.reply] = Reply(Verdict::kDone, inner[i]);
@@ -253,6 +343,13 @@ void SessionMachine::Flush(std::vector<std::string>& replies) {
 void SessionMachine::AdvanceTime(int64_t millis) {
   log_millis_ = std::max(log_millis_, millis);
   while (!by_end_.empty() && by_end_.begin()->first < log_millis_) End(by_end_.begin()->second);
+}
+
+void SessionMachine::Clear() {
+  sessions_.clear();
+  by_end_.clear();
+  changed_.clear();
+  log_millis_ = 0;
 }
 
 // Also when a reply of its own has been added: that is of a command that touched it.
@@ -315,6 +412,10 @@ std::string SessionMachine::EncodeTable() const {
   AppendLittle(table, static_cast<uint64_t>(log_millis_));
   AppendLittle(table, uint64_t{sessions_.size()});
   for (const auto& [id, session] : sessions_) EncodeSession(id, session, table);
+  if (cluster_version_ != 0) {
+    AppendLittle(table, kTableFormat);
+    AppendLittle(table, uint64_t{cluster_version_});
+  }
   return table;
 }
 
@@ -326,7 +427,9 @@ bool SessionMachine::DecodeTable(std::string_view in) {
   for (uint64_t count = TakeNumber(in); count > 0; --count) {
     if (!DecodeSession(in)) return false;
   }
-  return in.empty();
+  const bool has_version = in.size() == 16 && LoadLittle<uint64_t>(in.data()) == kTableFormat;
+  cluster_version_ = has_version ? LoadLittle<uint32_t>(in.data() + 8) : 0;
+  return has_version || in.empty();
 }
 
 std::unique_ptr<SnapshotSource> SessionMachine::Freeze() {
@@ -334,7 +437,8 @@ std::unique_ptr<SnapshotSource> SessionMachine::Freeze() {
   std::string prefix;
   AppendLittle(prefix, uint64_t{table.size()});
   prefix += table;
-  return std::make_unique<PrefixedSource>(std::move(prefix), inner_.Freeze());
+  std::unique_ptr<SnapshotSource> rest = inner_.Freeze();
+  return rest == nullptr ? nullptr : std::make_unique<PrefixedSource>(std::move(prefix), std::move(rest));
 }
 
 // Returns what has been read behind the table.
@@ -346,11 +450,14 @@ absl::StatusOr<std::string> SessionMachine::ReadTable(SnapshotSource& source) {
     if (!piece.ok()) return piece.status();
     if (piece->empty()) return absl::DataLossError("a snapshot that ends within its sessions");
     head += *piece;
-    if (table_bytes == UINT64_MAX && head.size() >= 8) table_bytes = LoadLittle<uint64_t>(head.data());
+    if (table_bytes != UINT64_MAX || head.size() < 8) continue;
+    table_bytes = LoadLittle<uint64_t>(head.data());
+    if (table_bytes > kTableBytesMax) return absl::DataLossError("the snapshot was not written by a SessionMachine");
   }
   if (!DecodeTable(std::string_view(head).substr(8, table_bytes))) {
     return absl::DataLossError("a snapshot whose sessions cannot be read");
   }
+  if (absl::Status status = CheckVersion(cluster_version_); !status.ok()) return status;
   head.erase(0, 8 + table_bytes);
   return head;
 }
@@ -367,6 +474,10 @@ absl::Status SessionMachine::Restore(SnapshotSource& source) {
 std::vector<Note> SessionMachine::ChangedNotes() const {
   std::vector<Note> notes(1, {std::string(kTimeKey), ""});
   AppendLittle(notes[0].value, static_cast<uint64_t>(log_millis_));
+  if (cluster_version_ != 0) {
+    notes.push_back({std::string(kVersionKey), ""});
+    AppendLittle(notes.back().value, uint64_t{cluster_version_});
+  }
   for (const SessionId id : changed_) {
     Note& note = notes.emplace_back();
     note.key = kSessionKey;
@@ -381,31 +492,36 @@ absl::StatusOr<LogPosition> SessionMachine::Open(std::vector<Note>& notes) {
   std::vector<Note> all;
   const auto last = inner_.durable()->Open(all);
   if (!last.ok()) return last;
+  if (last->index == 0 && all.empty()) return last;
   if (absl::Status status = TakeNotes(std::move(all), notes); !status.ok()) return status;
   return last;
 }
 
 absl::Status SessionMachine::TakeNotes(std::vector<Note> all, std::vector<Note>& others) {
+  if (!HasSessionNotes(all)) {
+    return absl::FailedPreconditionError(
+        "the state on disk was written without a SessionMachine, and has not been changed. To add sessions, start the "
+        "unwrapped machine, take a backup and restore that with the wrapped one");
+  }
+  Clear();
   for (Note& note : all) {
     std::string_view value = note.value;
     if (note.key == kTimeKey && value.size() == 8) {
       log_millis_ = static_cast<int64_t>(TakeNumber(value));
+    } else if (note.key == kVersionKey && value.size() == 8) {
+      cluster_version_ = static_cast<uint32_t>(TakeNumber(value));
     } else if (!note.key.starts_with(kSessionKey)) {
       others.push_back(std::move(note));
     } else if (!DecodeSession(value)) {
       return absl::DataLossError("the state on disk has a session that cannot be read");
     }
   }
-  return absl::OkStatus();
+  return CheckVersion(cluster_version_);
 }
 
 absl::Status SessionMachine::RestoreFiles(LogPosition last, const Checkpoint& files, std::vector<Note>& notes) {
   std::vector<Note> all;
   if (absl::Status status = inner_.durable()->RestoreFiles(last, files, all); !status.ok()) return status;
-  sessions_.clear();
-  by_end_.clear();
-  changed_.clear();
-  log_millis_ = 0;
   return TakeNotes(std::move(all), notes);
 }
 

@@ -9,6 +9,7 @@
 #ifndef LOCKSTEP_RUNTIME_MACHINE_SESSIONS_H_
 #define LOCKSTEP_RUNTIME_MACHINE_SESSIONS_H_
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -40,6 +41,22 @@ std::string EncodeRegisterSession(int64_t millis, int64_t ttl_millis);
 std::string EncodeSessionCommand(int64_t millis, SessionId session, uint64_t sequence, uint64_t first_open,
                                  std::string_view command);
 std::string EncodeEndSession(int64_t millis, SessionId session);
+// Raises the cluster version. Only the leader's node proposes this command (group/cluster_version.h).
+std::string EncodeClusterVersion(uint32_t version);
+
+// Returns true if `bytes` have the form of one of the first four commands. Other bytes may have it by chance.
+bool IsSessionCommand(std::string_view bytes);
+// Returns true if `bytes` come from one of the first four functions and have not been proposed yet. Those functions put
+// a 20-bit mark above the time, which tells their results from a program's own binary commands.
+bool IsMarkedSessionCommand(std::string_view bytes);
+// Returns the session that a command of EncodeSessionCommand or EncodeEndSession names, and otherwise 0.
+SessionId SessionOfCommand(std::string_view bytes);
+// Returns true if `bytes` are a command of EncodeRegisterSession.
+bool RegistersSession(std::string_view bytes);
+// Returns the bytes that turn a snapshot of a machine into one of a new SessionMachine around it, when put in front.
+std::string EmptySessionTable();
+// Returns true if these notes of a state on disk were written by a SessionMachine.
+bool HasSessionNotes(std::span<const Note> notes);
 
 // The reply inside a reply of SessionMachine; of EncodeRegisterSession the new session's id as text.
 // Errors: NotFound if the session has ended (whether the command had taken effect before is not known); AlreadyExists
@@ -71,7 +88,11 @@ inline constexpr size_t kOpenCommandsMax = 1024;
 
 class SessionMachine final : public ForwardingMachine, private TimedCommands, private DurableMachine {
  public:
-  explicit SessionMachine(StateMachine& inner) : ForwardingMachine(inner) {}
+  // `supported_version` is the newest version of `inner`'s commands and state that this program knows. Raise it in
+  // each release that adds or changes a command, and let `inner` behave as before until Command::cluster_version has
+  // reached it. A node stops, or refuses to start, if its cluster's version is higher.
+  explicit SessionMachine(StateMachine& inner, uint16_t supported_version = 0)
+      : ForwardingMachine(inner), supported_version_(supported_version) {}
 
   void Apply(std::span<const Command> commands, std::vector<std::string>& replies) override;
   // Applies all of the commands: a session's reply is recorded together with its command.
@@ -84,9 +105,14 @@ class SessionMachine final : public ForwardingMachine, private TimedCommands, pr
   absl::Status Restore(SnapshotSource& source) override;
   TimedCommands* timed() override { return this; }
   DurableMachine* durable() override { return inner_.durable() != nullptr ? this : nullptr; }
+  SessionMachine* session_machine() override { return this; }
 
   size_t session_count() const { return sessions_.size(); }
+  // Within the inner machine's Apply, this is the Command::log_millis of all commands of that call.
   int64_t log_millis() const override { return log_millis_; }
+  // These two may be called from any thread.
+  uint32_t supported_version() const { return supported_version_; }
+  uint32_t cluster_version() const { return cluster_version_; }
 
  private:
   struct Session {
@@ -121,6 +147,9 @@ class SessionMachine final : public ForwardingMachine, private TimedCommands, pr
   void Pass(const Command& command, std::string_view bytes, Pending pending, std::vector<std::string>& replies);
   void Flush(std::vector<std::string>& replies);
   void AdvanceTime(int64_t millis);
+  void RaiseClusterVersion(uint32_t version, std::vector<std::string>& replies);
+  absl::Status CheckVersion(uint64_t version) const;
+  void Clear();
   void Change(SessionId id);
   void Touch(SessionId id, Session& session);
   void End(SessionId id);
@@ -130,6 +159,8 @@ class SessionMachine final : public ForwardingMachine, private TimedCommands, pr
   bool DecodeTable(std::string_view bytes);
   absl::StatusOr<std::string> ReadTable(SnapshotSource& source);
 
+  const uint32_t supported_version_;
+  std::atomic<uint32_t> cluster_version_ = 0;
   int64_t log_millis_ = 0;
   std::map<SessionId, Session> sessions_;
   std::set<std::pair<int64_t, SessionId>> by_end_;  // When each session ends if nothing comes.

@@ -3,9 +3,13 @@
 // Deterministic: the same commands in the same order give the same state and the same replies on every node, whatever
 // the machine, the time or the process. None of these calls comes while another is under way, and a machine needs no
 // lock. They come on the host's thread, or on one of the machine's own (DriverOptions::machine_thread).
+//
+// An exception from Lookup becomes an error reply. An exception from a call that changes or saves the state stops the
+// node (DriverObserver::OnStopped).
 #ifndef LOCKSTEP_RUNTIME_MACHINE_STATE_MACHINE_H_
 #define LOCKSTEP_RUNTIME_MACHINE_STATE_MACHINE_H_
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <span>
@@ -25,6 +29,10 @@ struct Command {
   Index index = 0;
   Term term = 0;
   std::string_view bytes;
+  // A SessionMachine sets these two for the machine that it wraps; without one they are 0. Both come from the log, so
+  // they are the same on every replica and in every replay.
+  int64_t log_millis = 0;        // This clock never goes back, and advances only while there is a leader.
+  uint32_t cluster_version = 0;  // Every member supports this version of the state machine.
 };
 
 // Of a state machine whose commands say when they were proposed, so that the log tells time (sessions.h, for one).
@@ -38,6 +46,7 @@ class TimedCommands {
 };
 
 class DurableMachine;
+class SessionMachine;
 
 class StateMachine {
  public:
@@ -92,6 +101,9 @@ class StateMachine {
   // Not null: its state is on disk, and a start goes on from there (durable_machine.h). The same for as long as the
   // machine lives.
   virtual DurableMachine* durable() { return nullptr; }
+
+  // Returns the SessionMachine that receives this machine's commands unchanged, or null. Only wrappers override it.
+  virtual SessionMachine* session_machine() { return nullptr; }
 };
 
 }  // namespace lockstep::runtime

@@ -1,9 +1,13 @@
 #include "runtime/node/node.h"
 
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/group/backup.h"
 #include "runtime/group/recorded_observer.h"
+#include "runtime/node/node_metrics.h"
 #include "runtime/posix/socket_address.h"
 #include "runtime/posix/unix_socket.h"
 
@@ -29,6 +33,9 @@ absl::Status CheckAddresses(const NodeOptions& options) {
   if (status.ok() && !options.announced_address.empty()) {
     status = CheckAddress("announced_address", options.announced_address, true);
   }
+  if (status.ok() && !options.metrics_address.empty()) {
+    status = CheckAddress("metrics_address", options.metrics_address, false);
+  }
   for (const auto& [node, address] : options.addresses) {
     const bool is_used = node != options.id && !address.empty();
     if (status.ok() && is_used) status = CheckAddress("addresses", address, true);
@@ -48,21 +55,26 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Start(EventLoop& loop, const NodeOpt
                                                   NodeObserver* observer) {
   if (absl::Status status = ValidateNodeOptions(options); !status.ok()) return status;
   std::unique_ptr<Node> node(new Node(loop, options, observer));
-  absl::Status status = node->OpenFiles();
+  absl::Status status = node->OpenFiles(machine);
   if (status.ok()) node->OpenRecording();
   if (status.ok()) status = node->StartGroup(machine);
+  if (status.ok()) status = node->ServeMetrics();
   if (!status.ok()) return status;
   return node;
 }
 
 Node::Node(EventLoop& loop, const NodeOptions& options, NodeObserver* observer)
-    : loop_(loop), options_(options), observer_(observer), entropy_(loop.calls()) {}
+    : loop_(loop),
+      options_(options),
+      logger_(options.log == nullptr ? nullptr : std::make_unique<EventLogger>(options.id, options.log, observer)),
+      observer_(logger_ != nullptr ? logger_.get() : observer),
+      entropy_(loop.calls()) {}
 
 Node::~Node() {
   if (group_ != nullptr) group_->Flush();
 }
 
-absl::Status Node::OpenFiles() {
+absl::Status Node::OpenFiles(StateMachine& machine) {
   if (!loop_.status().ok()) return loop_.status();
   auto files = PosixFiles::Make(loop_, options_.directory, SyncMethod::kBest);
   if (!files.ok()) return files.status();
@@ -70,7 +82,7 @@ absl::Status Node::OpenFiles() {
   auto lock = LockFolder(options_.directory, loop_.calls());
   if (!lock.ok()) return lock.status();
   lock_ = *std::move(lock);
-  auto group = Group::Open({loop_, loop_, entropy_, *files_}, options_);
+  auto group = Group::Open({loop_, loop_, entropy_, *files_, &machine}, options_);
   if (!group.ok()) return group.status();
   group_ = *std::move(group);
   return absl::OkStatus();
@@ -110,6 +122,62 @@ absl::Status Node::StartGroup(StateMachine& machine) {
     aside_ = *std::move(aside);
   }
   return group_->Start({.network = network, .machine = machine, .observer = observer_, .machine_files = aside_.get()});
+}
+
+absl::Status Node::ServeMetrics() {
+  if (options_.metrics_address.empty()) return absl::OkStatus();
+  metrics_network_ = std::make_unique<TcpNetwork>(loop_, nullptr, TcpOptions{.reserved_files = 150});
+  metrics_port_ = std::make_unique<MetricsPort>(loop_, *metrics_network_, *group_);
+  return metrics_port_->Listen(options_.metrics_address);
+}
+
+std::string Node::Metrics() const { return MetricsOf(*group_); }
+
+std::string Node::metrics_address() const { return metrics_port_ == nullptr ? "" : metrics_port_->address(); }
+
+void Node::Backup(const std::string& directory, ReadLevel level, AnswerDone done) {
+  absl::Status status;
+  std::error_code error;
+  if (is_backing_up_) {
+    status = absl::UnavailableError("this node is writing a backup already");
+  } else if (directory.empty()) {
+    status = absl::InvalidArgumentError("the backup's directory has no name");
+  } else if (std::filesystem::exists(directory, error) && !std::filesystem::is_empty(directory, error)) {
+    status = absl::AlreadyExistsError(absl::StrCat(directory, " is not an empty directory: choose a new one"));
+  }
+  auto files = status.ok() ? PosixFiles::Make(loop_, directory, SyncMethod::kThread) : status;
+  if (!files.ok()) {
+    loop_.RunAfter(0, [why = files.status(), done = std::move(done)] { done({.status = why}); });
+    return;
+  }
+  backup_files_ = *std::move(files);
+  is_backing_up_ = true;
+  group_->Backup(*backup_files_, level,
+                 [this, alive = lifetime_.alive(), done = std::move(done)](const Answer& answer) {
+                   // If the node has stopped, its background may still write to the files.
+                   if (*alive) is_backing_up_ = answer.reason == effect::Reason::kHalted;
+                   done(answer);
+                 });
+}
+
+absl::Status RestoreBackup(const std::string& backup, const NodeOptions& options, StateMachine& machine) {
+  if (absl::Status status = ValidateNodeOptions(options); !status.ok()) return status;
+  std::error_code error;
+  if (!std::filesystem::is_regular_file(std::filesystem::path(backup) / "backup", error)) {
+    return absl::NotFoundError(absl::StrCat(backup, " has no file 'backup': name a directory that Backup has written"));
+  }
+  EventLoop loop;
+  if (!loop.status().ok()) return loop.status();
+  const auto source = PosixFiles::Make(loop, backup, SyncMethod::kThread);
+  if (!source.ok()) return source.status();
+  const auto lock = LockFolder(options.directory, loop.calls());
+  if (!lock.ok()) return lock.status();
+  const auto target = PosixFiles::Make(loop, options.directory, SyncMethod::kThread);
+  if (!target.ok()) return target.status();
+  PosixEntropy entropy(loop.calls());
+  const absl::Status status = RestoreBackup(**source, **target, entropy, options, MachineKindOf(machine));
+  if (status.ok()) return status;
+  return {status.code(), absl::StrCat("restoring ", backup, " to ", options.directory, ": ", status.message())};
 }
 
 void Node::AddMember(NodeId node, const std::string& address, AnswerDone done) {

@@ -34,6 +34,7 @@
 #include "runtime/group/data_directory.h"
 #include "runtime/group/group.h"
 #include "runtime/group/members.h"
+#include "runtime/lifetime.h"
 #include "runtime/node/node_options.h"
 #include "runtime/peers/peers.h"
 #include "runtime/posix/event_loop.h"
@@ -43,6 +44,7 @@
 
 namespace lockstep::runtime {
 
+class MetricsPort;
 class Recorder;
 
 class Node final : public Consensus {
@@ -72,6 +74,8 @@ class Node final : public Consensus {
   absl::StatusOr<RequestId> TransferLeadership(NodeId target, AnswerDone done) override {
     return group_->TransferLeadership(target, std::move(done));
   }
+  // Succeeds once this node's state includes everything that was committed before the call.
+  absl::StatusOr<RequestId> AwaitCurrentState(AnswerDone done) { return group_->AwaitCurrentState(std::move(done)); }
   // Transfers leadership to the voter that has most of the log; done at once where this node does not lead.
   void HandOver(AnswerDone done) { group_->HandOver(std::move(done)); }
   void Cancel(RequestId id) { group_->Cancel(id); }
@@ -81,6 +85,12 @@ class Node final : public Consensus {
   // keeps a node that can be elected and serve reads. It should call RetryLogAllocation about once a second.
   absl::Status log_space() const { return group_->log_space(); }
   void RetryLogAllocation() { group_->RetryLogAllocation(); }
+
+  // ---- Backups and state comparisons: see Group.
+
+  // Creates `directory`, which must be missing or empty, and writes a backup into it. One backup runs at a time.
+  void Backup(const std::string& directory, ReadLevel level, AnswerDone done);
+  void CompareStates(AnswerDone done) { group_->CompareStates(std::move(done)); }
 
   // ---- Clients of other processes (client/client.h).
 
@@ -99,7 +109,7 @@ class Node final : public Consensus {
   void AddMember(NodeId node, const std::string& address, AnswerDone done);
   // Gives a learner its vote. Answers: Unavailable until it has caught up.
   void Promote(NodeId node, AnswerDone done) { group_->Promote(node, std::move(done)); }
-  // The node hears of it (OnRemoved), now or when it is back.
+  // The node hears of it (OnRemoved), now or when it is back. Answers: Unavailable if it would cost the quorum.
   void Remove(NodeId node, AnswerDone done) { group_->Remove(node, std::move(done)); }
 
   // ---- The other members.
@@ -123,6 +133,10 @@ class Node final : public Consensus {
   // ---- How it is.
 
   NodeStatus status() const { return group_->status(); }
+  // Returns the node's metrics in Prometheus's text format.
+  std::string Metrics() const;
+  // Returns the address at which NodeOptions::metrics_address is served, or an empty string.
+  std::string metrics_address() const;
   // All that the core knows; `leading.peers` is a leader's view of the others. Changes with every turn.
   const State& state() const override { return group_->state(); }
   const NodeOptions& options() const { return options_; }
@@ -138,17 +152,21 @@ class Node final : public Consensus {
 
  private:
   Node(EventLoop& loop, const NodeOptions& options, NodeObserver* observer);
-  absl::Status OpenFiles();
+  absl::Status OpenFiles(StateMachine& machine);
   void OpenRecording();
   absl::StatusOr<std::shared_ptr<TlsContext>> LoadCertificates(const TlsPolicy& policy) const;
   absl::Status StartGroup(StateMachine& machine);
+  absl::Status ServeMetrics();
 
   EventLoop& loop_;
   const NodeOptions options_;
-  NodeObserver* observer_;  // The program's, or `recorded_`, which tells it.
+  std::unique_ptr<NodeObserver> logger_;
+  NodeObserver* observer_;  // This is the first of `recorded_`, `logger_` and the program's. Each tells the next.
   // In the order in which each is built on those before it.
   PosixEntropy entropy_;
   std::unique_ptr<Descriptor> lock_;
+  std::unique_ptr<PosixFiles> backup_files_;  // The background of `files_` writes to it.
+  bool is_backing_up_ = false;
   std::unique_ptr<PosixFiles> files_;
   std::unique_ptr<PosixFiles> aside_;  // For a state machine that has a thread of its own, or reads files.
   std::unique_ptr<PosixFiles> recording_files_;
@@ -158,7 +176,16 @@ class Node final : public Consensus {
   std::unique_ptr<Network> shared_network_;  // Over the other, if the options ask for it.
   std::unique_ptr<TcpNetwork> client_network_;
   std::unique_ptr<Group> group_;
+  std::unique_ptr<TcpNetwork> metrics_network_;
+  std::unique_ptr<MetricsPort> metrics_port_;
+  Lifetime lifetime_;
 };
+
+// Creates `options.directory` as the data directory of a new cluster whose only member is `options.id` and whose state
+// is that of the backup in the directory `backup`. Start the node afterwards, and add the other members to it.
+// `machine` is not changed; if it is a SessionMachine and the backup is of the unwrapped machine, sessions are added.
+// Errors: see group/backup.h.
+absl::Status RestoreBackup(const std::string& backup, const NodeOptions& options, StateMachine& machine);
 
 }  // namespace lockstep::runtime
 

@@ -6,17 +6,23 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "absl/status/status.h"
 #include "runtime/group/group_options.h"
 #include "runtime/network.h"
+#include "runtime/node/event_logger.h"
 #include "runtime/posix/tls.h"
 
 namespace lockstep::runtime {
 
 // GroupOptions has the identity, the addresses, the timeouts and the limits. This adds what needs the operating system.
 struct NodeOptions : GroupOptions {
-  NodeOptions() = default;
+  NodeOptions() {
+    derives_lease = true;
+    // A failover then takes less than 0.6 s. Raise it if a round trip between members exceeds a few milliseconds.
+    driver.election_spread_percent = 15;
+  }
 
   // Certificates for the connections between nodes (the name in this node's: CertificateName(id)); none: in the clear.
   std::optional<TlsFiles> tls;
@@ -26,6 +32,11 @@ struct NodeOptions : GroupOptions {
   // Of the recording in `directory`/recording, from which `lockstep replay` tells what happened; 0: none. It holds
   // sizes, terms and indexes, and no command.
   uint64_t recording_bytes = 256 << 20;
+  // This receives one line for each event that concerns an operator, whether or not there is an observer. If it is
+  // null, nothing is logged.
+  LogFunction log;
+  // If it is not empty, the node serves /metrics (Prometheus) and /health over plain HTTP at this "host:port".
+  std::string metrics_address;
 };
 
 // Errors: InvalidArgument naming the field that no node can run with.

@@ -1,14 +1,18 @@
 // NodeThread: a node on its own thread, for programs that call it from other threads.
 //
 // Any thread may make any call, with one exception: calls that wait must not come from the node's own thread, on which
-// answers and notifications run, nor from the state machine. Requests that the node has not taken up yet count against
-// the same limits as open ones.
+// answers run, nor from the state machine. Requests that the node has not taken up yet count against the same limits as
+// open ones.
+//
+// If the state machine has its own thread (`driver.machine_thread`), the observer has one too (observer_thread.h), and
+// its handlers may be slow and may call this object. Otherwise they run on the node's thread.
 #ifndef LOCKSTEP_RUNTIME_NODE_NODE_THREAD_H_
 #define LOCKSTEP_RUNTIME_NODE_NODE_THREAD_H_
 
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <future>
 #include <memory>
 #include <string>
 #include <thread>
@@ -17,6 +21,8 @@
 #include "runtime/node/node.h"
 
 namespace lockstep::runtime {
+
+class ObserverThread;
 
 class NodeThread final {
  public:
@@ -34,6 +40,12 @@ class NodeThread final {
 
   absl::Status Propose(SharedBytes command, AnswerDone done);
   absl::Status Read(std::string query, ReadLevel level, AnswerDone done);
+  // After `timeout_micros`, these withdraw the request and answer that it may have happened.
+  absl::Status Propose(SharedBytes command, AnswerDone done, int64_t timeout_micros);
+  absl::Status Read(std::string query, ReadLevel level, AnswerDone done, int64_t timeout_micros);
+  // These do the same with a future, which also carries a refusal.
+  std::future<::lockstep::Answer> ProposeAsync(std::string command, int64_t timeout_micros);
+  std::future<::lockstep::Answer> ReadAsync(std::string query, ReadLevel level, int64_t timeout_micros);
 
   // ---- Waiting, for `timeout_micros` at most; then the request is withdrawn and may have happened.
 
@@ -45,11 +57,19 @@ class NodeThread final {
   Answer AddMember(NodeId node, const std::string& address, int64_t timeout_micros);
   Answer Promote(NodeId node, int64_t timeout_micros);
   Answer Remove(NodeId node, int64_t timeout_micros);
+  // See Node::Backup. A backup that times out goes on.
+  Answer Backup(const std::string& directory, ReadLevel level, int64_t timeout_micros);
+  Answer CompareStates(int64_t timeout_micros);
+  // Waits until this node is a member, has a leader, and has applied everything committed before the call.
+  // Errors: DeadlineExceeded with the last obstacle; the node's error if it has stopped.
+  absl::Status WaitUntilReady(int64_t timeout_micros);
 
   // Serves clients of other processes: see Node::ServeClients.
   absl::Status ServeClients(const std::string& address, const std::string& announced = "");
 
   NodeStatus status();
+  // Returns the node's metrics in Prometheus's text format.
+  std::string Metrics();
   // Runs `work` on the node's thread and waits for its end: for everything else.
   void Run(const std::function<void(Node&)>& work);
 
@@ -57,8 +77,10 @@ class NodeThread final {
   // Asks the node, on its thread, for something whose answer goes to `done`.
   using Ask = std::function<absl::StatusOr<RequestId>(Node&, AnswerDone)>;
 
-  explicit NodeThread(const RequestLimits& limits) : limits_(limits) {}
+  explicit NodeThread(const RequestLimits& limits);
   absl::Status Post(uint64_t bytes, Ask ask, AnswerDone done);
+  // Returns an Ask that withdraws its request after `timeout_micros`.
+  Ask WithTimeout(Ask ask, int64_t timeout_micros);
   Answer Await(uint64_t bytes, const Ask& ask, int64_t timeout_micros);
   // For what ends by itself, and cannot be withdrawn.
   Answer AwaitEnd(const std::function<void(Node&, AnswerDone)>& ask, int64_t timeout_micros);
@@ -68,7 +90,8 @@ class NodeThread final {
   std::atomic<size_t> posted_{0};  // Handed over, and not taken up yet:
   std::atomic<uint64_t> posted_bytes_{0};
   EventLoop loop_;
-  std::unique_ptr<Node> node_;
+  std::unique_ptr<ObserverThread> observer_thread_;
+  std::unique_ptr<Node> node_;  // It is null while the destructor waits for the observer.
   std::thread thread_;
 };
 

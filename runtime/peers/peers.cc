@@ -225,9 +225,10 @@ void Peers::RequireApplicationVersion(uint32_t minimum) {
 
 absl::Status Peers::CheckApplicationVersion(NodeId peer, uint32_t version) const {
   if (version >= application_version_min_) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat("node ", ToString(peer), " supports cluster version ", version,
-                                                    ", but the cluster is at version ", application_version_min_,
-                                                    ": upgrade that node"));
+  const uint32_t base = application_version_min_ > kMachineVersionBase ? kMachineVersionBase : 0;
+  return absl::FailedPreconditionError(absl::StrCat("node ", ToString(peer), " supports cluster version ",
+                                                    std::max(version, base) - base, ", but the cluster is at version ",
+                                                    application_version_min_ - base, ": upgrade that node"));
 }
 
 void Peers::Send(Envelope envelope) {

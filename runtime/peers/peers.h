@@ -53,6 +53,10 @@ struct PeersOptions {
   uint32_t application_version = 0;    // Peers are told this version in each hello (codec/hello.h).
 };
 
+// A program's own state machine states version N as this number plus N, so that it can count from 1 although released
+// peers count as application versions 1 and 2.
+inline constexpr uint32_t kMachineVersionBase = 1 << 16;
+
 // The name that a node's certificate must have, where connections are authenticated: "lockstep-node-3".
 std::string CertificateName(NodeId node);
 

@@ -20,9 +20,12 @@ enum class Topic : uint8_t {
   kWitness = 2,
   kClientAddresses = 3,
   kMembers = 4,
+  kStateComparison = 5,
+  kMachineKind = 6,
 };
-inline constexpr std::array kTopics = {Topic::kApplication, Topic::kBootstrap, Topic::kWitness, Topic::kClientAddresses,
-                                       Topic::kMembers};
+inline constexpr std::array kTopics = {Topic::kApplication,     Topic::kBootstrap, Topic::kWitness,
+                                       Topic::kClientAddresses, Topic::kMembers,   Topic::kStateComparison,
+                                       Topic::kMachineKind};
 
 // Returns the key in the frame header. The keys are those of released nodes and must not change.
 constexpr uint64_t NoteKey(uint64_t group, Topic topic) {
@@ -37,6 +40,10 @@ constexpr uint64_t NoteKey(uint64_t group, Topic topic) {
       return ~group ^ (uint64_t{1} << 61);
     case Topic::kMembers:
       return ~group ^ (uint64_t{1} << 60);
+    case Topic::kStateComparison:
+      return ~group ^ (uint64_t{1} << 59);
+    case Topic::kMachineKind:
+      return ~group ^ (uint64_t{1} << 58);
   }
   return group;
 }

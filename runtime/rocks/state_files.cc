@@ -68,6 +68,8 @@ absl::StatusOr<std::unique_ptr<StateFiles>> StateFiles::Open(const StateFilesOpt
   std::unique_ptr<StateFiles> files(new StateFiles(options, families, found.number));
   files->is_new_ = !found.exists;
   files->has_leftovers_ = true;
+  if (status.ok() && !found.exists)
+    status = StatusIn(options.folder, MakeParentFolders(environment.env(), options.folder));
   if (status.ok()) status = files->OpenFiles(found.exists);
   if (status.ok()) status = files->OpenStates();
   if (status.ok()) return files;

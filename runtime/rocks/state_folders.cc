@@ -142,6 +142,21 @@ rocksdb::Status FindDatabase(rocksdb::Env& env, const std::string& root, FoundDa
   return rocksdb::Status::OK();
 }
 
+rocksdb::Status MakeParentFolders(rocksdb::Env& env, const std::string& folder) {
+  const size_t name_end = folder.find_last_not_of('/');
+  std::string above = folder.starts_with('/') ? "/" : ".";
+  for (size_t end = folder.find('/', 1); end < name_end; end = folder.find('/', end + 1)) {
+    const std::string parent = folder.substr(0, end);
+    if (env.FileExists(parent).IsNotFound()) {
+      rocksdb::Status status = env.CreateDirIfMissing(parent);
+      if (status.ok()) status = SyncFolder(env, above);
+      if (!status.ok()) return status;
+    }
+    above = parent;
+  }
+  return rocksdb::Status::OK();
+}
+
 rocksdb::Status RemoveLeftovers(rocksdb::Env& env, const std::string& root, uint64_t number) {
   std::vector<std::string> names;
   rocksdb::Status status = List(env, root, names);

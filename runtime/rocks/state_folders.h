@@ -32,6 +32,8 @@ struct FoundDatabase {
 };
 // Finds the newest database below `root`, and changes nothing. Returns Corruption if a database has lost its CURRENT.
 rocksdb::Status FindDatabase(rocksdb::Env& env, const std::string& root, FoundDatabase& found);
+// Creates the missing directories above `folder`, durably.
+rocksdb::Status MakeParentFolders(rocksdb::Env& env, const std::string& folder);
 // Removes every database but that of `number`, and the copies and unfinished files of that one.
 rocksdb::Status RemoveLeftovers(rocksdb::Env& env, const std::string& root, uint64_t number);
 // Makes the folder, CURRENT and MANIFEST of a database durable as they are. This needs no free space.

@@ -1,4 +1,4 @@
-#include "server/telemetry/metrics.h"
+#include "runtime/prometheus_text.h"
 
 #include "absl/strings/str_cat.h"
 
@@ -9,12 +9,12 @@ absl::string_view View(std::string_view text) { return {text.data(), text.size()
 
 }  // namespace
 
-void MetricsText::Begin(std::string_view name, std::string_view help, std::string_view type) {
+void PrometheusText::Begin(std::string_view name, std::string_view help, std::string_view type) {
   name_ = name;
   absl::StrAppend(&text_, "# HELP ", name_, " ", View(help), "\n# TYPE ", name_, " ", View(type), "\n");
 }
 
-void MetricsText::Line(std::string_view suffix, double value, const Labels& labels) {
+void PrometheusText::Line(std::string_view suffix, double value, const Labels& labels) {
   absl::StrAppend(&text_, name_, View(suffix));
   const char* before = "{";
   for (const auto& [label, text] : labels) {
@@ -30,7 +30,7 @@ void MetricsText::Line(std::string_view suffix, double value, const Labels& labe
   }
 }
 
-void MetricsText::Value(const Durations& durations, const Labels& labels) {
+void PrometheusText::Value(const Durations& durations, const Labels& labels) {
   uint64_t sum = 0;
   Labels with_bound = labels;
   with_bound.emplace_back("le", "");

@@ -1,0 +1,35 @@
+// The types that a program uses with both a node and a client: Answer, Outcome and ReadLevel.
+#ifndef LOCKSTEP_RUNTIME_DRIVER_ANSWER_H_
+#define LOCKSTEP_RUNTIME_DRIVER_ANSWER_H_
+
+#include <cstdint>
+#include <string>
+
+#include "absl/status/status.h"
+
+namespace lockstep {
+
+enum class Outcome : uint8_t {
+  kDone,             // The request took effect exactly once.
+  kRefused,          // The request has not taken effect and never will.
+  kMayHaveHappened,  // The request takes effect at most once, but the caller could not find out whether it did.
+};
+
+// This is the result of a request.
+struct Answer {
+  Outcome outcome = Outcome::kRefused;
+  absl::Status why;   // It is OK if the request is done.
+  std::string reply;  // This is the state machine's reply if the request is done.
+
+  bool done() const { return outcome == Outcome::kDone; }
+};
+
+enum class ReadLevel : uint8_t {
+  kLinearizable,  // A quorum confirms the leader after the read began.
+  kLease,         // The leader's lease replaces that round if it has one. This relies on bounded clock drift.
+  kStale,         // A member answers from its own state, which may be behind.
+};
+
+}  // namespace lockstep
+
+#endif  // LOCKSTEP_RUNTIME_DRIVER_ANSWER_H_

@@ -1,0 +1,44 @@
+// ApplyBacklog measures the committed entries that wait for the state machine.
+//
+// Entries that the log held at the start do not count, so a cluster can commit while its members replay their logs.
+#ifndef LOCKSTEP_RUNTIME_DRIVER_APPLY_BACKLOG_H_
+#define LOCKSTEP_RUNTIME_DRIVER_APPLY_BACKLOG_H_
+
+#include <algorithm>
+#include <cstdint>
+
+#include "core/state.h"
+
+namespace lockstep::runtime {
+
+class ApplyBacklog {
+ public:
+  ApplyBacklog(uint64_t entries_max, uint64_t bytes_max) : entries_max_(entries_max), bytes_max_(bytes_max) {}
+
+  // Empties the backlog. Only entries after `index` count from now on.
+  void Reset(Index index) {
+    before_ = last_ = index;
+    bytes_ = 0;
+  }
+
+  // The driver calls this after each step.
+  void Update(const State& state) {
+    if (before_ < state.log.base_index()) Reset(state.log.base_index());
+    while (last_ < state.commit_index) bytes_ += state.log.At(++last_).bytes;
+    while (before_ < std::min(last_, state.applied_index)) bytes_ -= state.log.At(++before_).bytes;
+  }
+
+  bool is_full() const { return last_ - before_ >= entries_max_ || bytes_ >= bytes_max_; }
+
+ private:
+  const uint64_t entries_max_;
+  const uint64_t bytes_max_;
+  // The backlog is the entries after `before_`, up to and including `last_`.
+  Index before_ = 0;
+  Index last_ = 0;
+  uint64_t bytes_ = 0;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_DRIVER_APPLY_BACKLOG_H_

@@ -1,0 +1,80 @@
+// Leadership transfers, both those that callers request and those by which an unfit leader gives up its role.
+#include <algorithm>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "runtime/driver/driver.h"
+
+namespace lockstep::runtime {
+
+absl::StatusOr<RequestId> Driver::TransferLeadership(NodeId target, AnswerDone done) {
+  const auto id = Ask({RequestKind::kOther, 0, "", std::move(done)});
+  if (!id.ok()) return id;
+  const bool is_valid = state_.role == Role::kLeader && target != options_.id && state_.configuration().IsVoter(target);
+  if (!is_valid || peer_activity_.IsResponsive(target)) {
+    Enqueue(input::TransferLeadership{*id, target});
+    return id;
+  }
+  held_transfers_.push_back({*id, target});
+  host_.scheduler.RunAfter(options_.election_timeout_micros,
+                           lifetime_.Guard([this, id = *id] { ExpireHeldTransfer(id); }));
+  return id;
+}
+
+void Driver::OnPeerResponded(NodeId peer) {
+  if (!state_.configuration().IsMember(peer)) return;
+  peer_activity_.OnResponse(peer);
+  std::erase_if(held_transfers_, [this, peer](const HeldTransfer& held) {
+    if (held.target != peer) return false;
+    if (requests_.Find(held.id) != nullptr) Enqueue(input::TransferLeadership{held.id, peer});
+    return true;
+  });
+}
+
+void Driver::ExpireHeldTransfer(RequestId id) {
+  const auto held = std::ranges::find(held_transfers_, id, &HeldTransfer::id);
+  if (held == held_transfers_.end()) return;
+  const absl::Status why = absl::DeadlineExceededError(
+      absl::StrCat("node ", ToString(held->target), " does not respond, so leadership was not transferred to it"));
+  held_transfers_.erase(held);
+  Finish(id, {.status = why, .reason = effect::Reason::kTimedOut, .leader = state_.leader});
+}
+
+void Driver::OnStallChanged() {
+  if (!stopped_.ok()) return;
+  machine_status_ = absl::OkStatus();
+  if (stalls_.is_stalled()) {
+    machine_status_ = absl::UnavailableError(
+        absl::StrCat("the state machine is stalled: a call after index ", applier_.applied(), " has not returned for ",
+                     options_.apply_timeout_micros / 1000, " ms (`apply_timeout_micros`)"));
+  }
+  if (observer_ != nullptr) observer_->OnMachineStalled(machine_status_);
+  if (!stalls_.is_stalled()) return;
+  HandOverIfUnfit();
+  // Another member can answer the stale reads. A callback may add lookups, so the ids are collected first.
+  std::vector<RequestId> stale;
+  for (const std::vector<Lookup>* const lookups : {&asking_, &lookups_}) {
+    for (const Lookup& lookup : *lookups) {
+      if (lookup.is_stale) stale.push_back(lookup.id);
+    }
+  }
+  for (const RequestId id : stale) Finish(id, {.status = machine_status_, .leader = state_.leader});
+}
+
+// A leader is unfit if its state machine is stalled, or if a failed transfer has cost it the lease for the rest of its
+// term, so that OnLeading would never come again.
+void Driver::HandOverIfUnfit() {
+  if (state_.role != Role::kLeader || state_.transfer.has_value()) return;
+  const bool has_lost_lease = state_.options.lease_micros > 0 && state_.leading.lease_revoked;
+  if (!stalls_.is_stalled() && !has_lost_lease) return;
+  const int64_t now = ReadClock().micros;
+  const NodeId successor = peer_activity_.FindSuccessor(state_, avoided_successor_);
+  if (successor == kNoNode || now < next_handover_micros_) return;
+  // The same command may have stalled every member. They then pass the role around only slowly.
+  constexpr int64_t kElectionTimeoutsBetweenHandovers = 10;
+  next_handover_micros_ = now + kElectionTimeoutsBetweenHandovers * options_.election_timeout_micros;
+  avoided_successor_ = successor;
+  Enqueue(input::TransferLeadership{requests_.ReserveId(), successor});
+}
+
+}  // namespace lockstep::runtime

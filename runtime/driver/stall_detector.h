@@ -1,0 +1,66 @@
+// StallDetector notices when a call on the state machine's thread does not return.
+//
+// It counts timer ticks instead of reading the clock, so a pause of the whole process is not taken for a stall.
+#ifndef LOCKSTEP_RUNTIME_DRIVER_STALL_DETECTOR_H_
+#define LOCKSTEP_RUNTIME_DRIVER_STALL_DETECTOR_H_
+
+#include <cstdint>
+#include <functional>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "runtime/clock.h"
+#include "runtime/files.h"
+#include "runtime/lifetime.h"
+
+namespace lockstep::runtime {
+
+class StallDetector {
+ public:
+  // `changed` runs whenever is_stalled() has changed. A timeout of 0 disables the detector.
+  StallDetector(Scheduler& scheduler, int64_t timeout_micros, std::function<void()> changed)
+      : tick_micros_((timeout_micros + kTicks - 1) / kTicks), changed_(std::move(changed)), timer_(scheduler) {}
+
+  // Records the start of a call. Returns a completion that records its end and then runs `done`.
+  Completion Watch(Completion done) {
+    if (tick_micros_ == 0) return done;
+    ++open_calls_;
+    if (!timer_.is_set() && !is_stalled()) timer_.Set(tick_micros_, [this] { Tick(); });
+    return [this, alive = lifetime_.alive(), done = std::move(done)](absl::Status status) {
+      if (*alive) OnReturned();
+      done(std::move(status));
+    };
+  }
+
+  bool is_stalled() const { return ticks_ > kTicks; }
+
+ private:
+  // The first tick may follow a call's start at once, so a stall takes one tick more than this.
+  static constexpr int kTicks = 8;
+
+  void Tick() {
+    if (open_calls_ == 0) return;
+    if (++ticks_ > kTicks) return changed_();
+    timer_.Set(tick_micros_, [this] { Tick(); });
+  }
+
+  void OnReturned() {
+    const bool was_stalled = is_stalled();
+    --open_calls_;
+    ticks_ = 0;
+    if (!was_stalled) return;
+    timer_.Set(tick_micros_, [this] { Tick(); });
+    changed_();
+  }
+
+  const int64_t tick_micros_;
+  const std::function<void()> changed_;
+  int open_calls_ = 0;
+  int ticks_ = 0;  // This many ticks have found a call open since the last one returned.
+  Timer timer_;
+  Lifetime lifetime_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_DRIVER_STALL_DETECTOR_H_

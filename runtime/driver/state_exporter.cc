@@ -1,0 +1,111 @@
+#include "runtime/driver/state_exporter.h"
+
+#include <string>
+#include <utility>
+
+#include "runtime/driver/background_source.h"
+#include "runtime/driver/frozen_state.h"
+
+namespace lockstep::runtime {
+namespace {
+
+constexpr size_t kExportPieceBytes = 1 << 20;
+constexpr int64_t kExportPollMicros = 100'000;
+
+}  // namespace
+
+void StateExporter::Add(Export wanted) {
+  if (waiting_.has_value() && waiting_->index == 0) {
+    return Refuse(wanted, absl::UnavailableError("a backup is about to read this node's state: try again later"));
+  }
+  if (waiting_.has_value()) Refuse(*waiting_, absl::AbortedError("a later request reads this node's state instead"));
+  applier_.EndSliceAt(wanted.index);
+  waiting_ = std::move(wanted);
+  Poll();
+}
+
+void StateExporter::Refuse(const Export& refused, const absl::Status& why) {
+  host_.scheduler.RunAfter(0, lifetime_.Guard([done = refused.done, why] { done(why); }));
+}
+
+void StateExporter::Poll() {
+  if (!waiting_.has_value()) return;
+  const Index applied = applier_.applied();
+  if (waiting_->index != 0 && applied > waiting_->index) {
+    Refuse(*waiting_, absl::AbortedError("this node's state had moved on before it could be read"));
+    return waiting_.reset();
+  }
+  // The core's log lacks the entry for a moment after a snapshot has been installed.
+  const std::optional<Term> term = state_.log.TermAt(applied);
+  const bool can_freeze = !running_.has_value() && applier_.is_whole() && !snapshotter_.taking() &&
+                          !snapshotter_.restoring() && term.has_value();
+  if (!can_freeze || applied < waiting_->index) {
+    if (!timer_.is_set()) timer_.Set(kExportPollMicros, [this] { Poll(); });
+    return;
+  }
+  running_ = std::exchange(waiting_, std::nullopt);
+  running_->index = applied;
+  Freeze({applied, *term});
+}
+
+void StateExporter::Stop() {
+  lifetime_.End();
+  timer_.Stop();
+  waiting_.reset();
+}
+
+void StateExporter::Freeze(LogPosition position) {
+  snapshotter_.SetExporting(true);
+  const auto freeze = [&machine = host_.machine, frozen = frozen_] {
+    auto source = FrozenState::Of(machine);
+    if (!source.ok()) return source.status();
+    *frozen = *std::move(source);
+    return absl::OkStatus();
+  };
+  const auto begin = [this, position,
+                      configuration = state_.log.ConfigurationAt(position.index)](const absl::Status& status) {
+    source_ = std::move(*frozen_);
+    if (!status.ok()) return ContinueAfter([status] { return status; });
+    // The source is read on the same thread as the source of a snapshot would be.
+    if (host_.machine.durable() != nullptr) {
+      source_ = std::make_unique<BackgroundSource>(host_.files, std::move(source_));
+    } else if (calls_.has_thread()) {
+      source_ = std::make_unique<BackgroundSource>(calls_.background(), std::move(source_));
+    }
+    ContinueAfter([sink = running_->sink, position, configuration] { return sink->Begin(position, configuration); });
+  };
+  calls_.Run(freeze, lifetime_.Guard(begin));
+}
+
+void StateExporter::ReadPiece() {
+  if (source_->Seek()) {
+    if (!source_->Await(lifetime_.Guard([this] { ReadPiece(); }))) ContinueAfter(absl::OkStatus);
+    return;
+  }
+  absl::StatusOr<std::string> piece = source_->Read(kExportPieceBytes);
+  if (!piece.ok()) return End(piece.status());
+  if (!piece->empty()) {
+    return ContinueAfter([sink = running_->sink, piece = *std::move(piece)] { return sink->Append(piece); });
+  }
+  // A source in the background is destroyed there, which this ensures before the next Freeze.
+  source_.reset();
+  host_.files.RunInBackground([sink = running_->sink] { return sink->Finish(); },
+                              lifetime_.Guard([this](const absl::Status& status) { End(status); }));
+}
+
+void StateExporter::ContinueAfter(std::function<absl::Status()> work) {
+  host_.files.RunInBackground(std::move(work), lifetime_.Guard([this](const absl::Status& status) {
+    if (!status.ok()) return End(status);
+    ReadPiece();
+  }));
+}
+
+void StateExporter::End(const absl::Status& status) {
+  source_.reset();
+  snapshotter_.SetExporting(false);
+  Export ended = *std::exchange(running_, std::nullopt);
+  ended.sink.reset();  // The callback may destroy what the sink writes to.
+  ended.done(status.ok() ? absl::StatusOr<Index>(ended.index) : status);
+}
+
+}  // namespace lockstep::runtime

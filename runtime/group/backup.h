@@ -1,0 +1,35 @@
+// Backups of a program's own state machine.
+//
+// A backup is a directory with one file, `backup`. That file is a snapshot image (storage/snapshots/FORMAT.md) whose
+// content is the line "lockstep backup, format 1: KIND", with KIND "plain" or "sessions", followed by what Freeze
+// yielded.
+#ifndef LOCKSTEP_RUNTIME_GROUP_BACKUP_H_
+#define LOCKSTEP_RUNTIME_GROUP_BACKUP_H_
+
+#include <memory>
+
+#include "absl/status/status.h"
+#include "runtime/driver/state_exporter.h"
+#include "runtime/entropy.h"
+#include "runtime/files.h"
+#include "runtime/group/group_options.h"
+#include "runtime/group/machine_kind.h"
+
+namespace lockstep::runtime {
+
+// Returns a sink that writes a backup to the root of `destination`, which outlives it. The file gets its name only once
+// it is complete and durable, and an existing backup is never replaced.
+std::shared_ptr<StateSink> MakeBackupSink(Files& destination, const GroupOptions& options, MachineKind kind);
+
+// Creates, in the root of `directory`, the data of a new cluster whose only member is `options.id` and whose state is
+// the backup's. A backup of a plain machine may be restored for a SessionMachine around it. An interrupted restore can
+// be repeated. No node may use the directory meanwhile.
+//
+// Errors: FailedPrecondition if the directory holds a node's data, if `options.cluster` is the backup's cluster, or if
+// the backup has sessions and `kind` is plain; NotFound and DataLoss for the backup; those of the disk.
+absl::Status RestoreBackup(Files& backup, Files& directory, Entropy& entropy, const GroupOptions& options,
+                           MachineKind kind);
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_GROUP_BACKUP_H_

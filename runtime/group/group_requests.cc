@@ -1,0 +1,156 @@
+// The requests of a Group. group.cc assembles it.
+#include <string>
+#include <utility>
+
+#include "runtime/driver/driver.h"
+#include "runtime/group/backup.h"
+#include "runtime/group/bootstrap/founder.h"
+#include "runtime/group/group.h"
+#include "runtime/group/members.h"
+#include "runtime/group/state_comparison.h"
+#include "runtime/machine/sessions.h"
+
+namespace lockstep::runtime {
+
+// ---- Requests ------------------------------------------------------------------------------------------
+
+absl::StatusOr<RequestId> Group::Propose(SharedBytes command, AnswerDone done) {
+  if (sessions_ == nullptr || IsEncoded(options_.command_encoding, command.view())) {
+    return ProposeEncoded(std::move(command), std::move(done));
+  }
+  return ProposeEncoded(SharedBytes(EncodePlainCommand(0, command.view())), [done = std::move(done)](Answer answer) {
+    if (answer.status.ok()) {
+      absl::StatusOr<std::string> reply = DecodeSessionReply(answer.reply);
+      answer.status = reply.status();
+      answer.reply = std::move(reply).value_or("");
+    }
+    done(std::move(answer));
+  });
+}
+
+absl::StatusOr<RequestId> Group::ProposeEncoded(SharedBytes command, AnswerDone done) {
+  if (sessions_ != nullptr && !IsSessionCommand(command.view())) {
+    return absl::InvalidArgumentError("the command is not encoded for a SessionMachine (machine/sessions.h)");
+  }
+  if (driver_ == nullptr) return Refuse(command.size(), std::move(done));
+  return driver_->Propose(std::move(command), std::move(done));
+}
+
+absl::StatusOr<RequestId> Group::Read(std::string query, ReadLevel level, AnswerDone done) {
+  if (driver_ == nullptr) return Refuse(query.size(), std::move(done));
+  if (level == ReadLevel::kStale && driver_->stopped().ok() && !ready().ok())
+    return Refuse(query.size(), std::move(done));
+  // A derived lease assumes equal election timeouts on all members, which nobody has promised.
+  if (level == ReadLevel::kLease && options_.driver.core.lease_micros == 0) level = ReadLevel::kLinearizable;
+  return driver_->Read(std::move(query), level, std::move(done));
+}
+
+absl::StatusOr<RequestId> Group::AwaitCurrentState(AnswerDone done) {
+  if (driver_ == nullptr) return Refuse(0, std::move(done));
+  return driver_->AwaitCurrentState(std::move(done));
+}
+
+absl::StatusOr<RequestId> Group::ChangeConfiguration(const ConfigurationChange& change, AnswerDone done) {
+  if (driver_ == nullptr) return Refuse(0, std::move(done));
+  return driver_->ChangeConfiguration(change, std::move(done));
+}
+
+absl::StatusOr<RequestId> Group::TransferLeadership(NodeId target, AnswerDone done) {
+  if (driver_ == nullptr) return Refuse(0, std::move(done));
+  return driver_->TransferLeadership(target, std::move(done));
+}
+
+void Group::HandOver(AnswerDone done) {
+  if (state().role != Role::kLeader) return AnswerLater(absl::OkStatus(), std::move(done));
+  const NodeId target = driver_ == nullptr ? kNoNode : driver_->peer_activity().FindSuccessor(state(), kNoNode);
+  if (target == kNoNode) {
+    return AnswerLater(absl::UnavailableError("leadership stays here: no other voter answers that could take it over"),
+                       std::move(done));
+  }
+  if (const auto id = TransferLeadership(target, done); !id.ok()) AnswerLater(id.status(), std::move(done));
+}
+
+void Group::Cancel(RequestId id) {
+  if (driver_ != nullptr) driver_->Cancel(id);
+}
+
+void Group::TakeSnapshot() {
+  if (driver_ != nullptr) driver_->TakeSnapshot();
+}
+
+void Group::ReclaimLogSpace() {
+  data_.log->RemoveSpares();
+  TakeSnapshot();
+}
+
+absl::Status Group::log_space() const {
+  return data_.log->space(driver_ == nullptr ? 0 : driver_->open_request_bytes());
+}
+
+absl::StatusOr<RequestId> Group::Refuse(uint64_t bytes, AnswerDone done) {
+  auto id = refused_.Add({RequestKind::kOther, bytes, "", std::move(done)});
+  if (!id.ok()) return id;
+  if (!refuse_timer_.is_set()) refuse_timer_.Set(0, [this] { AnswerRefused(); });
+  return RequestId{0};  // The request ends at once, so there is nothing to cancel.
+}
+
+void Group::AnswerRefused() {
+  if (!stopped_.ok()) return refused_.EndAll(stopped_, effect::Reason::kHalted);
+  // The node may have become ready since the request arrived.
+  const absl::Status why = ready();
+  refused_.EndAll(absl::UnavailableError(why.ok() ? "this node has only just begun: try again" : why.message()),
+                  effect::Reason::kNone);
+}
+
+void Group::AnswerLater(const absl::Status& status, AnswerDone done) {
+  host_.scheduler.RunAfter(0, [status, done = std::move(done)] { done({.status = status}); });
+}
+
+// ---- Membership ----------------------------------------------------------------------------------------
+
+void Group::AddMember(NodeId node, const std::string& address, AnswerDone done) {
+  if (!RefusesWithoutDriver(done)) members_->Add(node, address, std::move(done));
+}
+
+void Group::Promote(NodeId node, AnswerDone done) {
+  if (!RefusesWithoutDriver(done)) members_->Promote(node, std::move(done));
+}
+
+void Group::Remove(NodeId node, AnswerDone done) {
+  if (!RefusesWithoutDriver(done)) members_->Remove(node, std::move(done));
+}
+
+// Returns true if the request cannot be served without a driver. `done` is then called later.
+bool Group::RefusesWithoutDriver(const AnswerDone& done) {
+  if (driver_ != nullptr && members_ != nullptr && comparison_ != nullptr) return false;
+  if (const auto id = Refuse(0, done); !id.ok()) AnswerLater(id.status(), done);
+  return true;
+}
+
+// ---- Backups and state comparisons ---------------------------------------------------------------------
+
+void Group::Backup(Files& destination, ReadLevel level, AnswerDone done) {
+  if (RefusesWithoutDriver(done)) return;
+  if (level == ReadLevel::kStale) return ExportBackup(destination, done);
+  // An answer that is OK comes from a driver that still exists.
+  const auto id = driver_->AwaitCurrentState([this, &destination, done](const Answer& answer) {
+    if (!answer.status.ok()) return done(answer);
+    ExportBackup(destination, done);
+  });
+  if (!id.ok()) AnswerLater(id.status(), std::move(done));
+}
+
+void Group::ExportBackup(Files& destination, const AnswerDone& done) {
+  if (state().applied_index == 0) {
+    return AnswerLater(absl::UnavailableError("this node has applied nothing yet, so it has no state to back up"),
+                       done);
+  }
+  const auto id = driver_->ExportState(0, MakeBackupSink(destination, options_, MachineKindOf(parts_->machine)), done);
+  if (!id.ok()) AnswerLater(id.status(), done);
+}
+
+void Group::CompareStates(AnswerDone done) {
+  if (!RefusesWithoutDriver(done)) comparison_->Compare(std::move(done));
+}
+
+}  // namespace lockstep::runtime

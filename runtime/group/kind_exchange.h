@@ -1,0 +1,38 @@
+// KindExchange stops a follower whose state machine is of another kind than its leader's (machine_kind.h).
+//
+// This happens when an operator adds a SessionMachine to one member and gives it an empty directory. Only nodes with a
+// SessionMachine begin an exchange, and a node of an earlier release does not take part.
+#ifndef LOCKSTEP_RUNTIME_GROUP_KIND_EXCHANGE_H_
+#define LOCKSTEP_RUNTIME_GROUP_KIND_EXCHANGE_H_
+
+#include <string_view>
+
+#include "runtime/group/machine_kind.h"
+#include "runtime/group/part_host.h"
+
+namespace lockstep::runtime {
+
+class KindExchange {
+ public:
+  KindExchange(const PartHost& host, MachineKind kind);
+  ~KindExchange();
+  KindExchange(const KindExchange&) = delete;
+  KindExchange& operator=(const KindExchange&) = delete;
+
+  // The leader or the configuration has changed. This may be called from an observer.
+  void OnClusterChanged();
+
+ private:
+  void Announce();
+  void Send(NodeId dest);
+  void Receive(NodeId source, std::string_view bytes);
+
+  const PartHost host_;
+  const MachineKind kind_;
+  int announcements_left_ = 0;
+  Timer timer_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_GROUP_KIND_EXCHANGE_H_

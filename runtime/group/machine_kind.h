@@ -1,0 +1,35 @@
+// Records in a data directory whether its commands and snapshots are those of a SessionMachine.
+//
+// A SessionMachine drops the commands of a plain machine as malformed, and a plain machine would take the session
+// headers for commands. The file `machine` holds one line that names the kind. Earlier releases did not write it, so
+// for their directories the kind is inferred from the snapshot or the log.
+#ifndef LOCKSTEP_RUNTIME_GROUP_MACHINE_KIND_H_
+#define LOCKSTEP_RUNTIME_GROUP_MACHINE_KIND_H_
+
+#include <cstdint>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "runtime/files.h"
+#include "runtime/group/data_directory.h"
+#include "runtime/machine/state_machine.h"
+
+namespace lockstep::runtime {
+
+enum class MachineKind : uint8_t { kPlain, kSessions };
+
+inline MachineKind MachineKindOf(StateMachine& machine) {
+  return machine.session_machine() != nullptr ? MachineKind::kSessions : MachineKind::kPlain;
+}
+
+// Returns FailedPrecondition if the directory records another kind. Errors: also DataLoss, and those of the disk.
+absl::Status CheckRecordedKind(Files& files, MachineKind kind);
+// Does the same for an open directory, and infers the kind if none is recorded. A directory without commands is
+// accepted for both kinds. It changes nothing.
+absl::Status CheckMachineKind(Files& files, DataDirectory& data, MachineKind kind);
+// Records `kind` durably, unless it is recorded already. Errors: those of the disk.
+absl::Status RecordMachineKind(Files& files, MachineKind kind);
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_GROUP_MACHINE_KIND_H_

@@ -1,0 +1,90 @@
+// StateComparison finds replicas whose state has diverged. It works for any state machine and adds nothing to the log.
+//
+// The leader announces its last log index. No member can have applied a later entry yet, so each one freezes its state
+// at that index, hashes it in the background and reports the hash to all others. Each member then judges the reports
+// itself. A member that misses the announcement, or whose state passes the index by a snapshot, sits that round out.
+// Members whose programs support different versions are not compared, since their snapshots may differ in format.
+#ifndef LOCKSTEP_RUNTIME_GROUP_STATE_COMPARISON_H_
+#define LOCKSTEP_RUNTIME_GROUP_STATE_COMPARISON_H_
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "runtime/group/part_host.h"
+#include "runtime/lifetime.h"
+
+namespace lockstep::runtime {
+
+class StateComparison {
+ public:
+  // `version` is the state machine's supported version.
+  StateComparison(const PartHost& host, uint32_t version);
+  // Answers an open request.
+  ~StateComparison();
+  StateComparison(const StateComparison&) = delete;
+  StateComparison& operator=(const StateComparison&) = delete;
+
+  // Begins a round; see Group::CompareStates. `done` runs later, once.
+  void Compare(AnswerDone done);
+
+  // These two are reported in NodeStatus.
+  const absl::Status& diverged() const { return diverged_; }
+  uint64_t passed() const { return passed_; }
+
+ private:
+  struct Report {
+    Index index = 0;
+    uint64_t version = 0;
+    uint64_t bytes = 0;
+    uint64_t crc32c = 0;
+  };
+  // This maps the size and checksum of a state to the members that have it.
+  using Groups = std::map<std::pair<uint64_t, uint64_t>, NodeSet>;
+  // This is the round in which this node last took part.
+  struct Round {
+    Index index = 0;
+    int64_t began_micros = 0;
+    bool is_hashed = false;
+    bool has_passed = false;
+    std::set<NodeId> accused;
+  };
+
+  void Poll();
+  void Announce();
+  void BeginRound(Index index);
+  void OnHashed(const Report& own);
+  void Receive(NodeId source, std::string_view bytes);
+  void Send(NodeId dest, const std::string& note);
+  void Broadcast(const std::string& note);
+  Groups GroupReports() const;
+  void Judge(bool is_overdue);
+  void Accuse(NodeId node, const Groups& groups);
+  absl::Status Difference(const Groups& groups) const;
+  void Finish(const absl::Status& status);
+  int64_t now_micros() const { return host_.clock.ReadMonotonic().micros; }
+
+  const PartHost host_;
+  const uint32_t version_;
+  Round round_;
+  bool is_hashing_ = false;
+  std::map<NodeId, Report> reports_;  // Each member's latest report may be of a round that this node has yet to begin.
+  AnswerDone done_;
+  bool is_requested_ = false;  // A member has asked this leader for a round.
+  int requests_left_;          // This node asks so many more times for its first round.
+  int64_t next_request_micros_ = INT64_MIN;
+  int64_t next_round_micros_;
+  absl::Status diverged_;
+  uint64_t passed_ = 0;
+  Timer poll_timer_;
+  Timer overdue_timer_;
+  Lifetime round_lifetime_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_GROUP_STATE_COMPARISON_H_

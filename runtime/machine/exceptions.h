@@ -1,0 +1,41 @@
+// Converts the exceptions of a state machine to errors.
+#ifndef LOCKSTEP_RUNTIME_MACHINE_EXCEPTIONS_H_
+#define LOCKSTEP_RUNTIME_MACHINE_EXCEPTIONS_H_
+
+#include <cxxabi.h>
+
+#include <exception>
+#include <string>
+
+#include "absl/status/status.h"
+
+namespace lockstep::runtime {
+
+// This is the base class of exceptions that the host itself throws through a state machine, as the simulator does to
+// end a process. They are never converted.
+struct HostException {};
+
+// Returns the result of `call`, which is a Status or a StatusOr. If `call` throws, returns an Internal error that names
+// `method` and quotes the exception.
+template <typename Call>
+auto CatchExceptions(const char* method, const Call& call) -> decltype(call()) {
+  std::string what;
+  try {
+    return call();
+  } catch (const HostException&) {
+    throw;
+#ifdef __GLIBCXX__
+  } catch (const abi::__forced_unwind&) {  // The thread is being cancelled, which must not be prevented.
+    throw;
+#endif
+  } catch (const std::exception& error) {
+    what = error.what();
+  } catch (...) {
+    what = "it is not a std::exception";
+  }
+  return absl::InternalError(std::string("the state machine threw an exception in ") + method + ": " + what);
+}
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_MACHINE_EXCEPTIONS_H_

@@ -1,0 +1,131 @@
+#include "runtime/node/node_metrics.h"
+
+#include <array>
+#include <span>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "runtime/prometheus_text.h"
+
+namespace lockstep::runtime {
+namespace {
+
+constexpr size_t kConnectionsMax = 64;
+constexpr size_t kRequestBytesMax = 8192;
+constexpr int64_t kExchangeMicros = 5'000'000;
+
+std::string HttpResponse(const char* status, const std::string& body) {
+  return absl::StrCat("HTTP/1.1 ", status, "\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\n",
+                      "Content-Length: ", body.size(), "\r\nConnection: close\r\n\r\n", body);
+}
+
+std::string Respond(const Group& group, std::string_view request) {
+  constexpr std::string_view kGet = "GET ";
+  if (!request.starts_with(kGet)) return HttpResponse("405 Method Not Allowed", "only GET is supported\n");
+  request.remove_prefix(kGet.size());
+  const std::string_view path = request.substr(0, request.find_first_of(" ?"));
+  if (path == "/metrics") return HttpResponse("200 OK", MetricsOf(group));
+  if (path != "/health") return HttpResponse("404 Not Found", "the paths are /metrics and /health\n");
+  const absl::Status health = group.status().health();
+  if (health.ok()) return HttpResponse("200 OK", "healthy\n");
+  return HttpResponse("503 Service Unavailable", absl::StrCat(health.message(), "\n"));
+}
+
+}  // namespace
+
+std::string MetricsOf(const Group& group) {
+  const NodeStatus status = group.status();
+  PrometheusText page;
+  const auto gauge = [&page](const char* name, const char* help, auto value) {
+    page.Gauge(name, help, static_cast<double>(value));
+  };
+  gauge("lockstep_healthy", "1 if this node can serve requests.", status.health().ok());
+  gauge("lockstep_is_leader", "1 if this node is the leader.", status.role == Role::kLeader && status.stopped.ok());
+  gauge("lockstep_has_leader", "1 if this node knows a leader.", status.leader != kNoNode && status.stopped.ok());
+  gauge("lockstep_stopped", "1 if this node has stopped permanently.", !status.stopped.ok());
+  gauge("lockstep_storage_failing", "1 while the disk fails or is full.", !status.storage.ok());
+  gauge("lockstep_machine_stalled", "1 while a call of the state machine does not return.", !status.machine.ok());
+  gauge("lockstep_diverged", "1 if this node's state differed in the last comparison.", !status.diverged.ok());
+  gauge("lockstep_term", "The current term.", status.term);
+  gauge("lockstep_last_index", "The last index of the log.", status.last_index);
+  gauge("lockstep_commit_index", "The last index known to be committed.", status.commit_index);
+  gauge("lockstep_applied_index", "The last index applied.", status.applied_index);
+  gauge("lockstep_snapshot_index", "The index of the latest snapshot.", status.snapshot.last_included.index);
+  gauge("lockstep_voters", "The number of voters.", status.configuration.configuration.voters.size());
+  gauge("lockstep_cluster_version", "The cluster version of the applied state.", status.cluster_version);
+  gauge("lockstep_open_requests", "The requests that wait for an answer.", status.requests);
+  gauge("lockstep_open_request_bytes", "The bytes of those requests.", status.request_bytes);
+  page.Counter("lockstep_leader_changes_total", "The leaders seen.", static_cast<double>(status.leader_changes));
+  page.Counter("lockstep_state_checks_passed_total", "The comparisons that confirmed this node's state.",
+               static_cast<double>(status.state_checks_passed));
+  const std::map<NodeId, PeerTraffic> traffic = group.traffic();
+  page.Counter("lockstep_peer_sent_bytes_total", "The bytes sent to each peer.");
+  for (const auto& [peer, bytes] : traffic)
+    page.Value(static_cast<double>(bytes.sent_bytes), {{"peer", ToString(peer)}});
+  page.Counter("lockstep_peer_received_bytes_total", "The bytes received from each peer.");
+  for (const auto& [peer, bytes] : traffic) {
+    page.Value(static_cast<double>(bytes.received_bytes), {{"peer", ToString(peer)}});
+  }
+  return page.text();
+}
+
+// Reads the head of one request from a connection, responds, and closes the connection.
+class MetricsPort::Exchange final : public ConnectionHandler {
+ public:
+  Exchange(MetricsPort& port, uint64_t number, std::unique_ptr<Connection> connection)
+      : port_(port), number_(number), connection_(std::move(connection)), timer_(port.scheduler_) {
+    connection_->SetHandler(*this);
+    CloseAfter(kExchangeMicros);
+  }
+
+  void OnConnected() override {}
+  std::span<char> SpaceForBytes() override { return std::span(request_).subspan(size_); }
+  void OnBytes(size_t count) override {
+    if (has_responded_) return;
+    size_ += count;
+    const std::string_view request(request_.data(), size_);
+    const bool is_complete = request.find("\r\n\r\n") != std::string_view::npos;
+    if (!is_complete && size_ < request_.size()) return;
+    has_responded_ = true;
+    size_ = 0;
+    connection_->Write({SharedBytes(is_complete ? Respond(port_.group_, request)
+                                                : HttpResponse("431 Request Header Fields Too Large", ""))});
+    OnProgress();
+  }
+  void OnProgress() override {
+    if (has_responded_ && connection_->unsent_bytes() == 0) CloseAfter(0);
+  }
+  void OnClosed(const absl::Status& /*why*/) override { CloseAfter(0); }
+
+ private:
+  void CloseAfter(int64_t delay_micros) {
+    timer_.Set(delay_micros, [&port = port_, number = number_] { port.exchanges_.erase(number); });
+  }
+
+  MetricsPort& port_;
+  const uint64_t number_;
+  const std::unique_ptr<Connection> connection_;
+  std::array<char, kRequestBytesMax> request_{};
+  size_t size_ = 0;
+  bool has_responded_ = false;
+  Timer timer_;
+};
+
+MetricsPort::MetricsPort(Scheduler& scheduler, Network& network, const Group& group)
+    : scheduler_(scheduler), network_(network), group_(group) {}
+
+MetricsPort::~MetricsPort() = default;
+
+absl::Status MetricsPort::Listen(const std::string& address) {
+  auto listener = network_.Listen(address, [this](std::unique_ptr<Connection> connection) {
+    if (exchanges_.size() >= kConnectionsMax) return;
+    const uint64_t number = next_exchange_++;
+    exchanges_[number] = std::make_unique<Exchange>(*this, number, std::move(connection));
+  });
+  if (!listener.ok()) return listener.status();
+  listener_ = *std::move(listener);
+  return absl::OkStatus();
+}
+
+}  // namespace lockstep::runtime

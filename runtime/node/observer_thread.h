@@ -1,0 +1,67 @@
+// ObserverThread delivers a node's notifications on a thread of their own, so that a slow handler causes no election.
+//
+// The node's thread waits briefly for each handler, unless an earlier one is still running. A quick handler therefore
+// completes before the node goes on, as if it had been called directly. In particular, OnSteppingDown precedes the
+// message that lets another node lead. OnStarted and OnStep refer to the node's state and stay on the node's thread.
+#ifndef LOCKSTEP_RUNTIME_NODE_OBSERVER_THREAD_H_
+#define LOCKSTEP_RUNTIME_NODE_OBSERVER_THREAD_H_
+
+#include <condition_variable>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <mutex>
+#include <string>
+#include <thread>
+
+#include "runtime/group/forwarding_observer.h"
+
+namespace lockstep::runtime {
+
+class ObserverThread final : public ForwardingObserver {
+ public:
+  // `next` may be null, and outlives this object. The node's thread waits for at most `wait_micros` for a handler.
+  ObserverThread(NodeObserver* next, int64_t wait_micros);
+  // Calls Join.
+  ~ObserverThread() override;
+  ObserverThread(const ObserverThread&) = delete;
+  ObserverThread& operator=(const ObserverThread&) = delete;
+
+  // Delivers what is queued and ends the thread. Nothing may be posted afterwards.
+  void Join();
+  // Queues a task that nobody waits for. It is dropped if the thread is far behind.
+  void PostOptional(std::function<void()> task);
+
+  void OnRoleChanged(const effect::RoleChanged& changed) override;
+  void OnConfigurationChanged(const ConfigurationEntry& configuration) override;
+  void OnLeading(Term term) override;
+  void OnSteppingDown(Term term) override;
+  void OnStorage(const absl::Status& status) override;
+  void OnMachineStalled(const absl::Status& status) override;
+  void OnStopped(const absl::Status& why) override;
+  void OnConnected(NodeId peer, Channel channel) override;
+  void OnDisconnected(NodeId peer, Channel channel, const absl::Status& why, bool was_up) override;
+  void OnTrouble(const std::string& whom, const absl::Status& why) override;
+  void OnFounding(const absl::Status& news) override;
+  void OnRemoved(const absl::Status& why) override;
+  void OnDiverged(NodeId node, const absl::Status& why) override;
+
+ private:
+  void Deliver(std::function<void()> task, bool is_optional = false);
+  void Run();
+
+  const bool has_observer_;
+  const int64_t wait_micros_;
+  std::mutex mutex_;  // It guards the members below.
+  std::condition_variable changed_;
+  std::deque<std::function<void()>> tasks_;
+  uint64_t posted_ = 0;
+  uint64_t completed_ = 0;
+  uint64_t overdue_ = 0;  // The node's thread has given up waiting for the task with this number.
+  bool is_ending_ = false;
+  std::thread thread_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_NODE_OBSERVER_THREAD_H_
