@@ -141,6 +141,7 @@ class SessionMachine final : public ForwardingMachine, private TimedCommands, pr
   absl::Status TakeNotes(std::vector<Note> all, std::vector<Note>& others);
 
   std::string ProposedAt(int64_t millis, std::string_view command) const override;
+  SessionMachine* AsSessionMachine() override { return this; }
   void ApplyOne(const Command& command, std::vector<std::string>& replies);
   void ApplyOfSession(const Command& command, std::string_view body, std::vector<std::string>& replies);
   std::string Register(Index index, std::string_view body);

@@ -35,6 +35,8 @@ struct Command {
   uint32_t cluster_version = 0;  // Every member supports this version of the state machine.
 };
 
+class SessionMachine;
+
 // Of a state machine whose commands say when they were proposed, so that the log tells time (sessions.h, for one).
 class TimedCommands {
  public:
@@ -43,10 +45,11 @@ class TimedCommands {
   virtual int64_t log_millis() const = 0;
   // `command` as it is when proposed at `millis`: as long as it was.
   virtual std::string ProposedAt(int64_t millis, std::string_view command) const = 0;
+  // Returns this object if it is a SessionMachine, and otherwise null.
+  virtual SessionMachine* AsSessionMachine() { return nullptr; }
 };
 
 class DurableMachine;
-class SessionMachine;
 
 class StateMachine {
  public:
@@ -102,8 +105,9 @@ class StateMachine {
   // machine lives.
   virtual DurableMachine* durable() { return nullptr; }
 
-  // Returns the SessionMachine that receives this machine's commands unchanged, or null. Only wrappers override it.
-  virtual SessionMachine* session_machine() { return nullptr; }
+  // Returns the SessionMachine that receives this machine's commands unchanged, or null. A wrapper that forwards timed()
+  // need not override it.
+  virtual SessionMachine* session_machine() { return timed() != nullptr ? timed()->AsSessionMachine() : nullptr; }
 };
 
 }  // namespace lockstep::runtime
