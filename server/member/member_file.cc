@@ -9,6 +9,7 @@ namespace {
 using Json = nlohmann::json;
 
 constexpr const char* kName = "member.json";
+constexpr const char* kUsersMarker = "has-users";
 
 std::string PathIn(const std::string& folder) { return absl::StrCat(folder, "/", kName); }
 
@@ -22,6 +23,8 @@ absl::StatusOr<std::optional<MemberRecord>> ReadMemberFile(MemberEnvironment& en
   const auto text = env.ReadFile(PathIn(folder));
   if (absl::IsNotFound(text.status())) return std::optional<MemberRecord>();
   if (!text.ok()) return text.status();
+  const absl::Status marker = env.ReadFile(absl::StrCat(folder, "/", kUsersMarker)).status();
+  if (!marker.ok() && !absl::IsNotFound(marker)) return marker;
   try {
     const Json json = Json::parse(*text);
     MemberRecord record;
@@ -34,7 +37,7 @@ absl::StatusOr<std::optional<MemberRecord>> ReadMemberFile(MemberEnvironment& en
     }
     record.next_cluster_id = json.value("next_cluster_id", uint64_t{0});
     record.was_forced = json.value("forced", false);
-    record.has_users = json.value("has_users", false);
+    record.has_users = json.value("has_users", false) || marker.ok();
     record.has_log = json.value("has_log", false);
     return std::optional(record);
   } catch (const Json::exception& error) {
@@ -58,6 +61,11 @@ absl::Status WriteMemberFile(MemberEnvironment& env, const std::string& folder, 
   if (record.has_users) json["has_users"] = true;
   if (record.has_log) json["has_log"] = true;
   return env.WriteFile(folder, kName, json.dump(2) + "\n");
+}
+
+absl::Status RecordUsers(MemberEnvironment& env, const std::string& folder, const MemberRecord& record) {
+  if (WriteMemberFile(env, folder, record).ok()) return absl::OkStatus();
+  return env.WriteFile(folder, kUsersMarker, "");
 }
 
 }  // namespace lockstep::runtime
