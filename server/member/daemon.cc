@@ -206,6 +206,7 @@ absl::Status Daemon::OpenNode() {
         absl::StrCat(settings_.data_dir, " belongs to a cluster of several members, so this one needs its peer URL"));
   }
   GroupOptions options;
+  options.segment_bytes = settings_.segment_bytes;
   options.cluster = record.cluster_id;
   options.id = record.self;
   options.application_version = settings_.cluster_version_max;

@@ -35,7 +35,9 @@ absl::Status SaveKeys(MemberEnvironment& env, const Settings& settings, const Me
   if (!files.ok()) return files.status();
   const auto lock = env.LockDirectory(folder);
   if (!lock.ok()) return lock.status();
-  return SaveSnapshot(**files, env.entropy(), {.identity = {record.cluster_id, 0, record.self}}, machine);
+  const DataDirectoryOptions options{.identity = {record.cluster_id, 0, record.self},
+                                     .segment_bytes = settings.segment_bytes};
+  return SaveSnapshot(**files, env.entropy(), options, machine);
 }
 
 }  // namespace

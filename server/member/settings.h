@@ -117,10 +117,11 @@ struct Settings {
   int64_t compaction_check_micros = 300'000'000;        // How often `compaction_revisions` is enforced.
   int64_t compaction_revisions_near_quota = INT64_MAX;  // It lowers that limit while half of the quota is in use.
 
-  // No flag sets these two. The simulator uses them to stand in for an older release, and to make small data take the
+  // No flag sets these three. The simulator uses them to stand in for an older release, and to make small data take the
   // code paths for large data (ServiceOptions::threshold_divisor).
   uint32_t cluster_version_max = kvsm::kClusterVersionMax;
   uint64_t threshold_divisor = 1;
+  uint64_t segment_bytes = 64 << 20;  // This is the size of a log file.
 };
 
 // Returns true if members use TLS among themselves and verify each other's certificates.

@@ -21,7 +21,8 @@ std::string Hexadecimal(uint64_t number) { return absl::StrFormat("%x", number);
 // The node's files, while no node has them.
 class NodeFolder {
  public:
-  NodeFolder(MemberEnvironment& env, std::string path) : env_(env), path_(std::move(path)) {}
+  NodeFolder(MemberEnvironment& env, const Settings& settings)
+      : env_(env), path_(settings.data_dir + "/member"), segment_bytes_(settings.segment_bytes) {}
 
   absl::Status Open() {
     auto files = env_.OpenDirectory(path_);
@@ -37,6 +38,7 @@ class NodeFolder {
   // Returns the position of the last entry that is taken over.
   absl::StatusOr<LogPosition> TakeOver(const MemberRecord& record, std::vector<std::string> commands) {
     DataDirectoryOptions options;
+    options.segment_bytes = segment_bytes_;
     options.identity = {record.next_cluster_id, 0, record.self};
     options.former = {record.cluster_id, std::move(commands)};
     const auto data = OpenDataDirectory(*files_, env_.entropy(), options);
@@ -50,6 +52,7 @@ class NodeFolder {
  private:
   MemberEnvironment& env_;
   const std::string path_;
+  const uint64_t segment_bytes_;
   std::unique_ptr<DirectoryLock> lock_;
   std::unique_ptr<Files> files_;
 };
@@ -103,7 +106,7 @@ absl::Status ForceNewCluster(MemberEnvironment& env, const Settings& settings, c
         "command line. Should a majority be lost again, start once without it, and then with it");
     return absl::OkStatus();
   }
-  NodeFolder folder(env, settings.data_dir + "/member");
+  NodeFolder folder(env, settings);
   if (absl::Status status = folder.Open(); !status.ok()) return status;
   if (record.next_cluster_id != 0) {
     const auto found = folder.cluster();

@@ -60,6 +60,7 @@ runtime::Settings SettingsOf(const Context& context, uint32_t server, const Clus
   settings.backups_are_images = context.tuning.backups_are_images;
   settings.checks_state_at_start = context.tuning.checks_state_at_start;
   settings.threshold_divisor = context.tuning.threshold_divisor;
+  settings.segment_bytes = scenario.segment_bytes;
   return settings;
 }
 

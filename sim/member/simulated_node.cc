@@ -13,7 +13,6 @@ namespace lockstep::sim::member {
 namespace {
 
 runtime::GroupOptions WithLimitsOf(const Scenario& scenario, runtime::GroupOptions options) {
-  options.segment_bytes = scenario.segment_bytes;
   options.driver.payload_cache_bytes = scenario.payload_cache_bytes;
   options.driver.apply_commands_max = scenario.apply_commands_max;
   Options& core = options.driver.core;
