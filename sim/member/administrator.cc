@@ -8,7 +8,7 @@
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/api/lease.pb.h"
 #include "kvsm/api/maintenance.pb.h"
-#include "kvsm/members.h"
+#include "server/etcd/service/member_id.h"
 #include "sim/member/auth_clients.h"
 #include "sim/member/workload.h"
 
@@ -94,8 +94,7 @@ void Administrator::Compact(const Host& host) {
 void Administrator::Maintain(const Host& host) {
   Choices& choices = context_.world.choices;
   const Host* const other = fleet_.Pick([this](const Host& any) { return fleet_.IsMember(any) && any.was_ready(); });
-  const uint64_t other_id =
-      other == nullptr ? 0 : kvsm::MemberId(other->node_id().number, other->node_id().incarnation);
+  const uint64_t other_id = other == nullptr ? 0 : runtime::MemberOf(other->node_id());
   switch (choices.Below(7)) {
     case 0:
       return Send<pb::StatusResponse>(host, {"/etcdserverpb.Maintenance/Status", "/v3/maintenance/status"},

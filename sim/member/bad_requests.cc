@@ -18,6 +18,8 @@ constexpr int64_t kFloodMicros = 400'000;
 // It is long enough for the member to evict the connection.
 constexpr int64_t kLongFloodMicros = 2'500'000;
 constexpr uint32_t kFloodStreams = 48;
+// Two such uploads nearly fill a connection's share of the client buffer budget.
+constexpr size_t kUploadBytes = 30'000;
 
 std::string GrpcFrame(const std::string& message) {
   std::string frame;
@@ -94,11 +96,18 @@ bool IsServed(const HttpResult& result, bool is_grpc) {
   return !response.messages.empty() || (response.status.has_value() && response.status->ok());
 }
 
+// Returns 0 if the page lacks the metric.
+double ReadMetric(const std::string& page, const std::string& name) {
+  const size_t at = page.find("\n" + name + " ");
+  return at == std::string::npos ? 0 : std::stod(page.substr(at + name.size() + 2, 32));
+}
+
 void CheckBufferBytes(Context& context, const Host& host, const HttpResult& metrics) {
-  constexpr std::string_view kName = "\nlockstep_client_buffer_bytes ";
-  const size_t at = metrics.body.find(kName);
-  if (!metrics.is_complete || at == std::string::npos) return;
-  const double bytes = std::stod(metrics.body.substr(at + kName.size(), 32));
+  if (!metrics.is_complete) return;
+  if (ReadMetric(metrics.body, "lockstep_client_buffer_evictions_total") > 0) {
+    context.Reach(Goal::kStalledClientEvicted);
+  }
+  const double bytes = ReadMetric(metrics.body, "lockstep_client_buffer_bytes");
   if (8 * bytes > kClientBufferBytes) context.Reach(Goal::kUnreadResponsesHeld);
   // Besides the budget, there is a pool for oversized buffers. It is as large as the largest response, which is half
   // the budget here, and the last response that it admits may overfill it (runtime/buffer_budget.h).
@@ -106,6 +115,22 @@ void CheckBufferBytes(Context& context, const Host& host, const HttpResult& metr
   if (bytes <= kBytesMax) return;
   context.world.Fail("BuffersBounded", {host.number(), 0},
                      absl::StrCat("the client buffers hold ", bytes, " bytes, and their limit is ", kBytesMax));
+}
+
+// Makes `call` on several connections at once, holds them open, and checks the member's buffers meanwhile.
+void Flood(Context& context, Api& api, const Host& host, HttpCall call, int64_t connections) {
+  call.address = ClientAddress(host.number(), *host.cluster());
+  call.headers["token"] = api.token(*host.cluster(), kWriter);
+  const int64_t micros = context.Pick<int64_t>({kFloodMicros, kLongFloodMicros});
+  for (; connections > 0; --connections) api.Fetch(call, micros, [](const HttpResult&) {});
+  // The metrics port has its own budget, so it responds while the client port's is used up.
+  for (const int64_t delay_micros : {kFloodMicros / 2, micros}) {
+    context.tasks.RunAfter(delay_micros, [&context, &api, &host] {
+      api.Fetch({.address = MetricsAddress(host.number()), .method = "GET", .target = "/metrics"},
+                kRefusalTimeoutMicros,
+                [&context, &host](const HttpResult& metrics) { CheckBufferBytes(context, host, metrics); });
+    });
+  }
 }
 
 }  // namespace
@@ -138,18 +163,18 @@ void SendUnreadRequests(Context& context, Api& api, const Host& host) {
       context.Pick<HttpCall>({GrpcCall("/etcdserverpb.KV/Txn", GrpcFrame(txn.SerializeAsString())),
                               {.protocol = Protocol::kHttp2, .method = "GET", .target = "/metrics"},
                               {.protocol = Protocol::kHttp2, .target = kRange.json_path, .body = large_range}});
-  call.address = ClientAddress(host.number(), *host.cluster());
-  call.headers["token"] = api.token(*host.cluster(), kWriter);
   call.unread_copies = kFloodStreams;
-  const int64_t micros = context.Pick<int64_t>({kFloodMicros, kLongFloodMicros});
-  for (int64_t connections = context.Pick<int64_t>({1, 6}); connections > 0; --connections) {
-    api.Fetch(call, micros, [](const HttpResult&) {});
-  }
-  // The metrics port has its own budget, so it responds while the client port's is used up.
-  context.tasks.RunAfter(kFloodMicros / 2, [&context, &api, &host] {
-    api.Fetch({.address = MetricsAddress(host.number()), .method = "GET", .target = "/metrics"}, kRefusalTimeoutMicros,
-              [&context, &host](const HttpResult& metrics) { CheckBufferBytes(context, host, metrics); });
-  });
+  Flood(context, api, host, std::move(call), context.Pick<int64_t>({1, 6}));
+}
+
+void SendUnfinishedRequests(Context& context, Api& api, const Host& host) {
+  HttpCall call{.protocol = Protocol::kHttp2,
+                .target = kRange.json_path,
+                .body = std::string(kUploadBytes, ' '),
+                .keeps_sending = true,
+                .unread_copies = 1};
+  // These numbers of connections fill half of the budget's shared pool, three quarters of it, and all of it.
+  Flood(context, api, host, std::move(call), context.Pick<int64_t>({11, 16, 24}));
 }
 
 }  // namespace lockstep::sim::member

@@ -16,6 +16,9 @@ void SendMalformedRequest(Context& context, Api& api, const Host& host);
 // client buffers must stay within their budget.
 void SendUnreadRequests(Context& context, Api& api, const Host& host);
 
+// Opens many connections whose requests never end, so that the member must evict some, and checks its buffers.
+void SendUnfinishedRequests(Context& context, Api& api, const Host& host);
+
 }  // namespace lockstep::sim::member
 
 #endif  // LOCKSTEP_SIM_MEMBER_BAD_REQUESTS_H_

@@ -54,6 +54,8 @@ enum class Goal : uint8_t {
   kDamagedBackupRefused,
   kDifferentRestoreKeptOut,
   kFullDiskReported,
+  kFullDiskFailedStart,
+  kStalledClientEvicted,
   kStalledClientPaused,
 };
 
@@ -104,6 +106,8 @@ inline constexpr auto kGoalNames = std::to_array<const char*>({
     "damaged backup refused",
     "different restore kept out",
     "full disk reported",
+    "start failed on a full disk",
+    "stalled client evicted",
     "stalled client paused",
 });
 static_assert(kGoalNames.size() == static_cast<size_t>(Goal::kStalledClientPaused) + 1);

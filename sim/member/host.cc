@@ -5,12 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "server/etcd/restore/sha256.h"
 #include "server/member/daemon.h"
-#include "server/member/etcd_replay.h"
 #include "server/member/member_server.h"
-#include "server/member/restore.h"
-#include "sim/member/etcd_wal.h"
 #include "sim/member/process.h"
 #include "sim/server_disk.h"
 
@@ -26,18 +22,6 @@ std::string_view MessageOf(std::string_view line) {
   constexpr std::string_view kKey = R"("msg":)";
   line.remove_prefix(line.find(kKey) + kKey.size());
   return line.substr(0, line.rfind('}'));
-}
-
-// The backup stands in for etcd's database, which has the same format without the SHA-256 at the end.
-absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenEtcdDirectory(const Backup& backup,
-                                                                           const runtime::RestoreContext& context) {
-  const std::string_view bytes(backup.bytes.data(), backup.bytes.size() - runtime::Sha256::kBytes);
-  const auto database = runtime::ReadEtcdDatabase("db", runtime::BboltInput::Of(bytes), context);
-  if (!database.ok()) return database.status();
-  runtime::EtcdReplay replay{.wal_directory = "wal"};
-  for (const auto& [name, content] : backup.etcd_wal) replay.file_names.push_back(name);
-  replay.read_file = [&backup](const std::string& path) { return backup.etcd_wal.at(path.substr(path.find('/') + 1)); };
-  return runtime::ReplayEtcdWal(**database, replay, context.log);
 }
 
 }  // namespace
@@ -64,6 +48,7 @@ Host::Host(Context& context, uint32_t number)
       world_(context.world),
       number_(number),
       disk_(std::make_shared<MemoryDisk>()),
+      restore_(context, number),
       restart_timer_(context.tasks) {}
 
 Host::~Host() { Retire(); }
@@ -77,7 +62,7 @@ void Host::Retire() {
   restart_timer_.Stop();
   ++generation_;
   disk_ = std::make_shared<MemoryDisk>();
-  restore_ = RestoreState::kNone;
+  restore_.End();
   next_damage_ = nullptr;
   expectation_ = Expectation::kNone;
   has_exited_as_expected_ = was_ready_ = is_forcing_ = was_started_with_force_ = false;
@@ -90,10 +75,7 @@ void Host::Install(ClusterRecord& cluster, CommandLine line, std::optional<Backu
   Retire();
   cluster_ = &cluster;
   line_ = std::move(line);
-  if (backup.has_value()) {
-    backup_ = *std::move(backup);
-    restore_ = RestoreState::kToRun;
-  }
+  if (backup.has_value()) restore_.Begin(*std::move(backup));
   StartSoon(world_.NetworkDelay());
 }
 
@@ -148,55 +130,17 @@ void Host::Start() {
       context_.Log(number_, damage_->description());
     }
   }
-  // A start may finish or refuse an interrupted restore. A directory without any file would be that of a new member.
-  if (restore_ == RestoreState::kInterrupted && (disk_->Paths().empty() || world_.choices.Below(3) == 0)) {
-    restore_ = RestoreState::kToRun;
-  }
+  restore_.DrawRepetition(*disk_);
   process_ = std::make_unique<Process>(context_, number_, disk_);
   program_ = std::make_unique<Program>(context_, number_, SettingsOf(context_, number_, *cluster_, line_));
   const bool switches_engine = used_disk_engine_ == !line_.uses_disk_engine;
-  const bool rewrites_directory = is_forcing_ || switches_engine || restore_ != RestoreState::kNone;
+  const bool rewrites_directory = is_forcing_ || switches_engine || !restore_.is_done();
   if (!damage_.has_value()) process_->DrawStartupFaults(rewrites_directory);
-  process_->tasks().RunAfter(0, [this] { restore_ == RestoreState::kToRun ? RunRestore() : RunServer(); });
-}
-
-absl::Status Host::Restore(const Backup& backup) {
-  const auto open = [&backup](const std::string& path, bool skip_hash_check, const runtime::RestoreContext& context) {
-    if (!backup.etcd_wal.empty()) return OpenEtcdDirectory(backup, context);
-    return runtime::ReadBackup(path, runtime::BboltInput::Of(backup.bytes), skip_hash_check, context);
-  };
-  return runtime::RestoreBackup(*process_, "backup", open, program_->settings, program_->log, backup.options);
-}
-
-// The operator first tries a copy with one wrong bit, in a place that a checksum covers.
-void Host::TryDamagedBackup() {
-  Backup damaged = backup_;
-  damaged.options.skip_hash_check = false;
-  if (damaged.etcd_wal.empty()) {
-    damaged.bytes[world_.choices.Below(damaged.bytes.size())] ^= 1;
-  } else {
-    std::string& file = damaged.etcd_wal.rbegin()->second;
-    file[file.find(kEtcdWalMetadata)] ^= 1;
-  }
-  if (Restore(damaged).ok()) return Fail("WrongBackupRefused", "a damaged backup was restored");
-  context_.Reach(Goal::kDamagedBackupRefused);
-}
-
-void Host::RunRestore() {
-  context_.Log(number_, "lockstepd restore");
-  const bool is_repeated = !disk_->Paths().empty();
-  if (!is_repeated && world_.faults_on && world_.choices.Below(4) == 3) TryDamagedBackup();
-  const absl::Status status = Restore(backup_);
-  is_exiting_ = true;
-  if (process_->is_dead()) {
-    restore_ = RestoreState::kInterrupted;
-    context_.Reach(Goal::kRestoreInterrupted);
-  } else if (status.ok() || (is_repeated && absl::IsFailedPrecondition(status))) {
-    // A refusal means that an earlier attempt had come far enough.
-    restore_ = RestoreState::kNone;
-  } else if (!process_->has_failed_stat() && !(process_->has_had_full_disk() && absl::IsResourceExhausted(status))) {
-    Fail("UnexpectedExit", "the restore failed: " + status.ToString());
-  }
+  process_->tasks().RunAfter(0, [this] {
+    if (!restore_.is_due()) return RunServer();
+    restore_.Run(*process_, *disk_, program_->settings, program_->log);
+    is_exiting_ = true;
+  });
 }
 
 void Host::RunServer() {
@@ -233,7 +177,7 @@ void Host::OnStarted() {
   }
   CheckIdentity(record.cluster_id);
   node_id_ = record.self;
-  restore_ = RestoreState::kNone;
+  restore_.End();
   if (std::exchange(is_forcing_, false)) {
     context_.Reach(Goal::kForced);
     // Operators sometimes forget to take the flag out again.
@@ -270,14 +214,14 @@ void Host::OnFailure(const absl::Status& why) {
   if (damage_.has_value()) {
     ++failed_starts_;
   } else if (process_->has_had_full_disk() && state() == nullptr && absl::IsResourceExhausted(why)) {
-    context_.Reach(Goal::kFullDiskReported);
+    context_.Reach(Goal::kFullDiskFailedStart);
   } else if (process_->has_failed_stat() && state() == nullptr) {
     context_.Reach(Goal::kStatFailureRefused);
   } else if (expectation_ == Expectation::kRefusal ||
              (expectation_ == Expectation::kRemoval && absl::IsCancelled(why))) {
     has_exited_as_expected_ = true;
-  } else if (restore_ == RestoreState::kInterrupted && absl::IsFailedPrecondition(why)) {
-    restore_ = RestoreState::kToRun;
+  } else if (restore_.is_interrupted() && absl::IsFailedPrecondition(why)) {
+    restore_.Repeat();
     context_.Reach(Goal::kPartialRestoreRefused);
   } else if (is_joining && (absl::IsUnavailable(why) || absl::IsFailedPrecondition(why))) {
     context_.Reach(Goal::kJoinRetried);

@@ -7,7 +7,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -15,10 +14,10 @@
 #include "absl/status/status.h"
 #include "core/state.h"
 #include "runtime/memory/memory_files.h"
-#include "server/member/restore_options.h"
 #include "sim/member/command_line.h"
 #include "sim/member/context.h"
 #include "sim/member/damage.h"
+#include "sim/member/restore_command.h"
 
 namespace lockstep::kvsm {
 class Machine;
@@ -27,13 +26,6 @@ class Machine;
 namespace lockstep::sim::member {
 
 class Process;
-
-struct Backup {
-  std::string bytes;
-  runtime::RestoreOptions options;
-  // If there are WAL files, the restore imports the data directory of an etcd member with `bytes` as its database.
-  std::map<std::string, std::string> etcd_wal;
-};
 
 class Host {
  public:
@@ -109,13 +101,9 @@ class Host {
 
  private:
   struct Program;
-  enum class RestoreState : uint8_t { kNone, kToRun, kInterrupted };
 
   void StartSoon(int64_t delay_micros);
   void Start();
-  absl::Status Restore(const Backup& backup);
-  void TryDamagedBackup();
-  void RunRestore();
   void RunServer();
   void OnStarted();
   void OnReady();
@@ -136,8 +124,7 @@ class Host {
   ClusterRecord* cluster_ = nullptr;
   CommandLine line_;
   std::shared_ptr<runtime::MemoryDisk> disk_;
-  Backup backup_;
-  RestoreState restore_ = RestoreState::kNone;
+  RestoreCommand restore_;
   DamageMaker next_damage_;
   std::optional<Damage> damage_;
   int failed_starts_ = 0;  // These are the starts with `damage_`.

@@ -110,7 +110,10 @@ void Nemesis::StrikeProcesses() {
   }
   if (const Host* host = world_.Strikes(Fault::kStalledClient) ? fleet_.PickListeningMember() : nullptr) {
     world_.Inject(Fault::kStalledClient, FaultPhase::kOnce, {host->number(), 0});
-    world_.choices.Below(2) == 0 ? StartStalledClient(context_, *host) : SendUnreadRequests(context_, api_, *host);
+    const uint64_t kind = world_.choices.Below(3);
+    if (kind == 0) StartStalledClient(context_, *host);
+    if (kind == 1) SendUnreadRequests(context_, api_, *host);
+    if (kind == 2) SendUnfinishedRequests(context_, api_, *host);
   }
 }
 

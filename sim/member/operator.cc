@@ -8,8 +8,8 @@
 #include "absl/strings/str_cat.h"
 #include "kvsm/api/cluster.pb.h"
 #include "kvsm/api/maintenance.pb.h"
-#include "kvsm/machine.h"
-#include "kvsm/members.h"
+#include "server/etcd/service/member_id.h"
+#include "server/member/members_page.h"
 #include "sim/member/etcd_wal.h"
 #include "sim/member/workload.h"
 
@@ -26,12 +26,12 @@ constexpr Method kSnapshot{"/etcdserverpb.Maintenance/Snapshot", "/v3/maintenanc
 
 // A restored member reports twice a second whom it waits for.
 constexpr int64_t kRefusalReportMicros = 1'200'000;
+// This is twice the time for which a joining member looks for itself in the list of members before it exits.
+constexpr int64_t kLateAdditionMicrosMax = 5'000'000;
 constexpr size_t kMembersMax = 5;
 constexpr size_t kClustersMax = 3;
 // A leader looks at what its peers have acknowledged once a second.
 constexpr int64_t kWitnessMicros = 1'200'000;
-
-uint64_t MemberIdOf(NodeId node) { return kvsm::MemberId(node.number, node.incarnation); }
 
 bool HasStored(const Host& host, const NodeSet& voters) {
   if (host.state() == nullptr) return false;
@@ -40,10 +40,11 @@ bool HasStored(const Host& host, const NodeSet& voters) {
          entry.configuration.learners.empty() && !entry.configuration.joint();
 }
 
-bool ListsUnstartedMember(const Host& host, const std::string& peer_url) {
-  return std::ranges::any_of(host.store()->members().all(), [&peer_url](const auto& row) {
-    return row.second.name().empty() && row.second.peerurls(0) == peer_url;
-  });
+bool ListsUnstartedMember(const HttpResult& members_page, const std::string& peer_url) {
+  const auto page = runtime::DecodeMembersPage(members_page.body);
+  return page.ok() && std::ranges::any_of(page->members, [&peer_url](const runtime::ListedMember& member) {
+           return member.name.empty() && member.peer_urls == std::vector{peer_url};
+         });
 }
 
 }  // namespace
@@ -119,30 +120,26 @@ void Operator::ChangeMembership() {
 void Operator::Add(Host& host) {
   const bool as_learner = world_.choices.Below(2) != 0;
   procedure_.Do([&host] { host.Retire(); });
-  etcdserverpb::MemberAddRequest add;
-  add.add_peerurls(PeerUrl(host.number()));
-  add.set_islearner(as_learner);
-  procedure_.Retry("the member is added", [this, add](std::function<void(bool)> done) {
-    const Host* asked = fleet_.PickListeningMember();
-    if (asked == nullptr) return done(false);
-    // The cluster may need the new member for its quorum, so the list of members is the only way to learn of success.
-    if (ListsUnstartedMember(*asked, add.peerurls(0))) return done(true);
-    api_.Call<etcdserverpb::MemberAddResponse>(*asked, kRoot, kMemberAdd, add, [done](const auto& status, const auto&) {
-      done(status.ok() || Is(status, Error::kPeerUrlExists));
-    });
-  });
-  procedure_.Do([this, &host] {
+  const auto start = [this, &host] {
     CommandLine line = DrawCommandLine(MemberNumbers());
     line.initial_cluster.push_back(host.number());
     line.joins = true;
     host.Install(context_.clusters.back(), std::move(line));
-  });
+  };
+  // Operators sometimes start the member before they add it. Its supervisor restarts it until it can join.
+  const bool starts_early = world_.choices.Below(4) == 3;
+  if (starts_early) {
+    procedure_.Do(start);
+    procedure_.Sleep(world_.choices.Between(0, kLateAdditionMicrosMax));
+  }
+  Announce(PeerUrl(host.number()), as_learner);
+  if (!starts_early) procedure_.Do(start);
   procedure_.Await("the new member is ready", [&host] { return host.was_ready(); });
   procedure_.Do([this, &host, as_learner] {
     context_.Reach(Goal::kJoined);
     if (as_learner) {
       etcdserverpb::MemberPromoteRequest promote;
-      promote.set_id(MemberIdOf(host.node_id()));
+      promote.set_id(runtime::MemberOf(host.node_id()));
       procedure_.Send<etcdserverpb::MemberPromoteResponse>(kMemberPromote, promote, Error::kMemberNotLearner);
       procedure_.Do([this] { context_.Reach(Goal::kPromoted); });
     }
@@ -150,9 +147,23 @@ void Operator::Add(Host& host) {
   });
 }
 
+void Operator::Announce(const std::string& peer_url, bool as_learner) {
+  etcdserverpb::MemberAddRequest add;
+  add.add_peerurls(peer_url);
+  add.set_islearner(as_learner);
+  procedure_.RetryOnMember("the member is added", [this, add](const Host& asked, const Procedure::Done& done) {
+    // The cluster may need the new member for its quorum, so the list of members is the only way to learn of success.
+    api_.Fetch({.address = StackWires::Address(asked.number()), .method = "GET", .target = "/members"},
+               world_.scenario.request_timeout_micros, [this, &asked, add, done](const HttpResult& page) {
+                 if (ListsUnstartedMember(page, add.peerurls(0))) return done(true);
+                 procedure_.Call<etcdserverpb::MemberAddResponse>(asked, kMemberAdd, add, Error::kPeerUrlExists, done);
+               });
+  });
+}
+
 void Operator::Remove(NodeId node) {
   etcdserverpb::MemberRemoveRequest remove;
-  remove.set_id(MemberIdOf(node));
+  remove.set_id(runtime::MemberOf(node));
   procedure_.Send<etcdserverpb::MemberRemoveResponse>(kMemberRemove, remove, Error::kMemberNotFound);
   Settle();
 }
@@ -207,17 +218,13 @@ void Operator::Restore() {
   const EtcdWal wal = imports ? DrawEtcdWal(choices, prefix) : EtcdWal();
   backup->etcd_wal = wal.files;
   const auto revision = std::make_shared<int64_t>(0);
-  procedure_.Retry("a backup is saved", [this, backup, revision](std::function<void(bool)> done) {
-    const Host* host = fleet_.PickListeningMember();
-    if (host == nullptr) return done(false);
-    *revision = host->cluster()->newest_revision;
-    api_.Call<etcdserverpb::SnapshotResponse>(
-        *host, kRoot, kSnapshot, etcdserverpb::SnapshotRequest(),
-        [backup, done = std::move(done)](const runtime::RpcStatus& status, const auto& responses) {
-          backup->bytes.clear();
-          for (const etcdserverpb::SnapshotResponse& response : responses) backup->bytes += response.blob();
-          done(status.ok());
-        });
+  procedure_.RetryOnMember("a backup is saved", [this, backup, revision](const Host& host, Procedure::Done done) {
+    *revision = host.cluster()->newest_revision;
+    procedure_.Call<etcdserverpb::SnapshotResponse>(host, kSnapshot, etcdserverpb::SnapshotRequest(), Error::kNone,
+                                                    std::move(done), [backup](const auto& parts) {
+                                                      for (const etcdserverpb::SnapshotResponse& part : parts)
+                                                        backup->bytes += part.blob();
+                                                    });
   });
   procedure_.Do([this, revision] { AddCluster().inherited_revision = *revision; });
   const bool begins_wrong = servers.size() > 1 && choices.Below(3) == 2;
@@ -258,20 +265,16 @@ void Operator::CheckImportedKeys(const std::string& prefix, const std::map<std::
   etcdserverpb::RangeRequest range;
   range.set_key(prefix);
   range.set_range_end(prefix + "~");
-  procedure_.Retry("the imported keys are read", [=, this](std::function<void(bool)> done) {
-    const Host* host = fleet_.PickListeningMember();
-    if (host == nullptr) return done(false);
-    api_.Call<etcdserverpb::RangeResponse>(
-        *host, kRoot, kRange, range, [=, this](const auto& status, const auto& responses) {
-          if (!status.ok()) return done(false);
-          std::map<std::string, std::string> found;
-          for (const auto& pair : responses.front().kvs()) found[pair.key()] = pair.value();
-          if (found != expected) {
-            world_.Fail("InheritedWrites", kNoNode, "the imported keys are not those that etcd's Raft log leaves");
-          }
-          context_.Reach(Goal::kEtcdImported);
-          done(true);
-        });
+  const auto check = [this, expected](const std::vector<etcdserverpb::RangeResponse>& responses) {
+    std::map<std::string, std::string> found;
+    for (const auto& pair : responses.front().kvs()) found[pair.key()] = pair.value();
+    if (found != expected) {
+      world_.Fail("InheritedWrites", kNoNode, "the imported keys are not those that etcd's Raft log leaves");
+    }
+    context_.Reach(Goal::kEtcdImported);
+  };
+  procedure_.RetryOnMember("the imported keys are read", [this, range, check](const Host& host, Procedure::Done done) {
+    procedure_.Call<etcdserverpb::RangeResponse>(host, kRange, range, Error::kNone, std::move(done), check);
   });
 }
 

@@ -53,6 +53,8 @@ class Operator {
   ClusterRecord& AddCluster();
   // Each of the following appends steps. Add must come last, because its steps append further ones.
   void Add(Host& host);
+  // Runs `member add`.
+  void Announce(const std::string& peer_url, bool as_learner);
   void Remove(NodeId node);
   void StartWithEmptyDirectory(Host& founder);
   // Restores the last of `servers` with other data or flags than the rest will have. It must not become ready.

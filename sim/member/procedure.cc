@@ -30,6 +30,14 @@ void Procedure::Retry(std::string what, Attempt attempt) {
   if (steps_.size() == 1) timer_.Set(0, [this] { RunStep(); });
 }
 
+void Procedure::RetryOnMember(std::string what, std::function<void(const Host&, Done)> attempt) {
+  Retry(std::move(what), [this, attempt = std::move(attempt)](Done done) {
+    const Host* const host = fleet_.PickListeningMember();
+    if (host == nullptr) return done(false);
+    attempt(*host, std::move(done));
+  });
+}
+
 void Procedure::RunStep() {
   // The attempt is copied, because it may finish, and so be removed, within this call.
   const Attempt attempt = steps_.front().attempt;

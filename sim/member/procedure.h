@@ -6,6 +6,7 @@
 #include <functional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "kvsm/errors.h"
 #include "sim/member/api.h"
@@ -16,8 +17,9 @@ namespace lockstep::sim::member {
 
 class Procedure {
  public:
-  // It begins an attempt, and calls its argument later with true if the attempt has succeeded.
-  using Attempt = std::function<void(std::function<void(bool)>)>;
+  // An attempt calls this once, with true if it has succeeded.
+  using Done = std::function<void(bool)>;
+  using Attempt = std::function<void(Done)>;
 
   // The arguments outlive this object.
   Procedure(Context& context, Fleet& fleet, Api& api)
@@ -28,18 +30,28 @@ class Procedure {
   void Await(std::string what, std::function<bool()> condition);
   void Sleep(int64_t micros);
   void Retry(std::string what, Attempt attempt);
-  // Sends a request as root to any member of the newest cluster, until it succeeds or fails with `already_done`.
+  // Makes each attempt on a randomly chosen member of the newest cluster that accepts connections.
+  void RetryOnMember(std::string what, std::function<void(const Host&, Done)> attempt);
+  // Sends a request as root to any such member, until it succeeds or fails with `already_done`.
   template <typename Response, typename Request>
   void Send(const Method& method, Request request, kvsm::Error already_done) {
-    Retry(method.json_path, [this, method, request = std::move(request), already_done](std::function<void(bool)> done) {
-      const Host* host = fleet_.PickListeningMember();
-      if (host == nullptr) return done(false);
-      api_.Call<Response>(*host, kRoot, method, request,
-                          [this, done = std::move(done), already_done](const runtime::RpcStatus& status, const auto&) {
-                            last_error_ = status.text;
-                            done(status.ok() || (already_done != kvsm::Error::kNone && Is(status, already_done)));
-                          });
+    RetryOnMember(method.json_path, [=, this](const Host& host, Done done) {
+      Call<Response>(host, method, request, already_done, std::move(done));
     });
+  }
+
+  // Makes one call as root, within an attempt. The attempt succeeds if the call does, or if the call fails with
+  // `already_done`. `inspect`, which may be null, first receives the responses of a successful call.
+  template <typename Response>
+  void Call(const Host& host, const Method& method, const google::protobuf::Message& request, kvsm::Error already_done,
+            Done done, const std::function<void(const std::vector<Response>&)>& inspect = nullptr) {
+    api_.Call<Response>(
+        host, kRoot, method, request,
+        [this, already_done, inspect, done = std::move(done)](const runtime::RpcStatus& status, const auto& responses) {
+          last_error_ = status.text;
+          if (status.ok() && inspect != nullptr) inspect(responses);
+          done(status.ok() || (already_done != kvsm::Error::kNone && Is(status, already_done)));
+        });
   }
 
   bool is_idle() const { return steps_.empty(); }

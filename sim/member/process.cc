@@ -77,13 +77,23 @@ void Process::DrawStartupFaults(bool rewrites_directory) {
   // A plain start has a few operations, and an engine switch or a restore has hundreds.
   const bool may_die = world_.faults_on && world_.scenario.fault_ppm[Fault::kCrashAtStartup] != 0;
   const bool dies = rewrites_directory && may_die ? choices.Below(3) != 0 : world_.Strikes(Fault::kCrashAtStartup);
-  if (dies) operations_until_death_ = 1 + choices.Below(8 << choices.Below(6));
+  // A start commits each stage by replacing a small file. A death just before that leaves the most to repair.
+  if (dies && choices.Below(3) == 2) {
+    replacements_until_death_ = 1 + choices.Below(3);
+  } else if (dies) {
+    operations_until_death_ = 1 + choices.Below(8 << choices.Below(6));
+  }
+  if (world_.Strikes(Fault::kDiskFull)) {
+    world_.Inject(Fault::kDiskFull, FaultPhase::kOnce, {server_, 0});
+    FillDiskUntil(world_.now + context_.DrawDuration());
+  }
   if (world_.Strikes(Fault::kStatFailure)) stats_until_failure_ = 1 + choices.Below(8);
 }
 
 void Process::EndStartup() {
   is_starting_ = false;
   operations_until_death_ = 0;
+  replacements_until_death_ = 0;
   stats_until_failure_ = 0;
 }
 
@@ -182,6 +192,7 @@ absl::StatusOr<runtime::BboltInput> Process::OpenInput(const std::string& path) 
 
 absl::Status Process::WriteFile(const std::string& directory, const std::string& name, std::string_view content) {
   if (absl::Status status = CreateDirectory(directory); !status.ok()) return status;
+  if (replacements_until_death_ != 0 && --replacements_until_death_ == 0) operations_until_death_ = 1;
   return runtime::ReplaceFile(files_, directory, name, content);
 }
 

@@ -32,10 +32,10 @@ class Process final : public runtime::MemberEnvironment, private runtime::DiskFa
 
   // ---- Faults.
 
-  // Draws whether the process dies, or fails to examine a path, before EndStartup is called. A start that
-  // `rewrites_directory` is rare, so it dies more often.
+  // Draws whether the process finds its disk full, and whether it dies or fails to examine a path before EndStartup is
+  // called. A start that `rewrites_directory` is rare, so it dies more often.
   void DrawStartupFaults(bool rewrites_directory);
-  // Cancels those faults, and lets the process die at any later file operation.
+  // Cancels the last two faults, and lets the process die at any later file operation.
   void EndStartup();
   void SlowDiskUntil(int64_t micros) { slow_until_ = micros; }
   // The disk has almost no free space until that time. The next process finds it with space again.
@@ -113,7 +113,8 @@ class Process final : public runtime::MemberEnvironment, private runtime::DiskFa
   bool has_exited_ = false;
   bool is_starting_ = true;
   bool has_failed_stat_ = false;
-  uint64_t operations_until_death_ = 0;  // Zero disables this countdown and the next.
+  uint64_t operations_until_death_ = 0;  // Zero disables this countdown and the next two.
+  uint64_t replacements_until_death_ = 0;
   uint64_t stats_until_failure_ = 0;
   int64_t slow_until_ = 0;
   int64_t full_until_ = 0;

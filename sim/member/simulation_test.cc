@@ -2,10 +2,13 @@
 
 #include <gtest/gtest.h>
 
+#include <memory>
 #include <string>
 #include <vector>
 
+#include "server/member/member_file.h"
 #include "sim/member/goals.h"
+#include "sim/member/process.h"
 #include "sim/swarm.h"
 
 namespace lockstep::sim::member {
@@ -30,13 +33,36 @@ TEST(MemberSimulationTest, ARecordedRunReplaysExactly) {
   }
 }
 
-// A single member that adds a voter needs it at once. Before that voter had caught up, the first seed switched its
-// storage engine, and the second restarted the first member. Each once left the cluster without a quorum for good.
+// A single member that adds a voter needs it at once. A restart of the first member, or a switch of the second one's
+// storage engine, must not leave the cluster without a quorum before that voter has caught up.
 TEST(MemberSimulationTest, ASecondVoterJoinsDespiteRestarts) {
-  for (const uint64_t seed : {63688189978, 564758829072}) {
+  const std::vector<Fault> faults = {Fault::kMembership, Fault::kCrash, Fault::kEngineSwitch};
+  uint64_t joins = 0;
+  for (uint64_t seed = 1; seed <= 40; ++seed) {
+    Scenario scenario = DrawScenario(seed, {.stack = Stack::kMember, .servers = 1, .faults = faults});
+    for (const Fault fault : faults) scenario.fault_ppm[fault] = RowOf(fault).rate_max;
     Choices choices = Choices::Seeded(seed);
-    EXPECT_EQ(Text(Simulate(DrawScenario(seed, {.stack = Stack::kMember}), choices)), "") << seed;
+    const RunResult result = Simulate(scenario, choices);
+    EXPECT_EQ(Text(result), "") << seed;
+    joins += result.counters.service[static_cast<size_t>(Goal::kJoined)];
   }
+  EXPECT_GT(joins, 0u);
+}
+
+// A member that could not record its first user served the list of members without a login after its next start.
+TEST(MemberSimulationTest, UsersAreRecordedOnAFullDisk) {
+  const Scenario scenario = DrawScenario(1, {.stack = Stack::kMember});
+  Choices zeros = Choices::Replay({});
+  World world(scenario, zeros, nullptr, {});
+  Context context(world);
+  Process process(context, 1, std::make_shared<runtime::MemoryDisk>());
+  runtime::MemberRecord record{.cluster_id = 7, .self = {1, 0}, .name = "m1"};
+  ASSERT_TRUE(runtime::WriteMemberFile(process, "data", record).ok());
+  process.FillDiskUntil(1);
+  record.has_users = true;
+  ASSERT_TRUE(absl::IsResourceExhausted(runtime::WriteMemberFile(process, "data", record)));
+  EXPECT_TRUE(runtime::RecordUsers(process, "data", record).ok());
+  EXPECT_TRUE(runtime::ReadMemberFile(process, "data").value() == record);
 }
 
 // The shrinker replaces draws by zeros.
@@ -56,15 +82,15 @@ TEST(MemberSimulationTest, EachOperationReachesItsGoals) {
       {{Fault::kLostFile, Fault::kTruncatedFile}, {Goal::kDamageRefused}},
       {{Fault::kForeignCopy}, {Goal::kForeignCopyRefused}},
       {{Fault::kOlderCopy}, {Goal::kOlderCopyRefused}},
-      {{Fault::kMembership, Fault::kWipe}, {Goal::kPromoted, Goal::kRemoved, Goal::kReplaced}},
+      {{Fault::kMembership, Fault::kWipe}, {Goal::kPromoted, Goal::kRemoved, Goal::kReplaced, Goal::kJoinRetried}},
       {{Fault::kRestore},
        {Goal::kRestoredTogether, Goal::kInheritedKeysRead, Goal::kEtcdImported, Goal::kDamagedBackupRefused,
         Goal::kDifferentRestoreKeptOut}},
       {{Fault::kForceNewCluster}, {Goal::kForced, Goal::kOldClusterServed}},
       {{Fault::kVersionChange}, {Goal::kVersionRaised}},
       {{Fault::kAuthChange, Fault::kCrash}, {Goal::kAuthenticatedWrite, Goal::kProbeDuringReplay}},
-      {{Fault::kStalledClient}, {Goal::kStalledClientPaused, Goal::kUnreadResponsesHeld}},
-      {{Fault::kDiskFull}, {Goal::kFullDiskReported}},
+      {{Fault::kStalledClient}, {Goal::kStalledClientPaused, Goal::kUnreadResponsesHeld, Goal::kStalledClientEvicted}},
+      {{Fault::kDiskFull}, {Goal::kFullDiskReported, Goal::kFullDiskFailedStart}},
       {{Fault::kPartition},
        {Goal::kWebSocketResponse, Goal::kEventsWatched, Goal::kUnhealthyReported, Goal::kHashesCompared,
         Goal::kLeaseGranted, Goal::kBadRequestRefused}},

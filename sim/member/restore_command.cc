@@ -1,0 +1,77 @@
+#include "sim/member/restore_command.h"
+
+#include <memory>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "server/etcd/restore/sha256.h"
+#include "server/member/etcd_replay.h"
+#include "server/member/restore.h"
+#include "sim/member/etcd_wal.h"
+#include "sim/member/process.h"
+
+namespace lockstep::sim::member {
+namespace {
+
+// The backup stands in for etcd's database, which has the same format without the SHA-256 at the end.
+absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenEtcdDirectory(const Backup& backup,
+                                                                           const runtime::RestoreContext& context) {
+  const std::string_view bytes(backup.bytes.data(), backup.bytes.size() - runtime::Sha256::kBytes);
+  const auto database = runtime::ReadEtcdDatabase("db", runtime::BboltInput::Of(bytes), context);
+  if (!database.ok()) return database.status();
+  runtime::EtcdReplay replay{.wal_directory = "wal"};
+  for (const auto& [name, content] : backup.etcd_wal) replay.file_names.push_back(name);
+  replay.read_file = [&backup](const std::string& path) { return backup.etcd_wal.at(path.substr(path.find('/') + 1)); };
+  return runtime::ReplayEtcdWal(**database, replay, context.log);
+}
+
+// Returns a copy of `backup` with one wrong bit, in a place that a checksum covers.
+Backup WithFlippedBit(Backup backup, Choices& choices) {
+  backup.options.skip_hash_check = false;
+  if (backup.etcd_wal.empty()) {
+    backup.bytes[choices.Below(backup.bytes.size())] ^= 1;
+  } else {
+    std::string& file = backup.etcd_wal.rbegin()->second;
+    file[file.find(kEtcdWalMetadata)] ^= 1;
+  }
+  return backup;
+}
+
+}  // namespace
+
+void RestoreCommand::DrawRepetition(const runtime::MemoryDisk& disk) {
+  // A start may finish or refuse an interrupted restore. A directory without any file would be that of a new member.
+  if (is_interrupted() && (disk.Paths().empty() || context_.world.choices.Below(3) == 0)) Repeat();
+}
+
+void RestoreCommand::Run(Process& process, const runtime::MemoryDisk& disk, const runtime::Settings& settings,
+                         const runtime::LogLines& log) {
+  const auto restore = [&](const Backup& backup) {
+    const auto open = [&backup](const std::string& path, bool skip_hash_check, const runtime::RestoreContext& context) {
+      if (!backup.etcd_wal.empty()) return OpenEtcdDirectory(backup, context);
+      return runtime::ReadBackup(path, runtime::BboltInput::Of(backup.bytes), skip_hash_check, context);
+    };
+    return runtime::RestoreBackup(process, "backup", open, settings, log, backup.options);
+  };
+  World& world = context_.world;
+  context_.Log(server_, "lockstepd restore");
+  const bool is_repeated = !disk.Paths().empty();
+  if (!is_repeated && world.faults_on && world.choices.Below(4) == 3) {
+    if (restore(WithFlippedBit(backup_, world.choices)).ok()) {
+      return world.Fail("WrongBackupRefused", {server_, 0}, "a damaged backup was restored");
+    }
+    context_.Reach(Goal::kDamagedBackupRefused);
+  }
+  const absl::Status status = restore(backup_);
+  if (process.is_dead()) {
+    stage_ = Stage::kInterrupted;
+    context_.Reach(Goal::kRestoreInterrupted);
+  } else if (status.ok() || (is_repeated && absl::IsFailedPrecondition(status))) {
+    // A refusal means that an earlier attempt had come far enough.
+    End();
+  } else if (!process.has_failed_stat() && !(process.has_had_full_disk() && absl::IsResourceExhausted(status))) {
+    world.Fail("UnexpectedExit", {server_, 0}, "the restore failed: " + status.ToString());
+  }
+}
+
+}  // namespace lockstep::sim::member
