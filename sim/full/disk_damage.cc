@@ -8,18 +8,24 @@
 #include "runtime/storage/wal/replay.h"
 
 namespace lockstep::sim {
+namespace {
+
+// Replays the log on a disk. It takes a copy, because MemoryFiles needs a disk that it may change.
+absl::StatusOr<runtime::Replayed> ReplayCopy(runtime::MemoryDisk copy, const runtime::LogIdentity& identity) {
+  runtime::MemoryClock clock;
+  runtime::DiskFaults none;
+  runtime::MemoryFiles files(copy, clock, none);
+  return runtime::ReplayLog(files, "log", identity);
+}
+
+}  // namespace
 
 bool ShowsDamage(const runtime::MemoryDisk& disk, const runtime::LogIdentity& identity, const std::string& path,
                  uint64_t offset, uint64_t size) {
   if (path == "identity" || path.starts_with("snapshots/") || path.ends_with(".sst")) return true;
   const bool outside = path.starts_with("data/");
   if (!outside && !path.starts_with("log/log-")) return false;
-  // Only read; but a view of files needs a disk that it may change.
-  runtime::MemoryDisk copy = disk.Durable();
-  runtime::MemoryClock clock;
-  runtime::DiskFaults none;
-  runtime::MemoryFiles files(copy, clock, none);
-  const auto replayed = runtime::ReplayLog(files, "log", identity);
+  const auto replayed = ReplayCopy(disk.Durable(), identity);
   if (!replayed.ok()) return false;  // Damaged already, or not made yet.
   if (outside) {
     const std::vector<runtime::DataReference> references = replayed->index.ToStoredLog().outside;
@@ -33,11 +39,7 @@ bool ShowsDamage(const runtime::MemoryDisk& disk, const runtime::LogIdentity& id
 }
 
 std::vector<std::string> NeededSegments(const runtime::MemoryDisk& disk, const runtime::LogIdentity& identity) {
-  runtime::MemoryDisk copy = disk;
-  runtime::MemoryClock clock;
-  runtime::DiskFaults none;
-  runtime::MemoryFiles files(copy, clock, none);
-  const auto replayed = runtime::ReplayLog(files, "log", identity);
+  const auto replayed = ReplayCopy(disk, identity);
   if (!replayed.ok()) return {};
   const runtime::LogIndex& index = replayed->index;
   std::vector<std::string> paths;
@@ -50,20 +52,12 @@ std::vector<std::string> NeededSegments(const runtime::MemoryDisk& disk, const r
 }
 
 Term StoredTerm(const runtime::MemoryDisk& disk, const runtime::LogIdentity& identity) {
-  runtime::MemoryDisk copy = disk;
-  runtime::MemoryClock clock;
-  runtime::DiskFaults none;
-  runtime::MemoryFiles files(copy, clock, none);
-  const auto replayed = runtime::ReplayLog(files, "log", identity);
+  const auto replayed = ReplayCopy(disk, identity);
   return replayed.ok() ? replayed->index.term() : 0;
 }
 
 std::vector<Cut> CutsBesideVote(const runtime::MemoryDisk& disk, const runtime::LogIdentity& identity) {
-  runtime::MemoryDisk copy = disk.Durable();
-  runtime::MemoryClock clock;
-  runtime::DiskFaults none;
-  runtime::MemoryFiles files(copy, clock, none);
-  const auto replayed = runtime::ReplayLog(files, "log", identity);
+  const auto replayed = ReplayCopy(disk.Durable(), identity);
   if (!replayed.ok()) return {};
   const std::string path = "log/" + runtime::SegmentName(replayed->end.segment);
   if (!disk.Exists(path)) return {};
