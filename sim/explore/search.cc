@@ -249,7 +249,7 @@ class Searcher {
 
   void Work(bool reports = false) {
     Worker worker;
-    auto reported = Clock::now();
+    if (reports) CheckMemory();
     while (!ended_.load(std::memory_order_relaxed) && !paused_.load(std::memory_order_relaxed) &&
            TakeSome(worker.taken)) {
       while (!worker.taken.empty() && !visited_.full() && !visited_.crowded()) {
@@ -265,15 +265,19 @@ class Searcher {
       if (visited_.crowded()) paused_.store(true);
       if (visited_.full()) EndEarly("the table of states is full: raise --memory");
       if (options_.stop != nullptr && options_.stop->load()) EndEarly("stopped");
-      if (reports && Clock::now() - reported > std::chrono::milliseconds(500)) {
-        reported = Clock::now();
-        if (options_.memory_bytes_max > 0 && ResidentBytes() > options_.memory_bytes_max) {
-          EndEarly("the memory allowed is used up: raise --memory");
-        }
+      if (reports && Clock::now() - reported_ > std::chrono::milliseconds(500)) {
+        reported_ = Clock::now();
+        CheckMemory();
         if (options_.report) options_.report(Now());
       }
     }
     HandOver(worker.found);
+  }
+
+  void CheckMemory() {
+    if (options_.memory_bytes_max > 0 && ResidentBytes() > options_.memory_bytes_max) {
+      EndEarly("the memory allowed is used up: raise --memory");
+    }
   }
 
   void End(const World& world, const Choice& choice, Broken broken) {
@@ -378,6 +382,7 @@ class Searcher {
   VisitedSet visited_;
   const Clock::time_point began_;
   Clock::time_point saved_ = Clock::now();
+  Clock::time_point reported_ = Clock::now();  // Only the thread that reports uses it.
   double seconds_before_ = 0;  // Of the runs before the checkpoint.
   std::mutex mutex_;
   WaitingWorlds waiting_;

@@ -39,6 +39,14 @@ TEST(SearchTest, TheSpaceOfOneNodeIsThreeEvents) {
   EXPECT_EQ(result.states_at, (std::vector<uint64_t>{1, 1, 1, 1}));
 }
 
+TEST(SearchTest, TheMemoryLimitEndsASearchWhoseLevelsAreShort) {
+  SearchOptions options;
+  options.memory_bytes_max = 1;
+  const SearchResult result = Explore(TwoNodes(), options);
+  EXPECT_FALSE(result.complete);
+  EXPECT_EQ(result.why_incomplete, "the memory allowed is used up: raise --memory");
+}
+
 TEST(SearchTest, BreadthDepthAndThreadsSeeTheSameStates) {
   Bounds bounds = TwoNodes();
   bounds.crashes = 1;
