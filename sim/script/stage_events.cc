@@ -147,6 +147,8 @@ absl::Status Stage::HappenToProcess(const Directive& directive) {
     case Verb::kLoseDisk:
       world_.Inject(Fault::kWipe, FaultPhase::kOnce, node.id());
       node.LoseDisk();
+      // Raft promises nothing after such a loss. A file may go past the violation to show how the nodes detect it.
+      if (directive.Has("unsafe")) world_.monitor.Mute();
       break;
     case Verb::kPause:
       world_.Inject(Fault::kPause, FaultPhase::kOnce, node.id());

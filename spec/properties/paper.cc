@@ -333,7 +333,7 @@ bool ScanOneEntry(StepView& view) {
   const TermRecord* record = view.watch.history.Find(entry.term);
   const Configuration* configuration =
       entry.kind == EntryKind::kConfiguration ? ConfigurationOfEntry(log, scan) : nullptr;
-  if (record == nullptr || scan < record->first || scan > record->last() ||
+  if (record == nullptr || scan < record->first || scan - record->first >= record->contents.size() ||
       view.before.log.TermAt(scan) != entry.term ||
       record->contents[scan - record->first] != ContentOf(entry, configuration)) {
     return view.Fail(Property::kLogMatching,
