@@ -51,6 +51,10 @@ struct Arguments {
   uint64_t to = std::numeric_limits<uint64_t>::max();
 };
 
+PrintOptions PrintOptionsOf(const Arguments& arguments) {
+  return {.ndjson = arguments.ndjson, .from = arguments.from, .to = arguments.to, .effects = arguments.verbose};
+}
+
 int Fail(const absl::Status& status) {
   std::fprintf(stderr, "replay: %s\n", std::string(status.message()).c_str());
   return kUnusable;
@@ -92,7 +96,7 @@ int PrintRecorded(const Program& program, const Arguments& arguments, const Pale
   if (!reader.ok()) return Fail(reader.status());
   std::FILE* words = arguments.ndjson ? stderr : stdout;
   PrintHead(summary->header, arguments.path, program, arguments, words);
-  TracePrinter printer({arguments.ndjson, arguments.from, arguments.to}, palette);
+  TracePrinter printer(PrintOptionsOf(arguments), palette);
   traces::proto::Record record;
   while (true) {
     const absl::StatusOr<bool> more = reader->Next(&record);
@@ -185,7 +189,7 @@ int RunAgain(const Program& program, const Arguments& arguments, const Palette& 
   if (!replayable.ok()) return Fail(replayable.status());
   std::FILE* words = arguments.ndjson ? stderr : stdout;
   PrintHead(replayable->trace.header, arguments.path, program, arguments, words);
-  TracePrinter printer({arguments.ndjson, arguments.from, arguments.to}, palette);
+  TracePrinter printer(PrintOptionsOf(arguments), palette);
   traces::proto::End end;
   sim::ReplayView view;
   view.run = program.recorder.run;
@@ -212,7 +216,7 @@ int RunReplay(const Program& program, int argc, char** argv) {
   Arguments arguments;
   CLI::App app(
       "Runs a recorded trace again, prints what happens and says whether it is the same run; or plays a scenario file\n"
-      "(its syntax: sim/script/README.md); or runs again what members of a real cluster recorded, and tells what "
+      "(its syntax: docs/scenarios.md); or runs again what members of a real cluster recorded, and tells what "
       "happened\n"
       "there: FILE... are then their data folders or what `recording save` wrote; saves of one member are merged.\n"
       "Exit status: 0 no violation, as recorded; 1 the recorded violation is reproduced, a scenario breaks a property "
@@ -221,7 +225,7 @@ int RunReplay(const Program& program, int argc, char** argv) {
       program.command + " replay");
   app.add_option("file", arguments.paths, "The trace, as `fuzz` wrote it, a scenario file, or recordings of members")
       ->required();
-  app.add_flag("-v,--verbose", arguments.verbose, "Print the node's whole state after each step");
+  app.add_flag("-v,--verbose", arguments.verbose, "Print each step's effects, and the node's whole state after it");
   app.add_option("--from", arguments.from, "Print from this step on");
   app.add_option("--to", arguments.to, "Print up to this step");
   app.add_flag("--ndjson,--json", arguments.ndjson, "Print one JSON object per line; words go to standard error");
@@ -271,7 +275,7 @@ int RunReplay(const Program& program, int argc, char** argv) {
     return ReplayRecordings(arguments.paths, arguments.ndjson, arguments.scenario, arguments.stretch, palette);
   }
   if (IsScenarioFile(arguments.path)) {
-    return ReplayScenario(arguments.path, {arguments.ndjson, arguments.from, arguments.to}, arguments.verbose, palette);
+    return ReplayScenario(arguments.path, PrintOptionsOf(arguments), arguments.verbose, palette);
   }
   return arguments.recorded ? PrintRecorded(program, arguments, palette) : RunAgain(program, arguments, palette);
 }

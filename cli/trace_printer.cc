@@ -3,6 +3,8 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "core/effect.h"
+#include "traces/convert.h"
 #include "traces/json.h"
 #include "traces/state_text.h"
 
@@ -17,14 +19,26 @@ void TracePrinter::Print(const traces::proto::Record& record) {
     std::printf("%s\n", traces::ToJson(record).c_str());
   } else if (!record.has_end() && !record.has_choices() && !record.has_header()) {
     std::printf("%s%s%s\n", Color(record), line.c_str(), palette_.reset);
+    if (options_.effects && record.has_step()) PrintEffects(record.step());
   }
 }
 
 void TracePrinter::Print(const State& state) {
   if (!visible_ || options_.ndjson) return;
-  for (const std::string& line : traces::StateLines(state)) {
-    std::printf("%s%31s| %s%s\n", palette_.dim, "", line.c_str(), palette_.reset);
+  for (const std::string& line : traces::StateLines(state)) PrintDetail("| " + line);
+}
+
+void TracePrinter::PrintEffects(const traces::proto::Step& step) const {
+  uint32_t count = 0;
+  for (const traces::proto::Effect& recorded : step.effects()) {
+    const absl::StatusOr<Effect> effect = traces::FromProto(recorded);
+    PrintDetail(absl::StrCat("> ", effect.ok() ? ToString(*effect) : effect.status().ToString(),
+                             ++count > step.effects_done() ? " (not carried out)" : ""));
   }
+}
+
+void TracePrinter::PrintDetail(const std::string& line) const {
+  std::printf("%s%31s%s%s\n", palette_.dim, "", line.c_str(), palette_.reset);
 }
 
 const char* TracePrinter::Color(const traces::proto::Record& record) const {

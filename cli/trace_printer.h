@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <cstdio>
 #include <limits>
+#include <string>
 
 #include "cli/terminal.h"
 #include "core/state.h"
@@ -17,6 +18,7 @@ struct PrintOptions {
   bool ndjson = false;
   uint64_t from = 0;  // Steps.
   uint64_t to = std::numeric_limits<uint64_t>::max();
+  bool effects = false;  // If true, each step is followed by one line for each of its effects.
 };
 
 // To standard output.
@@ -30,6 +32,8 @@ class TracePrinter {
   void Print(const State& state);
 
  private:
+  void PrintEffects(const traces::proto::Step& step) const;
+  void PrintDetail(const std::string& line) const;
   const char* Color(const traces::proto::Record& record) const;
 
   const PrintOptions options_;

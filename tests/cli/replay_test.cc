@@ -89,6 +89,13 @@ TEST(Replay, VerboseShowsStates) {
   EXPECT_THAT(outcome.out, AllOf(HasSubstr("| log 0:0 |"), HasSubstr("| disk: ")));
 }
 
+TEST(Replay, OnlyVerboseShowsEffects) {
+  const std::string path = Trace("effects", Short());
+  EXPECT_THAT(RunProgram({"replay", path, "--verbose"}).out,
+              AllOf(HasSubstr(" > SetTimer election\n"), HasSubstr(" > SaveVote write 1 term 1 vote ")));
+  EXPECT_THAT(RunProgram({"replay", path}).out, testing::Not(HasSubstr(" > SetTimer")));
+}
+
 TEST(Replay, NdjsonIsOneObjectPerLine) {
   const ProgramOutcome outcome = RunProgram({"replay", Trace("ndjson", Short()), "--ndjson"});
   EXPECT_EQ(outcome.status, 0);
