@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <set>
+#include <variant>
 
 #include "core/testing/test_node.h"
 
@@ -135,6 +136,102 @@ TEST(FingerprintTest, TheValueIsFixed) {
   fingerprinter.Add(0);
   EXPECT_NE(first, fingerprinter.Finish());
   EXPECT_EQ(first.high, 6487198960041225882u);
+}
+
+// Collects the fingerprints of values of `Variant`, and expects them all to differ.
+template <typename Variant>
+class DistinctValues {
+ public:
+  // Adds the default value of `Kind`, and for each of `fields` the value in which only that field is changed.
+  template <typename Kind, typename... Fields>
+  void Add(Fields Kind::*... fields) {
+    Insert(Kind{});
+    (InsertChanged(fields), ...);
+    kinds_.insert(Variant(Kind{}).index());
+  }
+  bool has_every_kind() const { return kinds_.size() == std::variant_size_v<Variant>; }
+
+ private:
+  static void Change(bool& flag) { flag = !flag; }
+  static void Change(NodeId& node) { ++node.number; }
+  static void Change(LogPosition& position) { ++position.term; }
+  static void Change(Message& message) { ++message.term; }
+  static void Change(ConfigurationEntry& entry) { ++entry.index; }
+  static void Change(ConfigurationChange& change) { change.members.emplace_back(); }
+  template <typename T>
+  static void Change(T& value) {
+    if constexpr (requires { value.emplace_back(); }) {
+      value.emplace_back();
+    } else {
+      value = static_cast<T>(static_cast<uint64_t>(value) + 1);
+    }
+  }
+
+  template <typename Kind, typename Field>
+  void InsertChanged(Field Kind::*field) {
+    Kind value{};
+    Change(value.*field);
+    Insert(value);
+  }
+  void Insert(const Variant& value) {
+    Fingerprinter fingerprinter;
+    AddTo(fingerprinter, value);
+    EXPECT_TRUE(seen_.insert(fingerprinter.Finish()).second) << "a field of kind " << value.index() << " is ignored";
+  }
+
+  std::set<Fingerprint> seen_;
+  std::set<size_t> kinds_;
+};
+
+TEST(FingerprintTest, EveryFieldOfAnInputCounts) {
+  DistinctValues<Event> values;
+  values.Add<input::ElectionTimeout>(&input::ElectionTimeout::lags);
+  values.Add<input::HeartbeatTimeout>();
+  values.Add<input::QuorumCheckTimeout>();
+  values.Add<input::Receive>(&input::Receive::message);
+  values.Add<input::WriteDone>(&input::WriteDone::write_id);
+  values.Add<input::WriteFailed>(&input::WriteFailed::write_id);
+  values.Add<input::Propose>(&input::Propose::proposals);
+  values.Add<input::ProposeConfiguration>(&input::ProposeConfiguration::request_id,
+                                          &input::ProposeConfiguration::change);
+  values.Add<input::Read>(&input::Read::request_id, &input::Read::mode);
+  values.Add<input::TransferLeadership>(&input::TransferLeadership::request_id, &input::TransferLeadership::target);
+  values.Add<input::Cancel>(&input::Cancel::request_id);
+  values.Add<input::Applied>(&input::Applied::index);
+  values.Add<input::SnapshotTaken>(&input::SnapshotTaken::index, &input::SnapshotTaken::bytes,
+                                   &input::SnapshotTaken::ok);
+  values.Add<input::SnapshotChunkStored>(&input::SnapshotChunkStored::write_id, &input::SnapshotChunkStored::ok);
+  values.Add<input::SnapshotInstalled>(&input::SnapshotInstalled::last_included, &input::SnapshotInstalled::ok);
+  values.Add<input::EntriesLoaded>(&input::EntriesLoaded::peer, &input::EntriesLoaded::first,
+                                   &input::EntriesLoaded::last, &input::EntriesLoaded::ok);
+  values.Add<input::PeerUnreachable>(&input::PeerUnreachable::peer);
+  EXPECT_TRUE(values.has_every_kind());
+}
+
+TEST(FingerprintTest, EveryFieldOfAnEffectCounts) {
+  DistinctValues<Effect> values;
+  values.Add<effect::SaveVote>(&effect::SaveVote::write_id, &effect::SaveVote::term, &effect::SaveVote::voted_for);
+  values.Add<effect::AppendLog>(&effect::AppendLog::write_id, &effect::AppendLog::first, &effect::AppendLog::entries,
+                                &effect::AppendLog::configurations);
+  values.Add<effect::TruncateLog>(&effect::TruncateLog::write_id, &effect::TruncateLog::last);
+  values.Add<effect::Send>(&effect::Send::message, &effect::Send::after);
+  values.Add<effect::LoadEntries>(&effect::LoadEntries::peer, &effect::LoadEntries::first, &effect::LoadEntries::last);
+  values.Add<effect::Apply>(&effect::Apply::first, &effect::Apply::last);
+  values.Add<effect::SetTimer>(&effect::SetTimer::timer);
+  values.Add<effect::TakeSnapshot>(&effect::TakeSnapshot::last_included, &effect::TakeSnapshot::configuration);
+  values.Add<effect::CompactLog>(&effect::CompactLog::last);
+  values.Add<effect::StoreSnapshotChunk>(&effect::StoreSnapshotChunk::write_id, &effect::StoreSnapshotChunk::source,
+                                         &effect::StoreSnapshotChunk::last_included,
+                                         &effect::StoreSnapshotChunk::offset, &effect::StoreSnapshotChunk::bytes,
+                                         &effect::StoreSnapshotChunk::total_bytes);
+  values.Add<effect::InstallSnapshot>(&effect::InstallSnapshot::last_included, &effect::InstallSnapshot::configuration);
+  values.Add<effect::Outcome>(&effect::Outcome::request_id, &effect::Outcome::kind, &effect::Outcome::reason,
+                              &effect::Outcome::leader, &effect::Outcome::index, &effect::Outcome::term,
+                              &effect::Outcome::lease_until_micros);
+  values.Add<effect::ConfigurationChanged>(&effect::ConfigurationChanged::configuration);
+  values.Add<effect::RoleChanged>(&effect::RoleChanged::role, &effect::RoleChanged::term, &effect::RoleChanged::leader);
+  values.Add<effect::Halt>(&effect::Halt::reason, &effect::Halt::peer, &effect::Halt::here, &effect::Halt::there);
+  EXPECT_TRUE(values.has_every_kind());
 }
 
 }  // namespace
