@@ -2,7 +2,7 @@
 """./run coverage: reports, per folder, the share of shipped lines that the simulator executes.
 
 The libraries in the chosen folders are built with gcov's instrumentation, in a separate Bazel output base. Each stack
-then runs fresh seeds for an equal share of the time. Short replays and a small exhaustive search follow, because only
+then runs fresh seeds for an equal share of the time. Short replays and small exhaustive searches follow, because only
 they print and fingerprint a core's steps. A library that the simulator does not link counts as not executed.
 """
 
@@ -22,10 +22,18 @@ OUTPUT = ROOT / ".build" / "coverage"
 OUTPUT_BASE = pathlib.Path.home() / ".cache" / "lockstep-bazel-coverage"
 SIMULATOR = "//cli:lockstep"
 SHIPPED = ["client", "core", "kvsm", "runtime", "server"]
+# The linker keeps one copy of an inline function. For the inline code of shipped headers, that copy may come from these
+# parts of the simulator, so they are instrumented too. They add executions, but no lines, to the count.
+INLINE_CALLERS = ["sim/explore", "sim/member"]
 STACKS = ["core", "full", "service", "member"]
+REPLAYS = ["traces/scenarios/*.scenario", "tests/scenarios/*.scenario", "traces/golden/*.trace"]
+SEARCHES = {
+    "explore-elections": "--terms=3 --elections=3 --entries=1",
+    "explore-changes": "--leader=1 --elections=1 --entries=0 --transfers=1 --changes=1 --target=remove:2",
+}
 # These folders hold test doubles and reference models, which no shipped program runs.
 NOT_SHIPPED = re.compile(r"(^|/)testing/|^kvsm/model/|^runtime/memory/")
-# This code is below the seams: the simulator replaces it. sim/README.md says which tests cover it.
+# This code is below the seams: the simulator replaces it. docs/coverage.md says which tests cover it.
 BELOW_SEAMS = ["runtime/posix", "runtime/node", "server/lockstepd", "server/member/posix"]
 FILES_BELOW_SEAMS = ("client/client.", "server/telemetry/process_metrics.")
 # Bazel makes the compiler record paths below this directory.
@@ -61,14 +69,15 @@ def build(folders: list[str]) -> tuple[pathlib.Path, list[pathlib.Path]]:
 
 
 def simulate(execution_root: pathlib.Path, stacks: list[str], minutes: float) -> bool:
-    """Runs a campaign of each stack, the replays and the search. Returns false if one of them fails."""
+    """Runs a campaign of each stack, the replays and the searches. Returns false if one of them fails."""
     program = next(execution_root.glob("bazel-out/*-opt/bin/cli/lockstep"))
     counters = {"GCOV_PREFIX": str(OUTPUT / "counters"), "GCOV_PREFIX_STRIP": str(len(SANDBOX_PREFIX.parts) - 1)}
     # The counters are not atomic, so each process uses one thread.
     runs = {stack: ["fuzz", f"--stack={stack}", f"--minutes={minutes / len(stacks)}", "--jobs=1"] for stack in stacks}
-    for path in [*ROOT.glob("traces/scenarios/*.scenario"), *ROOT.glob("traces/golden/*.trace")]:
+    for path in (path for pattern in REPLAYS for path in ROOT.glob(pattern)):
         runs[path.name] = ["replay", "--verbose", str(path)]
-    runs["explore"] = ["explore", "--nodes=2", "--terms=1", "--elections=1", "--in-flight=2", "--jobs=1"]
+    for name, bounds in SEARCHES.items():
+        runs[name] = ["explore", "--nodes=2", "--in-flight=2", "--jobs=1", *bounds.split()]
 
     def run(name: str) -> bool:
         log = OUTPUT / f"{name}.log"
@@ -101,14 +110,18 @@ def read_object(execution_root: pathlib.Path, notes: pathlib.Path) -> list[tuple
 def collect(execution_root: pathlib.Path, objects: list[pathlib.Path], folders: list[str]) -> Lines:
     """Merges the results of all object files. A line in a header counts once."""
     prefixes = tuple(f"{folder}/" for folder in folders)
-    lines: Lines = collections.defaultdict(dict)
+    lines: dict[str, set[int]] = collections.defaultdict(set)
+    executed_lines = set()
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        for results in pool.map(lambda notes: read_object(execution_root, notes), objects):
+        for notes, results in zip(objects, pool.map(lambda notes: read_object(execution_root, notes), objects)):
+            is_shipped = not any(f"/bin/{folder}/" in str(notes) for folder in INLINE_CALLERS)
             for path, number, executed in results:
                 is_excluded = path.startswith((*BELOW_SEAMS, *FILES_BELOW_SEAMS)) or NOT_SHIPPED.search(path)
-                if path.startswith(prefixes) and not is_excluded:
-                    lines[path][number] = lines[path].get(number, False) or executed
-    return lines
+                if is_shipped and path.startswith(prefixes) and not is_excluded:
+                    lines[path].add(number)
+                if executed:
+                    executed_lines.add((path, number))
+    return {path: {number: (path, number) in executed_lines for number in numbers} for path, numbers in lines.items()}
 
 
 def report(lines: Lines) -> None:
@@ -141,7 +154,7 @@ def main() -> int:
     shutil.rmtree(OUTPUT, ignore_errors=True)
     OUTPUT.mkdir(parents=True)
     try:
-        execution_root, notes = build(folders)
+        execution_root, notes = build(folders + INLINE_CALLERS)
         passed = simulate(execution_root, arguments.stack or STACKS, arguments.minutes)
         report(collect(execution_root, notes, folders))
     except subprocess.CalledProcessError as error:
