@@ -3,123 +3,23 @@
 
 #include <gtest/gtest.h>
 
-#include <map>
-#include <memory>
-#include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "runtime/group/clients/client_addresses.h"
-#include "runtime/machine/map_machine.h"
-#include "runtime/memory/memory_clock.h"
-#include "runtime/memory/memory_entropy.h"
-#include "runtime/memory/memory_files.h"
-#include "runtime/memory/memory_network.h"
+#include "runtime/group/testing/group_fixture.h"
 
 namespace lockstep::runtime {
 namespace {
 
-constexpr int64_t kSecond = 1'000'000;
-
-NodeId Id(uint32_t number) { return {number, 0}; }
-std::string AddressOf(uint32_t number) { return std::to_string(number) + ":1"; }
-
-class Links final : public LinkFaults {
- public:
-  std::optional<int64_t> DelayMicros(const std::string& from, const std::string& to) override {
-    if (isolated.contains(from) || isolated.contains(to)) return std::nullopt;
-    return 100;
-  }
-  int64_t BreakMicros(const std::string&) override { return 1000; }
-
-  std::set<std::string> isolated;
-};
-
-// One run of a node's process.
-struct Process final : NodeObserver {
-  Process(MemoryClock& clock, MemoryNetwork& network, MemoryDisk& disk, uint32_t number)
-      : files(disk, clock, faults), host(network, clock, std::to_string(number)) {}
-  void OnRemoved(const absl::Status&) override { ++removal_notices; }
-
-  DiskFaults faults;
-  MemoryFiles files;
-  MemoryHost host;
-  MapMachine machine;
-  int removal_notices = 0;
-  std::unique_ptr<Group> group;
-};
-
-class GroupTest : public testing::Test {
+class GroupTest : public GroupFixture {
  protected:
-  // Starts or restarts a node. Nodes 1 to 3 are the founders.
-  void Start(uint32_t number, const std::string& address = "") {
-    GroupOptions options;
-    options.cluster = 42;
-    options.id = Id(number);
-    options.segment_bytes = 16 << 10;
-    options.listen_address = address.empty() ? AddressOf(number) : address;
-    if (number <= 3) {
-      Configuration founding;
-      for (uint32_t founder = 1; founder <= 3; ++founder) {
-        founding.voters.insert(Id(founder));
-        options.addresses[Id(founder)] = AddressOf(founder);
-      }
-      options.founding = founding;
-    }
-    processes_.erase(number);
-    auto process = std::make_unique<Process>(clock_, network_, disks_[number], number);
-    auto group = Group::Open({clock_, clock_, entropy_, process->files}, options);
-    ASSERT_TRUE(group.ok()) << group.status();
-    process->group = *std::move(group);
-    ASSERT_EQ(process->group->Start({process->host, process->machine, process.get()}), absl::OkStatus());
-    processes_[number] = std::move(process);
-  }
-
-  Group& At(uint32_t number) { return *processes_.at(number)->group; }
-
-  // Starts the founders, and returns when node 1 leads.
-  void Bootstrap() {
-    for (uint32_t number = 1; number <= 3; ++number) Start(number);
-    clock_.Advance(5 * kSecond);
-    MakeLeader(1);
-  }
-
-  void MakeLeader(uint32_t number) {
-    Group& leader = At(At(number).state().leader.number);
-    if (&leader != &At(number)) leader.TransferLeadership(Id(number), [](const Answer&) {}).IgnoreError();
-    clock_.Advance(kSecond);
-    ASSERT_EQ(At(number).state().role, Role::kLeader);
-  }
-
-  // Calls `ask` with a callback, and returns the status that the callback gets.
-  template <typename Ask>
-  absl::Status Await(const Ask& ask) {
-    const auto status = std::make_shared<std::optional<absl::Status>>();
-    ask([status](const Answer& answer) { *status = answer.status; });
-    EXPECT_FALSE(status->has_value()) << "It was answered within the call.";
-    clock_.RunUntil([&status] { return status->has_value(); });
-    return status->value_or(absl::InternalError("no answer"));
-  }
-  absl::Status Add(uint32_t leader, uint32_t node, const std::string& address) {
-    return Await([&](const AnswerDone& done) { At(leader).AddMember(Id(node), address, done); });
-  }
-  absl::Status Put(uint32_t at) {
-    return Await([&](const AnswerDone& done) { At(at).Propose(SharedBytes(std::string("k=v")), done).IgnoreError(); });
-  }
   std::string ReplicatedAddress(uint32_t at, uint32_t node) {
     for (const MemberAddress& known : At(at).state().configuration().addresses) {
       if (known.node == Id(node)) return known.address;
     }
     return "";
   }
-
-  MemoryClock clock_;
-  MemoryEntropy entropy_{1};
-  Links links_;
-  MemoryNetwork network_{links_};
-  std::map<uint32_t, MemoryDisk> disks_;
-  std::map<uint32_t, std::unique_ptr<Process>> processes_;
 };
 
 TEST_F(GroupTest, RefusesRequestsUntilAllFoundersHaveMet) {

@@ -4,7 +4,9 @@
 #include <rapidcheck.h>
 #include <rapidcheck/gtest.h>
 
+#include "absl/strings/escaping.h"
 #include "runtime/machine/map_machine.h"
+#include "runtime/machine/text_source.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -216,6 +218,57 @@ TEST(MapMachineTest, AFrozenViewStaysAsItWas) {
   ASSERT_TRUE(restored.Restore(joined).ok());
   EXPECT_EQ(restored.map().size(), 100u);
   for (const auto& [key, value] : restored.map()) EXPECT_EQ(value, "old");
+}
+
+// This machine replies with both ways of reading the time.
+class ClockReader final : public StateMachine {
+ public:
+  void Apply(std::span<const Command> commands, std::vector<std::string>& replies) override {
+    for (const Command& command : commands) {
+      EXPECT_EQ(sessions.log_millis(), command.log_millis);
+      replies.push_back(std::to_string(command.log_millis));
+    }
+  }
+  absl::StatusOr<std::string> Lookup(std::string_view) override { return ""; }
+  std::unique_ptr<SnapshotSource> Freeze() override { return nullptr; }
+  absl::Status Restore(SnapshotSource&) override { return absl::OkStatus(); }
+
+  SessionMachine sessions{*this};
+};
+
+RC_GTEST_PROP(SessionTimeTest, DoesNotDependOnBatching, (const std::vector<uint8_t>& times)) {
+  std::vector<std::string> encoded;
+  for (const uint8_t millis : times) encoded.push_back(EncodePlainCommand(millis, "x"));
+  std::vector<Command> commands;
+  for (const std::string& bytes : encoded) commands.push_back({commands.size() + 1, 1, bytes});
+  ClockReader batched;
+  ClockReader single;
+  std::vector<std::string> batched_replies;
+  std::vector<std::string> single_replies;
+  batched.sessions.Apply(commands, batched_replies);
+  for (const Command& command : commands) single.sessions.Apply({&command, 1}, single_replies);
+  RC_ASSERT(batched_replies == single_replies);
+}
+
+// Commit 3eb15a3 wrote this snapshot and this command. They must not be recorded again.
+TEST(ReleasedSessionsTest, ASnapshotOpensAndKeepsItsFormat) {
+  const std::string snapshot = absl::HexStringToBytes(
+      "4900000000000000d0070000000000000100000000000000010000000000000060ea000000000000d007000000000000"
+      "01000000000000000100000000000000010000000000000001000000000000003101000000610100000032");
+  const std::string retry =
+      absl::HexStringToBytes("03d007000000000000010000000000000001000000000000000100000000000000613d32");
+  MapMachine map;
+  SessionMachine machine(map, /*supported_version=*/3);
+  TextSource source(snapshot);
+  ASSERT_EQ(static_cast<StateMachine&>(machine).Restore(source), absl::OkStatus());
+  EXPECT_EQ(machine.Lookup("a").value_or(""), "2");
+  EXPECT_EQ(machine.log_millis(), 2000);
+  EXPECT_EQ(machine.cluster_version(), 0u);
+  std::vector<std::string> replies;
+  const Command command{4, 1, retry};
+  machine.Apply({&command, 1}, replies);
+  EXPECT_EQ(DecodeSessionReply(replies.at(0)).value_or(""), "1");
+  EXPECT_EQ(ReadToEnd(*machine.Freeze()).value_or(""), snapshot);
 }
 
 }  // namespace

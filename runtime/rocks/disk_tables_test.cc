@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <filesystem>
 
 #include "runtime/machine/text_source.h"
 
@@ -212,6 +213,17 @@ TEST_F(DiskTablesTest, FilesOfAnotherStateAreRefused) {
   ASSERT_TRUE(copied.ok()) << copied.status();
   std::vector<Note> notes;
   EXPECT_EQ(tables_->RestoreFiles({6, 2}, *copied->files, notes).code(), absl::StatusCode::kDataLoss);
+}
+
+TEST(DiskTablesFolderTest, MissingParentDirectoriesAreCreated) {
+  const std::string root = testing::TempDir() + "/missing_parents";
+  std::filesystem::remove_all(root);
+  const auto tables = DiskTables::Make({.folder = root + "/node/state/tables/",
+                                        .cache_bytes = DiskTablesOptions::kCacheBytesMin,
+                                        .tables = {{.name = "names"}},
+                                        .load = [](SnapshotSource&) { return absl::OkStatus(); }});
+  EXPECT_EQ(tables.status(), absl::OkStatus());
+  EXPECT_TRUE(std::filesystem::exists(root + "/node/state/tables/CURRENT"));
 }
 
 }  // namespace

@@ -1,0 +1,144 @@
+// Tests of backups, restores, and takeovers with a state on disk.
+#include "runtime/group/backup.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+#include "runtime/group/testing/group_fixture.h"
+
+namespace lockstep::runtime {
+namespace {
+
+using testing::HasSubstr;
+
+class BackupTest : public GroupFixture {
+ protected:
+  ~BackupTest() override { processes_.clear(); }
+
+  absl::Status Backup(uint32_t at, ReadLevel level = ReadLevel::kLinearizable) {
+    return Await([&](const AnswerDone& done) { At(at).Backup(backup_, level, done); });
+  }
+  // Restores the backup for node 7, in the cluster of `options_`.
+  absl::Status Restore() {
+    GroupOptions options = options_;
+    options.id = Id(7);
+    MemoryFiles directory(disks_[7], clock_, faults_);
+    return RestoreBackup(backup_, directory, entropy_, options,
+                         setup_.has_sessions ? MachineKind::kSessions : MachineKind::kPlain);
+  }
+  // Expects that `number` leads alone with the value of Put, and that a new member receives that.
+  void ExpectNewCluster(uint32_t number) {
+    clock_.Advance(2 * kSecond);
+    EXPECT_EQ(At(number).state().configuration().Members(), NodeSet{Id(number)});
+    EXPECT_EQ(Propose(number, "k=w").reply, "v");
+    Start(8);
+    ASSERT_EQ(Add(number, 8, AddressOf(8)), absl::OkStatus());
+    clock_.Advance(2 * kSecond);
+    EXPECT_EQ(Read(8, "k").reply, "w");
+  }
+
+  DiskFaults faults_;
+  MemoryDisk backup_disk_;
+  MemoryFiles backup_{backup_disk_, clock_, faults_};
+};
+
+TEST_F(BackupTest, EveryKindOfMachineIsRestored) {
+  for (int variant = 0; variant < 8; ++variant) {
+    SCOPED_TRACE(variant);
+    processes_.clear();
+    disks_.clear();
+    backup_.Remove("backup").IgnoreError();
+    setup_ = {.has_sessions = (variant & 1) != 0, .is_on_disk = (variant & 2) != 0};
+    options_.driver.machine_thread = (variant & 4) != 0;
+    Bootstrap();
+    ASSERT_EQ(Put(1), absl::OkStatus());
+    ASSERT_EQ(Backup(2), absl::OkStatus());
+    ASSERT_EQ(Propose(1, "k=later").status, absl::OkStatus());
+    ++options_.cluster;
+    ASSERT_EQ(Restore(), absl::OkStatus());
+    Start(7);
+    ExpectNewCluster(7);
+  }
+}
+
+TEST_F(BackupTest, ARestoreAddsSessionsButDoesNotRemoveThem) {
+  Bootstrap();
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  ASSERT_EQ(Backup(1), absl::OkStatus());
+  options_.cluster = 43;
+  setup_.has_sessions = true;
+  ASSERT_EQ(Restore(), absl::OkStatus());
+  Start(7);
+  ExpectNewCluster(7);
+  ASSERT_TRUE(backup_.Remove("backup").ok());
+  ASSERT_EQ(Backup(7), absl::OkStatus());
+  options_.cluster = 44;
+  setup_.has_sessions = false;
+  EXPECT_THAT(std::string(Restore().message()), HasSubstr("taken with a SessionMachine"));
+}
+
+TEST_F(BackupTest, MistakesAreRefused) {
+  options_.cluster = 41;
+  EXPECT_EQ(Restore().code(), absl::StatusCode::kNotFound);
+  Bootstrap();
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  ASSERT_EQ(Backup(1), absl::OkStatus());
+  EXPECT_EQ(Backup(1).code(), absl::StatusCode::kAlreadyExists);
+  EXPECT_THAT(std::string(Restore().message()), HasSubstr("choose a new id"));
+  options_.cluster = 43;
+  ASSERT_EQ(Restore(), absl::OkStatus());
+  EXPECT_THAT(std::string(Restore().message()), HasSubstr("holds a node's data"));
+}
+
+TEST_F(BackupTest, ADamagedBackupIsRefusedAndTheRestoreCanBeRepeated) {
+  Bootstrap();
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  ASSERT_EQ(Backup(1), absl::OkStatus());
+  const std::string intact = ReadWholeFile(backup_, "backup", 1 << 20).value();
+  options_.cluster = 43;
+  for (size_t at = 0; at < intact.size(); ++at) {
+    std::string damaged = intact;
+    damaged[at] ^= 1;
+    ASSERT_TRUE(ReplaceFile(backup_, "", "backup", damaged).ok());
+    EXPECT_FALSE(Restore().ok()) << at;
+  }
+  ASSERT_TRUE(ReplaceFile(backup_, "", "backup", intact).ok());
+  ASSERT_EQ(Restore(), absl::OkStatus());
+  Start(7);
+  ExpectNewCluster(7);
+}
+
+TEST_F(BackupTest, OnlyAStaleBackupWorksWithoutAQuorum) {
+  Bootstrap();
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  processes_.erase(2);
+  processes_.erase(3);
+  EXPECT_FALSE(Backup(1).ok());
+  EXPECT_EQ(Backup(1, ReadLevel::kStale), absl::OkStatus());
+}
+
+TEST_F(BackupTest, AStateOnDiskSurvivesALostMajorityAfterCompaction) {
+  setup_ = {.has_sessions = true, .is_on_disk = true};
+  options_.driver.core.snapshot_trailing_entries = 0;
+  Bootstrap();
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  At(1).TakeSnapshot();
+  ASSERT_EQ(Propose(1, "after=compaction").status, absl::OkStatus());
+  clock_.Advance(kSecond);
+  ASSERT_GT(At(1).status().first_index, 1);
+  processes_.clear();
+  options_.former = {options_.cluster++, {"told=yes"}};
+  Start(1);
+  // The operator removes the option at once, before the node has applied anything in the new cluster.
+  options_.former.reset();
+  Start(1);
+  ExpectNewCluster(1);
+  EXPECT_EQ(Read(1, "after").reply, "compaction");
+  EXPECT_EQ(Read(1, "told").reply, "yes");
+}
+
+}  // namespace
+}  // namespace lockstep::runtime

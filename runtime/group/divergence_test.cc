@@ -1,0 +1,166 @@
+// Tests of what keeps replicas equal: deterministic time, the cluster version and the state comparison.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+#include "runtime/group/testing/group_fixture.h"
+
+namespace lockstep::runtime {
+namespace {
+
+using testing::HasSubstr;
+
+class ReplicaDivergenceTest : public GroupFixture {
+ protected:
+  absl::Status Compare(uint32_t at) {
+    return Await([&](const AnswerDone& done) { At(at).CompareStates(done); });
+  }
+  // Changes one replica outside the log, as a nondeterministic Apply would.
+  void Corrupt(uint32_t at, const std::string& command = "k=corrupt") {
+    std::vector<std::string> replies;
+    const Command direct{1, 1, command};
+    ProcessOf(at).map.Apply({&direct, 1}, replies);
+  }
+  void Restart(uint32_t number, uint16_t version) {
+    setup_.version = version;
+    Start(number);
+    clock_.Advance(3 * kSecond);
+  }
+  uint32_t VersionOfNextCommand() {
+    const uint32_t leader = At(1).state().leader.number;
+    return ProcessOf(leader).own.applied.at(Propose(leader, "k=v").index).cluster_version;
+  }
+};
+
+TEST_F(ReplicaDivergenceTest, ACommandsTimeIsTheSameInAReplay) {
+  setup_.has_sessions = true;
+  Bootstrap();
+  const Index first = Propose(1, "k=1").index;
+  clock_.Advance(2 * kSecond);
+  const Index second = Propose(1, "k=2").index;
+  Restart(2, 0);
+  const auto& applied = ProcessOf(1).own.applied;
+  EXPECT_NEAR(applied.at(second).log_millis - applied.at(first).log_millis, 2000, 50);
+  for (const Index index : {first, second}) {
+    EXPECT_EQ(ProcessOf(2).own.applied.at(index).log_millis, applied.at(index).log_millis);
+  }
+}
+
+TEST_F(ReplicaDivergenceTest, TheVersionRisesOnlyWhenAllMembersSupportIt) {
+  setup_ = {.has_sessions = true, .version = 1};
+  Bootstrap();
+  EXPECT_EQ(VersionOfNextCommand(), 1);
+  Restart(1, 2);
+  Restart(2, 2);
+  EXPECT_EQ(VersionOfNextCommand(), 1);
+  processes_.erase(3);
+  clock_.Advance(3 * kSecond);
+  EXPECT_EQ(VersionOfNextCommand(), 1);
+  Restart(3, 3);
+  EXPECT_EQ(VersionOfNextCommand(), 2);
+  EXPECT_EQ(At(3).status().cluster_version, 2);
+}
+
+TEST_F(ReplicaDivergenceTest, AnOlderProgramAppliesNothingOfANewerVersion) {
+  setup_ = {.has_sessions = true, .version = 2};
+  Bootstrap();
+  ASSERT_EQ(Put(1), absl::OkStatus());
+  Restart(3, 1);
+  EXPECT_TRUE(ProcessOf(3).own.applied.empty());
+  EXPECT_FALSE(At(3).ready().ok());
+  // If all members are rolled back, nobody refuses the others, and the log stops them.
+  processes_.clear();
+  for (uint32_t number = 1; number <= 3; ++number) Restart(number, 1);
+  int stopped = 0;
+  for (uint32_t number = 1; number <= 3; ++number) {
+    EXPECT_TRUE(ProcessOf(number).own.applied.empty());
+    stopped += ProcessOf(number).stopped.message().find("cluster is at version 2") != absl::string_view::npos ? 1 : 0;
+  }
+  EXPECT_GT(stopped, 0);
+}
+
+TEST_F(ReplicaDivergenceTest, AnOlderProgramRefusesANewerSnapshotOrState) {
+  for (const bool is_on_disk : {false, true}) {
+    processes_.clear();
+    disks_.clear();
+    setup_ = {.has_sessions = true, .is_on_disk = is_on_disk, .version = 2};
+    Bootstrap();
+    At(3).TakeSnapshot();
+    clock_.Advance(kSecond);
+    setup_.version = 1;
+    EXPECT_THAT(std::string(TryStart(3).message()), HasSubstr("cluster is at version 2"));
+    Restart(3, 2);
+    EXPECT_EQ(At(3).status().cluster_version, 2);
+  }
+}
+
+TEST_F(ReplicaDivergenceTest, EqualStatesPassWhileCommandsAreApplied) {
+  for (const bool has_thread : {false, true}) {
+    options_.driver.machine_thread = has_thread;
+    Bootstrap();
+    for (int round = 0; round < 5; ++round) {
+      const auto propose = [this, round](int i) {
+        const std::string command = "k" + std::to_string(i) + "=" + std::to_string(round);
+        At(1).Propose(SharedBytes(command), [](const Answer&) {}).IgnoreError();
+      };
+      for (int i = 0; i < 40; ++i) clock_.RunAfter(i * 37, [propose, i] { propose(i); });
+      clock_.Advance(500);
+      EXPECT_EQ(Compare(1), absl::OkStatus());
+      clock_.Advance(kSecond);
+    }
+    EXPECT_EQ(At(2).status().state_checks_passed, 5);
+  }
+}
+
+TEST_F(ReplicaDivergenceTest, TheComparisonNamesTheMinority) {
+  Bootstrap();
+  EXPECT_EQ(Compare(2).code(), absl::StatusCode::kUnavailable);
+  ASSERT_EQ(Compare(1), absl::OkStatus());
+  Corrupt(3);
+  EXPECT_EQ(Compare(1).code(), absl::StatusCode::kDataLoss);
+  clock_.Advance(kSecond);
+  for (uint32_t number = 1; number <= 3; ++number) {
+    EXPECT_EQ(ProcessOf(number).diverged, std::vector{Id(3)});
+    EXPECT_EQ(At(number).status().health().ok(), number != 3);
+  }
+  EXPECT_EQ(ProcessOf(3).stopped, absl::OkStatus());
+}
+
+TEST_F(ReplicaDivergenceTest, WithoutAMajorityNobodyIsStopped) {
+  options_.stops_if_diverged = true;
+  Bootstrap();
+  Corrupt(2, "k=two");
+  Corrupt(3, "k=three");
+  EXPECT_EQ(Compare(1).code(), absl::StatusCode::kDataLoss);
+  clock_.Advance(kSecond);
+  EXPECT_EQ(ProcessOf(2).diverged, std::vector{kNoNode});
+  EXPECT_EQ(Put(1), absl::OkStatus());
+}
+
+TEST_F(ReplicaDivergenceTest, AMemberThatIsDownIsNamed) {
+  Bootstrap();
+  processes_.erase(3);
+  EXPECT_THAT(std::string(Compare(1).message()), HasSubstr("node 3 did not report"));
+}
+
+TEST_F(ReplicaDivergenceTest, StatesAreComparedAfterAStartAndPeriodically) {
+  options_.state_check_micros = 60 * kSecond;
+  options_.stops_if_diverged = true;
+  Bootstrap();
+  Start(2);
+  Corrupt(2);
+  clock_.Advance(8 * kSecond);
+  EXPECT_EQ(ProcessOf(2).stopped.code(), absl::StatusCode::kDataLoss);
+  Start(2);
+  clock_.Advance(10 * kSecond);
+  Corrupt(3);
+  clock_.Advance(30 * kSecond);
+  EXPECT_EQ(ProcessOf(3).stopped, absl::OkStatus());
+  clock_.Advance(40 * kSecond);
+  EXPECT_EQ(ProcessOf(3).stopped.code(), absl::StatusCode::kDataLoss);
+}
+
+}  // namespace
+}  // namespace lockstep::runtime
