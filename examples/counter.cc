@@ -6,8 +6,6 @@
 
 #include "lockstep/node.h"
 
-namespace runtime = lockstep::runtime;
-
 class Counter final : public lockstep::StateMachine {
  public:
   void Apply(std::span<const lockstep::Command> commands, std::vector<std::string>& replies) override {
@@ -18,10 +16,10 @@ class Counter final : public lockstep::StateMachine {
   }
   absl::StatusOr<std::string> Lookup(std::string_view) override { return std::to_string(total_); }
   std::unique_ptr<lockstep::SnapshotSource> Freeze() override {
-    return std::make_unique<runtime::TextSource>(std::to_string(total_));
+    return std::make_unique<lockstep::TextSource>(std::to_string(total_));
   }
   absl::Status Restore(lockstep::SnapshotSource& source) override {
-    const auto text = runtime::ReadToEnd(source);
+    const auto text = lockstep::ReadToEnd(source);
     if (text.ok()) total_ = std::atoll(text->c_str());
     return text.status();
   }
@@ -50,8 +48,8 @@ int main(int argc, char** argv) {
   const auto node = lockstep::NodeThread::Start(options, counter, nullptr);
   if (!node.ok()) return std::cerr << node.status() << "\n", 1;
   for (std::string line; std::getline(std::cin, line);) {
-    const runtime::Answer answer = line == "?" ? (*node)->Read("", runtime::ReadLevel::kLinearizable, 5'000'000)
-                                               : (*node)->Propose(line, 5'000'000);
-    std::cout << (answer.status.ok() ? answer.reply : std::string(answer.status.message())) << std::endl;
+    const lockstep::Answer answer = line == "?" ? (*node)->Read("", lockstep::ReadLevel::kLinearizable, 5'000'000)
+                                                : (*node)->Propose(line, 5'000'000);
+    std::cout << (answer.done() ? answer.reply : std::string(answer.why.message())) << std::endl;
   }
 }

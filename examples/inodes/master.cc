@@ -82,7 +82,6 @@ int main(int argc, char** argv) {
   tables.folder = options.directory + "/inodes";
   std::unique_ptr<inodes::InodeStore> store = std::make_unique<inodes::MemoryStore>();
   if (on_disk) {
-    std::filesystem::create_directories(options.directory);
     auto opened = inodes::DiskStore::Make(tables);
     if (!opened.ok()) return std::cerr << opened.status() << "\n", 1;
     store = *std::move(opened);
