@@ -14,12 +14,12 @@ absl::Status MemberBook::KeepAddresses(std::map<NodeId, std::string> addresses) 
 
 absl::Status MemberBook::KeepHasUsers() {
   if (std::exchange(record_.has_users, true)) return absl::OkStatus();
-  return RecordUsers(env_, settings_.data_dir, record_);
+  return RecordFlags(env_, settings_.data_dir, record_);
 }
 
 absl::Status MemberBook::KeepHasLog() {
   if (std::exchange(record_.has_log, true)) return absl::OkStatus();
-  return WriteMemberFile(env_, settings_.data_dir, record_);
+  return RecordFlags(env_, settings_.data_dir, record_);
 }
 
 bool MemberBook::IsPublished() const {

@@ -1,5 +1,7 @@
 #include "server/member/member_file.h"
 
+#include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "nlohmann/json.hpp"
 
@@ -9,7 +11,9 @@ namespace {
 using Json = nlohmann::json;
 
 constexpr const char* kName = "member.json";
-constexpr const char* kUsersMarker = "has-users";
+// These are the empty files that RecordFlags falls back on, with the flags that they stand for.
+constexpr std::pair<const char*, bool MemberRecord::*> kMarkers[] = {{"has-users", &MemberRecord::has_users},
+                                                                     {"has-log", &MemberRecord::has_log}};
 
 std::string PathIn(const std::string& folder) { return absl::StrCat(folder, "/", kName); }
 
@@ -23,8 +27,6 @@ absl::StatusOr<std::optional<MemberRecord>> ReadMemberFile(MemberEnvironment& en
   const auto text = env.ReadFile(PathIn(folder));
   if (absl::IsNotFound(text.status())) return std::optional<MemberRecord>();
   if (!text.ok()) return text.status();
-  const absl::Status marker = env.ReadFile(absl::StrCat(folder, "/", kUsersMarker)).status();
-  if (!marker.ok() && !absl::IsNotFound(marker)) return marker;
   try {
     const Json json = Json::parse(*text);
     MemberRecord record;
@@ -37,8 +39,13 @@ absl::StatusOr<std::optional<MemberRecord>> ReadMemberFile(MemberEnvironment& en
     }
     record.next_cluster_id = json.value("next_cluster_id", uint64_t{0});
     record.was_forced = json.value("forced", false);
-    record.has_users = json.value("has_users", false) || marker.ok();
+    record.has_users = json.value("has_users", false);
     record.has_log = json.value("has_log", false);
+    for (const auto& [name, flag] : kMarkers) {
+      const absl::Status marker = env.ReadFile(absl::StrCat(folder, "/", name)).status();
+      if (!marker.ok() && !absl::IsNotFound(marker)) return marker;
+      if (marker.ok()) record.*flag = true;
+    }
     return std::optional(record);
   } catch (const Json::exception& error) {
     return absl::DataLossError(absl::StrCat(PathIn(folder), " is not as it was written: ", error.what(),
@@ -63,9 +70,13 @@ absl::Status WriteMemberFile(MemberEnvironment& env, const std::string& folder, 
   return env.WriteFile(folder, kName, json.dump(2) + "\n");
 }
 
-absl::Status RecordUsers(MemberEnvironment& env, const std::string& folder, const MemberRecord& record) {
+absl::Status RecordFlags(MemberEnvironment& env, const std::string& folder, const MemberRecord& record) {
   if (WriteMemberFile(env, folder, record).ok()) return absl::OkStatus();
-  return env.WriteFile(folder, kUsersMarker, "");
+  absl::Status status;
+  for (const auto& [name, flag] : kMarkers) {
+    if (record.*flag) status.Update(env.WriteFile(folder, name, ""));
+  }
+  return status;
 }
 
 }  // namespace lockstep::runtime

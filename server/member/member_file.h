@@ -35,9 +35,10 @@ struct MemberRecord {
 absl::StatusOr<std::optional<MemberRecord>> ReadMemberFile(MemberEnvironment& env, const std::string& folder);
 // Replaces the file, durably. Makes the folder if need be. Errors: those of the disk.
 absl::Status WriteMemberFile(MemberEnvironment& env, const std::string& folder, const MemberRecord& record);
-// Stores a record whose `has_users` has just become true. If the member file cannot be replaced, as on a full disk, it
-// creates the empty file `has-users` instead, which ReadMemberFile also reads. Errors: those of the disk, if both fail.
-absl::Status RecordUsers(MemberEnvironment& env, const std::string& folder, const MemberRecord& record);
+// Stores a record whose `has_users` or `has_log` has just become true. If the member file cannot be replaced, as on a
+// full disk, it creates the empty files `has-users` and `has-log` instead, each if its flag is true. ReadMemberFile
+// reads those too. Errors: those of the disk, if both ways fail.
+absl::Status RecordFlags(MemberEnvironment& env, const std::string& folder, const MemberRecord& record);
 
 }  // namespace lockstep::runtime
 

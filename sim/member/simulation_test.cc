@@ -49,20 +49,23 @@ TEST(MemberSimulationTest, ASecondVoterJoinsDespiteRestarts) {
   EXPECT_GT(joins, 0u);
 }
 
-// A member that could not record its first user served the list of members without a login after its next start.
-TEST(MemberSimulationTest, UsersAreRecordedOnAFullDisk) {
+// After a restart, a member that could not record these flags served the list of members without a login, or did not
+// notice that its log was gone.
+TEST(MemberSimulationTest, FlagsAreRecordedOnAFullDisk) {
   const Scenario scenario = DrawScenario(1, {.stack = Stack::kMember});
   Choices zeros = Choices::Replay({});
   World world(scenario, zeros, nullptr, {});
   Context context(world);
-  Process process(context, 1, std::make_shared<runtime::MemoryDisk>());
-  runtime::MemberRecord record{.cluster_id = 7, .self = {1, 0}, .name = "m1"};
-  ASSERT_TRUE(runtime::WriteMemberFile(process, "data", record).ok());
-  process.FillDiskUntil(1);
-  record.has_users = true;
-  ASSERT_TRUE(absl::IsResourceExhausted(runtime::WriteMemberFile(process, "data", record)));
-  EXPECT_TRUE(runtime::RecordUsers(process, "data", record).ok());
-  EXPECT_TRUE(runtime::ReadMemberFile(process, "data").value() == record);
+  for (const auto flag : {&runtime::MemberRecord::has_users, &runtime::MemberRecord::has_log}) {
+    Process process(context, 1, std::make_shared<runtime::MemoryDisk>());
+    runtime::MemberRecord record{.cluster_id = 7, .self = {1, 0}, .name = "m1"};
+    ASSERT_TRUE(runtime::WriteMemberFile(process, "data", record).ok());
+    process.FillDiskUntil(1);
+    record.*flag = true;
+    ASSERT_TRUE(absl::IsResourceExhausted(runtime::WriteMemberFile(process, "data", record)));
+    EXPECT_TRUE(runtime::RecordFlags(process, "data", record).ok());
+    EXPECT_TRUE(runtime::ReadMemberFile(process, "data").value() == record);
+  }
 }
 
 // The shrinker replaces draws by zeros.
