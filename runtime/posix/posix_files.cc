@@ -81,6 +81,10 @@ namespace {
 
 // A file that grows past `ulimit -f` is an error to tell, unless the program has said what it shall be.
 void SurviveFileSizeLimit() {
+  // A thread that blocks the signal is safe already, and so are the threads that it starts.
+  sigset_t blocked;
+  pthread_sigmask(SIG_BLOCK, nullptr, &blocked);
+  if (sigismember(&blocked, SIGXFSZ) == 1) return;
   struct sigaction now {};
   if (sigaction(SIGXFSZ, nullptr, &now) == 0 && now.sa_handler == SIG_DFL) signal(SIGXFSZ, SIG_IGN);
 }

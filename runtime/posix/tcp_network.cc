@@ -72,7 +72,10 @@ TcpNetwork::TcpNetwork(EventLoop& loop, std::shared_ptr<TlsContext> tls, TcpOpti
       resolver_(loop, loop, *names_),
       certificates_timer_(loop) {
   // OpenSSL writes in a way that a closed connection would end the process by.
-  signal(SIGPIPE, SIG_IGN);
+  // A thread that blocks the signal is safe already, and then the process's handler is left alone.
+  sigset_t blocked;
+  pthread_sigmask(SIG_BLOCK, nullptr, &blocked);
+  if (sigismember(&blocked, SIGPIPE) != 1) signal(SIGPIPE, SIG_IGN);
   if (tls_ != nullptr) RefreshCertificates();
 }
 

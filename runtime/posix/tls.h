@@ -54,6 +54,9 @@ struct TlsPolicy {
   // The other side's certificate must have one of these common names, and be valid for one of these hosts; empty: any.
   std::vector<std::string> common_names;
   std::vector<std::string> hosts;
+  // The context makes only outgoing gRPC connections. It offers HTTP/2 (ALPN), needs no certificate of its own, and
+  // trusts the system's authorities if TlsFiles::authority is empty.
+  bool is_grpc_client = false;
 };
 
 // What operators are told.

@@ -84,6 +84,10 @@ void SetProtocol(SSL_CTX* context, const TlsPolicy& policy) {
     SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
     SSL_CTX_set_num_tickets(context, 0);
   }
+  if (policy.is_grpc_client) {
+    static constexpr unsigned char kHttp2[] = "\x02h2";
+    SSL_CTX_set_alpn_protos(context, kHttp2, sizeof kHttp2 - 1);
+  }
   // A key with a password cannot be used: nobody is there to be asked.
   SSL_CTX_set_default_passwd_cb(context, [](char*, int, int, void*) { return -1; });
 }
@@ -151,12 +155,15 @@ absl::StatusOr<std::shared_ptr<SSL_CTX>> LoadTlsCredentials(const TlsFiles& file
   };
   SetProtocol(context.get(), policy);
   ERR_clear_error();
-  if (SSL_CTX_use_certificate_chain_file(context.get(), files.certificate.c_str()) != 1) {
-    return refuse(files.certificate);
+  if (!policy.is_grpc_client || !files.certificate.empty()) {
+    if (SSL_CTX_use_certificate_chain_file(context.get(), files.certificate.c_str()) != 1) {
+      return refuse(files.certificate);
+    }
+    if (SSL_CTX_use_PrivateKey_file(context.get(), files.key.c_str(), SSL_FILETYPE_PEM) != 1) return refuse(files.key);
+    if (SSL_CTX_check_private_key(context.get()) != 1) return refuse(files.key);
   }
-  if (SSL_CTX_use_PrivateKey_file(context.get(), files.key.c_str(), SSL_FILETYPE_PEM) != 1) return refuse(files.key);
+  if (policy.is_grpc_client && files.authority.empty()) SSL_CTX_set_default_verify_paths(context.get());
   if (!files.authority.empty() && !AddAuthority(context.get(), files.authority)) return refuse(files.authority);
-  if (SSL_CTX_check_private_key(context.get()) != 1) return refuse(files.key);
   if (!policy.ciphers.empty() && SSL_CTX_set_cipher_list(context.get(), policy.ciphers.c_str()) != 1) {
     return refuse(policy.ciphers);
   }
