@@ -233,7 +233,8 @@ absl::Status Daemon::OpenNode() {
     publication_.OnMembersChanged();
     parts_->members.OnMembersChanged();
   });
-  space_guard_ = std::make_unique<SpaceGuard>(env_, log_, *node_, machine_);
+  space_guard_ = std::make_unique<SpaceGuard>(
+      env_, log_, *node_, machine_, [this] { return WriteMemberFile(env_, settings_.data_dir, book_.record()); });
   services_.Attach(*space_guard_, *this, env_.entropy().Draw());
   return absl::OkStatus();
 }

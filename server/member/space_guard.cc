@@ -40,8 +40,14 @@ absl::Status CheckSpace(const Group& node, const KvMachine& machine) {
   return status.ok() ? machine.storage().space() : status;
 }
 
-SpaceGuard::SpaceGuard(MemberEnvironment& env, const LogLines& log, Group& node, const KvMachine& machine)
-    : env_(env), log_(log), node_(node), machine_(machine), timer_(env.scheduler()) {
+SpaceGuard::SpaceGuard(MemberEnvironment& env, const LogLines& log, Group& node, const KvMachine& machine,
+                       std::function<absl::Status()> store_addresses)
+    : env_(env),
+      log_(log),
+      node_(node),
+      machine_(machine),
+      store_addresses_(std::move(store_addresses)),
+      timer_(env.scheduler()) {
   timer_.Set(0, [this] { Poll(); });
 }
 
@@ -60,6 +66,14 @@ absl::StatusOr<RequestId> SpaceGuard::Propose(SharedBytes command, AnswerDone do
   }
   env_.scheduler().RunAfter(0, lifetime_.Guard([answer = std::move(answer), done = std::move(done)] { done(answer); }));
   return RequestId{0};
+}
+
+absl::StatusOr<RequestId> SpaceGuard::ChangeConfiguration(const ConfigurationChange& change, AnswerDone done) {
+  const auto adds_voter = [](const MemberChange& member) { return member.kind == ChangeKind::kAddVoter; };
+  if (std::ranges::any_of(change.members, adds_voter)) {
+    if (absl::Status status = store_addresses_(); !status.ok()) return status;
+  }
+  return node_.ChangeConfiguration(change, std::move(done));
 }
 
 void SpaceGuard::MaybeHandOver() {

@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <utility>
 
@@ -29,16 +30,18 @@ absl::Status CheckSpace(const Group& node, const KvMachine& machine);
 // The services use this object in place of the node.
 class SpaceGuard final : public Consensus {
  public:
-  // The arguments must outlive every call and every task that this object sees.
-  SpaceGuard(MemberEnvironment& env, const LogLines& log, Group& node, const KvMachine& machine);
+  // The arguments must outlive every call and every task that this object sees. `store_addresses` makes the
+  // members' addresses durable.
+  SpaceGuard(MemberEnvironment& env, const LogLines& log, Group& node, const KvMachine& machine,
+             std::function<absl::Status()> store_addresses);
 
   absl::StatusOr<RequestId> Propose(SharedBytes command, AnswerDone done) override;
   absl::StatusOr<RequestId> Read(std::string query, ReadLevel level, AnswerDone done) override {
     return node_.Read(std::move(query), level, std::move(done));
   }
-  absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange& change, AnswerDone done) override {
-    return node_.ChangeConfiguration(change, std::move(done));
-  }
+  // Refuses to add a voter whose address cannot be stored; the services retry. After a restart, this member might need
+  // that voter for a quorum before it can read the address from its log.
+  absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange& change, AnswerDone done) override;
   absl::StatusOr<RequestId> TransferLeadership(NodeId target, AnswerDone done) override {
     return node_.TransferLeadership(target, std::move(done));
   }
@@ -55,6 +58,7 @@ class SpaceGuard final : public Consensus {
   const LogLines& log_;
   Group& node_;
   const KvMachine& machine_;
+  const std::function<absl::Status()> store_addresses_;
   Lifetime lifetime_;
   Timer timer_;
   bool was_full_ = false;

@@ -34,13 +34,13 @@ TEST(MemberSimulationTest, ARecordedRunReplaysExactly) {
 }
 
 // A single member that adds a voter needs it at once. A restart of the first member, or a switch of the second one's
-// storage engine, must not leave the cluster without a quorum before that voter has caught up.
+// storage engine, must not leave the cluster without a quorum before that voter has caught up. Nor must a full
+// disk on which the first member cannot store the second one's address.
 TEST(MemberSimulationTest, ASecondVoterJoinsDespiteRestarts) {
-  const std::vector<Fault> faults = {Fault::kMembership, Fault::kCrash, Fault::kEngineSwitch};
+  const std::vector<Fault> faults = {Fault::kMembership, Fault::kCrash, Fault::kEngineSwitch, Fault::kDiskFull};
   uint64_t joins = 0;
-  for (uint64_t seed = 1; seed <= 40; ++seed) {
-    Scenario scenario = DrawScenario(seed, {.stack = Stack::kMember, .servers = 1, .faults = faults});
-    for (const Fault fault : faults) scenario.fault_ppm[fault] = RowOf(fault).rate_max;
+  for (uint64_t seed = 1; seed <= 120; ++seed) {
+    const Scenario scenario = DrawScenario(seed, {.stack = Stack::kMember, .servers = 1, .faults = faults});
     Choices choices = Choices::Seeded(seed);
     const RunResult result = Simulate(scenario, choices);
     EXPECT_EQ(Text(result), "") << seed;
