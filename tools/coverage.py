@@ -34,7 +34,7 @@ SEARCHES = {
 # These folders hold test doubles and reference models, which no shipped program runs.
 NOT_SHIPPED = re.compile(r"(^|/)testing/|^kvsm/model/|^runtime/memory/")
 # This code is below the seams: the simulator replaces it. docs/coverage.md says which tests cover it.
-BELOW_SEAMS = ["runtime/posix", "runtime/node", "server/lockstepd", "server/member/posix"]
+BELOW_SEAMS = ["runtime/posix", "runtime/node", "server/embed", "server/lockstepd", "server/member/posix"]
 FILES_BELOW_SEAMS = ("client/client.", "server/telemetry/process_metrics.")
 # Bazel makes the compiler record paths below this directory.
 SANDBOX_PREFIX = pathlib.PurePath("/proc/self/cwd")

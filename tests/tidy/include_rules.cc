@@ -71,7 +71,7 @@ const std::vector<IncludeRule>& IncludeRules() {
       {"sim/",
        {"sim/", "core/", "spec/", "kvsm/", "traces/", "runtime/", "server/", "client/"},
        {"absl/", "google/protobuf/", "nlohmann/"},
-       {"client/client", "runtime/node", "runtime/posix", "server/member/posix", "server/lockstepd"},
+       {"client/client", "runtime/node", "runtime/posix", "server/member/posix", "server/embed", "server/lockstepd"},
        false},
       // What decides (caller, line) stands on the seams; client.cc puts it on Linux.
       {"client/client", {"client/", "runtime/"}, {"absl/"}, {}, true},

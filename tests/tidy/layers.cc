@@ -36,10 +36,12 @@ constexpr auto kLayers = std::to_array<std::string_view>({
     "server/etcd/gateway",
     "server/etcd/history",
     "server/member",
+    "server/kv",
     // The layers above use the operating system, so the simulator runs only the layers below.
     "runtime/posix",
     "runtime/node",
     "server/member/posix",
+    "server/embed",
     "server/lockstepd",
 });
 
