@@ -210,9 +210,9 @@ absl::Status Group::StartDriver() {
                                parts_->machine, sender, parts_->machine_files},
                               options, data_.stored, relay_.get());
   if (!driver.ok()) return NamingDirectory(options_, driver.status());
-  // A node must be able to start on a full disk. The kind is then inferred again at the next start.
-  const absl::Status recorded = RecordMachineKind(host_.files, MachineKindOf(parts_->machine));
-  if (!recorded.ok() && !absl::IsResourceExhausted(recorded)) return NamingDirectory(options_, recorded);
+  // An inferred kind is certain only now that the state on disk has been accepted. If it cannot be recorded, the next
+  // start infers it again.
+  RecordMachineKind(host_.files, MachineKindOf(parts_->machine)).IgnoreError();
   driver_ = *std::move(driver);
   data_.stored = {};
   peers_->SetReceiver(options_.group, driver_.get());

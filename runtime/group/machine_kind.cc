@@ -112,7 +112,12 @@ absl::Status CheckRecordedKind(Files& files, MachineKind kind) {
 absl::Status CheckMachineKind(Files& files, DataDirectory& data, MachineKind kind) {
   const auto recorded = ReadKind(files);
   if (!recorded.ok()) return recorded.status();
-  if (*recorded == kind || !HasCommands(data)) return absl::OkStatus();
+  if (*recorded == kind) return absl::OkStatus();
+  if (!HasCommands(data)) {
+    const absl::Status status = RecordMachineKind(files, kind);
+    // A node must be able to start on a full disk, but not with a record that is wrong.
+    return absl::IsResourceExhausted(status) && !recorded->has_value() ? absl::OkStatus() : status;
+  }
   if (recorded->has_value()) return KindMismatch(kind, "says the file 'machine'");
   // A machine that looks plain may hide a SessionMachine behind a wrapper of its own, so nothing is inferred for it.
   if (kind == MachineKind::kPlain) return absl::OkStatus();
