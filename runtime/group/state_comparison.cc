@@ -92,6 +92,7 @@ void StateComparison::Poll() {
   poll_timer_.Set(host_.options.member_poll_micros, [this] { Poll(); });
   const State& state = host_.driver.state();
   if (!host_.driver.has_caught_up() || !host_.driver.stopped().ok() || state.leader == kNoNode) return;
+  if (state.configuration().Members().size() < 2) return;
   // A round in progress is completed first, with the wait for its reports.
   if (is_hashing_ || overdue_timer_.is_set()) return;
   const bool wants_first_round = requests_left_ > 0 && now_micros() >= next_request_micros_;
