@@ -1,7 +1,7 @@
-// Conversation: what the clients of a run ask, and whether what they are told can be.
+// Conversation generates the clients' operations in a run, and checks their responses.
 //
-// Whom they ask, how patiently, and in which sessions is all the same, and client.h's. Registers (registers.h) are what
-// the built-in map is asked for; an application of somebody's own brings a conversation of its own (sim/own).
+// Server selection, timeouts and sessions are the same for all conversations, and are in client.h. Registers
+// (registers.h) is the conversation of the built-in map. A user's application supplies its own (sim/own).
 #ifndef LOCKSTEP_SIM_CONVERSATION_H_
 #define LOCKSTEP_SIM_CONVERSATION_H_
 
@@ -17,24 +17,24 @@ class Conversation {
  public:
   using Verdict = Workload::Verdict;
 
-  // What to draw.
+  // Restricts the kind of operation that Begin draws.
   enum class Wish : uint8_t { kAnything, kWrite, kRead };
 
-  // An operation as those who carry it know it.
+  // The parts of an operation that a client needs in order to send it.
   struct Asked {
     bool reads = false;
-    uint32_t key = 0;     // Reads: of this,
-    bool lease = false;   // by a lease.
-    Payload payload = 0;  // Else: this command.
+    uint32_t key = 0;     // For a read: the key.
+    bool lease = false;   // For a read: true if it is a lease read.
+    Payload payload = 0;  // For a write: the command.
   };
 
   virtual ~Conversation() = default;
 
-  // A client without an operation begins one, number `sequence` of its own: what it asks is drawn.
+  // Draws operation number `sequence` of `client`. Requires: the client has no pending operation.
   virtual Asked Begin(uint32_t client, uint64_t sequence, Wish wish) = 0;
-  // It has come to this, as `node` said (kNoNode: nobody). The run fails as soon as an answer cannot be.
+  // Reports the result from `node`, which is kNoNode if no node responded. An impossible response fails the run.
   virtual void End(uint32_t client, Answer answer, uint64_t result, NodeId node) = 0;
-  // The run is over: what is open has no answer.
+  // Ends the run. Pending operations get an unknown outcome.
   virtual void Finish() = 0;
   virtual Verdict verdict() const = 0;
 };

@@ -1,7 +1,7 @@
 // Runs in which servers keep their state in RocksDB on their simulated disks: the service stack in kvsm/disk, and
 // the full stack in DiskTables.
 //
-// It is apart from run.h, so that only programs that want it link RocksDB.
+// This header is separate from run.h, so that only the programs that need RocksDB link it.
 #ifndef LOCKSTEP_SIM_DISK_RUNNER_H_
 #define LOCKSTEP_SIM_DISK_RUNNER_H_
 
@@ -9,7 +9,7 @@
 
 namespace lockstep::sim {
 
-// As Run. Where the scenario says `disk_engine`, it is so.
+// Like Run, but uses RocksDB if the scenario sets `disk_engine`.
 RunResult RunWithDiskEngine(const Scenario& scenario, Choices& choices, Observer* observer = nullptr,
                             const Checks& checks = {});
 

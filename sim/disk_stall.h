@@ -1,6 +1,6 @@
-// DiskStall: a disk that answers nothing for a while, or for good, as a frozen file system or a stalled volume does.
+// DiskStall simulates a disk that stops responding temporarily or permanently, like a frozen file system.
 //
-// The process goes on. What the disk has been asked for it does, and says so, when it answers again.
+// The process keeps running. Pending disk operations complete when the stall ends.
 #ifndef LOCKSTEP_SIM_DISK_STALL_H_
 #define LOCKSTEP_SIM_DISK_STALL_H_
 
@@ -14,10 +14,10 @@ namespace lockstep::sim {
 
 class DiskStall {
  public:
-  // As `until`: it never answers again.
+  // Pass this as `until` for a permanent stall.
   static constexpr int64_t kForGood = std::numeric_limits<int64_t>::max() / 4;
 
-  // Of server `number`, which is to call End for each EventKind::kDiskAnswers.
+  // Server `number` must call End for each EventKind::kDiskAnswers.
   DiskStall(World& world, uint32_t number) : world_(world), number_(number) {}
 
   void Begin(int64_t until) {
@@ -30,19 +30,19 @@ class DiskStall {
   }
   int64_t until() const { return until_; }
   bool active() const { return world_.now < until_; }
-  // Keeps what the disk would say now, if it says nothing. Returns whether it does.
+  // If the disk is stalled, holds back the completion `event` and returns true.
   bool Keeps(const QueuedEvent& event) {
     if (active()) kept_.push_back(event);
     return active();
   }
-  // Lets go of what was kept, in its order, unless another stall has begun.
+  // Releases the held completions in order, unless another stall has begun.
   void End() {
     if (active()) return;
     std::vector<QueuedEvent> events;
     events.swap(kept_);
     for (const QueuedEvent& event : events) world_.After(0, event);
   }
-  // The disk answers again, whatever was said.
+  // Ends the stall immediately, even a permanent one.
   void Repair() {
     until_ = 0;
     End();

@@ -1,5 +1,5 @@
-// Registers: clients read, write values never written before, and compare and set; their history is judged while it is
-// made (history.h).
+// Registers is a workload of reads, writes of unique values, and compare-and-set operations. Its history is checked
+// online (history.h).
 #ifndef LOCKSTEP_SIM_REGISTERS_H_
 #define LOCKSTEP_SIM_REGISTERS_H_
 
@@ -24,10 +24,10 @@ class Registers final : public Conversation {
  private:
   struct Client {
     Command operation;
-    std::vector<uint64_t> believed;  // By key: the value it saw last.
+    std::vector<uint64_t> believed;  // The last value that the client saw for each key.
   };
 
-  // Whether it is a read by a lease.
+  // Draws the client's next operation. Returns true if it is a lease read.
   bool Draw(Client& client, Wish wish);
   void Judge();
   void Note(uint32_t client, Answer answer, uint64_t result, NodeId node);

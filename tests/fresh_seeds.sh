@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs seeds that nobody has run, of each stack, for a minute. Each campaign draws its first seed and names the
-# command that runs the same ones again; a failed one's trace is among the test's undeclared outputs.
+# Runs new random seeds of each stack for a minute. Each campaign prints the command that repeats its seeds. The trace
+# of a failure is among the test's undeclared outputs.
 # Usage: fresh_seeds.sh LOCKSTEP
 set -euo pipefail
 export LOCKSTEP_RUN=./run

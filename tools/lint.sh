@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# ./run lint: format and lint what was added since the first release. Files older than that are left as they are.
+# ./run lint: checks the format and style of the files that were added after the first release.
 #
 #   ./run lint [FILE...]
 #
 # C++: clang-format and the checks of .clang-tidy. Scripts: shellcheck. Python: flake8, and mypy but for tests.
-# Prints each finding with its place. Exits with 1 if there is one.
+# Prints each finding with its location. Exits with 1 if there is one.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.."
 
@@ -50,7 +50,7 @@ for file in "${files[@]}"; do
 done
 
 status=0
-# Runs a tool on files, if there are any; its findings are printed by itself.
+# Runs a tool on the given files, if there are any. The tool prints its own findings.
 check() {
   local count="$1" name="$2"
   shift 2

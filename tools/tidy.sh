@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# clang-tidy for one source, if it or anything that it includes has changed since clang-tidy last found nothing there.
+# Runs clang-tidy on one source, unless the source and its includes are unchanged since it last passed.
 #
 #   tools/tidy.sh HEADERS SOURCE
 #
-# HEADERS: a pattern of the headers whose findings count. Notes lie in Bazel's disk cache, one empty file for each state
-# of a source without findings; they may be deleted. What Bazel would pass to the compiler is said again here; generated
-# headers are there once the tests have been built.
+# HEADERS is a pattern for the headers whose findings count. Each passing state of a source leaves an empty marker file
+# in Bazel's disk cache; the markers may be deleted. This script repeats Bazel's compiler flags, and needs the generated
+# headers from a build of the tests.
 set -euo pipefail
 headers="$1" source="$2"
 flags=(-xc++ -std=c++20 -I. -Iinclude -Ibazel-bin)
@@ -14,7 +14,7 @@ notes="$HOME/.cache/lockstep-bazel/tidy"
 state="$({
   clang-tidy --version
   cat .clang-tidy "${BASH_SOURCE[0]}"
-  # Names and contents of all that the source includes.
+  # Hash the names and contents of all files that the source includes.
   g++ "${flags[@]}" -M "$source" | tr ' ' '\n' | grep '[a-z0-9]$' | sort -u | xargs sha256sum
 } | sha256sum | cut -d' ' -f1)"
 [[ -e $notes/$state ]] && exit 0

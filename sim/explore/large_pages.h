@@ -1,5 +1,5 @@
-// Memory in large pages, for what a search reads in no order: with small ones, the processor would miss its table of
-// pages at every other look-up.
+// Allocates huge pages for the tables that a search accesses randomly. With small pages, about every second lookup
+// would miss the TLB.
 #ifndef LOCKSTEP_SIM_EXPLORE_LARGE_PAGES_H_
 #define LOCKSTEP_SIM_EXPLORE_LARGE_PAGES_H_
 
@@ -13,7 +13,7 @@ namespace lockstep::sim::explore {
 
 inline constexpr size_t kLargePageBytes = size_t{2} << 20;
 
-// An allocator for containers that are about as large as such a page, or larger.
+// An allocator for containers that are at least about as large as a huge page.
 template <typename T>
 struct LargePages {
   using value_type = T;
@@ -26,7 +26,7 @@ struct LargePages {
     const size_t bytes = (count * sizeof(T) + kLargePageBytes - 1) / kLargePageBytes * kLargePageBytes;
     void* memory = std::aligned_alloc(kLargePageBytes, bytes);
     if (memory == nullptr) throw std::bad_alloc();
-    madvise(memory, bytes, MADV_HUGEPAGE);  // Where the system has none, the search is slower.
+    madvise(memory, bytes, MADV_HUGEPAGE);  // Without huge pages, the search is only slower.
     return static_cast<T*>(memory);
   }
   void deallocate(T* memory, size_t) { std::free(memory); }

@@ -19,7 +19,7 @@ namespace {
 using linearizability::RevisionedAnswer;
 namespace proto = traces::proto;
 
-// A wall clock that is further off has been set; less is the rounding of milliseconds.
+// A larger jump means that the wall clock was set. Smaller ones come from rounding to milliseconds.
 constexpr int64_t kClockSetMicros = 5'000;
 
 const char* InWords(uint32_t kind) {
@@ -35,18 +35,18 @@ const char* InWords(uint32_t kind) {
   }
 }
 
-// The answers of one recording, one after the other.
+// Iterates over the responses in one recording.
 class Stream {
  public:
   explicit Stream(std::vector<traces::RecordingPiece> pieces)
       : reader_(traces::RecordingReader::OfPieces(std::move(pieces))) {}
 
-  // The next one; null: there is none. The header of its file is `header`.
+  // Returns the next response, or null at the end. `header` is the header of its file.
   const proto::Told* next() const { return told_; }
   const proto::Recording& header() const { return header_; }
   int64_t WallMicros(int64_t now_micros) const { return now_micros + wall_offset_; }
 
-  // Goes on to it. `lost` gets what cannot be read.
+  // Advances to the next response. Appends a description of any unreadable part to `lost`.
   void Advance(std::vector<std::string>& lost) {
     told_ = nullptr;
     while (at_ == record_.answers().told_size()) {
@@ -73,7 +73,7 @@ class Stream {
   int at_ = 0;
   const proto::Told* told_ = nullptr;
   proto::Recording header_;
-  int64_t wall_offset_ = 0;  // From the member's clock to the time since 1970.
+  int64_t wall_offset_ = 0;  // Converts the member's clock to Unix time.
 };
 
 RevisionedAnswer AnswerOf(const Stream& stream, uint32_t server) {

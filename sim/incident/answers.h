@@ -1,7 +1,7 @@
-// What clients of a cluster were told, from its members' recordings: can all of it be?
+// Checks that the responses in a cluster's recordings are linearizable.
 //
-// One pass over all recordings at once, in the order of time, in bounded memory (spec/linearizability/revisions.h).
-// What is damaged or was not recorded is unknown, and said to be.
+// The check makes one pass over all recordings in time order, in bounded memory (spec/linearizability/revisions.h).
+// Corrupt or missing parts are reported, and count as unknown.
 #ifndef LOCKSTEP_SIM_INCIDENT_ANSWERS_H_
 #define LOCKSTEP_SIM_INCIDENT_ANSWERS_H_
 
@@ -18,21 +18,21 @@ namespace lockstep::sim {
 
 struct AnswersReport {
   linearizability::RevisionTotals totals;
-  uint64_t cluster = 0;           // The one whose answers are being checked.
-  size_t clusters = 0;            // More than one after --force-new-cluster.
-  std::vector<NodeId> members;    // Who gave answers: AnswerName::server counts them, from 0.
-  std::vector<std::string> lost;  // What cannot be read, and where.
-  int64_t first_micros = 0;       // Since 1970: the first answer,
-  int64_t last_micros = 0;        // and the last.
+  uint64_t cluster = 0;           // The cluster whose responses are being checked.
+  size_t clusters = 0;            // The number of clusters; above 1 after --force-new-cluster.
+  std::vector<NodeId> members;    // The responding members, indexed by AnswerName::server.
+  std::vector<std::string> lost;  // Descriptions of the unreadable parts.
+  int64_t first_micros = 0;       // The Unix time of the first response.
+  int64_t last_micros = 0;        // The Unix time of the last response.
 };
 
-// `tell` is given each contradiction; `report` is complete up to there but for the totals.
-// Errors: NotFound for recordings that are not there; InvalidArgument for members of unrelated clusters.
+// Calls `tell` for each contradiction. Its `report` is current at that point, except for the totals. Errors: NotFound
+// if a recording is missing; InvalidArgument for members of unrelated clusters.
 absl::StatusOr<AnswersReport> CheckAnswers(
     const std::vector<std::string>& paths, const linearizability::RevisionOptions& options,
     const std::function<void(const AnswersReport& report, const linearizability::Contradiction& found)>& tell);
 
-// "a put of KEY at member 2, asked 2026-12-19 03:12:04.123456, answered 03:12:04.125000".
+// Returns text like "a put of KEY at member 2, asked 2026-12-19 03:12:04.123456, answered 03:12:04.125000".
 std::string InWords(const AnswersReport& report, const linearizability::AnswerName& name, const std::string& key);
 
 }  // namespace lockstep::sim

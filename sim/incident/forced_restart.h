@@ -25,7 +25,7 @@ struct ForcedRestart {
 
 class ForcedRestarts {
  public:
-  // Takes the moments in the incident's order. Returns the forced restart that this moment is, if any.
+  // Processes the next moment of the incident. Returns a value if that moment is a forced restart.
   std::optional<ForcedRestart> Take(const Happened& happened);
 
   // Returns true if some member has left this cluster by force.
@@ -38,7 +38,7 @@ class ForcedRestarts {
     bool is_abandoned = false;
   };
   std::map<uint64_t, Cluster> clusters_;
-  std::map<size_t, uint64_t> cluster_of_;  // By member.
+  std::map<size_t, uint64_t> cluster_of_;  // The key is the member's index.
 };
 
 }  // namespace lockstep::sim

@@ -1,7 +1,7 @@
-// What the members of a cluster did, from their recordings: run again, put in order, and checked.
+// Incident replays the recordings of a cluster's members in causal order, and checks them.
 //
-// Each member's steps are checked against the specification (spec/refinement) and the laws of one node; what they did
-// together, against each other. Something that was not recorded is unknown, never wrong.
+// Each member's steps are checked against the specification (spec/refinement) and the single-node properties. The
+// members are also checked against each other. Unrecorded steps count as unknown, never as wrong.
 #ifndef LOCKSTEP_SIM_INCIDENT_INCIDENT_H_
 #define LOCKSTEP_SIM_INCIDENT_INCIDENT_H_
 
@@ -25,14 +25,14 @@ namespace lockstep::sim {
 
 // A property that does not hold, or a step that the specification does not allow.
 struct Finding {
-  std::string property;  // "Refinement" for the latter.
+  std::string property;  // It is "Refinement" for a step that the specification does not allow.
   NodeId node;
-  uint64_t step = 0;  // Since the node's start.
+  uint64_t step = 0;  // Counted from the node's start.
   int64_t time_micros = 0;
   std::string evidence;
 };
 
-// One moment of one member, after it happened.
+// One recorded event of a member, with the member's state after it.
 struct Happened {
   size_t member = 0;
   const Moment& moment;
@@ -65,12 +65,12 @@ struct IncidentTotals {
 
 class Incident {
  public:
-  // Recordings of members of one cluster. Several saves of one member are merged.
+  // Opens the recordings of one cluster's members. Several saves of one member are merged.
   // Errors: those of traces::MergeRecordings and Member::Open.
   static absl::StatusOr<Incident> Open(const std::vector<std::string>& paths);
 
   const std::vector<Member>& members() const { return *members_; }
-  // Runs all of it.
+  // Replays all recordings to their end.
   IncidentTotals Run(IncidentObserver& observer);
 
  private:
@@ -80,7 +80,7 @@ class Incident {
   struct Checks {
     std::optional<spec::FollowedNode> laws;
     std::optional<spec::NodeRefinement> refinement;
-    NodeId id;  // A member whose disk is lost comes back as another node.
+    NodeId id;  // The id changes when a member loses its disk.
     uint64_t cluster = 0;
     Index commit_index = 0;
   };
@@ -90,9 +90,9 @@ class Incident {
   void Tell(Finding finding);
   void Tell(const spec::Violation& violation, size_t at, int64_t time_micros);
 
-  std::unique_ptr<std::vector<Member>> members_;  // Where they are does not change: the order refers to them.
+  std::unique_ptr<std::vector<Member>> members_;  // The address must be stable, because Order refers to it.
   std::vector<Checks> checks_;
-  std::map<uint64_t, spec::ClusterFacts> facts_;  // By cluster: --force-new-cluster begins another history.
+  std::map<uint64_t, spec::ClusterFacts> facts_;  // The key is the cluster id, which --force-new-cluster changes.
   IncidentObserver* observer_ = nullptr;
   IncidentTotals totals_;
 };

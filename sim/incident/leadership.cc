@@ -133,7 +133,7 @@ void Leadership::TakeLeader(const Happened& happened, View& view) {
           /*is_from_leader=*/true);
 }
 
-// Keeps the first thing that happens to the serving leader. Later contact withdraws the suspicion.
+// Records the first event that may have ended the leader's service. Later contact with a majority clears it.
 void Leadership::Suspect(const Happened& happened) {
   const Moment& moment = happened.moment;
   const bool is_step = moment.kind == MomentKind::kStep;
@@ -161,7 +161,7 @@ void Leadership::Suspect(const Happened& happened) {
 }
 
 void Leadership::Contact(int64_t micros, bool is_from_leader) {
-  // Old answers that a deposed leader still reads are no contact.
+  // Old responses that a deposed leader still reads do not count as contact.
   if (micros <= contact_micros_ || reign_of_.rbegin()->first > term_) return;
   const bool is_gap_known = !has_gap_ && (is_from_leader || 2 * views_.size() > voters_);
   if (micros - contact_micros_ > timeout_micros_ && is_gap_known) Close(leader_, term_, micros);

@@ -1,8 +1,8 @@
-// Follows who led a cluster and when nobody served it, across all members' recordings.
+// Leadership tracks a cluster's leaders and outages across the recordings of all members.
 //
-// A leader serves while a majority answers it. An outage runs from the last such contact until a leader commits in a
-// later term, or until the same leader regains contact after more than an election timeout. Where the leader's own
-// recording is missing, what its followers heard stands in for it.
+// A leader is serving while a majority responds to it. An outage lasts from the last such contact until a leader
+// commits in a later term, or until the same leader regains contact after more than an election timeout. Where the
+// leader's recording is missing, the messages that its followers received are used instead.
 #ifndef LOCKSTEP_SIM_INCIDENT_LEADERSHIP_H_
 #define LOCKSTEP_SIM_INCIDENT_LEADERSHIP_H_
 
@@ -20,22 +20,22 @@ struct Reign {
   NodeId leader;
   Term term = 0;
   int64_t from_micros = 0;
-  int64_t until_micros = 0;  // As far as it is known.
+  int64_t until_micros = 0;  // The last time at which it is known to have led.
 };
 
 // What happened to the leader at the beginning of an outage.
 enum class OutageCause : uint8_t {
-  kUnknown,  // Its recording is missing there.
-  kCrashed,  // Its recording breaks off.
+  kUnknown,  // The leader's recording does not cover that time.
+  kCrashed,  // The leader's recording ends abruptly.
   kStopped,
   kFailed,
   kPaused,
   kHandedOver,
-  kNoMajority,  // It ran, and no majority answered.
-  kDeposed,     // It learned of a later term.
+  kNoMajority,  // The leader was running, but no majority responded.
+  kDeposed,     // The leader learned of a later term.
 };
 
-// Returns a name for programs, such as "noMajority".
+// Returns a machine-readable name, such as "noMajority".
 const char* ToString(OutageCause cause);
 
 // An outage.
@@ -43,7 +43,7 @@ struct Pause {
   NodeId old_leader, new_leader;  // The new one is kNoNode if the recordings end first.
   int64_t heard_micros = 0;       // The old leader's last contact with a majority.
   int64_t campaign_micros = 0;    // When the next leader asked for votes.
-  int64_t elected_micros = 0;     // When it had them.
+  int64_t elected_micros = 0;     // When it won the election.
   int64_t commit_micros = 0;      // When service resumed, or when the recordings end.
   OutageCause cause = OutageCause::kUnknown;
   bool has_election = false;    // The election is recorded. Otherwise its two times equal heard_micros.
@@ -54,7 +54,7 @@ struct Pause {
 
 class Leadership {
  public:
-  // Takes the moments in the incident's order. Returns the outage that this moment ends, if any.
+  // Processes the next moment of the incident. Returns the outage that this moment ends, if any.
   const Pause* Take(const Happened& happened);
   // Call it after the last moment. Returns the outage that was still going on, if any.
   const Pause* Finish();
@@ -71,12 +71,12 @@ class Leadership {
   };
   struct View {
     NodeId id;
-    bool is_recorded = false;  // Its next moment continues its present life.
+    bool is_recorded = false;  // True if no restart or gap precedes its next moment.
     int64_t last_micros = 0;
     int64_t campaign_micros = 0, elected_micros = 0;
     Term elected_term = 0;
-    std::map<NodeId, int64_t> answered_micros;  // As a leader: when each member last answered it.
-    std::vector<Absence> absences;              // Since the last contact.
+    std::map<NodeId, int64_t> answered_micros;  // When each member last responded to this leader.
+    std::vector<Absence> absences;              // The absences since the last contact.
   };
 
   void NoteReign(NodeId leader, Term term);
@@ -100,7 +100,7 @@ class Leadership {
   int64_t contact_micros_ = 0;
   OutageCause cause_ = OutageCause::kUnknown;
   int64_t cause_micros_ = 0;
-  bool has_gap_ = false;  // Since the last contact, a recording has skipped steps.
+  bool has_gap_ = false;  // True if a recording has skipped steps since the last contact.
 
   std::vector<Reign> reigns_;
   std::vector<Pause> outages_;

@@ -13,7 +13,7 @@
 namespace lockstep::sim {
 namespace {
 
-// A wall clock that is further off has been set; less is the rounding of milliseconds.
+// A larger jump means that the wall clock was set. Smaller ones come from rounding to milliseconds.
 constexpr int64_t kClockSetMicros = 5'000;
 
 // Returns true if the batch's wall time is that of its last step. A batch without a digest was closed by a later note,
@@ -62,7 +62,7 @@ void Member::FindNext() {
   next_.election_timeout_micros = file_.election_timeout_micros();
 }
 
-// Whether that gave the next moment.
+// Reads one record. Returns true if it produced the next moment.
 bool Member::ReadRecord() {
   at_ = 0;
   const auto more = reader_.Next(&record_);
@@ -104,7 +104,7 @@ bool Member::ReadRecord() {
       if (std::llabs(offset - wall_offset_) > kClockSetMicros) wall_offset_ = offset;
     }
   }
-  return false;  // A record of a later version's may be of no concern here.
+  return false;  // Other records, including those of later versions, produce no moment.
 }
 
 void Member::TakeHeader() {
@@ -118,7 +118,7 @@ void Member::TakeState(const traces::proto::State& from) {
   if (!state.ok()) return Lose(absl::StrCat(reader_.Place(), ": ", std::string(state.status().message())));
   const bool goes_on = !is_lost_ && !is_stopped_ && state->start == state_.start && file_.steps() == step_;
   if (goes_on) {
-    // A new file of the same life: the whole state is there to compare with.
+    // The same process has started a new file, whose complete state can be compared with the replayed one.
     if (*state == state_) return;
     pending_ = Difference{step_, step_, WallMicros(file_.now_micros()),
                           "the node's whole state was another one than the replay leads to"};
@@ -148,7 +148,7 @@ void Member::Lose(const std::string& words) {
   record_.Clear();
 }
 
-// ---- Taking --------------------------------------------------------------------------------------------
+// ---- Replaying -----------------------------------------------------------------------------------------
 
 std::optional<Difference> Member::Take() {
   std::swap(next_, taken_);

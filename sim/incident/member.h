@@ -1,8 +1,7 @@
-// One member of a cluster, run again from its recording.
+// Member replays the recording of one cluster member.
 //
-// The recording has what the core was told; the core of this program does the rest, a step at a time, and is compared
-// with what the recording says of each step. Damage and gaps are told as such: after them the node goes on from the
-// next whole state that there is.
+// The recording has the core's inputs. This program's core executes them step by step, and each result is compared with
+// the recorded one. Corruption and gaps are reported, and the replay resumes at the next complete state.
 #ifndef LOCKSTEP_SIM_INCIDENT_MEMBER_H_
 #define LOCKSTEP_SIM_INCIDENT_MEMBER_H_
 
@@ -22,32 +21,32 @@
 
 namespace lockstep::sim {
 
-// What is next in a recording.
+// The kind of an event in a recording.
 enum class MomentKind : uint8_t {
-  kStep,    // The core takes `input`.
-  kStart,   // The node starts, in the state that Take gives it.
-  kResume,  // It goes on in that state, after steps that are not there.
-  kNote,    // `note`.
-  kLost,    // `words`: damage, or where the file was cut short.
+  kStep,    // The core processes `input`.
+  kStart,   // The node starts. Take sets its state.
+  kResume,  // The replay resumes from a complete state after a gap.
+  kNote,    // The host recorded `note`.
+  kLost,    // The file is corrupt or truncated here, as `words` describes.
   kEnd,
 };
 
 struct Moment {
   MomentKind kind = MomentKind::kEnd;
-  int64_t time_micros = 0;  // Since 1970, by this member's clock.
+  int64_t time_micros = 0;  // Unix time, by this member's clock.
   Input input;
   traces::proto::Note note;
   std::string words;
-  bool is_whole = false;   // kStart: all that the node did before is there.
-  bool is_damage = false;  // kLost: more may be missing than what a crash cuts off.
-  // These describe the member's current life, and are set for every kind.
+  bool is_whole = false;   // For kStart: true if no earlier step is missing.
+  bool is_damage = false;  // For kLost: true if more may be missing than a crash explains.
+  // These describe the member's current process, and are set for every kind.
   uint64_t cluster = 0;
-  int64_t election_timeout_micros = 0;  // 0 if the recording does not say.
+  int64_t election_timeout_micros = 0;  // It is 0 if the recording does not have it.
 };
 
-// The core did something else than the recording says.
+// Describes where the replayed core differs from the recording.
 struct Difference {
-  uint64_t first_step = 0;  // At one of these, counted since the node's start.
+  uint64_t first_step = 0;  // The difference is between these steps, counted from the node's start.
   uint64_t last_step = 0;
   int64_t time_micros = 0;
   std::string words;
@@ -55,25 +54,25 @@ struct Difference {
 
 class Member {
  public:
-  // Errors: those of traces::RecordingFiles; InvalidArgument if there is no header to be read.
+  // Errors: those of traces::RecordingFiles; InvalidArgument if the recording has no readable header.
   static absl::StatusOr<Member> Open(const std::string& path);
   static absl::StatusOr<Member> OpenMerged(traces::MemberRecording recording);
 
   const std::string& path() const { return path_; }
-  // Who it is, as the first header says.
+  // Returns the first header, which identifies the member.
   const traces::proto::Header& header() const { return header_; }
   NodeId id() const { return state_.id; }
 
   const Moment& next() const { return next_; }
-  const Moment& taken() const { return taken_; }  // The one before: what happened last.
-  // Lets it happen, and finds the next. After a difference: what it was; the steps up to the next whole state are left
-  // out then.
+  const Moment& taken() const { return taken_; }  // Returns the moment that was replayed last.
+  // Replays the next moment, and reads the one after it. Returns the difference, if there is one; the steps up to the
+  // next complete state are then skipped.
   std::optional<Difference> Take();
 
-  // After what was taken last.
+  // Returns the state after the last call of Take.
   const State& state() const { return state_; }
-  const EffectSink& effects() const { return effects_; }  // Of a step.
-  uint64_t step() const { return step_; }                 // Since the node's start.
+  const EffectSink& effects() const { return effects_; }  // Returns the last step's effects.
+  uint64_t step() const { return step_; }                 // Counts from the node's start.
 
  private:
   explicit Member(traces::MemberRecording recording)
@@ -95,19 +94,19 @@ class Member {
   bool has_header_ = false;
 
   traces::proto::Record record_;
-  int at_ = 0;  // The next of its inputs.
+  int at_ = 0;  // The index of the next input in record_.
   Moment next_, taken_;
 
   State state_;
-  std::optional<State> coming_;  // What kStart and kResume begin from.
+  std::optional<State> coming_;  // The state that the next kStart or kResume sets.
   uint64_t coming_step_ = 0;
-  traces::proto::Recording file_;  // Of the last header.
+  traces::proto::Recording file_;  // The Recording of the latest header.
   EffectSink effects_;
   uint64_t step_ = 0;
-  int64_t wall_offset_ = 0;            // From the clock of the inputs to the time since 1970.
-  bool is_lost_ = true;                // The node's state is not known, until the next whole one.
-  bool is_stopped_ = false;            // It said that it stops: nothing is missing behind that.
-  std::optional<Difference> pending_;  // Found while the next moment was looked for.
+  int64_t wall_offset_ = 0;            // Converts the inputs' clock to Unix time.
+  bool is_lost_ = true;                // True while the node's state is unknown.
+  bool is_stopped_ = false;            // True after a clean shutdown, which loses no steps.
+  std::optional<Difference> pending_;  // A difference that FindNext has found.
 };
 
 }  // namespace lockstep::sim

@@ -7,7 +7,7 @@
 namespace lockstep::sim {
 namespace {
 
-// Clocks of members are nearer to each other than this, and no message is under way for longer.
+// An upper bound on the skew between members' clocks, and on the delay of a message.
 constexpr int64_t kSkewMicros = 5'000'000;
 constexpr size_t kSentMax = 1 << 18;
 
@@ -22,7 +22,8 @@ const Member* Order::Find(NodeId id) const {
   return nullptr;
 }
 
-// Whether the moment receives a message that its sender is still to send. `*message`: which it is; 0: none that counts.
+// Returns true if `moment` receives a message that its sender has not sent yet. Sets `*message` to the message's key,
+// or to 0 if the moment receives no message from a recorded member.
 bool Order::IsEarly(const Moment& moment, uint64_t* message) const {
   *message = 0;
   if (moment.kind != MomentKind::kStep) return false;
@@ -71,7 +72,7 @@ std::optional<size_t> Order::Next() {
 
 void Order::Sent(size_t at) {
   auto& waiting = waiting_[at];
-  if (members_[at].step() == 1) waiting.clear();  // It has started again.
+  if (members_[at].step() == 1) waiting.clear();  // The member has restarted.
   if (const auto* done = std::get_if<input::WriteDone>(&members_[at].taken().input.event)) {
     const auto [first, last] = waiting.equal_range(done->write_id);
     for (auto message = first; message != last; ++message) ++sent_[message->second];

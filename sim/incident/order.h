@@ -1,7 +1,7 @@
-// One order for what several members did: by their clocks, but no message is received before it was sent.
+// Order merges the events of several members by their clocks, but never receives a message before it is sent.
 //
-// A message is known by its content. Where its sender's recording has a gap it may have been sent there, and where
-// nobody can go on otherwise it must have been: then it is received all the same, and counted.
+// Messages are identified by their content. A message without a recorded send is still received, and counted, if its
+// sender's recording has a gap or if no member could advance otherwise.
 #ifndef LOCKSTEP_SIM_INCIDENT_ORDER_H_
 #define LOCKSTEP_SIM_INCIDENT_ORDER_H_
 
@@ -20,12 +20,12 @@ class Order {
  public:
   explicit Order(const std::vector<Member>& members) : members_(members), waiting_(members.size()) {}
 
-  // Which member's next moment is next of all; nothing once all have ended.
+  // Returns the index of the member whose moment comes next, or nothing after all recordings have ended.
   std::optional<size_t> Next();
-  // Member `at` has taken a step: what it sends can be received now, or once the write that it waits for is done.
+  // Reports that member `at` has taken a step. Its messages can be received now, or after the write that they wait for.
   void Sent(size_t at);
 
-  // Messages between these members of which nobody recorded the sending.
+  // Returns the number of messages between these members whose send was not recorded.
   uint64_t unexplained() const { return unexplained_; }
 
  private:
@@ -33,8 +33,8 @@ class Order {
   const Member* Find(NodeId id) const;
 
   const std::vector<Member>& members_;
-  std::vector<std::multimap<WriteId, uint64_t>> waiting_;  // Of each member, by content.
-  // By content: how many were sent and not received. What was sent long ago and lost is forgotten in the end.
+  std::vector<std::multimap<WriteId, uint64_t>> waiting_;  // Each member's messages that wait for a write.
+  // These count the messages in flight, by content. Old entries, which belong to lost messages, are eventually dropped.
   std::unordered_map<uint64_t, uint32_t> sent_, sent_before_;
   uint64_t unexplained_ = 0;
 };

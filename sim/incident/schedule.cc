@@ -14,12 +14,12 @@ namespace lockstep::sim {
 namespace {
 
 constexpr uint32_t kServersOfAFile = 7;
-// Of what clients ask the first requests are enough, and then one in so much time: a file is about leaders and logs.
+// A scenario is about leaders and logs, so it keeps only the first client requests, and then one per interval.
 constexpr uint64_t kRequestsMin = 100;
 constexpr int64_t kRequestMicros = 10'000;
-// A write of which nobody knows.
+// The id of a write that is not in any recording.
 constexpr WriteId kUnrecorded = UINT64_MAX;
-// The least part of a stretch of time that is tried.
+// The interval is halved until it is this many times shorter than the requested one.
 constexpr int64_t kShortest = 8;
 
 Directive Line(Verb verb, uint32_t node, uint64_t number = 0, std::string word = "") {
@@ -31,13 +31,13 @@ Directive Line(Verb verb, uint32_t node, uint64_t number = 0, std::string word =
   return directive;
 }
 
-// Whom the line happens to.
+// Returns the server that the directive affects.
 uint32_t ServerOf(const Directive& directive) {
   if (directive.nodes.empty()) return 0;
   return directive.verb == Verb::kDeliver ? directive.nodes[1] : directive.nodes[0];
 }
 
-// A crash is known by the start behind it. It came after the last thing that its node did.
+// A crash is detected only at the following start. This moves each crash back to just after its node's last event.
 void MoveCrashes(std::vector<Directive>& lines) {
   for (size_t i = 0; i < lines.size(); ++i) {
     if (lines[i].verb != Verb::kCrash) continue;
@@ -97,7 +97,7 @@ void Milestones::Stepped(uint32_t server, const State& state, const EffectSink& 
   }
 }
 
-// ---- Taking down what happens --------------------------------------------------------------------------
+// ---- Transcribing the incident -------------------------------------------------------------------------
 
 Schedule::Schedule(const Incident& incident, int64_t from_micros, int64_t until_micros)
     : incident_(incident), from_micros_(from_micros), until_micros_(until_micros), transcriber_(Scenario()) {}
@@ -136,10 +136,10 @@ Event Schedule::Named(const Event& event) {
   return named;
 }
 
-// Once somebody knows who the members are.
+// Sets up the initial cluster. It does nothing until some member knows the configuration.
 void Schedule::Begin() {
   const State* newest = nullptr;
-  const State* led = nullptr;  // Of the last term whose leader somebody knows.
+  const State* led = nullptr;  // The state with the latest term that has a known leader.
   for (const Member& member : incident_.members()) {
     const State& state = member.state();
     if (state.id == kNoNode || state.configuration().voters.empty()) continue;
@@ -169,7 +169,7 @@ void Schedule::Begin() {
 
 void Schedule::BeginServer(Server& server, const State& state) {
   server.has_begun = true;
-  // Who appears late may have entries that were written meanwhile.
+  // A server that appears late may have entries from after the beginning, so its state cannot be the initial one.
   if (state.log.last_term() <= term_) server.state = state;
   transcriber_.OnStart({0, Named(state.id), DurableState(), state, EffectSink()});
   milestones_.Started(server.number);
@@ -195,11 +195,11 @@ void Schedule::OnMoment(const Happened& happened) {
   } else if (moment.kind == MomentKind::kStep) {
     TakeStep(happened);
   }
-  // A finding is told before the moment that it is of.
+  // A finding is reported before its moment, so this moment is the last one.
   is_over_ = finding_.has_value();
 }
 
-// Whether it is one of many requests, of which a few will do.
+// Returns true if the moment is a client request that can be omitted.
 bool Schedule::IsOneOfMany(const Happened& happened) {
   const Event& event = happened.moment.input.event;
   if (std::holds_alternative<input::Cancel>(event)) return true;
@@ -223,8 +223,8 @@ void Schedule::TakeStep(const Happened& happened) {
   transcriber_.OnStep({0, 0, node, input, happened.effects, happened.effects.size(), happened.state});
 }
 
-// Where nobody recorded that a reply was sent, its sender did not live to record the question either: then that arrives
-// first.
+// If the send of a reply was not recorded, its sender crashed before it recorded the request. This function then
+// reconstructs the request and delivers it first.
 void Schedule::TakeMessage(const Message& message, const Happened& happened) {
   transcriber_.OnMessage({0, MessageFate::kDelivered, ++arrivals_, message});
   if (sent_.contains(FingerprintOf(message).low)) return;
@@ -248,7 +248,7 @@ void Schedule::TakeMessage(const Message& message, const Happened& happened) {
   transcriber_.OnMessage({0, MessageFate::kDelivered, ++arrivals_, message});
 }
 
-// ---- The file ------------------------------------------------------------------------------------------
+// ---- Writing the scenario ------------------------------------------------------------------------------
 
 std::vector<Directive> Schedule::SetupLines() const {
   std::vector<Directive> lines = {Line(Verb::kNodes, 0, servers_.size())};
@@ -271,7 +271,7 @@ std::vector<Directive> Schedule::LogLines() const {
     }
     return lines;
   }
-  // Behind what all have committed the logs are short, and all that elections are about.
+  // Elections depend only on the entries after the common commit index, so the scenario omits the earlier ones.
   std::optional<Index> common;
   for (const auto& [member, server] : servers_) {
     if (server.state.has_value()) common = std::min(common.value_or(UINT64_MAX), server.state->commit_index);
@@ -310,16 +310,16 @@ std::string Schedule::PlayedInstead(const Script& script) const {
   return ToString(milestones.all());
 }
 
-// The simulator checks more than a replay can: what is wrong may show there by another property.
+// The simulator checks more than a replay can, so it may report the same bug as another property.
 void Schedule::FindBrokenProperty(const Script& script) {
   const auto result = Play(script, nullptr);
   if (result.ok() && result->violation.has_value()) broken_ = result->violation->property;
 }
 
-// Says behind the lines by which somebody leads that it does.
+// Adds an `expect leader` line after each line that elects a leader.
 Script Schedule::WithExpectations(const Script& script) const {
   Milestones milestones;
-  std::vector<size_t> before;  // So many milestones, by line.
+  std::vector<size_t> before;  // The number of milestones before each line.
   if (!Play(script, &milestones, [&](const Directive&) { before.push_back(milestones.all().size()); }).ok())
     return script;
   before.push_back(milestones.all().size());
@@ -359,7 +359,7 @@ absl::StatusOr<Script> Schedule::Write(const ShrinkOptions& options) {
     const std::vector<Directive> rest = {Line(Verb::kTimeout, leader_), Line(Verb::kSettle, 0)};
     whole.directives.insert(whole.directives.begin(), rest.begin(), rest.end());
   }
-  Script plain = whole;  // In which disks do their work by themselves.
+  Script plain = whole;  // In this variant, disk writes complete automatically.
   std::erase_if(plain.directives,
                 [](const Directive& directive) { return WorksByItself(directive) || directive.verb == Verb::kDisk; });
   const PlayWanted play = [this](const Setup& setup, const Script& script) -> std::optional<PlayResult> {
@@ -380,7 +380,7 @@ absl::StatusOr<Script> Schedule::Write(const ShrinkOptions& options) {
                    "; in the simulator: ", PlayedInstead(whole)));
 }
 
-// ---- The longest of several ----------------------------------------------------------------------------
+// ---- Choosing the longest reproducible interval --------------------------------------------------------
 
 Schedules::Schedules(const Incident& incident, int64_t micros, int64_t length_micros) {
   for (int64_t length = length_micros; length >= length_micros / kShortest; length /= 2) {

@@ -1,13 +1,12 @@
-// What happened in a stretch of time, as a scenario file that the simulator plays: an incident becomes a regression
-// test.
+// Schedule converts an interval of an incident into a scenario file, which can serve as a regression test.
 //
-// The file begins with a cluster at rest under the leader that there was; where nobody led, with the members' logs as
-// they were behind what all had committed. Then comes what happened to each member, less all that can be left out. What
-// must remain is the property that was broken; where none was, the milestones: who led in which term, who started again
-// and who changed the members, in that order.
+// The file starts with an idle cluster under the leader of that time. If there was no leader, it starts with the
+// members' logs after their common commit index. The members' events follow, minimized. The minimized file must still
+// violate the same property. If none was violated, it must have the same milestones in the same order: leaders with
+// their terms, restarts, and membership changes.
 //
-// It is no copy: few commands are in it, and nothing that nobody recorded, such as the last second before a crash. So
-// it is played before it is given away, and there is none if the simulator comes to something else.
+// The file is an approximation. It has few commands, and lacks unrecorded events such as the last second before a
+// crash. So it is run in the simulator first, and is not produced if the outcome differs.
 #ifndef LOCKSTEP_SIM_INCIDENT_SCHEDULE_H_
 #define LOCKSTEP_SIM_INCIDENT_SCHEDULE_H_
 
@@ -33,7 +32,7 @@ struct Milestone {
   enum class Kind : uint8_t { kLeads, kLeadsNoMore, kStartsAgain, kChangesMembers };
   Kind kind = Kind::kLeads;
   uint32_t server = 0;
-  Term term = 0;  // In which it leads or led.
+  Term term = 0;  // The term in which the server leads or led.
   friend bool operator==(const Milestone&, const Milestone&) = default;
 };
 std::string ToString(const std::vector<Milestone>& milestones);
@@ -44,27 +43,27 @@ class Milestones final : public Observer {
   void OnStep(const StepEvent& event) override { Stepped(event.node.number, event.state, event.effects); }
   void Started(uint32_t server);
   void Stepped(uint32_t server, const State& state, const EffectSink& effects);
-  void Leads(uint32_t server, Term term);  // 0: it does not.
+  void Leads(uint32_t server, Term term);  // Term 0 means that the server is not the leader.
 
   const std::vector<Milestone>& all() const { return all_; }
 
  private:
-  std::map<uint32_t, Term> leads_;  // Each server that has started: the term that it leads in, or 0.
+  std::map<uint32_t, Term> leads_;  // Maps each started server to the term in which it leads, or to 0.
   std::vector<Milestone> all_;
 };
 
 class Schedule final : public IncidentObserver {
  public:
-  // Takes what happens from `from_micros` to `until_micros`, since 1970, while `incident` runs with this observer.
+  // Collects the events between the two Unix times while `incident` runs with this observer.
   Schedule(const Incident& incident, int64_t from_micros, int64_t until_micros);
 
   void OnMoment(const Happened& happened) override;
   void OnFinding(const Finding& finding) override;
 
-  // Afterwards: the file, as short as `options` give time for. Errors: NotFound if nothing happened in that time;
-  // FailedPrecondition if the simulator comes to something else, with what.
+  // Returns the scenario, minimized within the budget of `options`. Call it after the incident has run. Errors:
+  // NotFound if the interval has no events; FailedPrecondition, with both outcomes, if the simulator's outcome differs.
   absl::StatusOr<Script> Write(const ShrinkOptions& options);
-  // What was wrong, and the property that the file breaks by it.
+  // These return the incident's first finding, and the property that the scenario violates because of it.
   const std::optional<Finding>& finding() const { return finding_; }
   const std::string& broken() const { return broken_; }
   int64_t from_micros() const { return from_micros_; }
@@ -72,10 +71,10 @@ class Schedule final : public IncidentObserver {
 
  private:
   struct Server {
-    uint32_t number = 0;       // In the file.
-    uint32_t incarnation = 0;  // The one that is 0 in the file.
+    uint32_t number = 0;       // The server's number in the scenario.
+    uint32_t incarnation = 0;  // The real incarnation that is 0 in the scenario.
     bool has_begun = false;
-    std::optional<State> state;  // With which it begins, if that is known.
+    std::optional<State> state;  // The initial state, if it is known.
   };
 
   void Begin();
@@ -84,7 +83,7 @@ class Schedule final : public IncidentObserver {
   void TakeMessage(const Message& message, const Happened& happened);
   bool IsOneOfMany(const Happened& happened);
   Server& ServerOf(NodeId id);
-  // The same in the file's numbers.
+  // These translate real node ids to the scenario's.
   NodeId Named(NodeId id);
   Event Named(const Event& event);
 
@@ -100,15 +99,15 @@ class Schedule final : public IncidentObserver {
   const int64_t until_micros_;
   Transcriber transcriber_;
   bool has_begun_ = false;
-  bool is_over_ = false;                // What broke the property is there.
-  std::map<uint32_t, Server> servers_;  // By the member's number.
+  bool is_over_ = false;                // True once the violating step is transcribed.
+  std::map<uint32_t, Server> servers_;  // The key is the member's real number.
   uint32_t founders_ = 0;
   uint32_t learners_ = 0;
-  uint32_t leader_ = 0;  // In the beginning; 0: nobody led.
-  Term term_ = 0;        // Then.
+  uint32_t leader_ = 0;  // The initial leader, or 0 if there was none.
+  Term term_ = 0;        // The initial term.
   Options options_;
   uint64_t arrivals_ = 0;
-  std::unordered_set<uint64_t> sent_;  // Messages, by content.
+  std::unordered_set<uint64_t> sent_;  // The fingerprints of the sent messages.
   uint64_t requests_ = 0;
   int64_t last_request_micros_ = 0;
   Milestones milestones_;
@@ -116,7 +115,7 @@ class Schedule final : public IncidentObserver {
   std::string broken_;
 };
 
-// Of the time around a moment: all of it, or the longest part that the simulator comes to the same with.
+// Schedules tries ever shorter intervals around a moment, and keeps the longest one that the simulator reproduces.
 class Schedules final : public IncidentObserver {
  public:
   Schedules(const Incident& incident, int64_t micros, int64_t length_micros);
@@ -128,7 +127,7 @@ class Schedules final : public IncidentObserver {
     Script script;
     const Schedule& schedule;
   };
-  // Errors: those of Schedule::Write for the whole.
+  // Errors: those of Schedule::Write for the full interval.
   absl::StatusOr<Written> Write(const ShrinkOptions& options);
 
  private:

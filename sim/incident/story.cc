@@ -173,7 +173,7 @@ void Story::TellStart(const Happened& happened) {
   view_->id = id;
 }
 
-// Remembers when a leader was heard.
+// Records when the member last heard from a leader.
 void Story::Hear(const Happened& happened) {
   const auto* receive = std::get_if<input::Receive>(&happened.moment.input.event);
   if (receive == nullptr || happened.state.leader != receive->message.source) return;
@@ -265,7 +265,7 @@ void Story::TellNote(const traces::proto::Note& note) {
   const std::string why = note.words().empty() ? "" : ": " + note.words();
   switch (note.kind()) {
     case traces::proto::NOTE_KIND_STARTED:
-      return;  // Told by its state.
+      return;  // The member's state already reports this.
     case traces::proto::NOTE_KIND_STOPPED:
       return Say("stopped", "is stopped");
     case traces::proto::NOTE_KIND_FAILED:

@@ -1,5 +1,5 @@
-// What happened, in an operator's words: who led when, why each election began, where the time of the longest pause
-// went, which requests ended unknown.
+// Story writes the incident report for an operator: the leaders, the cause of each election, the phases of the longest
+// outage, and the requests with an unknown outcome.
 #ifndef LOCKSTEP_SIM_INCIDENT_STORY_H_
 #define LOCKSTEP_SIM_INCIDENT_STORY_H_
 
@@ -18,9 +18,9 @@
 namespace lockstep::sim {
 
 struct StoryLine {
-  int64_t time_micros = 0;  // Since 1970.
+  int64_t time_micros = 0;  // Unix time.
   NodeId member;
-  const char* kind = "";  // For machines: "elected", "campaign", "unknownRequests", ...
+  const char* kind = "";  // A machine-readable name, such as "elected" or "unknownRequests".
   std::string words;
 };
 
@@ -42,9 +42,9 @@ class Story final : public IncidentObserver {
  private:
   struct View {
     NodeId id;
-    int64_t last_micros = 0;   // When it last did anything.
-    NodeId heard;              // The leader it heard last,
-    int64_t heard_micros = 0;  // and when.
+    int64_t last_micros = 0;   // The time of the member's last event.
+    NodeId heard;              // The leader that it last heard from.
+    int64_t heard_micros = 0;  // When it last heard from that leader.
     int64_t campaign_micros = 0;
     size_t open_proposals = 0;
     int64_t led_micros = 0;  // When it last stopped leading.
@@ -64,7 +64,7 @@ class Story final : public IncidentObserver {
 
   const std::function<void(const StoryLine&)> tell_;
   std::map<size_t, View> views_;
-  View* view_ = nullptr;  // Of the moment that is told.
+  View* view_ = nullptr;  // The member of the moment that is being reported.
   int64_t now_ = 0;
   Leadership leadership_;
   ForcedRestarts forced_;
@@ -73,14 +73,14 @@ class Story final : public IncidentObserver {
   uint64_t unknown_requests_ = 0;
 };
 
-// "member 1, which led, was paused; members 1 and 2 were down or paused".
+// Returns text like "member 1, which led, was paused; members 1 and 2 were down or paused".
 std::string CauseText(const Pause& outage);
-// "goes on alone ...: 3 committed entries (8 to 10) are lost".
+// Returns text like "goes on alone ...: 3 committed entries (8 to 10) are lost".
 std::string LossText(const ForcedRestart& restart);
 
-// "2026-12-19 03:12:04.123456", in UTC.
+// Formats a time in UTC, like "2026-12-19 03:12:04.123456".
 std::string TimeText(int64_t micros);
-// "812 ms", "1.25 s".
+// Formats a duration, like "812 ms" or "1.25 s".
 std::string DurationText(int64_t micros);
 
 }  // namespace lockstep::sim

@@ -64,7 +64,7 @@ void Window::TakeStep(const Happened& happened, int64_t time_micros) {
   }
 }
 
-// Told after the step, before its moment.
+// A finding is reported after its step has run, but before OnMoment is called for that step.
 void Window::OnFinding(const Finding& finding) {
   if (violation_.has_value() || finding.time_micros < from_micros_ || finding.time_micros > until_micros_) return;
   violation_ =

@@ -1,4 +1,4 @@
-// A stretch of time of an incident as the records of a trace, for whoever draws or prints those.
+// Window converts an interval of an incident into trace records, for the viewer and the printer.
 #ifndef LOCKSTEP_SIM_INCIDENT_WINDOW_H_
 #define LOCKSTEP_SIM_INCIDENT_WINDOW_H_
 
@@ -16,13 +16,13 @@ namespace lockstep::sim {
 
 class Window final : public IncidentObserver {
  public:
-  // What happened from `from_micros` to `until_micros`, since 1970; times in the records count from the first.
+  // Passes the events between the two Unix times to `sink`. Times in the records are relative to `from_micros`.
   Window(int64_t from_micros, int64_t until_micros, std::function<void(const traces::proto::Record&)> sink)
       : from_micros_(from_micros), until_micros_(until_micros), recorder_(std::move(sink)) {}
 
   void OnMoment(const Happened& happened) override;
   void OnFinding(const Finding& finding) override;
-  // The last record, with the first property that did not hold, if that was within the time.
+  // Emits the final record, with the first violation if that occurred within the interval.
   void End();
 
  private:
@@ -32,7 +32,7 @@ class Window final : public IncidentObserver {
   const int64_t from_micros_;
   const int64_t until_micros_;
   Recorder recorder_;
-  std::unordered_map<uint64_t, uint64_t> messages_;  // Those sent, by content.
+  std::unordered_map<uint64_t, uint64_t> messages_;  // The sent messages, keyed by content.
   // The members whose recordings have broken off, with the time of their last moment.
   std::map<NodeId, int64_t> silent_;
   uint64_t last_message_ = 0;

@@ -17,7 +17,7 @@ namespace {
 
 namespace pb = etcdserverpb;
 
-// This is the name of both the user and the role.
+// The name of both the user and the role.
 constexpr const char* kVisitor = "visitor";
 
 template <typename Request>

@@ -34,7 +34,7 @@ struct Method {
   };
 
   const char* grpc_name;
-  const char* json_path;  // It is null if the gateway does not have the method.
+  const char* json_path;  // Null if the gateway does not have the method.
   Kind kind = Kind::kUnary;
 };
 
@@ -82,7 +82,7 @@ class Api {
   struct OpenFetch;
   using AddResponse = std::function<google::protobuf::Message&()>;
   using Finish = std::function<void(const runtime::RpcStatus&)>;
-  using Login = std::pair<uint32_t, std::string>;  // It consists of a cluster's number and a user.
+  using Login = std::pair<uint32_t, std::string>;  // A cluster's number and a user name.
 
   void Start(const Host& host, const std::string& user, const Method& method, const google::protobuf::Message& request,
              AddResponse add_response, Finish done);
@@ -98,7 +98,7 @@ class Api {
   std::set<Login> logging_in_;
   std::map<std::pair<std::string, std::string>, std::shared_ptr<Channel>> channels_;  // The key is address and user.
   uint64_t next_id_ = 1;
-  std::map<uint64_t, std::shared_ptr<Channel>> channel_calls_;  // A channel lasts while it has a call.
+  std::map<uint64_t, std::shared_ptr<Channel>> channel_calls_;  // Each call keeps its channel alive.
   std::map<uint64_t, std::unique_ptr<OpenFetch>> fetches_;
 };
 

@@ -31,7 +31,7 @@ class AuthClients {
 
   // Enables authentication at the first call, and revokes the guest's permission at a later one.
   void Change();
-  // The probes end.
+  // Stops the probes.
   void Stop() { is_stopped_ = true; }
 
  private:
@@ -49,7 +49,7 @@ class AuthClients {
   Procedure procedure_;
   Stage stage_ = Stage::kOpen;
   bool is_stopped_ = false;
-  // This is the generation of a host in which it has refused a user.
+  // Maps a host and a user to the host's generation in which it refused that user.
   std::map<std::pair<uint32_t, std::string>, uint64_t> refused_in_;
 };
 

@@ -15,7 +15,7 @@ namespace {
 
 constexpr int64_t kRefusalTimeoutMicros = 1'000'000;
 constexpr int64_t kFloodMicros = 400'000;
-// It is long enough for the member to evict the connection.
+// This flood is long enough for the member to evict the connection.
 constexpr int64_t kLongFloodMicros = 2'500'000;
 constexpr uint32_t kFloodStreams = 48;
 // Two such uploads nearly fill a connection's share of the client buffer budget.

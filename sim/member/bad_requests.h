@@ -8,7 +8,7 @@
 
 namespace lockstep::sim::member {
 
-// The arguments of both functions last until the run ends.
+// The arguments of these functions must outlive the run.
 
 // Sends one request that `host` must refuse.
 void SendMalformedRequest(Context& context, Api& api, const Host& host);

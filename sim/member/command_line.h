@@ -17,7 +17,7 @@ inline constexpr const char* kJwtKeyPath = "/etc/jwt.pem";
 inline constexpr const char* kTrustedOrigin = "http://console.example";
 
 struct CommandLine {
-  std::vector<uint32_t> initial_cluster;  // These are the numbers of the servers.
+  std::vector<uint32_t> initial_cluster;  // The numbers of the initial servers.
   bool joins = false;
   bool uses_disk_engine = false;
   bool forces_new_cluster = false;

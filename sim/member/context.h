@@ -16,23 +16,23 @@
 
 namespace lockstep::sim::member {
 
-// What is known about one cluster identity. A restore and --force-new-cluster each begin another one.
+// ClusterRecord holds the known facts about one cluster id. A restore and --force-new-cluster each create a new one.
 struct ClusterRecord {
   uint32_t number = 0;  // Clusters are numbered from 0 in the order of their creation.
-  uint64_t id = 0;      // It is zero until a member has started.
+  uint64_t id = 0;      // Zero until a member has started.
   // The cluster must hold all writes of `parent` up to this revision.
   const ClusterRecord* parent = nullptr;
   int64_t inherited_revision = 0;
 
   History history{0};
-  int64_t newest_revision = 0;  // This is the highest revision that a client has seen.
-  // These are the values that clients have seen, by key and by the revision that wrote them.
+  int64_t newest_revision = 0;  // The highest revision that a client has seen.
+  // The values that clients have seen, by key and by the revision that wrote them.
   std::map<uint32_t, std::map<int64_t, uint64_t>> versions;
 };
 
 // The parameters that a run draws at its start, in addition to its Scenario.
 struct Tuning {
-  uint32_t disk_engine_ppm = 0;  // This is the chance that a new member uses the disk engine.
+  uint32_t disk_engine_ppm = 0;  // The probability that a new member uses the disk engine.
   uint64_t engine_variant = 0;
   bool links_checkpoints = false;
   bool backups_are_images = false;
@@ -65,9 +65,9 @@ struct Context {
 
   World& world;
   const Tuning tuning;
-  TaskList tasks;  // It runs the clients, the operator and the faults.
+  TaskList tasks;  // Runs the clients, the operator and the faults.
   StackWires wires;
-  // The operator looks after the last cluster. Members of the earlier ones keep running.
+  // The operator manages the last cluster. Members of the earlier ones keep running.
   std::deque<ClusterRecord> clusters;
   uint64_t processes_started = 0;
 };

@@ -14,8 +14,8 @@ inline constexpr const char* kEtcdWalMetadata = "metadata";
 
 struct EtcdWal {
   std::map<std::string, std::string> files;  // The key is the file's name.
-  // These are the keys and values that the entries in the member's Raft log leave. The files also hold entries that
-  // Raft has truncated, and may end within a record.
+  // The keys and values that result from the member's Raft log. The files also hold entries that Raft has truncated,
+  // and may end within a record.
   std::map<std::string, std::string> keys;
 };
 

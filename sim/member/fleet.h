@@ -19,7 +19,7 @@ class Fleet {
   }
 
   Host& operator[](uint32_t number) { return hosts_[number - 1]; }
-  // The stranger only creates a directory of a foreign cluster. It has no connections, and no fault strikes it.
+  // Returns an extra host that only creates a data directory of a foreign cluster. It has no connections or faults.
   Host& stranger() { return hosts_.back(); }
   std::deque<Host>& all() { return hosts_; }
 

@@ -60,7 +60,7 @@ class Http1Exchange : public HttpExchange {
   }
 
   const uint64_t variant_;
-  std::string withheld_body_;  // It waits for "100 Continue".
+  std::string withheld_body_;  // Sent after "100 Continue" arrives.
   std::unique_ptr<runtime::Http1Parser> parser_ = MakeParser();
 };
 
@@ -71,7 +71,7 @@ class WebSocketExchange final : public Http1Exchange {
 
  private:
   static constexpr uint8_t kFinal = 0x80, kContinuation = 0, kText = 1, kClose = 8, kPing = 9, kPong = 10;
-  // These are the key and its digest from section 1.3 of the RFC.
+  // The sample key and its digest from section 1.3 of the RFC.
   static constexpr const char* kKey = "dGhlIHNhbXBsZSBub25jZQ==";
   static constexpr const char* kAccept = "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=";
 

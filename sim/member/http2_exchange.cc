@@ -113,7 +113,7 @@ class Http2Exchange final : public HttpExchange {
     Write(std::move(out));
   }
 
-  std::vector<size_t> sent_;  // It counts the bytes of the body that each stream has sent.
+  std::vector<size_t> sent_;  // The number of body bytes that each stream has sent.
   nghttp2_session* session_ = nullptr;
 };
 

@@ -33,13 +33,13 @@ struct HttpCall {
 };
 
 struct HttpResult {
-  int status = 0;                              // It is 0 until the head has arrived, and 200 for an accepted WebSocket.
-  std::map<std::string, std::string> headers;  // They include HTTP/2's trailers.
+  int status = 0;                              // 0 until the headers arrive; 200 for an accepted WebSocket.
+  std::map<std::string, std::string> headers;  // Includes HTTP/2's trailers.
   std::string body;                            // Each message of a WebSocket is one line.
-  int close_code = 0;                          // It is the code of a WebSocket's Close frame.
+  int close_code = 0;                          // The code of a WebSocket's Close frame.
   bool is_complete = false;
-  std::string error;  // It says why the response will never be complete.
-  // It is set if the server has broken the rules of the protocol.
+  std::string error;  // The reason why the response will never be complete.
+  // True if the server has violated the protocol.
   bool is_malformed = false;
 
   bool has_ended() const { return is_complete || !error.empty(); }
@@ -47,7 +47,7 @@ struct HttpResult {
 
 class HttpExchange : private runtime::ConnectionHandler {
  public:
-  // It is called whenever bytes have arrived, until the result has ended. It must not destroy the exchange.
+  // This callback runs whenever bytes arrive, until the result has ended. It must not destroy the exchange.
   using Changed = std::function<void(const HttpResult&)>;
 
   // Connects and sends the request. `choices` selects among the ways in which the protocol allows it to be written.

@@ -14,7 +14,7 @@
 namespace lockstep::sim::member {
 namespace {
 
-// It is longer than the second for which a health check waits for a read.
+// This timeout exceeds the one second for which a health check waits for a read.
 constexpr int64_t kPageTimeoutMicros = 1'500'000;
 
 HttpCall PageRequest(Context& context, const Host& host, std::string target) {

@@ -8,7 +8,7 @@
 
 namespace lockstep::sim::member {
 
-// Sends one such request to `host`, and checks the response. The arguments last until the run ends.
+// Sends one such request to `host`, and checks the response. The arguments must outlive the run.
 void SendMonitoringRequest(Context& context, Api& api, const Host& host);
 
 }  // namespace lockstep::sim::member

@@ -30,7 +30,7 @@ class Nemesis {
   void StartProcedures();
   void CopyStrangersDirectory();
   void Cut(Fault fault, LinkSet links);
-  // Returns a host whose process can be stopped, if `fault` strikes now, and otherwise null.
+  // Returns a host whose process can be stopped if `fault` is injected now, and otherwise null.
   Host* Victim(Fault fault);
   Host* Leader();
   // Stops a member in one of the two ways. The supervisor starts it again.

@@ -24,13 +24,13 @@ constexpr Method kMemberPromote{"/etcdserverpb.Cluster/MemberPromote", "/v3/clus
 constexpr Method kSnapshot{"/etcdserverpb.Maintenance/Snapshot", "/v3/maintenance/snapshot",
                            Method::Kind::kWholeStream};
 
-// A restored member reports twice a second whom it waits for.
+// A restored member logs the peers that it is waiting for twice per second.
 constexpr int64_t kRefusalReportMicros = 1'200'000;
 // This is twice the time for which a joining member looks for itself in the list of members before it exits.
 constexpr int64_t kLateAdditionMicrosMax = 5'000'000;
 constexpr size_t kMembersMax = 5;
 constexpr size_t kClustersMax = 3;
-// A leader looks at what its peers have acknowledged once a second.
+// A leader samples its peers' acknowledged positions once per second.
 constexpr int64_t kWitnessMicros = 1'200'000;
 
 bool HasStored(const Host& host, const NodeSet& voters) {

@@ -34,7 +34,7 @@ class Operator {
   // Keeps a copy of a member's directory.
   void CopyDirectory();
   // Appends steps that start that member on the copy, and require that it is refused. The manual promises this only if
-  // a member that remembers more is reachable, so the caller does it after the healing. Requires:
+  // a member that has seen the newer state is reachable, so call it after the faults have ended. Requires:
   // procedure().is_idle().
   void TryOlderCopy();
 

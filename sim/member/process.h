@@ -94,7 +94,7 @@ class Process final : public runtime::MemberEnvironment, private runtime::DiskFa
   uint64_t capacity_bytes() override { return world_.now < full_until_ ? full_bytes_ : UINT64_MAX; }
   int64_t DelayMicros() override;
 
-  // No fault strikes Fleet::stranger.
+  // No faults are injected into Fleet::stranger.
   bool is_stranger() const { return server_ > kServersMax; }
   // Draws whether the process dies before a file operation. It always returns OK.
   absl::Status MaybeDie(uint32_t weight);
@@ -107,7 +107,7 @@ class Process final : public runtime::MemberEnvironment, private runtime::DiskFa
   const uint64_t id_;
   const std::shared_ptr<runtime::MemoryDisk> disk_;
   std::shared_ptr<runtime::MemoryDisk> disk_at_death_;
-  // It is seeded by one draw of the run, so that cluster ids and tokens stay unique when a trace is shrunk.
+  // This generator is seeded by one draw of the run, so that cluster ids and tokens stay unique when a trace is shrunk.
   Choices random_;
   bool is_dead_ = false;
   bool has_exited_ = false;

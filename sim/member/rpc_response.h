@@ -13,7 +13,7 @@ namespace lockstep::sim::member {
 
 struct RpcResponse {
   std::vector<std::string> messages;
-  std::optional<runtime::RpcStatus> status;  // It is empty while the call goes on.
+  std::optional<runtime::RpcStatus> status;  // Empty until the call has ended.
 };
 
 // The messages are serialized protocol buffers.

@@ -1,6 +1,6 @@
 // Runs a scenario of the member stack: whole key-value servers with their operator and clients, in virtual time.
 //
-// It is apart from sim/run.h, so that only programs that want it link the server.
+// This header is separate from sim/run.h, so that only the programs that need the server link it.
 #ifndef LOCKSTEP_SIM_MEMBER_RUN_H_
 #define LOCKSTEP_SIM_MEMBER_RUN_H_
 

@@ -8,7 +8,7 @@
 
 namespace lockstep::sim::member {
 
-// Starts one watch at `host`. The arguments last until the run ends.
+// Starts one watch at `host`. The arguments must outlive the run.
 void StartWatch(Context& context, Api& api, const Host& host);
 
 }  // namespace lockstep::sim::member

@@ -165,7 +165,7 @@ void ClientCalls::Call(uint32_t number, uint32_t server, const char* method, con
     if (at == calling_.end()) return;
     connections_.Cancel(at->second.call);
     end({runtime::RpcCode::kDeadlineExceeded, "context deadline exceeded"});
-    // Its connection may be one that nobody hears.
+    // The connection may be half open, so the client sometimes reconnects.
     if (world_.choices.Below(4) == 0) connections_.Close(client, server);
   });
 }
@@ -191,7 +191,7 @@ void ClientCalls::FoundRoom() {
   if (std::exchange(room_made_, false)) judge_.Reached(ServiceGoal::kRoomMade);
 }
 
-// ---- Draws.
+// ---- Random draws.
 
 uint32_t ClientCalls::AnyServer() {
   auto n = static_cast<uint32_t>(world_.choices.Between(1, static_cast<int64_t>(servers_.size())));
@@ -206,7 +206,7 @@ uint32_t ClientCalls::ChooseServer() {
     const bool may_ask = write_to_ == 0 || Has(write_to_, n);
     if (may_ask && servers_[n - 1].up() && servers_[n - 1].state().role == Role::kLeader) leaders[count++] = n;
   }
-  // Half at a leader, be it deposed or not; most once all depends on it.
+  // Half of the requests go to a leader, even a deposed one. In the liveness phase, most do.
   const bool leader = world_.choices.Below(16) < (write_to_ != 0 ? 14 : 8);
   return count != 0 && leader ? leaders[world_.choices.Below(count)] : AnyServer();
 }

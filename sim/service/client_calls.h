@@ -1,7 +1,7 @@
-// ClientCalls: what all clients of the key-value store have in common, whatever they ask for.
+// ClientCalls holds the code that all simulated clients of the key-value store share.
 //
-// Each client has one operation open at a time. It consists of calls, one message there and one back, each of which
-// ends in time. Here are also the draws that all of them need: of a server, a key, a value, a pause.
+// Each client has at most one pending operation. An operation consists of unary calls, each with a timeout. This class
+// also draws random servers, keys, values and delays.
 #ifndef LOCKSTEP_SIM_SERVICE_CLIENT_CALLS_H_
 #define LOCKSTEP_SIM_SERVICE_CLIENT_CALLS_H_
 
@@ -24,65 +24,65 @@
 
 namespace lockstep::sim {
 
-// How a call ended, for who asked.
+// The outcome of a call, as the client sees it.
 enum class CallEnd : uint8_t {
   kOk,
-  kError,    // The machine's: an answer like any other.
-  kRefused,  // Certainly not done.
+  kError,    // The state machine returned an error, which is a definite result.
+  kRefused,  // The request certainly had no effect.
   kUnknown,
 };
 struct CallOutcome {
   CallEnd end = CallEnd::kUnknown;
   kvsm::Error error = kvsm::Error::kNone;
-  std::string text;      // Of an error.
-  std::string response;  // Of kOk.
+  std::string text;      // The error message.
+  std::string response;  // The serialized response, for kOk.
 };
 
 class ClientCalls {
  public:
   using OnOutcome = std::function<void(const CallOutcome&)>;
 
-  // `request_bytes_max`: of the servers; 0: what they have by themselves.
+  // `request_bytes_max` is the servers' request limit, or 0 for their default.
   ClientCalls(World& world, uint64_t request_bytes_max, Servers& servers, Connections& connections, Judge& judge);
 
-  // ---- One operation: of a client that has none.
+  // ---- One operation. Open requires that the client has none pending.
   void Open(uint32_t number, OperationKind kind, std::string words);
-  // A write that makes room for others, and is none that anybody waits for.
+  // Opens a write that frees quota. It does not count as progress for the liveness check.
   void OpenToMakeRoom(uint32_t number);
   void Close(uint32_t number, Answer answer, uint32_t server);
-  // As Close, of a call that ended so.
+  // Closes the operation with the answer that corresponds to `outcome`.
   void Close(uint32_t number, const CallOutcome& outcome, uint32_t server);
   bool is_open(uint32_t number) const { return clients_[number].open; }
   const std::string& words(uint32_t number) const { return clients_[number].words; }
 
-  // One message there, one back, within this time.
+  // Makes a unary call with a timeout of `patience` microseconds.
   void Call(uint32_t number, uint32_t server, const char* method, const std::string& request, int64_t patience,
             OnOutcome done, bool is_guest = false, std::string token = {});
   void Later(uint32_t client, int64_t micros, std::function<void()> what);
   void TimeOut(uint64_t timer);
 
-  // A request that changes something was not told to have been done.
+  // Reports that a write did not get a successful response.
   void NotWritten(const Asked& asked, kvsm::CommandKind kind, const CallOutcome& outcome);
-  // Some write was refused for want of room, and nobody has begun to make any.
+  // Returns true if a write was rejected for the quota, and no client has started to free space.
   bool wants_room() const { return wants_room_; }
   void MadeRoom() { room_made_ = true; }
-  // A put has succeeded.
+  // Reports that a put has succeeded.
   void FoundRoom();
 
-  // The newest revision that a client was shown.
+  // Returns the newest revision that the client has seen.
   int64_t revision(uint32_t number) const { return clients_[number].revision; }
   void Saw(uint32_t number, int64_t revision);
 
-  // ---- Draws.
+  // ---- Random draws.
   uint32_t ChooseServer();
-  // The next one that may be asked: whoever goes on so comes to all of them.
+  // Returns the next eligible server, in round-robin order.
   uint32_t ServerAfter(uint32_t server) const;
   std::string NewValue();
   std::string PlainKey();
   std::string MixedKey();
   int64_t ThinkTime() { return world_.choices.Between(0, world_.scenario.think_time_max_micros); }
   int64_t Patience() const { return world_.scenario.request_timeout_micros; }
-  // The request's bytes, which no other request has: at their end they have a field that no server knows.
+  // Serializes `request` and appends an unknown field that makes the bytes unique.
   template <typename Request>
   std::string Marked(const Request& request) {
     std::string bytes = request.SerializeAsString();
@@ -92,7 +92,7 @@ class ClientCalls {
     return bytes;
   }
 
-  // ---- The end of a run: first these servers work, and a write must succeed there; then nothing new is begun.
+  // ---- The liveness phase. After WriteTo, a write must succeed on `servers`. After Stop, no operation starts.
   void WriteTo(ServerSet servers);
   bool is_healed() const { return write_to_ != 0; }
   std::optional<int64_t> first_write_at() const { return first_write_at_; }
@@ -104,7 +104,7 @@ class ClientCalls {
     uint64_t sequence = 0;
     bool open = false;
     OperationKind kind = OperationKind::kRead;
-    std::string words;  // What it does.
+    std::string words;  // A description of the operation.
     int64_t invoked = 0;
     int64_t revision = 1;
     bool makes_room = false;
@@ -131,14 +131,14 @@ class ClientCalls {
   uint64_t next_value_ = 1;
   uint64_t last_mark_ = 0;
   bool wants_room_ = false;
-  bool room_made_ = false;  // And nothing was written since.
+  bool room_made_ = false;  // True if space was freed and no put has succeeded since.
   bool stopped_ = false;
-  ServerSet write_to_ = 0;  // 0: no such wish.
+  ServerSet write_to_ = 0;  // Zero until the liveness phase.
   int64_t write_to_since_ = 0;
   std::optional<int64_t> first_write_at_;
 };
 
-// A response that a server sent.
+// Parses a server's response.
 template <typename Message>
 Message ReadMessage(std::string_view bytes) {
   Message message;

@@ -1,5 +1,5 @@
-// KeyClients: puts, reads, deletions, transactions, compactions. What clients are told of plain keys goes into a
-// history of its own (plain_history.h), which is judged as the run ends.
+// KeyClients issues puts, reads, deletions, transactions and compactions. The responses for plain keys form a separate
+// history (plain_history.h), which is checked at the end of the run.
 #ifndef LOCKSTEP_SIM_SERVICE_CLIENT_KEYS_H_
 #define LOCKSTEP_SIM_SERVICE_CLIENT_KEYS_H_
 
@@ -32,11 +32,11 @@ class KeyClients {
   void ReadTxn(uint32_t number);
   void Compact(uint32_t number);
 
-  // Of all until now, once.
+  // Checks the history so far. Call it only once.
   PlainHistory::Judgement JudgeHistory() { return plain_.Judge(); }
 
  private:
-  // A put or a transaction that was not told to have been done.
+  // Reports that a put or a transaction did not get a successful response.
   void NotWritten(uint32_t number, const Asked& asked, kvsm::CommandKind kind, const CallOutcome& outcome, bool plain);
   void SendTxn(uint32_t number, const etcdserverpb::TxnRequest& request, bool plain);
   void Believe(uint32_t number, const etcdserverpb::RangeResponse& response);
@@ -46,7 +46,7 @@ class KeyClients {
   ClientCalls& calls_;
   LeaseClients& leases_;
   PlainHistory plain_;
-  std::vector<std::map<std::string, std::string>> believed_;  // By client: values, by key.
+  std::vector<std::map<std::string, std::string>> believed_;  // The last value that each client saw for each key.
 };
 
 }  // namespace lockstep::sim

@@ -1,4 +1,4 @@
-// LeaseClients: leases, granted, kept alive over streams, left to end, revoked.
+// LeaseClients grants leases, keeps them alive over streams, lets them expire, and revokes them.
 #ifndef LOCKSTEP_SIM_SERVICE_CLIENT_LEASES_H_
 #define LOCKSTEP_SIM_SERVICE_CLIENT_LEASES_H_
 
@@ -19,25 +19,25 @@ class LeaseClients {
   LeaseClients(World& world, Connections& connections, Judge& judge, ClientCalls& calls)
       : world_(world), connections_(connections), judge_(judge), calls_(calls), leases_(world.scenario.clients) {}
 
-  // One of the client's; 0: it has none.
+  // Returns one of the client's leases, or 0 if it has none.
   int64_t AnyLease(uint32_t number);
 
   void Grant(uint32_t number);
   void Revoke(uint32_t number);
   void TimeToLive(uint32_t number);
   void List(uint32_t number);
-  // The client keeps none of them alive any more.
+  // Stops renewing the client's leases.
   void Stop(uint32_t number);
 
  private:
-  // A lease, kept alive over one stream or the next.
+  // A lease that a client keeps alive, on a new stream if the old one breaks.
   struct Kept {
     int64_t id = 0;
     int64_t ttl_micros = 0;
     uint32_t server = 0;
-    uint64_t call = 0;        // 0: none.
-    std::deque<Asked> asked;  // And not answered.
-    bool given_up = false;    // Nobody keeps it alive any more.
+    uint64_t call = 0;        // The keep-alive stream, or 0.
+    std::deque<Asked> asked;  // The renewals that await a response.
+    bool given_up = false;    // True if the lease is no longer renewed.
   };
 
   void KeepAlive(uint32_t number, int64_t lease);
@@ -47,7 +47,7 @@ class LeaseClients {
   Connections& connections_;
   Judge& judge_;
   ClientCalls& calls_;
-  std::vector<std::map<int64_t, Kept>> leases_;  // By client, by id.
+  std::vector<std::map<int64_t, Kept>> leases_;  // Each client's leases, by id.
   int64_t next_lease_ = 1;
 };
 

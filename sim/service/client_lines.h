@@ -1,4 +1,4 @@
-// LineClients: locks and elections: who stands in line, has its turn, and lets go.
+// LineClients exercises locks and elections: clients wait in the queue, acquire and release.
 #ifndef LOCKSTEP_SIM_SERVICE_CLIENT_LINES_H_
 #define LOCKSTEP_SIM_SERVICE_CLIENT_LINES_H_
 
@@ -28,7 +28,7 @@ class LineClients {
   void Campaign(uint32_t number);
   void Leader(uint32_t number);
   void Observe(uint32_t number);
-  // The client looks on no more.
+  // Stops the client's observation of an election.
   void Stop(uint32_t number);
 
  private:
@@ -40,7 +40,7 @@ class LineClients {
   Judge& judge_;
   ClientCalls& calls_;
   LeaseClients& leases_;
-  std::vector<uint64_t> observes_;  // By client: the call; 0: none.
+  std::vector<uint64_t> observes_;  // Each client's Observe call, or 0.
 };
 
 }  // namespace lockstep::sim

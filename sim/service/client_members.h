@@ -1,5 +1,5 @@
-// MemberClients: members, added, promoted, removed, given other URLs, listed; as operators do, who ask only for what
-// can be.
+// MemberClients adds, promotes, removes, updates and lists members. Like a careful operator, it requests only changes
+// that keep the cluster viable.
 #ifndef LOCKSTEP_SIM_SERVICE_CLIENT_MEMBERS_H_
 #define LOCKSTEP_SIM_SERVICE_CLIENT_MEMBERS_H_
 
@@ -21,25 +21,25 @@ namespace lockstep::sim {
 
 class MemberClients final : public MemberPlans {
  public:
-  // `changes_members`: clients do, and nobody else.
+  // If `changes_members` is true, these clients are the only source of membership changes.
   MemberClients(World& world, bool changes_members, Servers& servers, Judge& judge, ClientCalls& calls)
       : world_(world), changes_members_(changes_members), servers_(servers), judge_(judge), calls_(calls) {}
 
   void ChangeMembers(uint32_t number);
 
   bool KeepQuorum(ServerSet members) const override;
-  // What the configuration still waits for; empty if nothing.
+  // Describes the membership change that is still incomplete, or returns an empty string.
   std::string Waits() const;
-  // Leases end while somebody leads for some time. A server that was removed, and does not know it, may unseat every
-  // leader soon where PreVote and CheckQuorum do not keep it from that.
+  // Returns true if leaders can be expected to stay long enough to expire leases. Without PreVote and CheckQuorum, a
+  // removed server that does not know of its removal may keep deposing them.
   bool LeadersLast() const;
 
  private:
-  // A change of members that was asked for and may yet come.
+  // A membership change that was requested and may still take effect.
   struct Plan {
     Judge::Action action = kvsm::proto::ChangeMember::ADD;
-    etcdserverpb::Member member;  // Of one that is added, what was asked.
-    bool leads = false;           // The member, when it was asked.
+    etcdserverpb::Member member;  // For an addition, the requested member.
+    bool leads = false;           // True if the member was the leader at the time of the request.
   };
 
   void ListMembers(uint32_t number);
@@ -47,7 +47,7 @@ class MemberClients final : public MemberPlans {
   void RemoveMember(uint32_t number);
   void PromoteMember(uint32_t number);
   void UpdateMember(uint32_t number);
-  // Whether it may be asked for; then it is planned.
+  // If the change is safe to request, records it and returns true.
   bool Planned(Plan plan);
   bool MayCome(const Plan& plan) const;
   template <typename Response, typename Request>

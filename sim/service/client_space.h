@@ -1,4 +1,4 @@
-// SpaceClients: when the quota is reached, some client takes away what it may, and ends the alarm.
+// SpaceClients frees space and disarms the alarm when the quota is exceeded.
 #ifndef LOCKSTEP_SIM_SERVICE_CLIENT_SPACE_H_
 #define LOCKSTEP_SIM_SERVICE_CLIENT_SPACE_H_
 
@@ -16,8 +16,8 @@ class SpaceClients {
  public:
   SpaceClients(Judge& judge, ClientCalls& calls, KeyClients& keys) : judge_(judge), calls_(calls), keys_(keys) {}
 
-  // As etcd's operators are told to: delete, compact, defragment, disarm. What fails is done again by whoever is
-  // refused next.
+  // Follows etcd's procedure: delete, compact, defragment, disarm. If a step fails, the next client whose write is
+  // rejected starts again.
   void MakeRoom(uint32_t number);
 
  private:

@@ -1,4 +1,4 @@
-// Users: an operator enables authentication and opens and closes keys to a guest; guests look at keys and watch them.
+// Implements UserClients: an operator grants and revokes a guest's permissions, and guests read and watch keys.
 #include "sim/service/client_users.h"
 
 #include <algorithm>
@@ -63,7 +63,7 @@ void UserClients::ChangeUsers(uint32_t number) {
       method = "/etcdserverpb.Auth/AuthEnable";
       break;
     default: {
-      // Ranges that meet, so that two may open what neither opens alone.
+      // The ranges are adjacent, so two permissions together can cover a request that neither covers alone.
       static constexpr std::pair<const char*, const char*> kRanges[] = {
           {"x", "x1"}, {"x1", "y"}, {"x", "y"}, {"p", "q"}};
       const auto& [key, end] = kRanges[choices.Below(4)];
@@ -124,7 +124,7 @@ void UserClients::VisitAsGuest(uint32_t number) {
   const auto told = [this, number, server, asked, range, in_txn](const CallOutcome& outcome) {
     const bool fresh = !range.serializable();
     if (outcome.end == CallEnd::kOk) {
-      // The header is where it is in both.
+      // The revision is in the header of either response type.
       const int64_t revision = in_txn ? ReadMessage<etcdserverpb::TxnResponse>(outcome.response).header().revision()
                                       : ReadMessage<etcdserverpb::RangeResponse>(outcome.response).header().revision();
       judge_.ShownTo(kGuest, asked, fresh, range.key(), range.range_end(), revision);

@@ -1,5 +1,5 @@
-// UserClients: an operator enables authentication and opens and closes keys to a guest; guests look at keys and watch
-// them. Guests also log in with a password, which the operator changes, and write with the token that they get.
+// UserClients exercises authentication. An operator enables it, and grants and revokes a guest's permissions. Guests
+// read and watch keys. They also log in with a password, which the operator changes, and write with their token.
 //
 // All other clients are root.
 #ifndef LOCKSTEP_SIM_SERVICE_CLIENT_USERS_H_
@@ -27,7 +27,7 @@ class UserClients {
   void VisitAsGuest(uint32_t number);
   // Logs in if the client has no token, and otherwise puts a key with it.
   void WriteAsGuest(uint32_t number);
-  // The client looks on no more.
+  // Stops the client's watch.
   void Stop(uint32_t number);
 
  private:
@@ -44,10 +44,10 @@ class UserClients {
   Connections& connections_;
   Judge& judge_;
   ClientCalls& calls_;
-  size_t users_made_ = 0;             // Of the steps after which authentication is enabled.
-  size_t password_ = 0;               // The operator has set this one last.
-  std::map<uint32_t, Login> logins_;  // By client.
-  std::vector<uint64_t> watches_;     // By client: the call of what it watches as a guest; 0: none.
+  size_t users_made_ = 0;             // The number of completed steps toward enabling authentication.
+  size_t password_ = 0;               // The password that the operator set last.
+  std::map<uint32_t, Login> logins_;  // The key is the client's number.
+  std::vector<uint64_t> watches_;     // Each client's watch call as a guest, or 0.
 };
 
 }  // namespace lockstep::sim

@@ -1,4 +1,4 @@
-// WatchClients: each client has several watches over one stream, begun again where they were when it breaks.
+// WatchClients runs several watches per client on one stream, and resumes them on a new stream if it breaks.
 #ifndef LOCKSTEP_SIM_SERVICE_CLIENT_WATCHES_H_
 #define LOCKSTEP_SIM_SERVICE_CLIENT_WATCHES_H_
 
@@ -20,11 +20,11 @@ class WatchClients {
   WatchClients(World& world, Connections& connections, Judge& judge, ClientCalls& calls);
 
   void WatchOrCancel(uint32_t number);
-  // From now on all of them are at `servers`, and take what comes.
+  // Moves all streams to `servers`, where they read every event.
   void MoveTo(ServerSet servers);
-  // The client begins no new ones: those that there are must be told of everything.
+  // Stops the client from creating watches. Its existing ones must still receive all events.
   void Stop(uint32_t number) { KeepMoving(number); }
-  // What one of them still waits for; empty if nothing.
+  // Describes what some watch is still waiting for, or returns an empty string.
   std::string Waits() const;
 
  private:
@@ -34,10 +34,10 @@ class WatchClients {
     uint64_t call = 0;
     struct One {
       Watched watched;
-      bool created = false;  // On this stream.
+      bool created = false;  // True once the watch is created on this stream.
       bool progress = false;
     };
-    std::map<int64_t, One> watches;  // By id.
+    std::map<int64_t, One> watches;  // The key is the watch id.
     uint32_t last_server = 0;
   };
 
@@ -53,7 +53,7 @@ class WatchClients {
   Connections& connections_;
   Judge& judge_;
   ClientCalls& calls_;
-  std::vector<Stream> streams_;  // By client.
+  std::vector<Stream> streams_;  // One stream per client.
 };
 
 }  // namespace lockstep::sim

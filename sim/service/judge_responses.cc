@@ -1,4 +1,4 @@
-// Judges the limit on responses (server/etcd/service/response_budget.h).
+// Checks the response size limit (server/etcd/service/response_budget.h).
 #include <string>
 #include <string_view>
 

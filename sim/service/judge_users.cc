@@ -1,4 +1,4 @@
-// What users are shown, and refused.
+// Checks that users can read exactly the keys that their permissions allow.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -16,7 +16,7 @@ std::string Text(const std::string& user, const std::string& key, const std::str
 
 }  // namespace
 
-// The state that gave the answer had this revision, and at each of its positions the users that the log says.
+// The responding state had this revision, so the user needs the permission at some log position with that revision.
 void Judge::ShownTo(const std::string& user, const Asked& asked, bool fresh, const std::string& key,
                     const std::string& end, int64_t revision) {
   Reached(ServiceGoal::kGuestServed);
@@ -29,7 +29,7 @@ void Judge::ShownTo(const std::string& user, const Asked& asked, bool fresh, con
                                   first, " to ", ledger_.LastAt(revision)));
 }
 
-// It was told now, by a state that has the change.
+// The event is delivered now, so the user needs the permission at some log position since the change.
 void Judge::ToldTo(const std::string& user, const std::string& key, int64_t revision) {
   Reached(ServiceGoal::kGuestWatchTold);
   const std::optional<size_t> first = ledger_.FirstWith(revision);

@@ -88,7 +88,7 @@ class Run:
                     self._expect_as_etcd(request, expected, comparable(path, actual), member)
                 return
             self.counts["writes with unknown outcome"] += 1
-            # A later write through the same member settles the matter: the first one is applied before it or never.
+            # A later write through the same member decides the outcome: the first one is applied before it, or never.
             member = member if member.is_started else self._cluster.running()[0]
             barrier = member.call_until_answered("kv/deleterange", {"key": encode(b"no such key")})
             revision = int(barrier.get("header", {}).get("revision", -1))

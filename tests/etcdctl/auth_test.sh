@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Users and roles with etcdctl, against three members of lockstepd and three of Debian's etcd: the outputs are equal.
-# Then what only lockstepd does: watches end when their keys are closed, tokens are signed, certificates name users.
+# Checks that etcdctl's commands for users and roles print the same for lockstepd and for Debian's etcd. It then tests
+# watches that lose their permission, signed tokens, and users named by certificates, on lockstepd alone.
 #
 #   auth_test.sh LOCKSTEPD [FOLDER]
 # shellcheck disable=SC1091,SC2034,SC2154  # Functions, and arrays by name, are cluster.sh's.
@@ -19,10 +19,10 @@ finish() {
 }
 trap finish EXIT
 export ETCDCTL_API=3
-# The shortest lease follows from it, and a busy machine needs it.
+# A busy machine needs these long timeouts. They also determine the minimum lease TTL.
 patience=(--heartbeat-interval=100 --election-timeout=1000 --bcrypt-cost=4)
 
-# What differs from run to run is replaced by a word; the client's own log lines are left out.
+# Masks the values that differ between runs, and drops etcdctl's own log lines.
 plain() {
   grep -v '^{"level":"warn"' | sed -E -e 's/"(cluster_id|member_id|raft_term|leader)":[0-9]+/"\1":N/g' \
     -e 's/\b[0-9a-f]{15,16}\b/ID/g' -e 's/127\.0\.0\.1:[0-9]+/ADDRESS/g' -e 's/remaining\([0-9]+s\)/remaining(TIME)/'
@@ -133,7 +133,7 @@ series >"$folder/etcds.out" 2>&1
 stop_cluster
 expect_equal_outputs "$folder" '^\[status 0\]' 40 commands
 
-# ---- What is lockstepd's own, and what etcdctl of Debian does not show.
+# ---- Behaviour that is specific to lockstepd, or that Debian's etcdctl does not show.
 ctl() { etcdctl --endpoints="${client_url[1]}" --command-timeout=5s "$@"; }
 as_root() { ctl --user=root:secret "$@"; }
 as_ann() { ctl --user=ann:hers "$@"; }
@@ -180,7 +180,7 @@ expect 'users outlive a crash' 'user name is empty' ctl get k/1
 expect 'and tokens do' '"value":"aGlkZGVu"' post kv/range '{"key":"ay8x"}' -H "Authorization: $token"
 stop_cluster
 
-# ---- Tokens that a key proves: members need nothing but the key.
+# ---- Signed tokens: members need only the key to verify them.
 openssl ecparam -name prime256v1 -genkey -noout -out "$folder/token.key"
 expect 'a key that does not fit' 'holds no key for RS256' \
   timeout 5 "$lockstepd" --data-dir="$folder/none" --auth-token="jwt,sign-method=RS256,priv-key=$folder/token.key"

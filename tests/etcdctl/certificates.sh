@@ -1,11 +1,11 @@
 # shellcheck shell=bash
-# Authorities and certificates of elliptic curves, made with OpenSSL's program. To be sourced.
+# Creates elliptic-curve CAs and certificates with openssl. Source this file.
 #
-#   make_authority FOLDER                          FOLDER/ca.pem, and an empty list of revocations, FOLDER/crl.pem
+#   make_authority FOLDER                          creates FOLDER/ca.pem and an empty CRL, FOLDER/crl.pem
 #   make_certificate FOLDER NAME [HOSTS [USAGES]]  FOLDER/NAME.pem and .key, signed by the authority: for HOSTS, as
 #                                                  OpenSSL writes them (IP:127.0.0.1,DNS:localhost), and USAGES, such as
 #                                                  serverAuth,clientAuth
-#   revoke_certificate FOLDER NAME                 renews the list of revocations
+#   revoke_certificate FOLDER NAME                 adds the certificate to the CRL
 
 make_authority() {
   mkdir -p "$1"

@@ -1,8 +1,8 @@
 # shellcheck shell=bash
-# Checks of what commands print. To be sourced.
+# Assertions on the output of commands. Source this file.
 #
 #   expect WHAT WANTED COMMAND...    the output contains WANTED; 'not WANTED': it does not
-#   await WHAT WANTED COMMAND...     the same within half a minute: the command is tried again until then
+#   await WHAT WANTED COMMAND...     the same, but retries the command for up to 30 s
 
 fail() {
   echo "FAIL: $*" >&2

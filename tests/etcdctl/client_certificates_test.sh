@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Which clients a member serves, and for how long: certificates, resumed sessions, revocations, files that change.
+# Tests client certificates: verification, resumed TLS sessions, revocation, and reloading of changed files.
 #
 #   client_certificates_test.sh LOCKSTEPD [FOLDER]
 # shellcheck disable=SC1091,SC2004,SC2034,SC2154  # Functions, and arrays by name, are cluster.sh's.
@@ -27,7 +27,7 @@ done
 make_authority "$folder/others"
 make_certificate "$folder/others" stranger
 
-# WHO COMMAND...: etcdctl with somebody's certificate.
+# WHO COMMAND...: runs etcdctl with the certificate of WHO.
 as() {
   etcdctl --endpoints="$url" --cacert="$pki/ca.pem" --cert="$pki/$1.pem" --key="$pki/$1.key" --dial-timeout=2s \
     --command-timeout=2s "${@:2}"
@@ -39,14 +39,14 @@ assign_urls 1
 cluster_initial="m1=${peer_url[1]}"
 client_url[1]="${client_url[1]/http:/https:}"
 url="${client_url[1]}"
-# An authority is all that is said about clients.
+# The member has a trusted CA, but no --client-cert-auth.
 start_member 1 --cert-file="$pki/server.pem" --key-file="$pki/server.key" --trusted-ca-file="$pki/ca.pem" \
   --client-crl-file="$pki/crl.pem"
 await_ready 1
 
 expect 'a certificate of two days' '"msg":"a certificate ends soon","shown-to":"clients","days":"' log
 
-# ---- Only those with a certificate of the authority's.
+# ---- Only clients with a certificate from the CA are served.
 expect 'a client with a certificate' OK as friend put a 1
 expect 'a client without one' Error \
   etcdctl --endpoints="$url" --cacert="$pki/ca.pem" --dial-timeout=1s --command-timeout=2s put a 2
@@ -57,8 +57,8 @@ expect 'a certificate of another authority' Error \
 expect 'whose it was' "the certificate of 'stranger'" log
 expect 'nothing came of them' 1 as friend get a --print-value-only
 
-# ---- A client goes on with the session of its last connection, and each connection has a clean end.
-# PROTOCOL SESSION-FILE FLAGS...: a page, by OpenSSL's own client, which complains if the end is cut off.
+# ---- A client can resume its TLS session, and each connection is shut down cleanly.
+# PROTOCOL SESSION-FILE FLAGS...: fetches a page with openssl s_client, which reports an unclean shutdown.
 visit() {
   local host="${url#https://}"
   (
@@ -79,7 +79,7 @@ for protocol in tls1_2 tls1_3; do
 done
 expect 'clients learn whose certificates are wanted' 'Acceptable client certificate CA names' cat "$folder/first"
 
-# ---- A certificate is taken back while its owner is connected.
+# ---- A certificate is revoked while its owner is connected.
 as_guest_for_long() {
   exec etcdctl --endpoints="$url" --cacert="$pki/ca.pem" --cert="$pki/guest.pem" --key="$pki/guest.key" watch a
 }
@@ -97,7 +97,7 @@ expect 'others are served' OK as friend put a 7
 sleep 1
 expect 'its watch sees no more' 'not 7' cat "$folder/watched"
 
-# ---- New files that are of no use change nothing; those that are, do.
+# ---- Invalid new certificate files are ignored, and valid ones take effect.
 serial() { openssl s_client -connect "${url#https://}" -cert "$pki/friend.pem" -key "$pki/friend.key" </dev/null 2>&1 |
   openssl x509 -noout -serial; }
 before="$(serial)"
@@ -112,7 +112,7 @@ expect 'clients are served' OK as friend put a 9
 expect 'how many were refused' 'lockstep_refused_total{from="clients"} ' \
   curl -s --cacert "$pki/ca.pem" --cert "$pki/friend.pem" --key "$pki/friend.key" "$url/metrics"
 
-# ---- Only some of those whom the authority has signed for, and only with TLS 1.3; said in the environment.
+# ---- Environment variables restrict the accepted certificates and require TLS 1.3.
 stop_member 1
 export ETCD_CLIENT_CERT_ALLOWED_CN=friend ETCD_TLS_MIN_VERSION=TLS1.3
 start_member 1 --cert-file="$pki/server.pem" --key-file="$pki/server.key" --trusted-ca-file="$pki/ca.pem"

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Members that a network cuts off from each other for a while serve again soon after it is whole.
+# Checks that members serve again soon after a network partition heals.
 #
 #   cut_network_test.sh PROGRAM [SECONDS]
 #
-# PROGRAM understands etcd's flags: etcd itself will do, to compare. Each member has a network namespace of its own, with
-# a cable to one switch; a cut takes the cables out of the switch, so that packets vanish and nobody is told, and TCP
-# tries again later and later. After a cut of 14 s it would do so 11 s later.
+# PROGRAM accepts etcd's flags, so etcd itself can be used for comparison. Each member has its own network namespace,
+# connected to one bridge. A partition detaches the links, so packets are dropped silently and TCP backs off. After a
+# partition of 14 s, TCP's next retransmission would come 11 s later.
 set -euo pipefail
 # shellcheck source=/dev/null
 source "$(dirname "${BASH_SOURCE[0]}")/namespaces.sh"
@@ -35,7 +35,7 @@ for n in 1 2 3; do
   ip -n "m$n" address add "10.0.0.$n/24" dev cable
   ip -n "m$n" link set cable up
   ip -n "m$n" link set lo up
-  # As behind a router: what leaves a machine is lost on the way, not for want of the next machine's address.
+  # Static ARP entries make packets get lost in transit, as behind a router, instead of failing address resolution.
   for other in 1 2 3; do
     ((other == n)) || ip -n "m$n" neighbour add "10.0.0.$other" lladdr "02:00:00:00:00:0$other" dev cable nud permanent
   done
@@ -47,7 +47,7 @@ for n in 1 2 3; do
     --listen-client-urls=http://127.0.0.1:2379 --advertise-client-urls=http://127.0.0.1:2379 >"$folder/m$n.log" 2>&1 &
 done
 
-# Milliseconds since `since` once a write has succeeded at any member; nothing after 60 s.
+# Prints the milliseconds from `since` until a write succeeds on any member. Prints nothing after 60 s.
 written_after() {
   local since="$1" n
   while (($(date +%s%3N) - since < 60000)); do
@@ -64,7 +64,7 @@ seconds() { echo "$(($1 / 1000)).$(($1 % 1000 / 100)) s"; }
 took="$(written_after "$(date +%s%3N)")"
 [[ -n $took ]] || fail 'no write before the cut'
 echo "the first write after $(seconds "$took")"
-# Everybody has led: now there is a connection between any two, to be lost.
+# Each member has been the leader, so every pair of members has a connection to lose.
 for ((i = 0; i < 300; i++)); do
   [[ $(ip netns exec m1 etcdctl member list | grep -c started) -eq 3 ]] && break
   sleep 0.1

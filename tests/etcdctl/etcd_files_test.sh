@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# A store moves from Debian's etcd to lockstepd and back, by backups and by a data folder, and loses no key, revision, lease or user.
+# Migrates a store from Debian's etcd to lockstepd and back, through backups and a data directory. No key, revision,
+# lease or user may be lost.
 #
 #   etcd_files_test.sh LOCKSTEPD [FOLDER]
 #
-# ETCDUTL names an etcdutl, which Debian does not have: then our backup goes back to etcd by that instead of etcdctl. ETCD names
-# another etcd than Debian's.
+# If ETCDUTL names an etcdutl binary, it restores the backup for etcd instead of etcdctl. ETCD selects another etcd
+# binary than Debian's.
 # shellcheck disable=SC1091,SC2034,SC2154  # cluster.sh and checks.sh are sourced.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
@@ -20,7 +21,7 @@ to_etcd="${ETCDUTL:-etcdctl}"
 who=()
 ctl() { etcdctl --endpoints="$ENDPOINTS" --command-timeout=20s "${who[@]}" "$@"; }
 
-# All that clients can ask for, but for what differs from cluster to cluster: every revision, every event, leases, users.
+# Prints every revision, event, lease and user, without the values that differ between clusters.
 described() {
   local revision lease
   for ((revision = first; revision <= last; revision++)); do
@@ -35,20 +36,20 @@ described() {
   ctl user get reader
   ctl role get reading
 }
-# WHAT: whether it is as it was in the beginning.
+# WHAT: checks that the store equals the original one.
 compare() {
   described >"$folder/now"
   diff "$folder/before" "$folder/now" >"$folder/difference" || fail "$1: $(head -c 2000 "$folder/difference")"
   echo "ok $1"
 }
-# NAME: starts a member from the files that are in its folder.
+# NAME: starts a member on its restored data directory.
 start_restored() {
   cluster_program="$1"
   start_member 1
   await_ready 1
 }
 
-# ---- A store with a past: compacted, with deletions, several versions, leases and users.
+# ---- Create a store with history: a compaction, deletions, several versions, leases and users.
 start_cluster "$etcd" "$folder" 1
 for ((i = 1; i <= 40; i++)); do printf 'put key%02d "value %d"\n' "$i" "$i"; done >"$folder/puts"
 ctl txn <<<$'\n'"$(cat "$folder/puts")"$'\n\n' >/dev/null
@@ -77,7 +78,7 @@ grep -q 'Roles: reading' "$folder/before" || fail 'etcd itself has not what was 
 ctl snapshot save "$folder/etcds" >/dev/null 2>&1
 stop_member 1
 
-# ---- To lockstepd by a backup.
+# ---- Migrate to lockstepd through a backup.
 rm -rf "$folder/m1"
 restore() {
   "$lockstepd" restore "$1" --name=m1 --data-dir="$folder/m1" --initial-advertise-peer-urls="${peer_url[1]}" \
@@ -89,7 +90,7 @@ compare 'lockstepd has all of it'
 expect 'a reader reads' 'again' etcdctl --endpoints="$ENDPOINTS" --user=reader:word get key01
 expect 'and writes nothing' 'permission denied' etcdctl --endpoints="$ENDPOINTS" --user=reader:word put key01 x
 
-# ---- And back.
+# ---- Migrate back to etcd.
 ctl snapshot save "$folder/ours" >/dev/null 2>&1
 expect 'etcd knows what it is' ", $last, " "$to_etcd" snapshot status "$folder/ours"
 stop_member 1
@@ -99,7 +100,7 @@ rm -rf "$folder/m1"
 start_restored "$etcd"
 compare 'etcd has all of it again'
 
-# ---- To lockstepd by the files of an etcd that was killed: what it had just acknowledged is in its log only.
+# ---- Import the data directory of a killed etcd, whose latest acknowledged writes are only in its WAL.
 for ((i = 1; i <= 30; i++)); do ctl put late "$i" >/dev/null; done
 ctl lease grant 4000 >/dev/null
 last="$(revision_now)"
@@ -120,7 +121,7 @@ await_ready 1
 compare 'the last writes are there, too'
 expect 'as the last one left them' 30 ctl get late --print-value-only
 
-# ---- Our own form.
+# ---- Restore a backup in Lockstep's own format.
 stop_member 1
 start_member 1 --initial-cluster-token=etcd-cluster --backup-format=lockstep
 await_ready 1
@@ -132,7 +133,7 @@ start_restored "$lockstepd"
 compare 'with all of it'
 stop_member 1
 
-# ---- What cannot be used is said.
+# ---- Unusable input is reported.
 rm -rf "$folder/m1"
 head -c 50000 "$folder/etcds" >"$folder/half"
 expect 'half a backup is refused' 'without the SHA-256 that ends a whole backup' restore "$folder/half"

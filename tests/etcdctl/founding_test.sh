@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Operators' ordinary mistakes with members' disks and command lines: none costs an acknowledged write.
+# Checks that common operator mistakes with disks and flags lose no acknowledged write.
 #
 #   founding_test.sh LOCKSTEPD [FOLDER]
 #
@@ -19,7 +19,7 @@ fail() {
   tail -n 5 "$cluster_folder"/m?.log >&2
   exit 1
 }
-# Waits until a member's log has a word, in a line written since its last start.
+# Waits until the member has logged WORD since its last start.
 await_word() { # WHAT NUMBER WORD
   local tries
   for ((tries = 0; tries < 300; tries++)); do
@@ -49,8 +49,8 @@ put() { # NUMBER KEY VALUE
 }
 takes_no_writes() { ! etcdctl --endpoints="${client_url[$1]}" --command-timeout=3s put x y >/dev/null 2>&1; }
 
-# ---- An empty disk under the old command line. One member is down while a write is acknowledged by two; one of these
-# loses its disk; it is started first, with the one that was down.
+# ---- An emptied disk with the old flags: two members acknowledge a write while the third is down. One of the two then loses
+# its disk, and is started together with the member that was down.
 start_cluster "$lockstepd" "$folder/emptied" 3 "${patience[@]}"
 put 1 key before
 stop_member 3 KILL
@@ -68,7 +68,7 @@ await_ready 1
 echo 'ok the write is there'
 stop_cluster
 
-# ---- A cluster of one is started again as one of three.
+# ---- A single-member cluster is restarted with a list of three members.
 cluster_folder="$folder/grown"
 mkdir -p "$cluster_folder"
 for number in 1 2 3; do assign_urls "$number"; done
@@ -87,7 +87,7 @@ takes_no_writes 2 || fail 'the new members form a cluster of their own'
 echo 'ok there is one cluster'
 stop_cluster
 
-# ---- Members wait for one that is missing, and a wrong command line can be put right.
+# ---- Members wait for a missing founder, and wrong flags can be corrected.
 cluster_folder="$folder/corrected"
 mkdir -p "$cluster_folder"
 for number in 1 2 3; do assign_urls "$number"; done
@@ -99,7 +99,7 @@ if etcdctl --endpoints="${client_url[1]}" --command-timeout=2s member list >/dev
   fail 'a cluster of nobody is listed'
 fi
 takes_no_writes 1 || fail 'two of three founders begin'
-# All of the page is read: curl fails if nobody wants the rest.
+# grep must read the whole page, because curl fails on a closed pipe.
 curl -sf "${client_url[1]}/metrics" | grep '^lockstep_founders_awaited 1$' >/dev/null || fail 'no metric'
 stop_member 1
 stop_member 2
@@ -109,13 +109,13 @@ for number in 1 2 3; do await_ready "$number"; done
 put 3 key corrected
 echo 'ok a corrected command line founds the cluster'
 
-# ---- An older copy of a data folder, after everybody was started anew.
+# ---- A member starts on an older copy of its data directory, after all members have restarted.
 for number in 1 2 3; do stop_member "$number"; done
 cp -r "$cluster_folder/m2" "$cluster_folder/copy"
 for number in 1 2 3; do start_member "$number"; done
 for number in 1 2 3; do await_ready "$number"; done
-# Another one has to know what m2 acknowledges, so that must not lead. It may become the leader, or lose its place, at any
-# moment: so it is asked again until another one leads.
+# Another member must see m2's acknowledgements, so m2 must not be the leader. Leadership can change at any time, so the
+# transfer is repeated until another member leads.
 id_of() {
   etcdctl --endpoints="${client_url[1]}" member list 2>/dev/null |
     awk -F', ' -v url="${peer_url[$1]}" '$4 == url { print $1 }' || true

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# More idle clients than files: members lead and write on, and new clients are served again soon.
+# Opens more idle connections than there are file descriptors. Writes must continue, and new clients must soon be
+# served.
 #
 #   many_clients_test.sh LOCKSTEPD [FOLDER]
 set -euo pipefail
@@ -19,16 +20,16 @@ fail() {
   exit 1
 }
 
-# Soft and hard limit alike, so that neither can be raised.
+# Set both the soft and the hard limit, so that the member cannot raise them.
 files=200
 clients=250
 mkdir -p "$folder"
 printf '#!/bin/sh\nulimit -n %s\nexec "%s" "$@"\n' "$files" "$lockstepd" >"$folder/limited"
 chmod +x "$folder/limited"
-# Snapshots need files, and come often.
+# Frequent snapshots make the members need file descriptors.
 start_cluster "$folder/limited" "$folder" 3 --snapshot-count=50
 
-# A client that is there already, and puts over one connection. ["a" and "b" in base64]
+# An existing client keeps writing on one connection. Its key and value are "a" and "b" in base64.
 # shellcheck disable=SC2154  # cluster.sh assigns it.
 exec {writer}<>"/dev/tcp/127.0.0.1/${client_url[1]##*:}"
 put() {
@@ -51,7 +52,7 @@ done
 echo "${#idle[@]} idle clients at three members of $files files each"
 for ((i = 0; i < 300; i++)); do put || fail "put $i beside idle clients"; done
 echo 'ok puts beside them'
-# They have nothing to say, so they are left after ten seconds.
+# The idle connections are closed after ten seconds.
 etcdctl --endpoints="$ENDPOINTS" --dial-timeout=60s --command-timeout=60s put c d || fail 'a new client is not served'
 grep -q 'new clients wait' "$folder/m1.log" || fail 'the log does not say that clients wait'
 if grep -h 'the disk fails' "$folder"/m*.log; then fail 'idle clients have taken the files of the log'; fi

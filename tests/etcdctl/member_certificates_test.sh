@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Who is taken for a member: each is at an address of its own (127.0.0.N), for which its certificate is. And what the log
-# says of members that are refused, lost or waited for.
+# Tests peer certificates. Each member has its own address (127.0.0.N) and a certificate for that address. The test also
+# checks the log lines for rejected, lost and missing peers.
 #
 #   member_certificates_test.sh LOCKSTEPD [FOLDER]
 # shellcheck disable=SC1091,SC2004,SC2034,SC2154  # Functions, and arrays by name, are cluster.sh's.
@@ -15,7 +15,7 @@ cluster_ports_from=12000
 trap stop_cluster EXIT
 export ETCDCTL_API=3
 
-# One authority signs for members, for their clients, and for everybody else's servers.
+# One CA signs the certificates of members, clients and unrelated servers.
 pki="$folder/pki"
 make_authority "$pki"
 for number in 1 2 3 4 9; do make_certificate "$pki" "m$number" "IP:127.0.0.$number" serverAuth,clientAuth; done
@@ -40,7 +40,7 @@ for number in 1 2 3; do start "$number" "m$number"; done
 for number in 1 2 3; do await_ready "$number"; done
 expect 'members with certificates for their addresses' OK ctl put a 1
 
-# ---- The pages at the members' port.
+# ---- The HTTP endpoints on the peer port.
 page() { # CERTIFICATE
   curl -s --max-time 5 --cacert "$pki/ca.pem" --cert "$pki/$1.pem" --key "$pki/$1.key" "${peer_url[1]}/members"
 }
@@ -51,7 +51,7 @@ expect 'nor may somebody without a certificate' 'not peerURLs' \
 expect 'a client is told of' "the certificate of 'client' (for 127.0.0.1) is one for clients alone" logs
 expect 'another server too' "the certificate of 'm9' (for 127.0.0.9) is not valid for" logs
 
-# ---- Whoever was added joins with its own certificate, and leads if need be.
+# ---- An added member joins with its own certificate, and can become the leader.
 stop_member 3
 await 'a member is lost, and that is told' '"msg":"a member is lost","member":"m3 (127.0.0.3' logs
 await 'there is a leader' OK ctl put a 1
@@ -74,7 +74,7 @@ lead() {
 }
 await 'the newcomer leads' 'etcd_server_is_leader 1' lead
 
-# ---- The certificate of another host makes no member.
+# ---- The certificate of another host is rejected.
 start 3 m9
 await 'with the certificate of another host it is refused' \
   "the certificate of 'm9' (for 127.0.0.9) is not valid for 127.0.0.3" cat "$folder/m1.log" "$folder/m2.log" "$folder/m4.log"
@@ -85,7 +85,7 @@ start 3 m3
 await_ready 3
 echo 'ok with its own it is back, though it has never heard of who leads now'
 
-# ---- A certificate that is taken back, while its owner is connected.
+# ---- A certificate is revoked while its owner is connected.
 revoke_certificate "$pki" m4
 await 'a revoked member is refused' 'certificate revoked' logs
 write_without_it() {
@@ -96,7 +96,7 @@ write_without_it() {
 }
 await 'and the others go on without it' $'OK\nalone' write_without_it
 
-# ---- Without a quorum those that remain say for whom they wait.
+# ---- Without a quorum, the remaining members log which peers are missing.
 stop_member 2
 stop_member 3
 await 'who is waited for' '"msg":"this member waits for a quorum","missing":"m2 (127.0.0.2:' cat "$folder/m1.log"

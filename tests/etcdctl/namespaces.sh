@@ -1,10 +1,10 @@
 # shellcheck shell=bash
-# Network namespaces for tests. To be sourced.
+# Network namespaces for tests. Source this file.
 #
-#   enter_namespaces "$@"    goes on with the script in namespaces of its own, where it is root, and has an empty /run and
-#                            no network but a loopback; all of it ends with the script, whatever ends that. Where the
-#                            machine gives none, it says so, and the script ends well.
-#   end_and_remove FOLDER    for its EXIT trap: ends what it has started in the background, which may be writing there
+#   enter_namespaces "$@"    restarts the script as root in new namespaces, with an empty /run and only a loopback
+#                            interface. They are destroyed however the script ends. If namespaces are unavailable,
+#                            it prints a notice and exits successfully.
+#   end_and_remove FOLDER    for the EXIT trap: stops the script's background jobs, then removes FOLDER
 enter_namespaces() {
   local why
   if [[ -n ${IN_NAMESPACES:-} ]]; then

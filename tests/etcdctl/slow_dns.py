@@ -13,13 +13,13 @@ A_RECORD = 1
 
 
 def answer(query: bytes) -> bytes:
-    """The answer to a query: an address, or that there is none of the family asked for."""
+    """Returns the response to a query: an address, or no record if the query is for another address family."""
     end = query.index(0, 12) + 5
     question = query[12:end]
     kind = struct.unpack("!H", question[-4:-2])[0]
     records = b""
     if kind == A_RECORD:
-        # The question's name; its type, class, life in seconds, length, and address.
+        # The record has the question's name, the type, class, TTL in seconds, length and address.
         records = struct.pack("!HHHIH4B", 0xC00C, A_RECORD, 1, 1, 4, 127, 0, 0, 1)
     head = query[:2] + struct.pack("!HHHHH", 0x8180, 1, 1 if records else 0, 0, 0)
     return head + question + records

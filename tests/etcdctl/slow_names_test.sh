@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Members whose names are answered late, and one of them no more, find each other.
+# Checks that members find each other although DNS responds slowly, and stops responding for one name.
 #
 #   slow_names_test.sh PROGRAM
 set -euo pipefail

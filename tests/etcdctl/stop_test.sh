@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A leader that is told to stop while another member's request waits there, and no majority is left, ends as it should.
+# Checks that a leader without a majority shuts down cleanly while a forwarded request is pending.
 #
 #   stop_test.sh LOCKSTEPD [FOLDER]
 #
@@ -23,12 +23,12 @@ export ETCDCTL_API=3
 metric() { # NUMBER NAME
   curl -s "${client_url[$1]}/metrics" | sed -n "s/^$2 //p"
 }
-# How many entries of a member's log no majority has.
+# Prints the number of uncommitted entries in a member's log.
 open_entries() {
   echo "open: $(($(metric "$1" lockstep_log_last_index) - $(metric "$1" etcd_server_proposals_committed_total)))"
 }
 
-# Nobody else is elected while members are stopped.
+# The long election timeout prevents elections while members are stopped.
 start_cluster "$lockstepd" "$folder" 4 --heartbeat-interval=100 --election-timeout=10000
 leader=''
 others=()

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Members that keep their keys in memory and on disk, in one cluster: they agree, and a member changes its engine at any
-# start, also after it was killed.
+# Checks that members with different storage engines agree, and that a member can switch engines at any start, even
+# after it was killed.
 #
 #   storage_test.sh LOCKSTEPD [FOLDER]
 # shellcheck disable=SC1091,SC2034,SC2154  # Functions, and arrays by name, are cluster.sh's.
@@ -22,7 +22,7 @@ restart() { # NUMBER SIGNAL ENGINE
   await_ready "$1"
 }
 hashes() { ctl endpoint hashkv | awk '{ print $NF }' | sort -u | wc -l; }
-write() { # NAME COUNT: keys, forty in a transaction; those that begin with a one are deleted again.
+write() { # NAME COUNT: puts keys, 40 per transaction, and deletes those that start with 1.
   local from i
   for ((from = 0; from < $2; from += 40)); do
     {
@@ -52,7 +52,7 @@ ctl compact "$revision" >/dev/null
 expect 'a member on disk defragments' 'Finished' at 1 defrag
 expect 'members agree after a compaction' 1 hashes
 
-# Each way, and killed.
+# Switch engines in both directions, also after SIGKILL.
 restart 1 KILL memory
 write b 200
 restart 2 KILL disk
@@ -71,13 +71,13 @@ expect 'the metrics tell what the files take' 'lockstep_storage_memory_bytes' cu
 expect 'and those of a member in memory do not' 'not lockstep_storage_memory_bytes' curl -s "${client_url[3]}/metrics"
 expect 'files of an engine that is not used are gone' 'not keys' ls "$folder/m3"
 
-# A backup is the same whoever writes it.
+# Both engines produce the same backup.
 at 1 snapshot save "$folder/from-disk" >/dev/null 2>&1
 at 3 snapshot save "$folder/from-memory" >/dev/null 2>&1
 cmp "$folder/from-disk" "$folder/from-memory" || fail 'backups differ'
 echo 'ok backups are equal'
 
-# Alone, with what is on its disk, and back in memory.
+# A member that starts alone recovers from its disk, and then switches back to memory.
 for number in 1 2 3; do stop_member "$number" KILL; done
 start_member 1 --storage-engine=disk --force-new-cluster
 await_ready 1

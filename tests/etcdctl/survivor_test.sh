@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A majority of the members is lost for good: what the last one still does, and how its data comes back. Through etcdctl.
+# Tests the permanent loss of a majority: what the surviving member still serves, and how its data is recovered.
 #
 #   survivor_test.sh LOCKSTEPD [FOLDER]
 # shellcheck disable=SC1091,SC2034,SC2154  # cluster.sh is sourced.
@@ -30,7 +30,7 @@ ctl txn <<<$'\n'"$(head -n 100 "$folder/puts")"$'\n\n' >/dev/null
 ctl txn <<<$'\n'"$(tail -n 100 "$folder/puts")"$'\n\n' >/dev/null
 [[ $(keys ctl) == 200 ]] || fail 'the keys are not written'
 
-# ---- Two of three are lost, with their disks; the third has been restarted, and knows of nothing to be committed.
+# ---- Two of three members lose their disks. The third has restarted, so it does not know the commit index.
 left=3
 for number in 1 2 3; do stop_member "$number" KILL; done
 rm -rf "$folder/m1" "$folder/m2"
@@ -45,7 +45,7 @@ saved="$(alone snapshot save "$folder/backup" 2>&1)" && fail "a backup without a
 expect 'a backup without a quorum fails, and says what to do' '--force-new-cluster' "$saved"
 [[ -e $folder/backup ]] && fail 'and yet there is a file'
 
-# ---- It goes on alone, with everything.
+# ---- The survivor continues alone, with all data.
 stop_member "$left" KILL
 start_member "$left" --force-new-cluster
 await_ready "$left"
@@ -60,7 +60,7 @@ expect 'now a backup is one' 'Snapshot saved' "$(alone snapshot save "$folder/ba
   --initial-advertise-peer-urls="${peer_url[1]}" 2>"$folder/restore.log"
 expect 'with every key' '"msg":"restored"' "$(cat "$folder/restore.log")"
 
-# ---- A backup whose stream ends early is none. etcdctl is stopped while it is under way, then the member ends.
+# ---- A truncated backup is an error. etcdctl is paused during the transfer, and then the member stops.
 head -c 1200000 /dev/zero | tr '\0' x >"$folder/value"
 for ((i = 1; i <= 40; i++)); do alone put "large$i" <"$folder/value" >/dev/null; done
 for ((tries = 0; tries < 50; tries++)); do
@@ -82,7 +82,7 @@ start_member "$left" --force-new-cluster
 await_ready "$left"
 alone del --prefix large >/dev/null
 
-# ---- The flag stays in the command line: nothing is done again.
+# ---- If the flag stays on the command line, it has no further effect.
 cluster_id() { alone endpoint status -w json | grep -o '"cluster_id":[0-9]*'; }
 before="$(cluster_id)"
 stop_member "$left" KILL
@@ -92,10 +92,10 @@ expect 'it is done once' 'has been carried out by an earlier start' "$(cat "$fol
 expect 'and stays the same cluster' "$before" "$(cluster_id)"
 expect 'what was written since is there' 1 "$(alone get after --print-value-only)"
 
-# ---- Stopped at any moment, it can be started again, with the flag or without it.
+# ---- After an interruption at any point, the member restarts with or without the flag.
 for ((round = 0; round < 4; round++)); do
   stop_member "$left" KILL
-  start_member "$left" # The next time the flag is there, it is meant anew.
+  start_member "$left" # After a start without the flag, it takes effect again.
   await_ready "$left"
   stop_member "$left" KILL
   start_member "$left" --force-new-cluster
@@ -110,7 +110,7 @@ done
 echo 'ok stopped within'
 expect 'clients are told where it is' "${client_url[$left]}" "$(alone member list)"
 
-# ---- Others join as usual.
+# ---- Other members join as usual.
 alone member add m1 --peer-urls="${peer_url[1]}" >/dev/null
 cluster_initial="m1=${peer_url[1]},m3=${peer_url[3]}"
 start_member 1 --initial-cluster-state=existing
@@ -118,7 +118,7 @@ await_ready 1
 [[ $(keys ctl) == 200 ]] || fail 'the new member has not the keys'
 echo 'ok another member joins'
 
-# ---- Nothing there to go on with.
+# ---- The flag is refused for a member without data.
 cluster_initial="m2=${peer_url[2]}"
 start_member 2 --force-new-cluster
 wait "${member_pid[2]}" && fail 'an empty folder is taken for a survivor'

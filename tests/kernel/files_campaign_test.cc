@@ -1,4 +1,4 @@
-// The log and small files on real files, under a kernel whose calls fail, do less than asked, or forget.
+// Tests the log and small files on a real file system, while system calls fail, complete partially or lose data.
 #include <fcntl.h>
 #include <gtest/gtest.h>
 
@@ -32,9 +32,9 @@ const std::vector<CallFault>& FaultsOfFiles() {
   static const std::vector<CallFault> faults = {
       {{"pwrite", "pwritev"}, {}, 500'000, 1},                                         // Short writes.
       {{"pread"}, {}, 500'000, 1},                                                     // Short reads.
-      {{"pwrite", "pwritev", "pwritev2", "fallocate"}, {ENOSPC, EDQUOT}, 150'000, 6},  // Full, until there is space.
+      {{"pwrite", "pwritev", "pwritev2", "fallocate"}, {ENOSPC, EDQUOT}, 150'000, 6},  // A full disk.
       {{"pwrite", "pwritev"}, {EIO}, 60'000, 1},
-      {{"fdatasync", "fsync"}, {EIO, ENOSPC}, 120'000, 1},  // Once: the next one says yes.
+      {{"fdatasync", "fsync"}, {EIO, ENOSPC}, 120'000, 1},  // Fails once; the next sync succeeds.
       {{"fdatasync", "fsync"}, {EIO}, 80'000, 5},
       {{"stat", "lstat", "fstat", "readdir", "opendir"}, {ENOMEM, EIO}, 100'000, 1},
       {{"open", "rename", "unlink", "mkdir"}, {ENOMEM, EMFILE, EIO}, 80'000, 1},
@@ -44,7 +44,7 @@ const std::vector<CallFault>& FaultsOfFiles() {
   return faults;
 }
 
-// What a log holds, as far as this test writes it.
+// The part of a log's state that this test writes.
 struct Content {
   Term term = 0;
   NodeId voted_for;
@@ -92,7 +92,7 @@ class LogCampaign {
   uint64_t struck() const { return faults_.struck(); }
 
  private:
-  // Asks for one more write, and notes what the log holds if the process ends behind it.
+  // Issues one more write, and records what the log would hold after it.
   void Ask() {
     Content next = asked_.back();
     const uint64_t kind = choices_.Below(8);
@@ -116,7 +116,7 @@ class LogCampaign {
     bool told = false;
     log_->Commit([&](const absl::Status& status) {
       told = true;
-      // After an error none of it has happened; but a start may find any part.
+      // After an error, none of the batch has taken effect, but a restart may find any prefix of it.
       if (status.ok()) asked_ = {asked_.back()};
       found_after_failure_.insert(found_after_failure_.end(), asked_.begin(), asked_.end());
       asked_ = {status.ok() ? asked_.back() : asked_.front()};
@@ -135,7 +135,8 @@ class LogCampaign {
     loop_.reset();
   }
 
-  // The process ends, and maybe the machine with it. What then cannot be opened says so, and takes nothing away.
+  // Simulates a process crash, sometimes with a power loss. If the log then cannot be opened, it must report that and
+  // delete nothing.
   void StartAgain() {
     Close();
     if (choices_.Below(3) != 0) disk_.LosePower(root_);
@@ -177,7 +178,7 @@ class LogCampaign {
   std::unique_ptr<EventLoop> loop_;
   std::unique_ptr<PosixFiles> files_;
   std::unique_ptr<WriteAheadLog> log_;
-  std::vector<Content> asked_{Content{}};  // What is acknowledged, and that after each write asked for since.
+  std::vector<Content> asked_{Content{}};  // The acknowledged state, then the state after each pending write.
   std::vector<Content> found_after_failure_;
 };
 
@@ -193,7 +194,7 @@ TEST(FilesCampaignTest, TheLogKeepsWhatItHasAcknowledged) {
   EXPECT_GT(struck, 20 * kSeeds);
 }
 
-// A small file is replaced whole or not at all, and is never missing.
+// A small file is replaced atomically, and is never missing.
 TEST(FilesCampaignTest, ASmallFileIsAnOldOneOrTheNewOne) {
   const std::string root = testing::TempDir() + "/small_files_campaign";
   uint64_t refused = 0;

@@ -43,7 +43,7 @@ ssize_t ForgetfulDisk::PWriteV(int fd, const iovec* pieces, int count, off_t off
   return written;
 }
 
-// With its own sync: what it has written is on the device.
+// This write includes a sync, so its data reaches the device.
 ssize_t ForgetfulDisk::PWriteV2(int fd, const iovec* pieces, int count, off_t offset, int flags) {
   const ssize_t written = FaultyCalls::PWriteV2(fd, pieces, count, offset, flags & ~RWF_DSYNC);
   const int error = errno;
@@ -57,7 +57,7 @@ void ForgetfulDisk::Keep(int fd, Device& device, off_t offset, size_t bytes) {
   struct stat info {};
   fstat(fd, &info);
   device.content.resize(std::max(device.content.size(), static_cast<size_t>(info.st_size)));
-  // The descriptor may be one that only writes.
+  // The descriptor may be write-only, so the file is reopened for reading.
   const std::string path = "/proc/self/fd/" + std::to_string(fd);
   const int reader = open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (pread(reader, device.content.data() + offset, bytes, offset) < 0) device.content.clear();
@@ -79,7 +79,7 @@ int ForgetfulDisk::Sync(int fd, bool fails) {
 
 int ForgetfulDisk::FDataSync(int fd) {
   const bool fails = Fails("fdatasync", PathOf(fd));
-  // Interrupted, it has done nothing yet.
+  // An interrupted sync has no effect.
   return fails && errno == EINTR ? -1 : Sync(fd, fails);
 }
 

@@ -1,8 +1,8 @@
-// ForgetfulDisk: real files, of which only what was synced survives a loss of power.
+// ForgetfulDisk wraps real files so that only synced data survives a simulated power loss.
 //
-// The kernel drops what it could not write: after a sync that fails, the next one says yes and vouches for nothing of
-// what came before. So each file has, besides its content, what its device holds: bytes get there by a sync that works,
-// and bytes whose sync failed only if they are written again. Names are on the device at once.
+// Linux drops the dirty pages of a failed sync, so the next sync succeeds without making them durable. This class
+// therefore tracks the device's copy of each file. A successful sync copies dirty bytes there. Bytes whose sync failed
+// get there only if they are written again. Directory entries are durable immediately.
 #ifndef LOCKSTEP_TESTS_KERNEL_FORGETFUL_DISK_H_
 #define LOCKSTEP_TESTS_KERNEL_FORGETFUL_DISK_H_
 
@@ -29,13 +29,13 @@ class ForgetfulDisk final : public runtime::FaultyCalls {
   int FDataSync(int fd) override;
   int FSync(int fd) override;
 
-  // The machine goes down: the files below `root` hold what their device does. Requires: nobody has one open.
+  // Simulates a power loss: the files below `root` revert to the device's copy. Requires: none of them is open.
   void LosePower(const std::string& root);
 
  private:
   struct Device {
     std::string content;
-    std::vector<std::pair<off_t, size_t>> dirty;  // Written since the last sync, whatever became of that.
+    std::vector<std::pair<off_t, size_t>> dirty;  // The ranges written since the last sync attempt.
   };
   Device& DeviceOf(int fd);  // Requires: mutex_.
   void Note(int fd, off_t offset, ssize_t written);

@@ -1,7 +1,7 @@
-// KernelFaults: what a kernel, its disk and its network do to one run of a campaign, all of it drawn from a seed.
+// KernelFaults draws the system call faults of one run from a seed.
 //
-// Calls come from several threads in an order that nobody decides. So each call is judged by its name, its file and how
-// often that has been asked for: the same seed treats the same call the same way.
+// Calls arrive from several threads in a nondeterministic order. Each decision therefore depends only on the seed, the
+// call's name, its file, and how often that call has been made.
 #ifndef LOCKSTEP_TESTS_KERNEL_KERNEL_FAULTS_H_
 #define LOCKSTEP_TESTS_KERNEL_KERNEL_FAULTS_H_
 
@@ -19,21 +19,21 @@
 
 namespace lockstep::tests {
 
-// One way in which calls go wrong.
+// Describes one kind of system call fault.
 struct CallFault {
   std::set<std::string, std::less<>> calls;
-  std::vector<int> errors;  // One of them; none: the call does less than asked.
-  uint32_t ppm = 0;         // Of such calls ...
-  uint32_t in_a_row = 1;    // ... and then so many follow that go the same way.
+  std::vector<int> errors;  // The possible errno values. If empty, the call completes partially.
+  uint32_t ppm = 0;         // The probability of the fault, in parts per million.
+  uint32_t in_a_row = 1;    // The number of consecutive calls that share one decision.
 };
 
 class KernelFaults {
  public:
-  // A few of `known`, drawn: each of them strikes at full strength.
+  // Enables a random subset of `known`, each at its full probability.
   KernelFaults(uint64_t seed, const std::vector<CallFault>& known);
 
   runtime::Fault operator()(std::string_view call, const std::string& path);
-  // From now on everything works, or goes wrong again.
+  // Turns fault injection on or off.
   void Switch(bool on);
   uint64_t struck() const;
 

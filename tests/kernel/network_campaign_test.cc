@@ -1,4 +1,4 @@
-// Connections of this machine to itself, under a kernel that sends and receives less than asked, or breaks them.
+// Tests loopback connections while system calls transfer partial data or break the connection.
 #include <gtest/gtest.h>
 
 #include <array>
@@ -20,7 +20,7 @@ using runtime::EventLoop;
 using runtime::SharedBytes;
 using runtime::TcpNetwork;
 
-// These cost time, and these the connection.
+// The first list of faults only delays data. The second one breaks the connection.
 const std::vector<CallFault> kPassing = {
     {{"sendmsg", "recv"}, {}, 500'000, 1},
     {{"sendmsg", "recv"}, {EAGAIN, EINTR}, 300'000, 1},
@@ -61,7 +61,7 @@ struct Result {
   bool closed = false;
 };
 
-// Two sides say this and that. What arrives is the beginning of what was said, whatever happens.
+// Both sides send random data. Under any fault, the received bytes must be a prefix of the sent ones.
 Result Talk(uint64_t seed, const std::vector<CallFault>& known) {
   sim::Choices choices = sim::Choices::Seeded(seed);
   KernelFaults faults(seed, known);

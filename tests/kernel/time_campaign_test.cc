@@ -1,4 +1,4 @@
-// The event loop under a clock that stands still, jumps while the machine sleeps, and waits that end early.
+// Tests the event loop with a clock that stalls or jumps across a suspend, and with waits that end early.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -14,19 +14,19 @@
 namespace lockstep::tests {
 namespace {
 
-// A machine whose time is drawn: it sleeps at any moment, and wakes up later without having noticed.
+// Simulates a machine that is suspended at random times without notice.
 class SleepyMachine final : public runtime::FaultyCalls {
  public:
   SleepyMachine(sim::Choices& choices, Decide decide) : FaultyCalls(std::move(decide)), choices_(choices) {}
 
   int ClockGetTime(clockid_t clock, timespec* time) override {
-    // Asked twice within a microsecond it says the same; and in between it may have slept.
+    // Consecutive readings may be equal, or may have a suspend between them.
     if (choices_.Below(4) == 0) micros_ += static_cast<int64_t>(choices_.Below(30));
     if (choices_.Below(200) == 0) micros_ += static_cast<int64_t>(choices_.Below(5'000'000));
     *time = {static_cast<time_t>(micros_ / 1'000'000), (micros_ % 1'000'000) * 1000};
     return clock == CLOCK_BOOTTIME || clock == CLOCK_REALTIME || clock == CLOCK_MONOTONIC ? 0 : -1;
   }
-  // Waits as long as asked, or less, or much longer.
+  // Returns on time, early or much too late.
   int EpollPWait2(int epoll_fd, epoll_event* events, int events_max, const timespec* timeout) override {
     const timespec none{};
     const int count = FaultyCalls::EpollPWait2(epoll_fd, events, events_max, &none);
@@ -52,7 +52,7 @@ TEST(TimeCampaignTest, TimersNeverEndEarlyNorOutOfOrderNorTwice) {
     SleepyMachine machine(choices,
                           [&faults](std::string_view call, const std::string& path) { return faults(call, path); });
     runtime::EventLoop loop(machine);
-    std::vector<int64_t> ended;  // When each was due at the earliest, in the order in which they ended.
+    std::vector<int64_t> ended;  // The earliest due time of each timer, in firing order.
     std::map<int, int> runs;
     int64_t last_seen = 0;
     constexpr int kTimers = 60;
@@ -77,7 +77,7 @@ TEST(TimeCampaignTest, TimersNeverEndEarlyNorOutOfOrderNorTwice) {
     }
     loop.Run();
     EXPECT_EQ(left, 0);
-    // What was due clearly earlier has ended earlier: the clock may have moved while they were set.
+    // Timers fire in order, with a tolerance because the clock may have moved while they were being set.
     for (size_t i = 1; i < ended.size(); ++i) EXPECT_LE(ended[i - 1], ended[i] + 5'100'000);
     if (HasFailure()) return;
   }

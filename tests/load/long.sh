@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# ./run bench long: how much one client's large requests slow down another client: p99 beside that of quiet times.
+# ./run bench long: measures how much one client's large requests raise another client's p99 latency.
 #
 #   long.sh [--keys=N] [--watches=N] [--leases=N] [--seconds=N] [--storage-engine=disk]
 #           [--only=range,count,sorted,txn,json,hash,snapshot,history,ttl,list,watches,lease,delete,compact,emptied]
 #
-# LOCKSTEPD names the program. Three members on loopback; a million keys and 100,000 watches if nothing else is said. Needs Go
-# and Debian's golang-etcd-server-dev.
+# LOCKSTEPD names the program. It runs three members on loopback, by default with a million keys and 100,000 watches.
+# It needs Go and Debian's golang-etcd-server-dev.
 #
 # shellcheck disable=SC1091,SC2034,SC2154  # What cluster.sh gives and takes.
 set -euo pipefail

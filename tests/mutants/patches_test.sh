@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Each planted bug applies to the sources as they are, and has its line in BUILD.bazel.
+# Checks that each planted bug's patch applies to the current sources and is listed in BUILD.bazel.
 set -uo pipefail
 cd "$(dirname "$(readlink -f README.md)")" || exit 2
 folder=tests/mutants

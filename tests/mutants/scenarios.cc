@@ -25,7 +25,7 @@ std::string Play(const sim::Script& script) {
 
 }  // namespace
 
-// In a child: the code may stop its process.
+// Runs the scenario in a child process, because a planted bug may abort.
 std::string WhatGoesWrong(const std::string& name) {
   const auto script = sim::ReadScript(absl::StrCat("traces/scenarios/", name, ".scenario"));
   std::array<int, 2> words{};
@@ -36,7 +36,7 @@ std::string WhatGoesWrong(const std::string& name) {
   const pid_t child = fork();
   if (child == 0) {
     const std::string wrong = Play(*script);
-    // As much as fits a pipe at once.
+    // The message is truncated so that one write to the pipe cannot block.
     if (write(words[1], wrong.data(), std::min<size_t>(wrong.size(), 4000)) < 0) _exit(1);
     _exit(0);
   }

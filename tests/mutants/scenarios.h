@@ -1,4 +1,4 @@
-// Scenario files against a planted bug: what the shipped code gets through, code with the bug must not.
+// Runs scenario files against a planted bug. A scenario that passes with the shipped code must fail with the bug.
 #ifndef LOCKSTEP_TESTS_MUTANTS_SCENARIOS_H_
 #define LOCKSTEP_TESTS_MUTANTS_SCENARIOS_H_
 
@@ -6,8 +6,8 @@
 
 namespace lockstep::mutants {
 
-// Plays traces/scenarios/NAME.scenario with the code that this program is linked with. Returns what went otherwise than
-// the file says; empty: nothing. Ends the program if there is no such file.
+// Runs traces/scenarios/NAME.scenario with the code that this program is linked with. Returns a description of the
+// failure, or an empty string if the scenario passes. Exits if the file does not exist.
 std::string WhatGoesWrong(const std::string& name);
 
 }  // namespace lockstep::mutants

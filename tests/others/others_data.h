@@ -1,4 +1,4 @@
-// Where tests find the inputs that others wrote: see README.md.
+// Locates third-party test inputs. See README.md.
 #ifndef LOCKSTEP_TESTS_OTHERS_OTHERS_DATA_H_
 #define LOCKSTEP_TESTS_OTHERS_OTHERS_DATA_H_
 
@@ -7,13 +7,13 @@
 
 namespace lockstep::others {
 
-// The folder of a set, with a slash at its end.
+// Returns the directory of a data set, with a trailing slash.
 inline std::string FolderOf(const std::string& set) { return "../others_data/" + set + "/"; }
 
-// Whether the set is on this machine.
+// Returns true if the data set is available on this machine.
 inline bool IsHere(const std::string& set) { return std::filesystem::exists(FolderOf(set)); }
 
-// Why a test that needs it is skipped.
+// The message for a test that is skipped because its data set is missing.
 inline constexpr char kNotHere[] =
     "what others wrote is not here: name its folder in LOCKSTEP_TEST_DATA (tests/others/README.md)";
 

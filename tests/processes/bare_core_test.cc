@@ -1,4 +1,4 @@
-// The example does what it says: all nodes end with the same words, also the one that was restarted.
+// Tests examples/bare_core.cc: all nodes end with the same state, including the restarted one.
 #include <gtest/gtest.h>
 
 #include "tests/processes/process.h"

@@ -1,7 +1,6 @@
-// HangingDisk: the kernel's calls on a disk that at times makes nothing durable: a frozen file system, a stalled
-// volume.
+// HangingDisk simulates a disk whose syncs sometimes hang, like a frozen file system or a stalled volume.
 //
-// What is written is taken, as the page cache takes it, and the process goes on; only what waits for the disk waits.
+// Writes still succeed, as they do with a page cache. Only the calls that wait for the disk block.
 #ifndef LOCKSTEP_TESTS_PROCESSES_HANGING_DISK_H_
 #define LOCKSTEP_TESTS_PROCESSES_HANGING_DISK_H_
 
@@ -15,7 +14,7 @@ namespace lockstep::tests {
 
 class HangingDisk final : public runtime::SystemCalls {
  public:
-  // From now on, for so long. From any thread.
+  // Makes the disk hang for `time`, starting now. Thread-safe.
   void Hang(std::chrono::milliseconds time);
 
   ssize_t PWriteV2(int fd, const iovec* pieces, int count, off_t offset, int flags) override;

@@ -1,5 +1,5 @@
-// The masters of examples/inodes and their clients: the primary is killed again and again under load, and nothing that
-// a client was told has happened is lost or has happened twice. KILLS=60 for more of it.
+// Tests examples/inodes by repeatedly killing the primary under load. No acknowledged operation may be lost or applied
+// twice. Set KILLS=60 for a longer run.
 #include <gtest/gtest.h>
 #include <signal.h>
 
@@ -49,11 +49,11 @@ class InodesTest : public testing::Test {
     const std::string number = std::to_string(i + 1);
     std::vector<std::string> arguments = {BuiltProgram("examples/inodes/master"), number, root_ + "/" + number};
     arguments.insert(arguments.end(), masters_.begin(), masters_.end());
-    if (i > 0) arguments.emplace_back("--storage=disk");  // They may differ.
+    if (i > 0) arguments.emplace_back("--storage=disk");  // Masters may use different storage.
     processes_[i] = std::make_unique<Process>(arguments);
   }
 
-  // The master that said last that it is the primary; waits for one of a later term than `after`.
+  // Waits until a master announces that it is the primary in a term after `after`, and returns that master.
   int AwaitPrimary(uint64_t after) {
     const auto begin = Clock::now();
     while (SecondsSince(begin) < 30) {
@@ -72,8 +72,8 @@ class InodesTest : public testing::Test {
   }
 
   const std::string root_;
-  std::vector<std::string> masters_;  // As their command lines have them,
-  std::vector<std::string> clients_;  // and where they serve clients.
+  std::vector<std::string> masters_;  // The masters' command-line addresses.
+  std::vector<std::string> clients_;  // The masters' client addresses.
   std::unique_ptr<Process> processes_[kCount];
   uint64_t term_ = 0;
   int primary_ = 0;
@@ -97,7 +97,7 @@ TEST_F(InodesTest, ClientsMakeMoveListAndDelete) {
   EXPECT_EQ(ask("path 4"), "/old/b");
 }
 
-// Creates files, many at a time, each once.
+// Creates files concurrently, each exactly once.
 class Creator {
  public:
   Creator(Client& client, int number) : client_(client), number_(number) {
@@ -107,7 +107,7 @@ class Creator {
     stopped_ = true;
     while (open_ > 0) std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
-  // Since the last call: the longest time between two files.
+  // Returns the longest interval between two creations since the previous call.
   double TakeLongestPause() {
     const std::lock_guard lock(mutex_);
     return std::exchange(longest_pause_, 0);
@@ -123,7 +123,7 @@ class Creator {
       {
         const std::lock_guard lock(mutex_);
         outcomes_[name] = answer.outcome;
-        // A second time it would have been there.
+        // A duplicate execution would report that the file exists.
         EXPECT_EQ(answer.reply, "") << name;
         if (answer.done()) {
           longest_pause_ = std::max(longest_pause_, SecondsSince(last_));
@@ -141,7 +141,7 @@ class Creator {
   std::atomic<int> open_{0};
   std::atomic<int> count_{0};
   std::mutex mutex_;
-  std::map<std::string, Outcome> outcomes_;  // These are guarded by it.
+  std::map<std::string, Outcome> outcomes_;  // The mutex guards this member and the following ones.
   double longest_pause_ = 0;
   Clock::time_point last_ = Clock::now();
 };
@@ -190,7 +190,7 @@ TEST_F(InodesTest, NothingIsLostOrDoneTwiceWhenPrimariesAreKilled) {
   }
   std::cout << done << " files" << std::endl;
   EXPECT_GT(done, 100u);
-  // On a machine that does nothing else they wait 0.6 s at most.
+  // On an idle machine, clients wait at most 0.6 s.
   EXPECT_LT(pauses.back(), 10);
 }
 

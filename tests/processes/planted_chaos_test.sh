@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Real processes with a bug planted in their core: the replay of their recordings names the property that it breaks.
+# Runs real processes with a planted bug in the core. The replay of their recordings must report the violated property.
 #
 #   planted_chaos_test.sh CHAOS PROPERTY...      CHAOS is linked with the patched file
 set -euo pipefail

@@ -19,7 +19,7 @@ sockaddr_in Loopback(int port) {
   return address;
 }
 
-// A node kills its connections and the run ends at once: what the proxy still has to do for them must not outlive it.
+// A node closes its connections just as the run ends. The proxy's pending work for them must not outlive the proxy.
 TEST(ProxyTest, EndsWhileItsConnectionsEnd) {
   const int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   sockaddr_in at = Loopback(0);
@@ -33,7 +33,7 @@ TEST(ProxyTest, EndsWhileItsConnectionsEnd) {
     const sockaddr_in target = Loopback(std::stoi(line.substr(line.find(':') + 1)));
     const int caller = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     ASSERT_EQ(connect(caller, reinterpret_cast<const sockaddr*>(&target), sizeof target), 0);
-    // Each is a turn of the proxy's: by then it has the connection.
+    // Each call takes one iteration of the proxy's loop, so the proxy has accepted the connection afterwards.
     for (int turn = 0; turn < 3; ++turn) proxy.SetCut(1, 2, false);
     close(caller);
   }

@@ -1,4 +1,4 @@
-// A leader whose file system stands still hands over, the others go on, and it follows them once its disk works again.
+// Checks that a leader on a frozen file system transfers leadership, and rejoins as a follower after the thaw.
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <linux/fs.h>
@@ -18,10 +18,10 @@
 namespace lockstep::tests {
 namespace {
 
-// A file system of its own in a file, that can be frozen. Processes that write to it then wait until it is thawed.
+// Volume is a loop-mounted file system that can be frozen. Writes to it then block until it is thawed.
 class Volume {
  public:
-  // Requires root, loop devices and mkfs.ext4; else it is not mounted().
+  // Requires root, loop devices and mkfs.ext4. Otherwise mounted() is false.
   Volume(const std::string& image, std::string path) : path_(std::move(path)) {
     std::filesystem::create_directories(path_);
     const std::string make = "truncate -s 64M '" + image + "' && mkfs.ext4 -q '" + image + "' && mount -o loop '" +
@@ -61,7 +61,7 @@ class StalledDiskTest : public testing::Test {
   void SetUp() override {
     signal(SIGPIPE, SIG_IGN);
     folder_ = testing::TempDir() + "/stalled_disk";
-    // What is mounted here is seen by this process and its children alone, and gone with them.
+    // A private mount namespace hides these mounts from other processes, and removes them when the test ends.
     if (unshare(CLONE_NEWNS) != 0 || mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0) {
       GTEST_SKIP() << "no file system can be mounted here";
     }
@@ -75,7 +75,7 @@ class StalledDiskTest : public testing::Test {
     replicas_->StartAll();
   }
   void TearDown() override {
-    // A process that waits for a frozen file system cannot end.
+    // A process that is blocked on a frozen file system cannot exit.
     for (const auto& volume : volumes_) {
       if (volume != nullptr) volume->Thaw();
     }
@@ -84,7 +84,7 @@ class StalledDiskTest : public testing::Test {
     std::filesystem::remove_all(folder_);
   }
 
-  // Writes `value`, wherever it is accepted. Who led; 0 if nobody answered before the test's time was up.
+  // Writes `value` on any node that accepts it. Returns that leader, or 0 if the test's deadline passes first.
   uint32_t Write(const std::string& value) {
     while (std::chrono::steady_clock::now() < end_) {
       for (uint32_t number = 1; number <= Replicas::kCount; ++number) {
@@ -95,7 +95,7 @@ class StalledDiskTest : public testing::Test {
     return 0;
   }
 
-  // Well before whoever runs the test ends it: a frozen file system would keep its processes for ever.
+  // This deadline precedes the test runner's, because a frozen file system would block its processes forever.
   const std::chrono::steady_clock::time_point end_ = std::chrono::steady_clock::now() + std::chrono::minutes(2);
   std::string folder_;
   std::unique_ptr<Replicas> replicas_;
@@ -107,7 +107,7 @@ TEST_F(StalledDiskTest, ItHandsOverAndFollowsOnceItsDiskWorksAgain) {
   ASSERT_NE(first, 0u);
   Volume& stalled = *volumes_[first - 1];
   ASSERT_TRUE(stalled.Freeze());
-  // For as long as the disk stands still the others answer; who has it leads no more.
+  // While the disk is frozen, the other nodes serve, and its node is no longer the leader.
   for (int i = 1; i <= 20; ++i) {
     const uint32_t leader = Write("meanwhile" + std::to_string(i));
     ASSERT_NE(leader, 0u) << "no write is answered while the leader's disk stands still";

@@ -48,8 +48,8 @@ uint32_t WeightOf(std::string_view action) {
   return 1;
 }
 
-// The specification renumbers a node's writes after every step. A walk gives each a lasting id, and keeps that in the
-// write's snapshot field, which only installations use.
+// The specification renumbers a node's writes after every step. A walk gives each write a stable id, and stores it in
+// the write's snapshot field, which only installations use.
 WriteId& LastingId(model::Pending& write) { return write.snapshot.position.index; }
 
 class Walk {

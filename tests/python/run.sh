@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The tests of Debian's etcd clients for Python against the program that LOCKSTEPD names. See README.md.
+# Runs the test suites of Debian's Python clients for etcd against the program that LOCKSTEPD names. See README.md.
 # shellcheck disable=SC1091,SC2034,SC2154  # cluster.sh is sourced.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
@@ -7,7 +7,7 @@ source "$here/../etcdctl/cluster.sh"
 : "${LOCKSTEPD:?names the program}"
 work="$(mktemp -d)"
 trap 'stop_cluster; rm -rf "$work"' EXIT
-# Debian's, whatever else is installed.
+# Use Debian's interpreter, which has the packages, even if another one is on the PATH.
 python=/usr/bin/python3
 
 if (exec 3<>/dev/tcp/127.0.0.1/2379) 2>/dev/null; then

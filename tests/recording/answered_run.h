@@ -1,4 +1,4 @@
-// A simulated run of the key-value store whose members record what clients are told, and the verdict on that.
+// Simulates the key-value store with members that record their responses, and checks those responses.
 #ifndef LOCKSTEP_TESTS_RECORDING_ANSWERED_RUN_H_
 #define LOCKSTEP_TESTS_RECORDING_ANSWERED_RUN_H_
 
@@ -13,12 +13,12 @@
 namespace lockstep::sim {
 
 struct AnsweredRun {
-  std::string wrong;      // The first contradiction; empty: there is none.
-  std::string violation;  // What the run's own checks found, or why the recordings cannot be judged.
+  std::string wrong;      // The first contradiction, or empty if there is none.
+  std::string violation;  // A violation in the run itself, or the reason why the recordings are unusable.
   linearizability::RevisionTotals totals;
 };
 
-// `folder` gets the recordings. `checks`: of the run itself. `plant`: see RecordedRun.
+// Writes the recordings to `folder`. `checks` selects the run's own checks. For `plant`, see RecordedRun.
 AnsweredRun RunWithAnswers(uint64_t seed, const std::string& folder, const Checks& checks,
                            std::function<void(traces::proto::Told& told)> plant = nullptr);
 

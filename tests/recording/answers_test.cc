@@ -1,5 +1,5 @@
-// Simulated clusters whose members record what their clients are told, through the same code as real ones: all of it
-// can be, whatever strikes. (That a wrong answer is found: planted_answers.cc, answers_test.sh.)
+// Checks that the responses which simulated members record are linearizable under all faults. planted_answers.cc and
+// answers_test.sh test that wrong responses are detected.
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -27,7 +27,7 @@ TEST(AnswersTest, WhatClientsAreToldIsLinearizable) {
   EXPECT_GT(facts, 200u);
 }
 
-// One client is told that a key is not there which nobody has taken away: its write is lost.
+// One response is changed to omit a key that was never deleted, which simulates a lost write.
 TEST(AnswersTest, ALostWriteIsFound) {
   uint64_t planted = 0, found = 0;
   for (uint64_t seed = 1; seed <= 20; ++seed) {

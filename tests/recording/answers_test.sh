@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Real members record what clients are told, and `lockstep check` judges it: right as it was, and wrong once a member has been
-# started on an older copy of its folder, as the operator's manual forbids. That loses a write, and shows a stale one.
+# Runs `lockstep check` on the recorded responses of real members. They must pass at first, and fail after a member is
+# started on an older copy of its data directory, which loses a write and causes a stale read.
 #
 #   answers_test.sh LOCKSTEPD LOCKSTEP MANUAL
 #
@@ -21,9 +21,9 @@ fail() {
 }
 lockstep() { "$program" "$@"; }
 client() { ETCDCTL_API=3 etcdctl --endpoints="$ENDPOINTS" "$@" >/dev/null; }
-record() { sleep 1.5; } # What was told is on the disk after a second.
+record() { sleep 1.5; } # Responses reach the disk within a second.
 
-# ---- Three members, and nothing is wrong: the page of the manual.
+# ---- Run the manual's commands on three healthy members.
 start_cluster "$lockstepd" "$folder/three" 3 --record-answers --record-answers-salt=pepper
 for number in 1 2 3 4 5; do
   client put secret "value$number"
@@ -44,7 +44,7 @@ if grep -qE 'secret|value1|pepper' ./*.recording; then fail 'a key, a value or t
 lockstep replay m1.recording m2.recording m3.recording >story || fail "they do not replay: $(tail -n 3 story)"
 stop_cluster
 
-# ---- One member, whose folder is an older copy.
+# ---- Start a single member on an older copy of its data directory.
 start_cluster "$lockstepd" "$folder/one" 1 --record-answers
 client put secret old
 record
@@ -60,8 +60,8 @@ mv "$folder/one/older" "$folder/one/m1"
 lockstep check "$folder/one/before" || fail 'it was right until then'
 start_member 1
 await_ready 1
-client get secret       # Is the old one: a stale read.
-client put another word # Revision 3 once more: the write is lost.
+client get secret       # This read is stale.
+client put another word # Revision 3 is reused, so the earlier write is lost.
 client get secret
 record
 stop_member 1 KILL

@@ -1,9 +1,9 @@
-// What recording costs: three nodes in this process under load, with and without it, in turns.
+// Measures the overhead of recording. Three nodes run in this process under load, alternately with and without it.
 //
 //   cost [ROUNDS [SECONDS [IN-FLIGHT]]]
 //
-// Prints commands a second and processor time for each command. Everything else on the machine shows in it: the figures
-// of single rounds say how much.
+// It prints commands per second and CPU time per command. Other load on the machine affects the results, and the
+// variation between rounds shows how much.
 #include <sys/resource.h>
 
 #include <atomic>
@@ -37,11 +37,11 @@ double ProcessorSeconds() {
 }
 
 struct Result {
-  double rate = 0;    // Commands a second.
-  double micros = 0;  // Of processor time for each, of all nodes together.
+  double rate = 0;    // Commands per second.
+  double micros = 0;  // CPU time per command, summed over all nodes.
 };
 
-// Proposes again and again, `window` at a time, on the leader's thread.
+// Keeps `window` proposals in flight, on the leader's thread.
 class Load {
  public:
   explicit Load(runtime::NodeThread& leader) : leader_(leader) {}
@@ -114,7 +114,7 @@ int Main(int rounds, double seconds, int window) {
   const std::string folder = std::filesystem::temp_directory_path() / "lockstep_recording_cost";
   Result sum[2];
   for (int round = 0; round < 2 * rounds; ++round) {
-    // Off, on, on, off: a machine that gets slower favours neither.
+    // The order off, on, on, off cancels out a gradual change in the machine's speed.
     const int on = (round % 4 == 1 || round % 4 == 2) ? 1 : 0;
     const Result result = Measure(folder, on == 1 ? 256 << 20 : 0, window, seconds);
     std::printf("%-17s %8.0f commands/s  %6.2f us of processor time each\n", on == 1 ? "with recording" : "without",

@@ -1,4 +1,4 @@
-// Recordings that members of an earlier version wrote open whole, in every later one: what they did is in `kept`.
+// Checks that the recordings in kept/, which an earlier version wrote, can still be read completely.
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -15,7 +15,7 @@ namespace {
 
 const std::string kFolder = "tests/recording/kept/";
 
-// Reads all of it, and counts the steps.
+// Reads the whole recording, and returns its number of steps.
 uint64_t StepsIn(const std::string& path) {
   traces::RecordingReader reader({path});
   traces::proto::Record record;
@@ -49,7 +49,7 @@ class Lost final : public IncidentObserver {
   std::string words;
 };
 
-// A later core may decide otherwise; that is a difference, and nothing is lost by it.
+// A later core may take different steps. The replay then reports a difference, but no data is lost.
 TEST(KeptRecordings, CanBeReplayed) {
   for (const std::vector<std::string>& members :
        {std::vector<std::string>{kFolder + "night1.recording", kFolder + "night2.recording",

@@ -52,7 +52,7 @@ stop_member "$old" KILL
 put night
 start_member "$old"
 await_ready "$old"
-stop_member 2 TERM # Its folder is enough.
+stop_member 2 TERM # A stopped member's recording is read from its data directory.
 put morning
 sleep 1.5
 

@@ -1,4 +1,4 @@
-"""Bugs of tests/mutants in the core: the patched file of each, and what a replay of recordings says first."""
+"""Planted bugs in the core: the file that each one patches, and the first finding of a replay of the recordings."""
 
 PLANTED = {
     "C1": ("core/replication.cc", ["CommitOnlyCurrentTermProp", "Refinement"]),

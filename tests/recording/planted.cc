@@ -1,11 +1,10 @@
-// A simulated cluster with a bug planted in its core, judged by its recordings alone.
+// Simulates a cluster with a planted bug in its core, and detects the bug from the recordings alone.
 //
-//   planted PROPERTY...      status 0: the first thing that a replay finds wrong is one of these, and the scenario file
-//   of one
-//                            such moment breaks a property, too
+// Usage: planted PROPERTY...
 //
-// The runs' own checks are off: nothing but the members' recordings says what went wrong. Linked with a patched file of
-// core/ (BUILD.bazel), which the replay uses too, as it would where the bug ships.
+// The exit status is 0 if the replay's first finding is one of these properties, and the scenario file for such a
+// finding also violates a property. The simulator's own checks are off. The program is linked with a patched file of
+// core/ (BUILD.bazel), which the replay also uses, as it would if the bug had shipped.
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
@@ -44,7 +43,7 @@ class First final : public IncidentObserver {
   }
 };
 
-// Whether the moment becomes a scenario file that breaks a property, too.
+// Returns true if the finding can be exported as a scenario file that also violates a property.
 bool BecomesAScenario(const std::vector<std::string>& folders, const First& first) {
   auto incident = Incident::Open(folders);
   if (!incident.ok()) return false;

@@ -1,8 +1,8 @@
-// A simulated cluster with a bug planted in it, judged by what its clients were told alone.
+// Simulates a cluster with a planted bug, and detects the bug from the recorded responses alone.
 //
 //   planted_answers SEEDS      status 0: a contradiction is found
 //
-// The runs' own checks are off. Linked with a patched file (BUILD.bazel).
+// The simulator's own checks are off. The program is linked with a patched file (BUILD.bazel).
 #include <cstdio>
 #include <cstdlib>
 #include <string>

@@ -1,4 +1,4 @@
-// A simulated run whose members record as real ones do (runtime/recording), each on a disk of its own.
+// Records a simulated run with the production recorder (runtime/recording), on a separate disk for each member.
 #ifndef LOCKSTEP_TESTS_RECORDING_RECORDED_RUN_H_
 #define LOCKSTEP_TESTS_RECORDING_RECORDED_RUN_H_
 
@@ -17,13 +17,13 @@
 
 namespace lockstep::sim {
 
-// What each step led to.
+// The fingerprint of each step's result.
 using Steps = std::vector<Fingerprint>;
 
-// Watches a run and records it. A crash takes what a real one would: all that was not handed to the disk.
+// Observes a run and records it. As in production, a crash loses the records that were not written yet.
 class RecordedRun final : public Observer {
  public:
-  // `bytes_max`: of each member's recording.
+  // `bytes_max` limits each member's recording.
   explicit RecordedRun(uint64_t bytes_max, int64_t election_timeout_micros = 0)
       : bytes_max_(bytes_max), election_timeout_micros_(election_timeout_micros) {}
 
@@ -32,10 +32,10 @@ class RecordedRun final : public Observer {
   void OnCrash(const CrashEvent& event) override;
   bool wants_answers() const override { return true; }
   void OnAnswer(NodeId node, const traces::proto::Told& told) override;
-  // Makes answers wrong before they are kept; may be empty.
+  // If set, this function corrupts responses before they are recorded.
   std::function<void(traces::proto::Told& told)> plant;
 
-  // Ends all, writes what there is below `folder`, and returns the members' folders.
+  // Stops the recorders, writes the recordings below `folder`, and returns the members' directories.
   std::vector<std::string> Save(const std::string& folder);
   const Steps& StepsOf(uint32_t number) const { return members_.at(number).steps; }
 

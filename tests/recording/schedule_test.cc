@@ -1,4 +1,4 @@
-// A moment of a cluster, taken from its members' recordings as a scenario file, plays in the simulator.
+// Checks that an interval of a cluster's recordings can be exported as a scenario file that runs in the simulator.
 #include "sim/incident/schedule.h"
 
 #include <gtest/gtest.h>
@@ -21,7 +21,7 @@
 namespace lockstep::sim {
 namespace {
 
-// Written as anybody's is, and read again from its text.
+// Exports the scenario as the command line does, and parses its text again.
 absl::StatusOr<Script> ScheduleOf(uint64_t seed) {
   const std::vector<Fault> faults = {Fault::kLoss,  Fault::kDelay,       Fault::kPartition, Fault::kIsolateLeader,
                                      Fault::kCrash, Fault::kCrashLeader, Fault::kPause,     Fault::kTransfer};
@@ -46,8 +46,8 @@ absl::StatusOr<Script> ScheduleOf(uint64_t seed) {
   return ParseScript(ToString(written->script), "schedule");
 }
 
-// In these runs members crash several times a second, and each time what they did last is not recorded: a few schedules
-// come to something else, and are not written.
+// In these runs, members crash several times per second, and each crash loses their last steps. A few schedules
+// therefore have a different outcome, and are not exported.
 TEST(ScheduleTest, WhatHappenedPlaysInTheSimulator) {
   constexpr int kSeeds = 10;
   int written = 0;

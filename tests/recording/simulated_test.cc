@@ -1,4 +1,4 @@
-// Simulated clusters whose members record as real ones do: their recordings lead to the same steps again.
+// Checks that the recordings of simulated clusters replay to the same steps.
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -42,7 +42,7 @@ class Replaying final : public IncidentObserver {
   const Incident& incident_;
 };
 
-// Whether `part` is `whole` with steps left out.
+// Returns true if `part` is a subsequence of `whole`.
 bool IsWithin(const Steps& part, const Steps& whole) {
   size_t at = 0;
   for (const Fingerprint& step : whole) at += at < part.size() && part[at] == step ? 1 : 0;
@@ -51,7 +51,7 @@ bool IsWithin(const Steps& part, const Steps& whole) {
 
 void RunAndReplay(Stack stack, uint64_t seed, uint64_t bytes_max) {
   SCOPED_TRACE("seed " + std::to_string(seed));
-  // Disks that lose what they have vouched for break promises: that is for others.
+  // Disks that silently lose synced data are excluded, because they violate the properties. Other tests cover them.
   const std::vector<Fault> faults = {
       Fault::kLoss,          Fault::kDelay,    Fault::kDuplicate,    Fault::kReorder,  Fault::kPartition,
       Fault::kIsolateLeader, Fault::kCrash,    Fault::kCrashLeader,  Fault::kPause,    Fault::kLoseUnsynced,

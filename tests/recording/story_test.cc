@@ -1,4 +1,4 @@
-// Compares the story of an incident with what really happened: in the simulator, which knows, and in a real run.
+// Compares the incident report with the simulator's ground truth, and with a known real run.
 #include "sim/incident/story.h"
 
 #include <gtest/gtest.h>
@@ -18,10 +18,10 @@
 namespace lockstep::sim {
 namespace {
 
-// A crash cuts up to 250 ms off a recording, and a heartbeat later the followers have heard of everything before it.
+// A crash cuts up to 250 ms off a recording, and one heartbeat later the followers have received all earlier events.
 constexpr int64_t kSlackMicros = 350'000;
 
-// Records a run as real members do, and notes what only the simulator knows.
+// Records a run as real members do, and also collects the ground truth that only the simulator knows.
 class Truth final : public Observer {
  public:
   struct Span {
@@ -64,7 +64,7 @@ class Truth final : public Observer {
   std::vector<Span> pauses;  // Those that a crash does not cut short.
   int64_t healed = 0;
   int64_t end = 0;
-  std::string faults;  // For messages.
+  std::string faults;  // A description for failure messages.
 
  private:
   Index committed_ = 0;

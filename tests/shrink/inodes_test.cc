@@ -1,8 +1,7 @@
-// What people get wrong in a state machine of their own (examples/inodes/mistakes.h) is shown to them in runs that they
-// can read: the first failing run of each mistake shrinks to under 40 events.
+// Checks that the first failing run of each planted bug in examples/inodes/mistakes.h shrinks to under 40 events.
 //
-// So many runs are tried, one after the other, and not for so long: the result is the same on every machine. The
-// variable SHRINK_RUNS gives it more.
+// The budget is a number of sequential runs instead of a time, so the result is the same on every machine. The
+// environment variable SHRINK_RUNS raises it.
 #include <gtest/gtest.h>
 
 #include <chrono>

@@ -66,7 +66,7 @@ class Member:
 
     def launch(self, wrapper=()):
         url = f'http://{HOST}:{self.port}'
-        # A single member needs no patience. Several must survive a loaded machine.
+        # A single member can use short timeouts. A cluster needs longer ones on a loaded machine.
         heartbeat = 10 if len(self.cluster) == 1 else 100
         with open(self.log_path, 'wb') as log:
             self.process = subprocess.Popen(

@@ -1,6 +1,6 @@
-// Long measures what one client's large requests cost another one, who puts a small key again and again. One line comes out
-// for each kind of request: the puts' p50, p99 and longest in milliseconds while it went on, the p99 as a multiple of what it
-// was before, how many elections there were, and how many turns of the members' threads took more than 20 ms.
+// Long measures how one client's large requests delay another client, which repeatedly puts a small key. For each kind
+// of request, it prints the puts' p50, p99 and maximum latency in milliseconds, the p99 relative to the idle one, the
+// number of elections, and the number of event loop iterations that took more than 20 ms.
 //
 //	long -endpoints A,B,C [-keys N] [-watches N] [-leases N] [-seconds N] [-only range,delete,...]
 package main
@@ -53,7 +53,7 @@ func connect() *clientv3.Client {
 	return client
 }
 
-// term is the latest that any member knows: it grows with each election.
+// term returns the highest term of any member. It increases with each election.
 func term(client *clientv3.Client) uint64 {
 	latest := uint64(0)
 	for _, endpoint := range where {
@@ -67,7 +67,7 @@ func term(client *clientv3.Client) uint64 {
 	return latest
 }
 
-// body is that of a response over HTTP.
+// body returns the body of an HTTP response.
 func body(response *http.Response, err error) io.ReadCloser {
 	check(err)
 	if response.StatusCode != http.StatusOK {
@@ -88,7 +88,7 @@ func discard(all io.ReadCloser, err error) error {
 	return err
 }
 
-// longTurns is their number so far, of all members together.
+// longTurns returns the number of long event loop iterations so far, summed over all members.
 func longTurns() (sum int) {
 	for _, endpoint := range where {
 		page := body(http.Get(url(endpoint, "/metrics")))
@@ -107,7 +107,7 @@ func isWanted(name string) bool {
 	return *only == "" || strings.Contains(","+*only+",", ","+name+",")
 }
 
-// fill puts `keys` keys below prefix, a hundred at a time.
+// fill puts `count` keys below prefix, 100 at a time.
 func fill(client *clientv3.Client, prefix string, count int, lease clientv3.LeaseID) {
 	const atOnce = 100
 	var wait sync.WaitGroup
@@ -138,7 +138,7 @@ func fill(client *clientv3.Client, prefix string, count int, lease clientv3.Leas
 	wait.Wait()
 }
 
-// grant makes so many leases, some at a time.
+// grant creates `count` leases, several at a time.
 func grant(client *clientv3.Client, count int) {
 	const atOnce = 200
 	var wait sync.WaitGroup
@@ -155,14 +155,14 @@ func grant(client *clientv3.Client, count int) {
 	wait.Wait()
 }
 
-// puts is what the client who puts has seen.
+// puts holds the measurements of the writing client.
 type puts struct {
 	Took   []time.Duration
 	Failed int
 }
 
-// putUntilTold is that client, in a process of its own: in one with the large answers it would wait for Go's garbage
-// collector. It says when it is connected, puts until its input ends, and then prints what it has seen.
+// putUntilTold is the writing client. It runs in its own process, because the large responses would make it wait for
+// Go's garbage collector. It reports when it is connected, puts until its input ends, and prints its measurements.
 func putUntilTold() {
 	putter, out := connect(), json.NewEncoder(os.Stdout)
 	_, err := putter.Put(context.Background(), "small", value)
@@ -185,7 +185,7 @@ func putUntilTold() {
 	check(out.Encode(seen))
 }
 
-// during has one key put after the other while `work` goes on, and for -seconds at least.
+// during measures sequential puts while `work` runs, and for at least -seconds.
 func during(work func()) (took []time.Duration, failed int) {
 	putter := exec.Command(os.Args[0], "-endpoints", *endpoints, "-putter")
 	putter.Stderr = os.Stderr
@@ -207,12 +207,12 @@ func during(work func()) (took []time.Duration, failed int) {
 	return seen.Took, seen.Failed
 }
 
-// at rounds up: where few puts got through, the p99 is the slowest of them.
+// at returns a percentile. It rounds up, so with few samples the p99 is the maximum.
 func at(took []time.Duration, part float64) float64 {
 	return took[int(math.Ceil(part*float64(len(took))))-1].Seconds() * 1000
 }
 
-// watchAll makes so many watches over one stream at once, and waits until all are there.
+// watchAll creates `count` watches on one stream, and waits until all are confirmed.
 func watchAll(client *clientv3.Client, count int) {
 	stream, err := pb.NewWatchClient(client.ActiveConnection()).Watch(context.Background())
 	check(err)
