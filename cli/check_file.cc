@@ -58,7 +58,7 @@ std::string StageInWords(Stage stage) {
   return "search";
 }
 
-// The two lines of an operation that contradicts the log's order.
+// Describes the operations that contradict the log's order. Returns an empty string if there is nothing to report.
 std::string LogOrderInWords(const HistoryFile& file, const CheckResult& result) {
   if (result.log_order != LogOrder::kViolated || result.verdict == Verdict::kNotLinearizable) return "";
   std::string text = "The order that the log indices claim does not explain the answers, though another order does";
@@ -142,7 +142,7 @@ class FileCheck {
     out_.reason = std::move(reason);
   }
 
-  // Sets the status. A verdict stands only if it rests on something and every other plausible reading agrees.
+  // Sets the status. A verdict is kept only if it is not vacuous and every other plausible reading agrees with it.
   void Conclude(Verdict verdict, const std::vector<Reading>& doubts,
                 const std::function<absl::StatusOr<Verdict>(const Reading&)>& judge) {
     const bool holds = verdict == Verdict::kLinearizable;
@@ -155,7 +155,8 @@ class FileCheck {
     for (const Reading& doubt : doubts) {
       if (doubt.overturns == (holds ? Reading::Overturns::kViolation : Reading::Overturns::kPass)) continue;
       const absl::StatusOr<Verdict> other = judge(doubt);
-      // A reading under which the file is malformed is not plausible. An undecided one keeps only a pass open.
+      // A reading under which the file is malformed is not plausible. An undecided reading makes a pass ambiguous, but
+      // not a violation.
       if (!other.ok() || *other == verdict || (*other == Verdict::kUnknown && !holds)) continue;
       out_.deciding_options = {doubt.other_option, doubt.option};
       return Withhold("ambiguous", absl::StrCat("this file can be meant in two ways: ", doubt.words, " it is ",
@@ -239,7 +240,7 @@ class FileCheck {
   }
 
   absl::Status WriteCertificate(const HistoryFile& file, const TransactionResult& result) const {
-    // A cycle is no certificate that the independent verifier accepts, so the search has to find a conflict.
+    // The independent verifier does not accept a cycle as a certificate, so the search has to find a conflict.
     const absl::StatusOr<CheckResult> proof =
         result.anomalies.empty() ? result.check : linearizability::Check(file.history, check_);
     const absl::StatusOr<std::string> text = proof.ok() ? report::MakeCertificate(file, *proof) : proof.status();

@@ -1,4 +1,4 @@
-// Judges one input of `lockstep check`: picks the checker that fits it, and tries the other ways to read it.
+// Checks one input of `lockstep check`. Selects the checker for the input and tries its other plausible readings.
 #ifndef LOCKSTEP_CLI_CHECK_FILE_H_
 #define LOCKSTEP_CLI_CHECK_FILE_H_
 
@@ -26,7 +26,8 @@ struct FileCheckOptions {
   std::string copy;
 };
 
-// Returns the directory of etcd's robustness report that `name` is, or is a client-*/operations.json of.
+// Returns the directory of etcd's robustness report if `name` is such a directory, or a client-*/operations.json in
+// one.
 std::optional<std::string> EtcdReportOf(const std::string& name);
 
 // Checks a history file, or the directory of an etcd report. An error is a verdict with the status kUnusable. If the

@@ -17,7 +17,7 @@ std::string Duration(double seconds) {
   return seconds < 0.0995 ? absl::StrFormat("%.2g ms", seconds * 1e3) : absl::StrFormat("%.2f s", seconds);
 }
 
-// Indents each line. Of a long one, such as a read of a hundred elements, only the two ends are shown.
+// Indents each line. A long line, such as a read of a hundred elements, is shortened to its two ends.
 std::string Indented(std::string_view text) {
   constexpr size_t kShownMax = 240;
   constexpr size_t kEnd = 100;
@@ -38,7 +38,7 @@ std::string List(const char* heading, const std::vector<std::string>& items) {
   return text;
 }
 
-// Everything below the first line of a verdict.
+// Returns the text below the first line of a verdict.
 std::string Details(const FileVerdict& verdict, bool with_assumptions) {
   std::string text = verdict.reason.empty() ? "" : absl::StrCat("  ", verdict.reason, "\n");
   if (verdict.basis.operations() != 0) absl::StrAppend(&text, "  ", InWords(verdict.basis), "\n");

@@ -1,4 +1,4 @@
-// What `lockstep check` found for one input, and its forms for people, programs and CI systems.
+// The result of `lockstep check` for one input, and its text, JSON and JUnit output.
 #ifndef LOCKSTEP_CLI_CHECK_VERDICT_H_
 #define LOCKSTEP_CLI_CHECK_VERDICT_H_
 
@@ -14,13 +14,13 @@ namespace lockstep::cli {
 // The exit statuses of `check`.
 enum class CheckStatus { kHolds = 0, kViolated = 1, kUnusable = 2, kUnknown = 3 };
 
-// Returns the graver status: a violation, then an unusable file, then an unknown verdict.
+// Returns the more severe status. The order is: violation, unusable file, unknown verdict.
 CheckStatus Graver(CheckStatus a, CheckStatus b);
 
 struct FileVerdict {
   struct Anomaly {
     std::string name;
-    std::vector<size_t> lines;  // Where its transactions were invoked, in cycle order.
+    std::vector<size_t> lines;  // Lines of the transactions' invocations, in cycle order.
   };
 
   std::string file;
@@ -30,12 +30,12 @@ struct FileVerdict {
   std::string format;
   std::string model;
   std::string consistency;  // Set for transactions.
-  std::string engine;       // What decided. Empty for declared models.
+  std::string engine;       // The algorithm that decided. Empty for declared models.
   size_t keys = 0;
   linearizability::report::Basis basis;
   std::vector<std::string> assumed;
   std::vector<std::string> ignored;
-  std::vector<std::string> deciding_options;  // Of an ambiguous file.
+  std::vector<std::string> deciding_options;  // Options that would resolve an ambiguous file.
   std::vector<Anomaly> anomalies;
   std::string explanation;  // Lines of text.
   std::string statistics;   // The text of --report.
@@ -46,13 +46,13 @@ struct FileVerdict {
 // Returns "1 key" or "2 keys".
 std::string Counted(size_t count, std::string_view noun);
 
-// Returns what decided and how long it took: "zones 0.4 ms, read 1.2 ms".
+// Returns the deciding algorithm and the elapsed times, such as "zones 0.4 ms, read 1.2 ms".
 std::string Timing(const FileVerdict& verdict);
 
 struct TextOptions {
   size_t name_width = 0;
   bool color = false;
-  bool is_one_of_many = false;  // A pass then leaves out its assumptions.
+  bool is_one_of_many = false;  // If true, a passing verdict omits its assumptions.
 };
 std::string AsText(const FileVerdict& verdict, const TextOptions& options);
 

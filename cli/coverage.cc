@@ -1,4 +1,4 @@
-// The verb `coverage`: what seeds reach of an application, and of all that can happen to its nodes.
+// The verb `coverage`: reports which operation outcomes, actions and faults a range of seeds reaches.
 
 #include <algorithm>
 #include <cstdint>
@@ -26,8 +26,8 @@ int RunCoverage(const Program& program, int argc, char** argv) {
   options.jobs = std::max(1u, std::thread::hardware_concurrency());
   bool no_color = false;
   CLI::App app(
-      "Counts what clients' operations came to, and which actions, faults and situations of their nodes seeds reach.\n"
-      "Exit status: 0 the table is complete; 1 a seed fails, and ends it: see `fuzz`; 2 the arguments cannot be used.",
+      "Counts the outcomes of client operations, and the actions, faults and node situations that the seeds reach.\n"
+      "Exit status: 0 the table is complete; 1 stopped at a failing seed (see `fuzz`); 2 invalid arguments.",
       program.command + " coverage");
   app.add_option("--seeds", options.seeds, "Run this many seeds")
       ->check(CLI::Range(1, 1'000'000'000))

@@ -1,4 +1,4 @@
-// A program with verbs: finds the verb in a table and hands it the rest.
+// Dispatches a command line to one of the program's verbs (subcommands).
 #ifndef LOCKSTEP_CLI_DISPATCH_H_
 #define LOCKSTEP_CLI_DISPATCH_H_
 
@@ -10,12 +10,13 @@ namespace lockstep::cli {
 
 struct Verb {
   std::string name;
-  std::string summary;  // One line, for the list.
+  std::string summary;  // One line for the usage message.
   // `argv[0]` is the verb's name and `argv[1..argc)` its arguments. Returns the process's exit status.
   std::function<int(int argc, char** argv)> run;
 };
 
-// The exit status: the verb's, or 2 if there is none or it throws. `program` is what the list of verbs calls it.
+// Runs the verb that argv[1] names and returns its exit status. Returns 2 if the verb is missing or unknown, or if it
+// throws. `program` is the program's name in messages.
 int Dispatch(const std::string& program, const std::vector<Verb>& verbs, int argc, char** argv);
 
 }  // namespace lockstep::cli

@@ -10,14 +10,14 @@
 namespace lockstep::cli {
 namespace {
 
-// A file's first number; nothing if it has none ("max") or is not there.
+// Returns the first number in a file, or nullopt if the file is missing or holds no number (such as "max").
 std::optional<uint64_t> NumberIn(const std::string& name) {
   std::ifstream file(name);
   uint64_t number = 0;
   return file >> number ? std::optional(number) : std::nullopt;
 }
 
-// The line `name: N kB` of /proc/meminfo.
+// Returns the value of the line `name: N kB` in /proc/meminfo, in bytes.
 std::optional<uint64_t> MemoryLine(const std::string& name) {
   std::ifstream file("/proc/meminfo");
   std::string word;
@@ -28,7 +28,7 @@ std::optional<uint64_t> MemoryLine(const std::string& name) {
   return std::nullopt;
 }
 
-// The folder of this process's control group.
+// Returns the directory of this process's cgroup.
 std::string ControlGroup() {
   std::ifstream file("/proc/self/cgroup");
   std::string line;
@@ -49,7 +49,7 @@ uint64_t MemoryAllowed(uint64_t wanted) {
   }
   rlimit space = {};
   if (getrlimit(RLIMIT_AS, &space) == 0 && space.rlim_cur != RLIM_INFINITY) {
-    // Pages, of which the first number is the whole address space.
+    // The first number in statm is the size of the address space in pages.
     const uint64_t used = NumberIn("/proc/self/statm").value_or(0) * 4096;
     left = std::min<uint64_t>(left, space.rlim_cur - std::min<uint64_t>(space.rlim_cur, used));
   }

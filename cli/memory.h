@@ -1,4 +1,4 @@
-// How much memory this machine lets a verb have.
+// Determines how much memory a verb may use on this machine.
 #ifndef LOCKSTEP_CLI_MEMORY_H_
 #define LOCKSTEP_CLI_MEMORY_H_
 
@@ -6,8 +6,8 @@
 
 namespace lockstep::cli {
 
-// Half of what is left under every limit that is known: the machine's free memory, the control group's, the process's
-// address space. At most `wanted`.
+// Returns half of the remaining bytes under the tightest known limit (available memory, cgroup limit or address space
+// limit), but at most `wanted`.
 uint64_t MemoryAllowed(uint64_t wanted);
 
 }  // namespace lockstep::cli

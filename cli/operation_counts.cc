@@ -9,7 +9,7 @@
 namespace lockstep::cli {
 namespace {
 
-// More than people read are of one row.
+// Maximum number of named rows. Further outcomes share the row "(others)", which keeps the table readable.
 constexpr size_t kRowsMax = 60;
 constexpr size_t kBytesMax = 40;
 

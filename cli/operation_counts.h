@@ -1,7 +1,4 @@
-// OperationCounts: what clients' operations came to, over many runs, as rows of a coverage table.
-//
-// "create", "create: is there": the operation's first word, and of the answer the words without what differs from one
-// operation to the next (numbers, paths).
+// Counts the outcomes of client operations over many runs, as rows of a coverage table.
 #ifndef LOCKSTEP_CLI_OPERATION_COUNTS_H_
 #define LOCKSTEP_CLI_OPERATION_COUNTS_H_
 
@@ -16,12 +13,13 @@
 
 namespace lockstep::cli {
 
-// The row of an operation that was described and answered so.
+// Returns the row name for the description of an operation and its response, such as "create" or "create: is there".
+// The name is the operation's first word and the response without its variable parts (numbers and paths).
 std::string OperationRow(std::string_view words);
 
 class OperationCounts {
  public:
-  // `run`, whose operations are counted. This object outlives it.
+  // Returns a wrapper of `run` that counts its operations. This object must outlive the wrapper.
   sim::Runner Counting(sim::Runner run);
   CoverageSection Section() const;
 

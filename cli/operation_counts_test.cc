@@ -5,7 +5,7 @@
 namespace lockstep::cli {
 namespace {
 
-TEST(OperationCountsTest, ARowIsWhatOperationsHaveInCommon) {
+TEST(OperationCountsTest, RowOmitsNumbersAndPaths) {
   EXPECT_EQ(OperationRow("create /a/b"), "create");
   EXPECT_EQ(OperationRow("create /a/b: /a/b is there"), "create: is there");
   EXPECT_EQ(OperationRow("count: 17"), "count");

@@ -15,8 +15,9 @@
 namespace lockstep::cli {
 namespace {
 
-// A fingerprint of this very program: an application's sources are unknown, and any of them may decide how a run goes.
-uint64_t FingerprintOfItself() {
+// Returns a fingerprint of the running executable. The application's sources are unknown, and any of them may affect a
+// run.
+uint64_t ExecutableFingerprint() {
   std::ifstream file("/proc/self/exe", std::ios::binary);
   std::string piece(1 << 20, '\0');
   uint64_t bytes = 0;
@@ -38,7 +39,7 @@ Program Lockstep() {
 
 Program OwnProgram(const std::string& path, sim::Runner run) {
   const std::string name = path.substr(path.rfind('/') + 1);
-  return {ShellWord(path), {absl::StrCat(kVersion, " with ", name), FingerprintOfItself(), std::move(run)}, true};
+  return {ShellWord(path), {absl::StrCat(kVersion, " with ", name), ExecutableFingerprint(), std::move(run)}, true};
 }
 
 }  // namespace lockstep::cli

@@ -1,4 +1,4 @@
-// The program that a verb belongs to: `lockstep`, or one that runs somebody's own application (own_program.h).
+// Describes the program that a verb runs in: `lockstep`, or a simulator for a user's application (own_program.h).
 #ifndef LOCKSTEP_CLI_PROGRAM_H_
 #define LOCKSTEP_CLI_PROGRAM_H_
 
@@ -10,13 +10,14 @@
 namespace lockstep::cli {
 
 struct Program {
-  std::string command;    // How the person started it, as words of a shell.
-  sim::Program recorder;  // How it runs scenarios, and what it says of itself in traces.
-  bool is_own = false;    // It has one application; `lockstep` has one for each stack.
+  std::string command;    // The shell command that started the program.
+  sim::Program recorder;  // Runs scenarios and identifies the program in traces.
+  // True for a user's program, which has one application. `lockstep` has one for each stack.
+  bool is_own = false;
 };
 
 Program Lockstep();
-// `path` is the program's file, as it was started.
+// Describes a user's program. `path` is the path by which the executable was started.
 Program OwnProgram(const std::string& path, sim::Runner run);
 
 }  // namespace lockstep::cli

@@ -1,4 +1,4 @@
-// The verb `recording`: saves what a member recorded, while it runs or afterwards.
+// The verb `recording`: saves the recording of a running or stopped member.
 
 #include <algorithm>
 #include <cstdint>
@@ -30,23 +30,23 @@ namespace {
 
 using runtime::RecordingFile;
 
-constexpr int64_t kAskMicros = 10'000'000;
+constexpr int64_t kHttpTimeoutMicros = 10'000'000;
 
-// Where a recording comes from.
+// Provides the files of a recording, from a directory or over HTTP.
 struct Source {
   std::function<absl::StatusOr<std::vector<RecordingFile>>()> list;
   std::function<absl::StatusOr<std::string>(const std::string& name, uint64_t from)> read;
 };
 
-Source FolderSource(const std::string& path) {
-  std::string folder = path;
+Source DirectorySource(const std::string& path) {
+  std::string directory = path;
   for (const char* below : {"/recording", "/member/recording"}) {
-    if (std::filesystem::is_directory(path + below)) folder = path + below;
+    if (std::filesystem::is_directory(path + below)) directory = path + below;
   }
-  return {[folder] { return runtime::ListRecording(folder); },
-          [folder](const std::string& name, uint64_t from) -> absl::StatusOr<std::string> {
-            std::ifstream file(folder + "/" + name, std::ios::binary);
-            if (!file) return absl::UnavailableError(absl::StrCat("cannot read ", folder, "/", name));
+  return {[directory] { return runtime::ListRecording(directory); },
+          [directory](const std::string& name, uint64_t from) -> absl::StatusOr<std::string> {
+            std::ifstream file(directory + "/" + name, std::ios::binary);
+            if (!file) return absl::UnavailableError(absl::StrCat("cannot read ", directory, "/", name));
             std::string bytes(runtime::kRecordingPieceBytes, '\0');
             file.seekg(static_cast<std::streamoff>(from));
             file.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
@@ -59,7 +59,7 @@ absl::StatusOr<std::string> Get(const std::string& address, const std::string& p
   runtime::EventLoop loop;
   runtime::TcpNetwork network(loop, nullptr);
   absl::StatusOr<std::string> page = absl::UnavailableError("no answer");
-  const runtime::HttpGet get(loop, network, address, path, kAskMicros, [&](absl::StatusOr<std::string> body) {
+  const runtime::HttpGet get(loop, network, address, path, kHttpTimeoutMicros, [&](absl::StatusOr<std::string> body) {
     page = std::move(body);
     loop.Stop();
   });
@@ -80,7 +80,7 @@ Source UrlSource(const std::string& url) {
           }};
 }
 
-// A file of the ring counts if it was still written to after `since`.
+// Concatenates the ring files that were last modified at or after `since` (Unix seconds). Returns the bytes saved.
 absl::StatusOr<uint64_t> Save(const Source& source, int64_t since, const std::string& output) {
   const auto files = source.list();
   if (!files.ok()) return files.status();
@@ -90,7 +90,7 @@ absl::StatusOr<uint64_t> Save(const Source& source, int64_t since, const std::st
     if (file.changed_seconds < since) continue;
     for (uint64_t from = 0; from < file.bytes;) {
       const auto piece = source.read(file.name, from);
-      // The oldest may have made room for a new one meanwhile.
+      // The member may have deleted its oldest file since the files were listed.
       if (!piece.ok() && from == 0 && saved == 0) break;
       if (!piece.ok()) return piece.status();
       if (piece->empty()) break;
@@ -129,23 +129,24 @@ int Fail(const absl::Status& status) {
 
 int RunRecording(int argc, char** argv) {
   std::string from, since, output = "member.recording";
-  CLI::App app("What a member of a cluster recorded of itself, for `lockstep replay`.", "lockstep recording");
+  CLI::App app("Retrieves a cluster member's recording for `lockstep replay`.", "lockstep recording");
   app.require_subcommand(1);
   CLI::App* const save = app.add_subcommand(
-      "save", "Saves it as one file, while the member runs or afterwards. Exit status: 0 saved; 2 there is none.");
-  save->add_option("from", from, "The member's data folder, or http://HOST:PORT where it answers /metrics")->required();
-  save->add_option("--since", since, "Leave out what is older: 2h, 90m, or \"2026-12-19 03:00\" in UTC");
-  save->add_option("--output", output, "The file")->capture_default_str();
+      "save", "Saves the recording of a running or stopped member as one file. Exit status: 0 saved; 2 error.");
+  save->add_option("from", from, "The member's data directory, or the http://HOST:PORT that serves its /metrics")
+      ->required();
+  save->add_option("--since", since, "Omit data older than this: 2h, 90m, or \"2026-12-19 03:00\" in UTC");
+  save->add_option("--output", output, "The output file")->capture_default_str();
   if (const auto status = ParseArguments(app, argc, argv)) return *status;
   const absl::StatusOr<int64_t> micros = since.empty() ? 0 : ParseTime(since);
   if (!micros.ok()) return Fail(micros.status());
   if (from.starts_with("https://")) {
     return Fail(
-        absl::InvalidArgumentError("https: fetch the files that URL/recording lists with curl, one after the "
-                                   "other into one file"));
+        absl::InvalidArgumentError("https is not supported: download the files listed at URL/recording with curl "
+                                   "and concatenate them"));
   }
   const auto saved =
-      Save(from.starts_with("http://") ? UrlSource(from) : FolderSource(from), *micros / 1'000'000, output);
+      Save(from.starts_with("http://") ? UrlSource(from) : DirectorySource(from), *micros / 1'000'000, output);
   if (!saved.ok()) return Fail(saved.status());
   std::printf("%s: %llu bytes\n", output.c_str(), static_cast<unsigned long long>(*saved));
   if (!since.empty()) WarnIfShort(output, *micros);

@@ -16,10 +16,10 @@
 namespace lockstep::cli {
 namespace {
 
-// Of each kind; all are counted.
+// Maximum number of contradictions to print. All of them are counted.
 constexpr uint64_t kShownMax = 10;
 
-// What keys are called: by their names where those are known, else by their hashes.
+// Formats a key by its name if the name is known, and otherwise by its hash.
 class KeyNames {
  public:
   explicit KeyNames(const RecordingCheckOptions& options) : options_(options) {}
@@ -39,7 +39,7 @@ class KeyNames {
 
   const RecordingCheckOptions& options_;
   std::map<uint64_t, std::string> names_;
-  std::set<uint64_t> read_for_;  // Each cluster has its own salt.
+  std::set<uint64_t> read_for_;  // Clusters for which the names have been hashed. Each cluster has its own salt.
 };
 
 std::string Describe(const sim::AnswersReport& report, const linearizability::Contradiction& found, KeyNames& names) {

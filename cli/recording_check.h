@@ -1,4 +1,4 @@
-// `check` of what members of a real cluster recorded: whether all that their clients were told can be.
+// Implements `check` for recordings of a real cluster: verifies that the recorded responses are linearizable.
 #ifndef LOCKSTEP_CLI_RECORDING_CHECK_H_
 #define LOCKSTEP_CLI_RECORDING_CHECK_H_
 
@@ -11,13 +11,14 @@
 namespace lockstep::cli {
 
 struct RecordingCheckOptions {
-  int64_t clock_error_micros = 0;  // So far the clocks of two members may be apart.
-  std::string keys_file;           // A key on each line: those that are called by their names. Empty: none.
-  std::string salt;                // As the members had it.
+  int64_t clock_error_micros = 0;  // Maximum clock skew between two members.
+  std::string keys_file;           // Optional file of keys, one per line, to show by name instead of by hash.
+  std::string salt;                // The salt that the members used.
   bool quiet = false;
 };
 
-// Prints the contradictions and the verdict, unless `quiet`. An error is only returned, with the status kUnusable.
+// Checks the recordings and, unless `quiet` is set, prints the contradictions and the verdict. Errors are not printed;
+// they are returned with the status kUnusable.
 FileVerdict JudgeRecordings(const std::vector<std::string>& paths, const RecordingCheckOptions& options);
 
 }  // namespace lockstep::cli

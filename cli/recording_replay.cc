@@ -23,7 +23,7 @@ constexpr int kClean = 0;
 constexpr int kViolation = 1;
 constexpr int kUnusable = 2;
 constexpr int kDiffers = 3;
-// Of each kind; all are counted.
+// Maximum number of violations and divergences to print. All of them are counted.
 constexpr uint64_t kAlarmsShown = 20;
 
 class Printer {
@@ -86,22 +86,21 @@ void PrintSummary(const sim::Story& story, const sim::IncidentTotals& totals, co
                 sim::LossText(restart).c_str());
   }
   if (story.unknown_requests() > 0) {
-    std::printf("\n%llu requests ended without their clients knowing what came of them.\n",
+    std::printf("\n%llu requests ended with an outcome unknown to their clients.\n",
                 static_cast<unsigned long long>(story.unknown_requests()));
   }
-  std::printf("\n%llu steps were run again.", static_cast<unsigned long long>(totals.steps));
+  std::printf("\n%llu steps were replayed.", static_cast<unsigned long long>(totals.steps));
   if (totals.unexplained_messages > 0) {
-    std::printf(" Of %llu messages it is not recorded when they were sent.",
+    std::printf(" The send time of %llu messages was not recorded.",
                 static_cast<unsigned long long>(totals.unexplained_messages));
   }
   if (totals.differences == 0 && totals.findings == 0) {
-    std::printf(" %sEvery one led to what it led to then, and every property holds.%s\n", palette.green, palette.reset);
+    std::printf(" %sAll match the recording, and every property holds.%s\n", palette.green, palette.reset);
     return;
   }
-  std::printf(
-      "\n%s%llu times a node did something else than this program does; %llu times a property did not hold.%s\n",
-      palette.red, static_cast<unsigned long long>(totals.differences),
-      static_cast<unsigned long long>(totals.findings), palette.reset);
+  std::printf("\n%s%llu divergences from the recording; %llu property violations.%s\n", palette.red,
+              static_cast<unsigned long long>(totals.differences), static_cast<unsigned long long>(totals.findings),
+              palette.reset);
 }
 
 Json SummaryJson(const sim::Story& story, const sim::IncidentTotals& totals) {
@@ -160,7 +159,7 @@ int ReplayRecordings(const std::vector<std::string>& paths, bool json, const std
   if (!incident.ok()) return fail(incident.status());
   for (const sim::Member& member : incident->members()) {
     if (member.header().build() == runtime::kCoreBuild) continue;
-    std::fprintf(stderr, "Note: %s was recorded by another version of the core, which may have decided otherwise.\n",
+    std::fprintf(stderr, "Note: %s was recorded by another version of the core, which may behave differently.\n",
                  member.path().c_str());
   }
   if (!json) std::printf("All times are in UTC.\n");

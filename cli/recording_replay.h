@@ -1,4 +1,4 @@
-// `replay` of what real nodes recorded: the story, and whether all was as it should be.
+// Implements `replay` for recordings of real nodes: prints a timeline and reports divergences and violations.
 #ifndef LOCKSTEP_CLI_RECORDING_REPLAY_H_
 #define LOCKSTEP_CLI_RECORDING_REPLAY_H_
 
@@ -10,8 +10,9 @@
 
 namespace lockstep::cli {
 
-// Runs the recordings of `paths` again, one for each member, and returns the verb's exit status. `json`: one object per
-// line, the last of them the summary. `scenario`, if it is not empty, is written of `stretch`.
+// Replays the recordings at `paths`, one for each member, and returns the verb's exit status. With `json`, prints one
+// object per line, the last of which is the summary. If `scenario` is not empty, writes a scenario file of that name
+// for the time window `stretch`.
 int ReplayRecordings(const std::vector<std::string>& paths, bool json, const std::string& scenario,
                      const Stretch& stretch, const Palette& palette);
 

@@ -15,13 +15,13 @@
 namespace lockstep::cli {
 namespace {
 
-constexpr std::chrono::seconds kShrinking(20);
+constexpr std::chrono::seconds kShrinkTimeout(20);
 constexpr size_t kStoryLinesMax = 40;
 
-// Tells the story, and takes down the schedule.
-class Scribe final : public sim::IncidentObserver {
+// Collects the timeline and the schedule of a time window.
+class WindowCollector final : public sim::IncidentObserver {
  public:
-  Scribe(const sim::Incident& incident, int64_t micros, int64_t length_micros)
+  WindowCollector(const sim::Incident& incident, int64_t micros, int64_t length_micros)
       : schedules(incident, micros, length_micros),
         story_([this, from = micros - length_micros / 2, until = micros + length_micros / 2](const auto& line) {
           if (line.time_micros >= from && line.time_micros <= until) lines.push_back(line);
@@ -69,15 +69,15 @@ absl::Status WriteScenario(const std::vector<std::string>& paths, int64_t micros
                            const std::string& file) {
   auto incident = sim::Incident::Open(paths);
   if (!incident.ok()) return incident.status();
-  Scribe scribe(*incident, micros, static_cast<int64_t>(seconds * 1e6));
-  incident->Run(scribe);
+  WindowCollector collector(*incident, micros, static_cast<int64_t>(seconds * 1e6));
+  incident->Run(collector);
   sim::ShrinkOptions options;
   options.jobs = std::max(1U, std::thread::hardware_concurrency());
-  options.deadline = std::chrono::steady_clock::now() + kShrinking;
-  auto written = scribe.schedules.Write(options);
+  options.deadline = std::chrono::steady_clock::now() + kShrinkTimeout;
+  auto written = collector.schedules.Write(options);
   if (!written.ok()) return written.status();
   sim::Script& script = written->script;
-  std::vector<std::string> comment = CommentOf(written->schedule, paths.size(), scribe.lines);
+  std::vector<std::string> comment = CommentOf(written->schedule, paths.size(), collector.lines);
   script.comment.insert(script.comment.begin(), comment.begin(), comment.end());
   std::ofstream out(file);
   out << sim::ToString(script);

@@ -1,4 +1,4 @@
-// The scenario file of an incident: `replay MEMBER... --scenario=FILE`.
+// Writes the scenario file of an incident, for `replay MEMBER... --scenario=FILE`.
 #ifndef LOCKSTEP_CLI_RECORDING_SCENARIO_H_
 #define LOCKSTEP_CLI_RECORDING_SCENARIO_H_
 
@@ -10,14 +10,15 @@
 
 namespace lockstep::cli {
 
-// Which part of the time that is recorded somebody wants to see.
+// A time window within the recordings.
 struct Stretch {
-  std::string at;      // Its middle, as time_text.h reads it; empty: what is worth a look.
-  double seconds = 4;  // Its length.
+  // The window's midpoint, in a format of time_text.h. If empty, it is chosen automatically.
+  std::string at;
+  double seconds = 4;  // The window's length.
 };
 
-// Writes what the members of `paths` did around `micros`, since 1970, to `file`, with its story as a comment. Errors:
-// those of sim::Schedule::Write, Unavailable if the file cannot be written.
+// Writes the members' activity in a window of `seconds` around `micros` (Unix time) to `file`, with the timeline as a
+// comment. Errors: those of sim::Schedule::Write; Unavailable if the file cannot be written.
 absl::Status WriteScenario(const std::vector<std::string>& paths, int64_t micros, double seconds,
                            const std::string& file);
 

@@ -1,4 +1,4 @@
-// The verbs about simulated runs: `lockstep` and every program with an application of its own have them.
+// The verbs for simulated runs, which `lockstep` shares with the simulators of users' applications.
 #ifndef LOCKSTEP_CLI_RUN_VERBS_H_
 #define LOCKSTEP_CLI_RUN_VERBS_H_
 

@@ -15,7 +15,7 @@ absl::StatusOr<int64_t> ParseTime(const std::string& text) {
     if (absl::ParseTime(format, text, &time, &ignored)) return absl::ToUnixMicros(time);
   }
   return absl::InvalidArgumentError(
-      absl::StrCat("'", text, "' is no time: expected 2h, 90m or \"2026-12-19 03:12:04\", in UTC"));
+      absl::StrCat("'", text, "' is not a valid time: expected 2h, 90m or \"2026-12-19 03:12:04\", in UTC"));
 }
 
 }  // namespace lockstep::cli

@@ -1,4 +1,4 @@
-// Moments as people write them on a command line.
+// Parses times given on the command line.
 #ifndef LOCKSTEP_CLI_TIME_TEXT_H_
 #define LOCKSTEP_CLI_TIME_TEXT_H_
 
@@ -9,7 +9,8 @@
 
 namespace lockstep::cli {
 
-// "2h" or "90m" ago, or "2026-12-19 03:12:04" in UTC: microseconds since 1970. Errors: InvalidArgument.
+// Returns the Unix time in microseconds for a duration before now ("2h", "90m") or for a date in UTC ("2026-12-19
+// 03:12:04"). Errors: InvalidArgument.
 absl::StatusOr<int64_t> ParseTime(const std::string& text);
 
 }  // namespace lockstep::cli

@@ -1,8 +1,8 @@
-// Hosts the core by hand: three nodes in one process agree on the order of some words; one of them is restarted.
+// Drives the core directly. Three nodes in one process agree on the order of some words, and one node restarts.
 //
-// `Host` is the loop around `Step`: give it what happens, carry out what it asks for, tell it when that is done. In a
-// program of your own, three things differ: a write takes a while, so `Send` waits for the write that it names;
-// messages go over a network; and timers run by a clock. lockstep/node.h has all that ready.
+// `Host` is the loop around `Step`: it passes in events, performs the returned effects and reports their completion. A
+// real program differs in three ways: writes are asynchronous, so a `Send` must wait for the write that it names;
+// messages cross a network; and timers use a clock. lockstep/node.h provides all three.
 #include <array>
 #include <cstdlib>
 #include <deque>
@@ -22,30 +22,30 @@ using lockstep::Event;
 using lockstep::Index;
 using lockstep::NodeId;
 
-// The core never sees commands: the host sends and stores them beside messages and entries.
+// The core never sees commands. The host sends them with the messages and stores them with the entries.
 using Commands = std::vector<std::string>;
 struct Packet {
   lockstep::Message message;
-  Commands commands;  // Of an AppendEntries: one for each entry.
+  Commands commands;  // For AppendEntries, one command per entry.
 };
 std::deque<Packet> network;
 
 struct Disk {
   lockstep::DurableState core;
-  Commands commands;  // One for each entry of the log, from index 1.
+  Commands commands;  // One command per log entry, starting at index 1.
 };
 
 class Host {
  public:
   Host(NodeId id, Disk& disk) : disk_(disk), random_(id.number) {
-    std::random_device chance;  // Each start has a number of its own.
-    auto state = lockstep::Start(id, lockstep::Options(), uint64_t{chance()} << 32 | chance(), disk.core, effects_);
+    std::random_device entropy;  // Each start of a node needs a unique number.
+    auto state = lockstep::Start(id, lockstep::Options(), uint64_t{entropy()} << 32 | entropy(), disk.core, effects_);
     if (!state.ok()) std::cerr << state.status() << "\n", std::exit(1);
     state_ = *std::move(state);
     CarryOut();
   }
 
-  // Something happens. The commands that come with it are of the entries from `first` on.
+  // Passes an event to the core. `commands` are the payloads of the log entries from index `first` on.
   void Take(Event event, Index first = 0, Commands commands = {}) {
     first_ = first;
     commands_ = std::move(commands);
@@ -70,8 +70,8 @@ class Host {
     }
   }
 
-  bool leads() const { return state_.role == lockstep::Role::kLeader; }
-  const std::string& said() const { return said_; }
+  bool is_leader() const { return state_.role == lockstep::Role::kLeader; }
+  const std::string& applied_words() const { return applied_words_; }
 
  private:
   void CarryOut() {
@@ -88,7 +88,7 @@ class Host {
     done.emplace_back(input::WriteDone{write.write_id});
   }
   void Do(const effect::AppendLog& write, std::vector<Event>& done) {
-    Cut(write.first - 1);
+    TruncateLogAfter(write.first - 1);
     auto configuration = write.configurations.begin();
     for (const lockstep::EntryMeta& entry : write.entries) {
       const Index index = disk_.core.log.last_index() + 1;
@@ -102,10 +102,10 @@ class Host {
     done.emplace_back(input::WriteDone{write.write_id});
   }
   void Do(const effect::TruncateLog& write, std::vector<Event>& done) {
-    Cut(write.last);
+    TruncateLogAfter(write.last);
     done.emplace_back(input::WriteDone{write.write_id});
   }
-  void Cut(Index last) {
+  void TruncateLogAfter(Index last) {
     disk_.core.log.TruncateAfter(last);
     disk_.commands.resize(last);
   }
@@ -121,7 +121,7 @@ class Host {
   void Do(const effect::Apply& apply, std::vector<Event>& done) {
     for (Index index = apply.first; index <= apply.last; ++index) {
       const std::string& command = disk_.commands[index - 1];
-      if (!command.empty()) said_ += command + " ";
+      if (!command.empty()) applied_words_ += command + " ";
     }
     done.emplace_back(input::Applied{apply.last});
   }
@@ -133,7 +133,7 @@ class Host {
     if (set.timer == effect::Timer::kHeartbeat) timer = election / 5;
   }
   void Do(const effect::Halt&, std::vector<Event>&) { std::abort(); }
-  // Snapshots are off, and nobody waits for outcomes: nothing is to be done.
+  // The other effects are ignored, because snapshots are disabled and no client waits for outcomes.
   template <typename Other>
   void Do(const Other&, std::vector<Event>&) {}
 
@@ -143,9 +143,9 @@ class Host {
   lockstep::EffectSink effects_;
   Index first_ = 0;
   Commands commands_;
-  std::array<int, 3> timers_{};  // Milliseconds left, by effect::Timer; 0: off.
+  std::array<int, 3> timers_{};  // Milliseconds left, indexed by effect::Timer. 0 means stopped.
   lockstep::RequestId last_request_ = 0;
-  std::string said_;
+  std::string applied_words_;
 };
 
 int main() {
@@ -162,13 +162,13 @@ int main() {
   for (int millis = 0; millis < 5'000; ++millis) {
     for (auto& host : hosts) {
       host->PassMillisecond();
-      if (millis % 100 == 0 && host->leads() && proposed < words.size()) host->Propose(words[proposed++]);
+      if (millis % 100 == 0 && host->is_leader() && proposed < words.size()) host->Propose(words[proposed++]);
     }
     for (; !network.empty(); network.pop_front()) {
       hosts[network.front().message.dest.number - 1]->Receive(network.front());
     }
-    // A node is what its disk says.
+    // Restart node 1. Only the contents of its disk survive.
     if (millis == 2'500) hosts[0] = std::make_unique<Host>(NodeId{1, 0}, disks[0]);
   }
-  for (const auto& host : hosts) std::cout << host->said() << "\n";
+  for (const auto& host : hosts) std::cout << host->applied_words() << "\n";
 }

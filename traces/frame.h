@@ -1,4 +1,4 @@
-// One record's frame as bytes, for those who write records elsewhere than into a stream. See format.h.
+// Encodes record frames into strings, for writers that do not use a stream. See format.h.
 #ifndef LOCKSTEP_TRACES_FRAME_H_
 #define LOCKSTEP_TRACES_FRAME_H_
 
@@ -9,10 +9,11 @@
 
 namespace lockstep::traces {
 
-// The first line of a file of records.
+// Returns the first line of a record file.
 std::string FirstLine();
 
-// Appends `record`, framed. Errors: InvalidArgument for one larger than a reader accepts; then nothing is appended.
+// Appends the framed `record` to *to. Errors: InvalidArgument if the record exceeds the readers' size limit, in which
+// case nothing is appended.
 absl::Status AppendFrame(const proto::Record& record, std::string* to);
 
 }  // namespace lockstep::traces

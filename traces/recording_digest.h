@@ -1,4 +1,4 @@
-// How a recording of a node says what its steps led to, so that a replay knows where it differs.
+// Digests of step results. A recording stores them so that a replay can detect where it diverges.
 #ifndef LOCKSTEP_TRACES_RECORDING_DIGEST_H_
 #define LOCKSTEP_TRACES_RECORDING_DIGEST_H_
 
@@ -10,11 +10,11 @@
 
 namespace lockstep::traces {
 
-// One byte of every step: of its effects' kinds and of the numbers that steps change. Another result has another one in
-// 255 cases of 256. Cost: O(effects).
+// Returns a one-byte hash of the kinds of a step's effects and of the main fields of the state. It detects a different
+// result with probability 255/256. Cost: O(effects).
 uint8_t StepCheck(const State& after, const EffectSink& effects);
 
-// Of a whole state, but for the entries of its log. Cost: O(members + open requests), however long the log is.
+// Returns a fingerprint of the whole state except the log entries. Cost: O(members + open requests).
 Fingerprint StateDigest(const State& state);
 
 }  // namespace lockstep::traces

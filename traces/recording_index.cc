@@ -65,7 +65,7 @@ absl::Status CheckRelated(const std::vector<Save>& saves) {
   for (const Save& save : saves) {
     if (save.clusters.empty() || Intersect(save.clusters, related)) continue;
     return absl::InvalidArgumentError(
-        absl::StrCat(save.name, " and ", first->name, " are of members of different clusters"));
+        absl::StrCat(save.name, " and ", first->name, " were recorded by members of different clusters"));
   }
   return absl::OkStatus();
 }
@@ -105,7 +105,7 @@ absl::StatusOr<std::vector<MemberRecording>> MergeRecordings(const std::vector<s
       save.member = file.header.node().number();
       save.clusters.emplace(file.header.cluster(), file.header.group());
     }
-    // A save can bridge two earlier ones, so all that it touches go into the first of them.
+    // A save can connect two earlier saves, so all related saves are merged into the first of them.
     size_t into = saves.size();
     saves.push_back(std::move(save));
     for (size_t other = into; other-- > 0;) {

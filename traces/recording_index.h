@@ -1,4 +1,4 @@
-// Finds the files of the ring inside saved recordings, and merges several saves of one member.
+// Finds the ring files inside saved recordings, and merges several saved recordings of one member.
 #ifndef LOCKSTEP_TRACES_RECORDING_INDEX_H_
 #define LOCKSTEP_TRACES_RECORDING_INDEX_H_
 

@@ -44,7 +44,7 @@ absl::StatusOr<std::vector<std::string>> RecordingFiles(const std::string& path)
 bool IsRecording(const std::string& path) {
   std::error_code failed;
   if (std::filesystem::is_directory(path, failed)) return true;
-  // Also if its beginning is damaged.
+  // The suffix identifies a recording even if its beginning is corrupt.
   if (std::filesystem::path(path).extension() == kRecordingSuffix) return std::filesystem::exists(path, failed);
   std::ifstream file(path, std::ios::binary);
   std::string beginning(kMagic.size(), '\0');
@@ -68,7 +68,7 @@ RecordingReader RecordingReader::OfPieces(std::vector<RecordingPiece> pieces) {
 absl::StatusOr<bool> RecordingReader::Next(proto::Record* record) {
   absl::StatusOr<bool> read = ReadHere(record);
   if (read.ok() || absl::IsNotFound(read.status())) return read;
-  // A record that is not whole may have swallowed the beginning of the next file.
+  // Reading an incomplete record may have consumed the beginning of the next ring file.
   const uint64_t end = offset_;
   const bool more = SkipToNextFile(scan_from_);
   if (absl::IsOutOfRange(read.status())) return read;
@@ -106,7 +106,7 @@ absl::StatusOr<bool> RecordingReader::ReadHere(proto::Record* record) {
   return true;
 }
 
-// The first bytes of the line have been read.
+// Rewinds to the start of the line, part of which the caller has already read, and verifies it.
 absl::Status RecordingReader::ReadFirstLine() {
   const std::string expected = FirstLine();
   in_.clear();

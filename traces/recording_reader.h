@@ -1,7 +1,7 @@
-// Reads a node's recording, record by record, in memory bounded by one record, and believes nothing.
+// Reads a node's recording one record at a time, and holds only that record in memory. The input is not trusted.
 //
-// A recording is a folder of files or one file that holds them one after the other (trace.proto, Recording). Where it
-// is damaged or cut short, reading goes on with the next of its files, which begins with the node's whole state.
+// A recording is a directory of ring files, or one file that concatenates them (Recording in trace.proto). After
+// corruption or truncation, reading resumes at the next ring file, which starts with the node's complete state.
 #ifndef LOCKSTEP_TRACES_RECORDING_READER_H_
 #define LOCKSTEP_TRACES_RECORDING_READER_H_
 
@@ -16,15 +16,15 @@
 
 namespace lockstep::traces {
 
-// How the files of a recording's folder end.
+// The suffix of the files in a recording directory.
 inline constexpr const char* kRecordingSuffix = ".recording";
 
-// The files of a recording: `path` itself, or, of a folder, those in it or in its folder `recording` (a node's
-// data folder has one, a member's of lockstepd has it in `member`), in order.
-// Errors: NotFound, saying what is missing.
+// Returns the files of a recording in order. If `path` is a file, that is the result. For a directory, the files are
+// looked up in the directory itself, in `recording` (a node's data directory) and in `member/recording` (lockstepd's).
+// Errors: NotFound, with a message that names what is missing.
 absl::StatusOr<std::vector<std::string>> RecordingFiles(const std::string& path);
 
-// Whether `path` is a recording of a node, rather than a trace of a simulated run or something else.
+// Returns true if `path` is a node's recording, rather than a trace of a simulated run or some other file.
 bool IsRecording(const std::string& path);
 
 // A range of bytes in a file, which holds one or more files of a ring.
@@ -36,35 +36,36 @@ struct RecordingPiece {
 
 class RecordingReader {
  public:
-  // `files` as RecordingFiles gives them.
+  // `files` is a result of RecordingFiles.
   explicit RecordingReader(std::vector<std::string> files);
   static RecordingReader OfPieces(std::vector<RecordingPiece> pieces);
 
-  // Reads the next record. False: there was none left.
-  // Errors, each with file and byte: OutOfRange where a file ends within a record, as a crash leaves it; DataLoss for
-  // damage; Unimplemented for a format of another version; NotFound for a file that cannot be opened. The next call
-  // goes on behind it, with a header.
+  // Reads the next record. Returns false at the end of the recording.
+  // Errors, with file name and offset: OutOfRange if a file ends inside a record, as after a crash; DataLoss for
+  // corruption; Unimplemented for another format version; NotFound if a file cannot be opened. After an error, the next
+  // call resumes at the next header.
   absl::StatusOr<bool> Next(proto::Record* record);
 
-  // Where the record read last begins.
+  // Returns the file name and offset of the last record read.
   std::string Place() const;
 
  private:
   absl::StatusOr<bool> ReadHere(proto::Record* record);
   absl::Status ReadFirstLine();
-  // Goes on with the next file: behind it in the same one, or the next one.
+  // Advances to the next ring file, either at or after offset `from` in the open file or in the following file. Returns
+  // true in the first case.
   bool SkipToNextFile(uint64_t from);
   bool OpenNext();
   std::string Read(size_t bytes);
   absl::Status Damage(const std::string& what) const;
 
   std::vector<RecordingPiece> files_;
-  size_t opened_ = 0;  // How many of them.
+  size_t opened_ = 0;  // Number of `files_` opened so far.
   std::ifstream in_;
-  uint64_t offset_ = 0;  // Bytes read of the file that is open ...
+  uint64_t offset_ = 0;  // Read position in the open file.
   uint64_t record_offset_ = 0;
-  uint64_t scan_from_ = 0;    // Where another part may begin, if the record is not whole ...
-  bool wants_header_ = true;  // ... and whether one begins here.
+  uint64_t scan_from_ = 0;    // Where to search for the next ring file if the record is incomplete.
+  bool wants_header_ = true;  // The next record must be a header.
 };
 
 }  // namespace lockstep::traces

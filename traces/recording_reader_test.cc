@@ -29,7 +29,7 @@ proto::Record Inputs(uint64_t first_step) {
   return record;
 }
 
-// One file of a ring: its header and two records.
+// Returns a ring file with a header and two records.
 std::string RingFile(uint64_t number) {
   std::string bytes = FirstLine();
   for (const proto::Record& record : {Header(number), Inputs(number * 10), Inputs(number * 10 + 1)}) {
@@ -45,7 +45,7 @@ std::string Save(const std::string& name, const std::string& bytes) {
   return path;
 }
 
-// What a recording gives: "h1" for a header, "10" for inputs, "!" for an error.
+// Reads a recording and returns "h1" for a header, "10" for inputs and "!" for an error.
 std::vector<std::string> ReadAll(const std::string& path, std::vector<absl::Status>* errors = nullptr) {
   std::vector<std::string> seen;
   const auto files = RecordingFiles(path);
@@ -67,7 +67,7 @@ std::vector<std::string> ReadAll(const std::string& path, std::vector<absl::Stat
   }
 }
 
-TEST(RecordingReader, ReadsAFolderAndASavedFileAlike) {
+TEST(RecordingReader, ReadsADirectoryAndASavedFileAlike) {
   const std::string folder = ::testing::TempDir() + "/data";
   Save("data/recording/000000000002.recording", RingFile(2));
   Save("data/recording/000000000001.recording", RingFile(1));
@@ -81,7 +81,7 @@ TEST(RecordingReader, ReadsAFolderAndASavedFileAlike) {
   EXPECT_FALSE(IsRecording(Save("other", "something else")));
 }
 
-TEST(RecordingReader, WhatACrashCutsShortEndsOnlyItsFile) {
+TEST(RecordingReader, TruncationAffectsOnlyOneFile) {
   const std::string first = RingFile(1);
   for (size_t bytes = 0; bytes < first.size(); ++bytes) {
     std::vector<absl::Status> errors;
@@ -95,7 +95,7 @@ TEST(RecordingReader, WhatACrashCutsShortEndsOnlyItsFile) {
   }
 }
 
-TEST(RecordingReader, EveryDamagedBitIsSaidAndTheNextFileIsRead) {
+TEST(RecordingReader, ReportsEveryBitFlipAndResumesAtTheNextFile) {
   const std::string whole = RingFile(1);
   for (size_t at = 0; at < whole.size(); ++at) {
     for (int bit = 0; bit < 8; ++bit) {
@@ -112,7 +112,7 @@ TEST(RecordingReader, EveryDamagedBitIsSaidAndTheNextFileIsRead) {
   }
 }
 
-RC_GTEST_PROP(RecordingReader, GarbageIsAnErrorAndHasAnEnd, (const std::string& bytes)) {
+RC_GTEST_PROP(RecordingReader, GarbageIsAnErrorAndReadingTerminates, (const std::string& bytes)) {
   for (const std::string& all : {bytes, FirstLine() + bytes, RingFile(1) + bytes}) {
     std::vector<absl::Status> errors;
     const auto seen = ReadAll(Save("garbage.recording", all), &errors);
@@ -121,7 +121,7 @@ RC_GTEST_PROP(RecordingReader, GarbageIsAnErrorAndHasAnEnd, (const std::string& 
   }
 }
 
-TEST(RecordingReader, SaysWhatIsMissing) {
+TEST(RecordingReader, ReportsMissingFiles) {
   EXPECT_THAT(std::string(RecordingFiles("no/such").status().message()), HasSubstr("there is no no/such"));
   const std::string empty = ::testing::TempDir() + "/empty";
   std::filesystem::create_directories(empty);

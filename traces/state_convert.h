@@ -1,8 +1,7 @@
-// The core's whole state into its form in a recording and back.
+// Converts the core's complete state to and from its protobuf form in a recording.
 //
-// FromProto(ToProto(state)) == state for every state of a node. What comes from a file is not trusted: sizes and
-// positions that would make the core read outside its log are errors that name them. That a state is one which a node
-// can reach is not asked here.
+// FromProto(ToProto(state)) == state for every state of a node. FromProto does not trust its input: it rejects sizes
+// and positions that would make the core read outside its log. It does not check that the state is reachable.
 #ifndef LOCKSTEP_TRACES_STATE_CONVERT_H_
 #define LOCKSTEP_TRACES_STATE_CONVERT_H_
 
@@ -15,7 +14,7 @@ namespace lockstep::traces {
 // Cost: O(log + members + open requests).
 void ToProto(const State& from, proto::State* to);
 
-// Errors: InvalidArgument, naming what cannot be.
+// Errors: InvalidArgument, with a message that names the invalid field.
 absl::StatusOr<State> FromProto(const proto::State& from);
 
 }  // namespace lockstep::traces

@@ -9,7 +9,7 @@
 namespace lockstep::linearizability {
 namespace {
 
-// So many steps for each access let the frontier pass through a history in which it never has to branch much.
+// This many steps per access let the frontier finish a history in which it rarely branches.
 constexpr uint64_t kStepsPerAccess = 8;
 
 }  // namespace

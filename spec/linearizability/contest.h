@@ -1,10 +1,11 @@
-// One component on its way to an answer: several engines take turns at it, in slices.
+// Decides one component of a history by running several engines in alternating slices.
 //
-// Idea: which engine is quick depends on the history. For a register the frontier (frontier.h) begins anew with a
-// larger slice each time, which at most doubles its work; the search (search.h) and, for all else, the state frontier
-// (state_frontier.h) go on where they were. Who answers first wins. An engine without memory left leaves the contest.
-// Contract: the answer is a function of the history, the semantics and the budget.
-// Left to others: what can be decided without search (witness.h, zones.h), evidence (conflict.h).
+// Which engine is fastest depends on the history. For a register, the frontier (frontier.h) restarts with a larger
+// slice each time, which at most doubles its work. The search (search.h) and, for all other models, the state frontier
+// (state_frontier.h) resume where they stopped. The first result wins. An engine that runs out of memory drops out.
+//
+// The result is a function of the history, the semantics and the budget. See witness.h and zones.h for cases that need
+// no search, and conflict.h for evidence.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_CONTEST_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_CONTEST_H_
 
@@ -29,18 +30,18 @@ class Contest {
  public:
   enum class Engine : uint8_t { kFrontier, kStateFrontier, kSearch };
 
-  // `model` may be null: it is made when it is needed. `accesses` are those of a register, else there are none.
-  // History, semantics and ids outlive the contest. Requires: MakeModel succeeds.
+  // If `model` is null, it is created on demand. `accesses` is empty unless the component is a register. `history`,
+  // `semantics` and `ids` must outlive this object. Requires: MakeModel succeeds.
   Contest(const History& history, const Semantics& semantics, std::span<const OperationId> ids,
           std::unique_ptr<Model> model, std::span<const Access> accesses, bool want_order, Meter* meter);
 
-  // Lets each engine work for about so many steps; with 0, only a register's frontier, for one pass. True when the
-  // answer is there, or none will come.
+  // Runs each engine for about `steps` steps. With 0, runs only one pass of a register's frontier. Returns true if
+  // there is a result or if all engines have dropped out.
   bool Advance(uint64_t steps);
 
-  // kExhausted while there is none, or where none will come; then `event` is the one that was reached.
+  // Returns the result. Without one, the decision is kExhausted and `event` is the event that was reached.
   const Answer& answer() const { return answer_; }
-  // Whose answer it is.
+  // Returns the engine that produced the result.
   Engine engine() const { return engine_; }
 
  private:
@@ -54,7 +55,7 @@ class Contest {
   Meter* const meter_;
   std::unique_ptr<Model> model_;
 
-  MeteredVector<Access> accesses_;  // Empty once the register's frontier has left the contest.
+  MeteredVector<Access> accesses_;  // Empty once the register's frontier has dropped out.
   const bool want_order_;
 
   bool others_started_ = false;

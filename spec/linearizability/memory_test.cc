@@ -1,4 +1,4 @@
-// The bytes of a budget are those that the heap hands out: every allocation of this program is counted.
+// Tests that the memory budget bounds actual heap usage. Every allocation of this program is counted.
 
 #include <atomic>
 #include <cstdlib>
@@ -14,11 +14,11 @@ namespace {
 
 std::atomic<size_t> held = 0;
 std::atomic<size_t> most = 0;
-constexpr size_t kHead = alignof(std::max_align_t);  // Keeps each piece's size.
+constexpr size_t kHead = alignof(std::max_align_t);  // A header that stores each allocation's size.
 
 }  // namespace
 
-// Not inlined: the compiler would take the two for a pair that does not match.
+// If these operators were inlined, the compiler would report a mismatched allocation and deallocation.
 [[gnu::noinline]] void* operator new(size_t size) {
   void* const memory = std::malloc(size + kHead);
   if (memory == nullptr) throw std::bad_alloc();
@@ -38,7 +38,7 @@ void operator delete(void* memory, size_t) noexcept { operator delete(memory); }
 namespace lockstep::linearizability {
 namespace {
 
-// The most memory that a check took beside the history, which must end undecided.
+// Returns the peak memory of a check, excluding the history. The check must end undecided.
 size_t BytesOf(const History& history, ModelKind model, const Budget& budget) {
   const CheckOptions options{.semantics = {.model = model}, .budget = budget, .want_minimal_conflict = false};
   const size_t before = held;
@@ -49,8 +49,8 @@ size_t BytesOf(const History& history, ModelKind model, const Budget& budget) {
   return most - before;
 }
 
-// Many things that happen at once, in any order, and an answer that none of the orders explains.
-History WithoutEnd(const std::string& change, const std::string& answer) {
+// Returns a history of many concurrent updates and one response that no order of them explains.
+History IntractableHistory(const std::string& change, const std::string& answer) {
   std::string text;
   for (int i = 10; i < 40; ++i) text += std::to_string(i) + " invoke " + change + std::to_string(i) + "\n";
   text += answer;
@@ -58,15 +58,15 @@ History WithoutEnd(const std::string& change, const std::string& answer) {
   return ReadHistory(text);
 }
 
-TEST(MemoryTest, ABudgetIsKept) {
+TEST(MemoryTest, StaysWithinTheBudget) {
   constexpr uint64_t kBudget = 16 << 20;
   const std::pair<ModelKind, History> cases[] = {
-      // An element that is enqueued twice leaves the queue to the search.
+      // A duplicate element forces the general search instead of the queue algorithm.
       {ModelKind::kQueue,
-       WithoutEnd("enqueue q ",
-                  "0 invoke enqueue q 5\n0 ok\n0 invoke enqueue q 5\n0 ok\n0 invoke dequeue q\n0 ok 7\n")},
-      {ModelKind::kKeyValue, WithoutEnd("append x w", "0 invoke read x\n0 ok w10w10\n")},
-      {ModelKind::kListAppend, WithoutEnd("append x ", "0 invoke read x\n0 ok [10,10]\n")},
+       IntractableHistory("enqueue q ",
+                          "0 invoke enqueue q 5\n0 ok\n0 invoke enqueue q 5\n0 ok\n0 invoke dequeue q\n0 ok 7\n")},
+      {ModelKind::kKeyValue, IntractableHistory("append x w", "0 invoke read x\n0 ok w10w10\n")},
+      {ModelKind::kListAppend, IntractableHistory("append x ", "0 invoke read x\n0 ok [10,10]\n")},
   };
   for (const auto& [model, history] : cases) {
     const size_t with = BytesOf(history, model, {.steps = 200'000'000, .bytes = kBudget});

@@ -31,7 +31,7 @@ Answer CheckCalls(std::span<const Call> calls, std::span<const uint32_t> alike, 
       search.reset();
     }
   } catch (const std::bad_alloc&) {
-    // The memory budget has ended.
+    // The memory budget is exhausted.
   }
   return {.decision = Decision::kExhausted};
 }

@@ -15,7 +15,7 @@ class NumberedModel final : public Model {
     if (next.has_value()) state[0] = *next;
     return next.has_value();
   }
-  // Nobody has said so of any.
+  // User-defined models do not declare read-only operations.
   bool ReadOnly(OperationId) const override { return false; }
 
  private:

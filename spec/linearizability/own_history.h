@@ -1,8 +1,8 @@
-// Histories of operations of your own, judged by a model of your own: a re-entrant lock, a bank with `debit`.
+// Checks histories of user-defined operations against a user-defined model, such as a re-entrant lock or a bank.
 //
-//     struct Lock {                                        // The model: any value that can be compared.
+//     struct Lock {                                        // The model is any equality-comparable value.
 //       int owner = 0, depth = 0;
-//       bool Apply(const Call& call, const bool& took) {   // Whether `call` can have been answered so, here.
+//       bool Apply(const Call& call, const bool& took) {   // Returns true if this result is possible now.
 //         if (!took) return owner != 0 && owner != call.client;
 //         ...
 //       }
@@ -13,8 +13,8 @@
 //     history.Complete(first, true);
 //     if (history.Check().verdict == Verdict::kNotLinearizable) ...
 //
-// The order of the calls is the real-time order. An operation that is never completed may have taken effect at any time
-// since it was invoked, or never. The engines are those of check.h for any model.
+// The order of the calls to Invoke and Complete is the real-time order. An operation that is never completed may have
+// taken effect at any time after its invocation, or never. The check uses the generic engines of check.h.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_OWN_HISTORY_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_OWN_HISTORY_H_
 
@@ -36,29 +36,30 @@ namespace lockstep::linearizability {
 
 struct OwnVerdict {
   Verdict verdict = Verdict::kUnknown;
-  Order order;              // kLinearizable: one that explains the answers.
-  Position event = kNever;  // kNotLinearizable: up to this event no order does, where known. Events count from 0.
+  Order order;  // For kLinearizable, an order that explains all results.
+  // For kNotLinearizable, the first event that no order explains, if known. Events are numbered from 0.
+  Position event = kNever;
 };
 
-// When an operation was begun and answered; kNever: it never was.
+// The positions of an operation's invocation and completion. `complete` is kNever if there was no response.
 struct Span {
   Position invoke = 0;
   Position complete = kNever;
 };
 
-// The same machine with states that are numbers.
+// A model whose states are identified by numbers. The initial state is 0.
 class NumberedStates {
  public:
   virtual ~NumberedStates() = default;
-  // The state after the operation, from state 0 on; nothing if its answer is impossible there.
+  // Returns the state after operation `id`, or nullopt if the operation's result is impossible in `state`.
   virtual std::optional<uint32_t> Next(uint32_t state, OperationId id) = 0;
 };
-// Requires: `spans` are in the order of their beginnings.
+// Requires: `spans` are sorted by invocation.
 OwnVerdict CheckSpans(std::span<const Span> spans, NumberedStates& states, const Budget& budget,
                       const Expired* expired = nullptr);
 
-// `State` has Apply(operation, result), which changes the state as the operation does, and says whether it can have had
-// that result; and, for operations without an answer, Apply(operation).
+// A model needs two methods. Apply(operation, result) applies the operation to the state and returns true if it can
+// have had that result. Apply(operation) applies an operation that received no response.
 template <typename State, typename Operation, typename Result>
 concept OwnModel = std::regular<State> && requires(State state, const Operation& operation, const Result& result) {
   { state.Apply(operation, result) } -> std::convertible_to<bool>;
@@ -71,13 +72,13 @@ class OwnHistory {
  public:
   explicit OwnHistory(State initial = State()) : initial_(std::move(initial)) {}
 
-  // An operation begins. It is known by the number that this returns, from 0 on.
+  // Records an invocation and returns the operation's id. Ids count from 0.
   OperationId Invoke(Operation operation) {
     spans_.push_back({events_++, kNever});
     calls_.push_back({std::move(operation), std::nullopt});
     return static_cast<OperationId>(calls_.size() - 1);
   }
-  // It is answered. Requires: it has not been yet.
+  // Records the operation's result. Requires: the operation has not been completed yet.
   void Complete(OperationId id, Result result) {
     spans_[id].complete = events_++;
     calls_[id].result = std::move(result);
@@ -107,7 +108,7 @@ class OwnHistory {
       } else if (!next.Apply(call.operation, *call.result)) {
         return std::nullopt;
       }
-      // The latest ones are the likeliest.
+      // Search backwards, because recent states are the most likely to match.
       const auto known = std::find(states_.rbegin(), states_.rend(), next);
       if (known != states_.rend()) return static_cast<uint32_t>(states_.rend() - known - 1);
       states_.push_back(std::move(next));

@@ -8,7 +8,7 @@
 namespace lockstep::linearizability {
 namespace {
 
-// A lock that its owner may take again.
+// A re-entrant lock.
 struct LockCall {
   int client = 0;
   bool takes = true;
@@ -34,7 +34,7 @@ using LockHistory = OwnHistory<Lock, LockCall, bool>;
 
 void Do(LockHistory& history, const LockCall& call, bool done) { history.Complete(history.Invoke(call), done); }
 
-TEST(OwnHistoryTest, ALockThatItsOwnerTakesAgain) {
+TEST(OwnHistoryTest, ReentrantLock) {
   LockHistory history;
   Do(history, {1, true}, true);
   Do(history, {1, true}, true);
@@ -49,7 +49,7 @@ TEST(OwnHistoryTest, ALockThatItsOwnerTakesAgain) {
   EXPECT_EQ(verdict.verdict, Verdict::kNotLinearizable);
 }
 
-TEST(OwnHistoryTest, WhatIsUnderWayAtTheSameTimeHasNoOrder) {
+TEST(OwnHistoryTest, ConcurrentOperationsAreUnordered) {
   LockHistory history;
   const OperationId first = history.Invoke({1, true}), second = history.Invoke({2, true});
   history.Complete(first, false);
@@ -59,7 +59,7 @@ TEST(OwnHistoryTest, WhatIsUnderWayAtTheSameTimeHasNoOrder) {
   EXPECT_EQ(verdict.order, (Order{second, first}));
 }
 
-TEST(OwnHistoryTest, WhatWasNeverAnsweredMayHaveHappened) {
+TEST(OwnHistoryTest, IncompleteOperationMayTakeEffect) {
   LockHistory history;
   history.Invoke({1, true});
   Do(history, {2, true}, false);
@@ -70,7 +70,7 @@ TEST(OwnHistoryTest, WhatWasNeverAnsweredMayHaveHappened) {
   EXPECT_EQ(free.Check().verdict, Verdict::kLinearizable);
 }
 
-// A bank that knows `debit`. A result is the balance afterwards, or -1 if there was not enough.
+// A bank with a `debit` operation. The result is the new balance, or -1 for insufficient funds.
 struct Debit {
   std::string account;
   int amount = 0;
@@ -101,9 +101,9 @@ TEST(OwnHistoryTest, ABankWithDebit) {
   }
 }
 
-TEST(OwnHistoryTest, NothingIsLinearizable) { EXPECT_EQ(LockHistory().Check().verdict, Verdict::kLinearizable); }
+TEST(OwnHistoryTest, EmptyHistoryIsLinearizable) { EXPECT_EQ(LockHistory().Check().verdict, Verdict::kLinearizable); }
 
-TEST(OwnHistoryTest, TheBudgetEndsIt) {
+TEST(OwnHistoryTest, BudgetLimitsTheSearch) {
   LockHistory history;
   for (int client = 1; client <= 20; ++client) history.Invoke({client, true});
   for (int i = 0; i < 20; ++i) Do(history, {i + 30, true}, i % 2 == 0);

@@ -9,8 +9,8 @@
 namespace lockstep::linearizability {
 namespace {
 
-// Whether `a` waits longer than `b`: what made a revision comes before who read it.
-bool IsBehind(const RevisionedAnswer& a, const RevisionedAnswer& b) {
+// Returns true if `a` is checked after `b`. The response that created a revision precedes those that read it.
+bool IsCheckedAfter(const RevisionedAnswer& a, const RevisionedAnswer& b) {
   const auto place = [](const RevisionedAnswer& answer) {
     return std::tuple(answer.name.revision, answer.changes ? 0 : 1, answer.name.end_micros);
   };
@@ -43,18 +43,18 @@ void RevisionCheck::Add(RevisionedAnswer answer) {
   totals_.last_revision = std::max(totals_.last_revision, answer.name.revision);
   now_ = std::max(now_, answer.name.end_micros);
   if (!answer.may_be_old) CheckTime(answer);
-  NoteTime(answer.name);
+  RecordTime(answer.name);
   waiting_.push_back(std::move(answer));
-  std::push_heap(waiting_.begin(), waiting_.end(), IsBehind);
+  std::push_heap(waiting_.begin(), waiting_.end(), IsCheckedAfter);
 
-  // Whoever is yet to come asked after these answers were given, and is told of no earlier revision.
+  // All future responses belong to requests sent after these responses, so they cannot show an earlier revision.
   const int64_t settled_until = now_ - options_.patience_micros - options_.clock_error_micros;
   int64_t settled = 0;
   for (const auto& [server, names] : highest_) {
     if (names.front().end_micros < settled_until) settled = std::max(settled, names.front().revision);
   }
   while (!waiting_.empty() && (waiting_.front().name.revision <= settled || waiting_.size() > options_.waiting_max)) {
-    std::pop_heap(waiting_.begin(), waiting_.end(), IsBehind);
+    std::pop_heap(waiting_.begin(), waiting_.end(), IsCheckedAfter);
     const RevisionedAnswer next = std::move(waiting_.back());
     waiting_.pop_back();
     Release(next);
@@ -62,46 +62,47 @@ void RevisionCheck::Add(RevisionedAnswer answer) {
 }
 
 void RevisionCheck::Finish() {
-  std::sort(waiting_.begin(), waiting_.end(), [](const auto& a, const auto& b) { return IsBehind(b, a); });
+  std::sort(waiting_.begin(), waiting_.end(), [](const auto& a, const auto& b) { return IsCheckedAfter(b, a); });
   for (const RevisionedAnswer& answer : std::exchange(waiting_, {})) Release(answer);
 }
 
-// ---- The order of time.
+// ---- Real-time order.
 
 void RevisionCheck::CheckTime(const RevisionedAnswer& answer) {
   for (const auto& [server, names] : highest_) {
-    const int64_t apart = server == answer.name.server ? 0 : options_.clock_error_micros;
+    const int64_t skew = server == answer.name.server ? 0 : options_.clock_error_micros;
     const auto behind = std::partition_point(names.begin(), names.end(), [&](const AnswerName& name) {
-      return name.end_micros < answer.name.begin_micros - apart;
+      return name.end_micros < answer.name.begin_micros - skew;
     });
     if (behind == names.begin()) continue;
     const AnswerName& before = *std::prev(behind);
     if (before.revision < answer.name.revision || (before.revision == answer.name.revision && !answer.changes))
       continue;
-    return Tell(before, answer.name, 0,
-                answer.changes ? absl::StrCat("made revision ", answer.name.revision, ", though revision ",
-                                              before.revision, " had been told before it was asked")
-                               : absl::StrCat("was told of revision ", answer.name.revision, ", though revision ",
-                                              before.revision, " had been told before it was asked"));
+    return ReportContradiction(before, answer.name, 0,
+                               answer.changes
+                                   ? absl::StrCat("made revision ", answer.name.revision, ", though revision ",
+                                                  before.revision, " had been told before it was asked")
+                                   : absl::StrCat("was told of revision ", answer.name.revision, ", though revision ",
+                                                  before.revision, " had been told before it was asked"));
   }
 }
 
-void RevisionCheck::NoteTime(const AnswerName& name) {
+void RevisionCheck::RecordTime(const AnswerName& name) {
   std::deque<AnswerName>& names = highest_[name.server];
   if (names.empty() || names.back().revision < name.revision) names.push_back(name);
   const int64_t needed_from = now_ - options_.patience_micros - options_.clock_error_micros;
   while (names.size() > 1 && names[1].end_micros < needed_from) names.pop_front();
 }
 
-// ---- The order of revisions.
+// ---- Revision order.
 
 void RevisionCheck::Release(const RevisionedAnswer& answer) {
   const AnswerName& name = answer.name;
   if (answer.changes && name.revision == last_ && !changes_.empty()) {
-    // The same recording may be there twice.
+    // The input may contain the same recording twice.
     if (changes_.back() == name) return;
-    return Tell(changes_.back(), name, 0,
-                absl::StrCat("made revision ", name.revision, ", which another request made"));
+    return ReportContradiction(changes_.back(), name, 0,
+                               absl::StrCat("made revision ", name.revision, ", which another request made"));
   }
   const int64_t before = answer.changes ? name.revision - 1 : name.revision;
   if (before < last_) {
@@ -109,14 +110,14 @@ void RevisionCheck::Release(const RevisionedAnswer& answer) {
     return;
   }
   if (before > last_) {
-    // Of the changes between nobody here was told.
+    // The changes between the two revisions were not recorded.
     last_ = known_from_ = before;
     changes_.clear();
   }
   for (const KeyFact& fact : answer.facts) {
-    if (!fact.changed) See(name, fact);
+    if (!fact.changed) CheckFact(name, fact);
   }
-  for (const RangeFact& range : answer.ranges) See(name, range);
+  for (const RangeFact& range : answer.ranges) CheckFact(name, range);
   if (answer.changes) Change(answer);
 }
 
@@ -133,42 +134,43 @@ void RevisionCheck::Change(const RevisionedAnswer& answer) {
 
 std::string RevisionCheck::Conflict(const Known& known, const KeyFact& fact) const {
   if (fact.mod_revision == 0) {
-    // A change that nobody was told of may have taken the key away.
-    if (!known.is_there || known.seen < known_from_) return "";
-    return absl::StrCat("though revision ", known.revision, " wrote it and none since took it away");
+    // An unrecorded change may have deleted the key.
+    if (!known.exists || known.seen < known_from_) return "";
+    return absl::StrCat("though revision ", known.revision, " wrote it and no later revision deleted it");
   }
-  if (known.is_there ? fact.mod_revision < known.revision : fact.mod_revision <= known.revision) {
-    return known.is_there ? absl::StrCat("though revision ", known.revision, " had written it again")
-                          : absl::StrCat("though it was not there at revision ", known.revision);
+  if (known.exists ? fact.mod_revision < known.revision : fact.mod_revision <= known.revision) {
+    return known.exists ? absl::StrCat("though revision ", known.revision, " had written it again")
+                        : absl::StrCat("though it was not there at revision ", known.revision);
   }
   const bool differs = fact.mod_revision == known.revision && fact.value != 0 && known.value != 0;
-  return differs && fact.value != known.value ? "but of another value than that revision has" : "";
+  return differs && fact.value != known.value ? "but with a different value than that revision wrote" : "";
 }
 
-void RevisionCheck::See(const AnswerName& name, const KeyFact& fact) {
+void RevisionCheck::CheckFact(const AnswerName& name, const KeyFact& fact) {
   ++totals_.facts;
   Known* const known = Find(fact.key);
   if (known != nullptr) {
     if (const std::string why = Conflict(*known, fact); !why.empty()) {
-      return Tell(known->from, name, fact.key, absl::StrCat("was told ", KeyWords(fact), ", ", why));
+      return ReportContradiction(known->from, name, fact.key, absl::StrCat("was told ", KeyWords(fact), ", ", why));
     }
-    if (known->is_there && known->revision == fact.mod_revision) {
+    if (known->exists && known->revision == fact.mod_revision) {
       if (known->value == 0) known->value = fact.value;
       known->seen = last_;
       return;
     }
   }
-  // News of a change, which then is one of those that nobody was told of.
+  // The fact reveals a change that was not known, so its revision must be an unrecorded one.
   const auto back = static_cast<size_t>(last_ - fact.mod_revision);
   if (fact.mod_revision > std::max(known_from_, forgotten_) && back < changes_.size()) {
-    return Tell(changes_[changes_.size() - 1 - back], name, fact.key,
-                absl::StrCat("was told ", KeyWords(fact), ", but that revision was made by a request for other keys"));
+    return ReportContradiction(
+        changes_[changes_.size() - 1 - back], name, fact.key,
+        absl::StrCat("was told ", KeyWords(fact), ", but that revision was made by a request for other keys"));
   }
   Learn(fact.key,
         {fact.mod_revision == 0 ? last_ : fact.mod_revision, fact.mod_revision != 0, fact.value, name, last_});
 }
 
-void RevisionCheck::See(const AnswerName& name, const RangeFact& range) {
+void RevisionCheck::CheckFact(const AnswerName& name, const RangeFact& range) {
   ++totals_.facts;
   for (const uint64_t key : range.keys) AddToRange(range.range, key);
   AddToRange(range.range, range.range);
@@ -179,7 +181,7 @@ void RevisionCheck::See(const AnswerName& name, const RangeFact& range) {
   constexpr size_t kSmallRange = 256;
   const bool drops_absent = members.size() > kSmallRange;
   uint64_t present = 0, missing = 0;
-  Known latest;  // Of the present keys that the answer does not list.
+  Known latest;  // The latest written of the present keys that the response omits.
   for (auto member = members.begin(); member != members.end();) {
     const auto at = member++;
     const Known* known = FindPresent(*at);
@@ -194,13 +196,14 @@ void RevisionCheck::See(const AnswerName& name, const RangeFact& range) {
     latest = *known;
     missing = *at;
   }
-  if (is_complete && latest.is_there) {
-    Tell(latest.from, name, missing,
-         absl::StrCat("was told of a range without a key, though revision ", latest.revision,
-                      " wrote it and none since took it away"));
+  if (is_complete && latest.exists) {
+    ReportContradiction(latest.from, name, missing,
+                        absl::StrCat("was told of a range without a key, though revision ", latest.revision,
+                                     " wrote it and no later revision deleted it"));
   } else if (present > range.count) {
-    Tell(latest.from, name, 0,
-         absl::StrCat("was told that a range has ", range.count, " keys, though it had at least ", present));
+    ReportContradiction(
+        latest.from, name, 0,
+        absl::StrCat("was told that a range has ", range.count, " keys, though it had at least ", present));
   }
 }
 
@@ -215,7 +218,7 @@ void RevisionCheck::AddToRange(uint64_t range, uint64_t key) {
 
 const RevisionCheck::Known* RevisionCheck::FindPresent(uint64_t key) {
   const Known* known = Find(key);
-  return known != nullptr && known->is_there && known->seen >= known_from_ ? known : nullptr;
+  return known != nullptr && known->exists && known->seen >= known_from_ ? known : nullptr;
 }
 
 RevisionCheck::Known* RevisionCheck::Find(uint64_t key) {
@@ -238,9 +241,10 @@ void RevisionCheck::Learn(uint64_t key, const Known& known) {
   keys_[key] = known;
 }
 
-void RevisionCheck::Tell(const AnswerName& earlier, const AnswerName& later, uint64_t key, std::string words) {
+void RevisionCheck::ReportContradiction(const AnswerName& earlier, const AnswerName& later, uint64_t key,
+                                        std::string words) {
   ++totals_.contradictions;
-  tell_({earlier, later, key, std::move(words)});
+  on_contradiction_({earlier, later, key, std::move(words)});
 }
 
 }  // namespace lockstep::linearizability

@@ -1,11 +1,13 @@
-// Answers of a store that numbers its changes: are they linearizable? One pass in bounded memory, however many there
-// are.
+// Checks the responses of a store with revision numbers for linearizability, in one pass and in bounded memory.
 //
-// Idea: revisions are the order, so none is searched for. Whoever asks after an answer was given is told of no earlier
-// revision; a change makes a revision of its own; and what an answer says of a key is what the last change before it
-// left. All three together are linearizability with revisions as the witness.
-// Contract: what was told to nobody here is unknown and never wrong: a revision that no answer of these made may have
-// changed any key. A contradiction is between two answers, both of which are given.
+// The revisions define the order, so no search is needed. Three conditions together are equivalent to linearizability
+// in revision order:
+// 1. A request sent after a response never observes an earlier revision than that response.
+// 2. Each change creates its own revision.
+// 3. Each response shows a key as the preceding change left it.
+//
+// Missing responses never cause a violation: a revision that no recorded response created may have changed any key.
+// Each contradiction involves two responses, and both are reported.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_REVISIONS_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_REVISIONS_H_
 
@@ -22,64 +24,66 @@
 
 namespace lockstep::linearizability {
 
-// An answer as people are told of it.
+// Identifies a response in reports.
 struct AnswerName {
-  uint32_t server = 0;  // Who gave it, by whose clock the times are.
-  uint32_t kind = 0;    // The caller's own.
+  uint32_t server = 0;  // The responding server, whose clock measured the times.
+  uint32_t kind = 0;    // Defined by the caller.
   int64_t begin_micros = 0;
   int64_t end_micros = 0;
-  int64_t revision = 0;  // Of the state that it tells of.
-  uint64_t key = 0;      // The first one that it is about; 0: none is known.
+  int64_t revision = 0;  // The revision that the response reflects.
+  uint64_t key = 0;      // The first key in the response, or 0 if none is known.
 
   friend bool operator==(const AnswerName&, const AnswerName&) = default;
 };
 
-// What an answer says of one key.
+// The state of one key according to a response.
 struct KeyFact {
   uint64_t key = 0;
-  uint32_t value = 0;                 // A hash; 0: not told.
-  int64_t mod_revision = 0;           // Which revision wrote the key; 0: the key is not there.
-  bool changed = false;               // By this request. Else it was so before it.
+  uint32_t value = 0;                 // Hash of the value, or 0 if unknown.
+  int64_t mod_revision = 0;           // The revision that wrote the key, or 0 if it is absent.
+  bool changed = false;               // True if this request wrote the state, false if it read it.
   std::vector<uint64_t> ranges = {};  // Some ranges that are known to contain the key.
 };
 
-// What an answer that changed nothing says of a range of keys. A range whose name is a key contains that key.
+// The contents of a key range according to a read-only response. If `range` also identifies a key, the range contains
+// that key.
 struct RangeFact {
   uint64_t range = 0;
-  uint64_t count = 0;          // The number of keys in it.
-  std::vector<uint64_t> keys;  // Some of them, or all.
+  uint64_t count = 0;          // Number of keys in the range.
+  std::vector<uint64_t> keys;  // Some or all of those keys.
 };
 
 struct RevisionedAnswer {
   AnswerName name;
-  bool changes = false;       // The request made that revision.
-  bool changes_more = false;  // Of other keys, too, than `facts` names.
-  bool may_be_old = false;    // Some state of the past was good enough.
+  bool changes = false;       // The request created the revision in `name`.
+  bool changes_more = false;  // The request also changed keys that are not in `facts`.
+  bool may_be_old = false;    // The request allowed a stale result.
   std::vector<KeyFact> facts;
   std::vector<RangeFact> ranges;
 };
 
 struct Contradiction {
   AnswerName earlier, later;
-  uint64_t key = 0;   // 0: it is about no single key.
-  std::string words;  // What `later` was told, and why that cannot be after `earlier`.
+  uint64_t key = 0;   // 0 if no single key is involved.
+  std::string words;  // Explains why `later` is impossible after `earlier`.
 };
 
 struct RevisionOptions {
-  int64_t clock_error_micros = 100'000;    // So far the clocks of two servers may be apart.
-  int64_t patience_micros = 15'000'000;    // No request takes longer; of one that does, less is checked.
-  size_t keys_max = size_t{4} << 20;       // Remembered. Of a key that is forgotten, less is checked.
-  size_t waiting_max = size_t{1} << 20;    // Answers that wait for others of lower revisions.
-  size_t changes_max = size_t{256} << 10;  // The last ones, remembered by name.
+  int64_t clock_error_micros = 100'000;  // Maximum clock skew between two servers.
+  int64_t patience_micros = 15'000'000;  // Maximum duration of a request. Slower requests are only partly checked.
+  size_t keys_max = size_t{4} << 20;     // Maximum number of tracked keys. Evicted keys are only partly checked.
+  // Maximum number of responses that are buffered until those of lower revisions arrive.
+  size_t waiting_max = size_t{1} << 20;
+  size_t changes_max = size_t{256} << 10;  // Number of recent changes whose responses are remembered.
 };
 
 struct RevisionTotals {
   uint64_t answers = 0;
-  uint64_t changes = 0;         // Of them.
-  uint64_t facts = 0;           // About keys, that were compared.
-  uint64_t late = 0;            // Answers of states too old to be compared with.
-  uint64_t forgotten = 0;       // How often keys had to be forgotten.
-  uint64_t contradictions = 0;  // All of them, told or not.
+  uint64_t changes = 0;         // Responses that created a revision.
+  uint64_t facts = 0;           // Key and range facts that were compared.
+  uint64_t late = 0;            // Responses whose revision was too old to compare.
+  uint64_t forgotten = 0;       // Number of times that keys were evicted.
+  uint64_t contradictions = 0;  // All contradictions found.
   int64_t first_revision = 0;
   int64_t last_revision = 0;
 
@@ -88,58 +92,60 @@ struct RevisionTotals {
 
 class RevisionCheck {
  public:
-  RevisionCheck(const RevisionOptions& options, std::function<void(const Contradiction&)> tell)
-      : options_(options), tell_(std::move(tell)) {}
+  RevisionCheck(const RevisionOptions& options, std::function<void(const Contradiction&)> on_contradiction)
+      : options_(options), on_contradiction_(std::move(on_contradiction)) {}
 
-  // In the order in which they were given.
+  // Adds a response. Responses must be added in the order in which they were sent.
   void Add(RevisionedAnswer answer);
-  // There are no more.
+  // Checks the buffered responses. Call it after the last Add.
   void Finish();
   const RevisionTotals& totals() const { return totals_; }
 
  private:
-  // What is known of a key: since when, and from whom.
+  // The known state of a key, and the response that established it.
   struct Known {
-    int64_t revision = 0;  // Of its last change; if it is not there: of the last state that lacks it.
-    bool is_there = false;
+    int64_t revision = 0;  // The key's last change or, if it is absent, the last revision known to lack it.
+    bool exists = false;
     uint32_t value = 0;
     AnswerName from;
-    int64_t seen = 0;  // The last revision at which an answer showed this.
+    int64_t seen = 0;  // The last revision at which a response showed this state.
   };
 
   void CheckTime(const RevisionedAnswer& answer);
-  void NoteTime(const AnswerName& name);
+  void RecordTime(const AnswerName& name);
   void Release(const RevisionedAnswer& answer);
-  void See(const AnswerName& name, const KeyFact& fact);
-  void See(const AnswerName& name, const RangeFact& range);
+  void CheckFact(const AnswerName& name, const KeyFact& fact);
+  void CheckFact(const AnswerName& name, const RangeFact& range);
   void AddToRange(uint64_t range, uint64_t key);
   // Returns what is known of the key if it certainly exists after revision `last_`, otherwise null.
   const Known* FindPresent(uint64_t key);
-  // Why what is known and the fact exclude each other; empty: they do not.
+  // Returns why `fact` contradicts `known`, or an empty string if they are consistent.
   std::string Conflict(const Known& known, const KeyFact& fact) const;
   void Change(const RevisionedAnswer& answer);
   Known* Find(uint64_t key);
   void Learn(uint64_t key, const Known& known);
-  void Tell(const AnswerName& earlier, const AnswerName& later, uint64_t key, std::string words);
+  void ReportContradiction(const AnswerName& earlier, const AnswerName& later, uint64_t key, std::string words);
 
   const RevisionOptions options_;
-  const std::function<void(const Contradiction&)> tell_;
+  const std::function<void(const Contradiction&)> on_contradiction_;
   RevisionTotals totals_;
   int64_t now_ = 0;
 
-  // By server: the answers that told of a higher revision than any before them, as far back as it matters.
+  // For each server, the recent responses that showed a higher revision than all of its earlier ones.
   std::map<uint32_t, std::deque<AnswerName>> highest_;
-  std::vector<RevisionedAnswer> waiting_;  // A heap, the lowest revision first.
+  std::vector<RevisionedAnswer> waiting_;  // A min-heap by revision.
 
-  // The keys after revision `last_`. What was not touched for long is in `older_`, and goes with it.
+  // The state of the keys after revision `last_`, in two generations. Keys that were not used recently are in `older_`,
+  // which is evicted as a whole.
   absl::flat_hash_map<uint64_t, Known> keys_, older_;
-  // By range: keys that are known to lie in it, whether they exist or not.
+  // For each range, the keys that are known to lie in it, whether they exist or not.
   absl::flat_hash_map<uint64_t, absl::flat_hash_set<uint64_t>> ranges_;
-  size_t range_keys_ = 0;  // In all of them.
-  int64_t forgotten_ = 0;  // Of keys last changed up to here, some are forgotten.
+  size_t range_keys_ = 0;  // Total number of keys in `ranges_`.
+  int64_t forgotten_ = 0;  // Keys last changed at or before this revision may have been evicted.
   int64_t last_ = 0;
-  int64_t known_from_ = 0;          // Each revision behind this one was made by an answer that names all keys ...
-  std::deque<AnswerName> changes_;  // ... and these are the last of them, up to `last_`.
+  // Each revision after this one was created by a response that lists all changed keys.
+  int64_t known_from_ = 0;
+  std::deque<AnswerName> changes_;  // The responses that created the latest consecutive revisions, up to `last_`.
 };
 
 }  // namespace lockstep::linearizability

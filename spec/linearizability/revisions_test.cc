@@ -1,4 +1,4 @@
-// Each kind of contradiction is found, with both answers; what may have been is none.
+// Tests that each kind of contradiction is reported with both responses, and that valid histories pass.
 #include "spec/linearizability/revisions.h"
 
 #include <gtest/gtest.h>
@@ -14,7 +14,7 @@ constexpr uint64_t kA = 11, kB = 22;
 
 class RevisionsTest : public testing::Test {
  protected:
-  // Asked at `begin`, answered at `end`, in milliseconds.
+  // Returns a response to a request that ran from `begin` to `end`, in milliseconds.
   static RevisionedAnswer Answer(int64_t begin, int64_t end, int64_t revision, std::vector<KeyFact> facts,
                                  uint32_t server = 1) {
     RevisionedAnswer answer;
@@ -28,7 +28,7 @@ class RevisionsTest : public testing::Test {
   static KeyFact Is(uint64_t key, uint32_t value, int64_t mod) { return {key, value, mod, false}; }
   static KeyFact IsNot(uint64_t key) { return {key, 0, 0, false}; }
 
-  // What is wrong with these answers, a line for each contradiction.
+  // Returns one line for each contradiction among the responses.
   std::string Check(const std::vector<RevisionedAnswer>& answers, const RevisionOptions& options = {}) {
     std::string text;
     RevisionCheck check(options, [&text](const Contradiction& found) {
@@ -62,7 +62,7 @@ TEST_F(RevisionsTest, AKeyMissingFromARangeIsFound) {
   EXPECT_EQ(Check({a, range(5, 3, 0, {})}), "");
 }
 
-TEST_F(RevisionsTest, WhatIsRightIsRight) {
+TEST_F(RevisionsTest, ValidHistoryPasses) {
   EXPECT_EQ(Check({Answer(1, 2, 2, {Put(kA, 5)}), Answer(3, 4, 2, {Is(kA, 5, 2), IsNot(kB)}),
                    Answer(3, 5, 3, {IsNot(kB), Put(kB, 6)}), Answer(6, 7, 4, {Gone(kA)}),
                    Answer(8, 9, 4, {IsNot(kA), Is(kB, 6, 3)})}),
@@ -72,17 +72,17 @@ TEST_F(RevisionsTest, WhatIsRightIsRight) {
   EXPECT_EQ(totals_.facts, 5u);
 }
 
-TEST_F(RevisionsTest, WhoAsksLaterIsToldOfNoEarlierState) {
+TEST_F(RevisionsTest, DetectsStaleRead) {
   EXPECT_EQ(Check({Answer(1, 2, 3, {Put(kA, 5)}), Answer(3, 4, 2, {})}),
             "3 | was told of revision 2, though revision 3 had been told before it was asked\n");
-  // They were under way at the same time.
+  // The two requests were concurrent.
   EXPECT_EQ(Check({Answer(1, 4, 3, {Put(kA, 5)}), Answer(3, 5, 2, {})}), "");
   RevisionedAnswer old = Answer(3, 4, 2, {});
   old.may_be_old = true;
   EXPECT_EQ(Check({Answer(1, 2, 3, {Put(kA, 5)}), old}), "");
 }
 
-TEST_F(RevisionsTest, ClocksOfTwoServersMayBeApart) {
+TEST_F(RevisionsTest, ToleratesClockSkew) {
   const auto answers = [](int64_t begin) {
     return std::vector{Answer(1, 2, 3, {Put(kA, 5)}, 1), Answer(begin, begin + 1, 2, {}, 2)};
   };
@@ -94,37 +94,37 @@ TEST_F(RevisionsTest, ClocksOfTwoServersMayBeApart) {
 TEST_F(RevisionsTest, ARevisionIsMadeOnce) {
   EXPECT_EQ(Check({Answer(1, 9, 2, {Put(kA, 5)}), Answer(2, 10, 2, {Put(kB, 5)})}),
             "2 | made revision 2, which another request made\n");
-  // The same answer from two copies of a recording is one.
+  // A response that appears in two copies of a recording counts once.
   EXPECT_EQ(Check({Answer(1, 9, 2, {Put(kA, 5)}), Answer(1, 9, 2, {Put(kA, 5)})}), "");
   EXPECT_EQ(Check({Answer(1, 2, 2, {Put(kA, 5)}), Answer(3, 4, 2, {Put(kB, 5)})}),
             "2 | made revision 2, though revision 2 had been told before it was asked\n"
             "2 | made revision 2, which another request made\n");
 }
 
-TEST_F(RevisionsTest, AWriteThatIsGoneIsFound) {
+TEST_F(RevisionsTest, DetectsLostWrite) {
   EXPECT_EQ(Check({Answer(1, 2, 2, {Put(kA, 5)}), Answer(3, 4, 3, {Put(kB, 5)}), Answer(5, 6, 3, {IsNot(kA)})}),
-            "2 | was told that the key is not there, though revision 2 wrote it and none since took it away\n");
+            "2 | was told that the key is not there, though revision 2 wrote it and no later revision deleted it\n");
   EXPECT_EQ(Check({Answer(1, 2, 2, {Put(kA, 5)}), Answer(3, 4, 3, {Put(kA, 6)}), Answer(5, 6, 3, {Is(kA, 5, 2)})}),
             "3 | was told of the key's revision 2, though revision 3 had written it again\n");
   EXPECT_EQ(Check({Answer(1, 2, 2, {Put(kA, 5)}), Answer(3, 4, 2, {Is(kA, 6, 2)})}),
-            "2 | was told of the key's revision 2, but of another value than that revision has\n");
+            "2 | was told of the key's revision 2, but with a different value than that revision wrote\n");
   EXPECT_EQ(Check({Answer(1, 2, 2, {Put(kA, 5)}), Answer(3, 4, 3, {Gone(kA)}), Answer(5, 6, 3, {Is(kA, 5, 2)})}),
             "3 | was told of the key's revision 2, though it was not there at revision 3\n");
 }
 
-TEST_F(RevisionsTest, OnlyOneOfTwoThatExpectTheSameMayHaveIt) {
+TEST_F(RevisionsTest, OnlyOneOfTwoCompareAndSwapsSucceeds) {
   EXPECT_EQ(Check({Answer(1, 2, 2, {Put(kA, 5)}), Answer(3, 6, 3, {Is(kA, 0, 2), Put(kA, 6)}),
                    Answer(3, 7, 4, {Is(kA, 0, 2), Put(kA, 7)})}),
             "3 | was told of the key's revision 2, though revision 3 had written it again\n");
 }
 
-TEST_F(RevisionsTest, ARevisionOfAnotherRequestsDidNotWriteTheKey) {
+TEST_F(RevisionsTest, DetectsRevisionThatWroteOtherKeys) {
   EXPECT_EQ(Check({Answer(1, 2, 2, {Put(kA, 5)}), Answer(3, 4, 3, {Put(kA, 6)}), Answer(5, 6, 3, {Is(kB, 5, 3)})}),
             "3 | was told of the key's revision 3, but that revision was made by a request for other keys\n");
 }
 
-// Of revision 3 nobody here was told: it may have been anything.
-TEST_F(RevisionsTest, WhatNobodyWasToldOfIsUnknown) {
+// Revision 3 was not recorded, so it may have changed anything.
+TEST_F(RevisionsTest, UnrecordedRevisionMayChangeAnyKey) {
   EXPECT_EQ(Check({Answer(1, 2, 2, {Put(kA, 5)}), Answer(3, 4, 4, {Put(kB, 5)}), Answer(5, 6, 4, {IsNot(kA)})}), "");
   EXPECT_EQ(Check({Answer(1, 2, 2, {Put(kA, 5)}), Answer(3, 4, 4, {Put(kB, 5)}), Answer(5, 6, 4, {Is(kA, 9, 3)})}), "");
   RevisionedAnswer more = Answer(3, 4, 3, {Put(kB, 5)});
@@ -132,7 +132,7 @@ TEST_F(RevisionsTest, WhatNobodyWasToldOfIsUnknown) {
   EXPECT_EQ(Check({Answer(1, 2, 2, {Put(kA, 5)}), more, Answer(5, 6, 3, {IsNot(kA)})}), "");
 }
 
-// A million answers of several servers, in any order that is possible; with little memory, and with one that is wrong.
+// Checks a million responses from several servers under tight memory limits, with and without one wrong response.
 TEST_F(RevisionsTest, ManyAnswersInLittleMemory) {
   for (const bool is_wrong : {false, true}) {
     std::mt19937_64 draws(7);

@@ -1,4 +1,4 @@
-// Checks the properties beyond the bounds that a search can finish: on written schedules, and on random walks.
+// Checks the properties beyond the bounds of the exhaustive search, on fixed schedules and on random walks.
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -128,9 +128,9 @@ bool HoldsWith(const char* property, StateView view, const Local& replacement) {
   return FindProperty(property)->state(view);
 }
 
-// Node 1 starts to install the leader's snapshot and then votes for node 3. The completion of the vote shows that the
-// installation, which was queued before it, is on disk too, and node 1 has not been told.
-void InstallUntold(Schedule& schedule, uint32_t leader) {
+// Node 1 starts to install the leader's snapshot and then votes for node 3. The vote's completion implies that the
+// installation, which was queued before it, is also on disk, although node 1 has not been notified yet.
+void InstallWithoutNotification(Schedule& schedule, uint32_t leader) {
   schedule.Take(leader, "Applied");
   schedule.Take(leader, "SnapshotTaken");
   schedule.Take(leader, "EntriesLoaded");
@@ -143,12 +143,12 @@ void InstallUntold(Schedule& schedule, uint32_t leader) {
   schedule.CompleteWrites(1);
 }
 
-TEST(ScheduleTest, AnInstallationReplacesADurableLogBeforeTheNodeIsTold) {
+TEST(ScheduleTest, AnInstallationReplacesADurableLogBeforeTheNodeIsNotified) {
   Schedule schedule(WideBounds(3));
   schedule.Elect(1, {2});
   schedule.Elect(2, {3});
   schedule.Replicate(2, 3);
-  InstallUntold(schedule, 2);
+  InstallWithoutNotification(schedule, 2);
   Local local = schedule.local(1);
   EXPECT_EQ(local.node.durable_index, 1u);
   EXPECT_EQ(local.node.log.last_term(), 1u);
@@ -168,7 +168,7 @@ TEST(ScheduleTest, AnOwnSnapshotDoesNotOverwriteANewerInstalledOne) {
   schedule.Take(1, "Applied 1");
   schedule.Elect(2, {3});
   schedule.Replicate(2, 3);
-  InstallUntold(schedule, 2);
+  InstallWithoutNotification(schedule, 2);
   schedule.Take(1, "SnapshotTaken 1");
   EXPECT_EQ(schedule.local(1).disk.snapshot.position.index, 2u);
   schedule.Take(1, "SnapshotInstalled");
@@ -181,7 +181,7 @@ TEST(ScheduleTest, AnAcknowledgementLeavesAfterALaterTermTruncatedItsEntry) {
   schedule.CompleteWrites(2);
   schedule.Elect(2, {3, 4});
   schedule.Elect(3, {4, 5});
-  // The acknowledgement waits for the write of term 2. Behind it come term 3, the truncation and the new entry.
+  // The acknowledgement waits for the write of term 2. Term 3, the truncation and the new entry are queued after it.
   schedule.Deliver(2, 1, "AppendEntries term 2 previous 1:1 entries ()");
   const Local holding = schedule.local(1);
   ASSERT_EQ(holding.writes.at(0).held.size(), 1u);
@@ -191,7 +191,7 @@ TEST(ScheduleTest, AnAcknowledgementLeavesAfterALaterTermTruncatedItsEntry) {
   schedule.Take(1, "WriteDone 1");
   EXPECT_EQ(schedule.local(1).disk.log.last_index(), 0u);
 
-  // Before the disk has a later term, a missing entry is a violation, whether the acknowledgement waits or leaves.
+  // Until a later term is on disk, a missing entry is a violation, whether the acknowledgement is held or sent.
   const auto holds = FindProperty("EntryDurableBeforeAckProp")->step;
   Local broken = holding;
   broken.disk.log.TruncateAfter(0);

@@ -1,7 +1,7 @@
-// What several nodes of a cluster did, put side by side: facts that cannot both be true.
+// Checks cluster-wide safety properties by comparing the recorded steps of several nodes.
 //
-// For recordings of real nodes, of which some may be missing and none need be whole. Only what was seen counts, so that
-// something unknown is never a violation, and facts may be told in any order.
+// Recordings may be missing or incomplete. Only observed facts are compared, so missing information never causes a
+// violation. The facts may be added in any order.
 #ifndef LOCKSTEP_SPEC_PROPERTIES_CLUSTER_FACTS_H_
 #define LOCKSTEP_SPEC_PROPERTIES_CLUSTER_FACTS_H_
 
@@ -21,21 +21,22 @@ namespace lockstep::spec {
 
 class ClusterFacts {
  public:
-  // A node is in `state`, where what is known of it begins. Stepped: it took `input`, `was_committed` was its commit
-  // index before, `state` is the state after. Both answer what contradicts what is known, if anything:
-  // ElectionSafety: two leaders of one term. VoteOncePerTermInv: two votes of one node in one term.
-  // StateMachineSafety: different entries are committed at one index.
-  // LeaderCompleteness: a leader without an entry that was committed in an earlier term.
+  // Began adds the state at which a node's recording starts. Stepped adds a step with `input` that led to `state`;
+  // `was_committed` is the commit index before the step. Both return a violation of one of these properties, if any:
+  // - ElectionSafety: a term has two leaders.
+  // - VoteOncePerTermInv: a node voted twice in one term.
+  // - StateMachineSafety: different entries are committed at one index.
+  // - LeaderCompleteness: a leader lacks an entry that was committed in an earlier term.
   std::optional<Violation> Began(const State& state);
   std::optional<Violation> Stepped(uint64_t step, const Input& input, const State& state, Index was_committed);
 
-  // The largest index that is known to be committed.
+  // Returns the highest index that is known to be committed.
   Index committed_index() const { return terms_.last_index(); }
 
  private:
   struct Leader {
     NodeId id;
-    TermRuns log;  // As it was when it was first seen to lead.
+    TermRuns log;  // The log when the node was first seen as leader.
   };
 
   bool Lead(const State& state);
@@ -46,9 +47,9 @@ class ClusterFacts {
 
   std::map<Term, Leader> leaders_;
   std::map<std::pair<NodeId, Term>, NodeId> votes_;
-  TermRuns terms_;                       // Of the committed entries; what lies before its base is not known.
-  std::vector<uint32_t> contents_;       // A hash of each of them.
-  std::map<Term, LogPosition> commits_;  // How far leaders have committed in each term.
+  TermRuns terms_;                       // Terms of the committed entries. Entries before the base are unknown.
+  std::vector<uint32_t> contents_;       // Hash of each committed entry.
+  std::map<Term, LogPosition> commits_;  // The last entry that each term's leader committed.
   uint64_t step_ = 0;
   std::optional<Violation> violation_;
 };

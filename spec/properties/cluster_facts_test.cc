@@ -10,7 +10,7 @@ namespace {
 
 constexpr NodeId N(uint32_t number) { return {number, 0}; }
 
-// A node whose log has an entry for each of `terms`, of which `committed` are committed.
+// Returns the state of a node with one log entry for each of `terms` and the commit index `committed`.
 State With(uint32_t node, Role role, Term term, std::initializer_list<Term> terms, Index committed) {
   State state;
   state.id = N(node);
@@ -54,11 +54,11 @@ TEST(ClusterFactsTest, OneEntryIsCommittedAtAnIndex) {
   other = With(3, Role::kFollower, 2, {1, 2, 2}, 3);
   EXPECT_EQ(Step(facts, other, 0), "StateMachineSafety");
   other.log = With(3, Role::kFollower, 2, {1, 1}, 0).log;
-  other.log.Append({2, 11, EntryKind::kCommand});  // Of the same term, and another size.
+  other.log.Append({2, 11, EntryKind::kCommand});  // Same term, different size.
   EXPECT_EQ(Step(facts, other, 0), "StateMachineSafety");
 }
 
-TEST(ClusterFactsTest, ALeaderHasWhatWasCommittedBeforeInWhateverOrderItIsTold) {
+TEST(ClusterFactsTest, ChecksLeaderCompletenessInAnyInputOrder) {
   const State committing = With(1, Role::kLeader, 2, {1, 2}, 2);
   const State without = With(2, Role::kLeader, 3, {1, 1, 3}, 0);
   ClusterFacts facts;
@@ -69,8 +69,8 @@ TEST(ClusterFactsTest, ALeaderHasWhatWasCommittedBeforeInWhateverOrderItIsTold) 
   EXPECT_EQ(Step(later, committing, 0), "LeaderCompleteness");
 }
 
-// Where the recordings have a gap, nothing is known, and nothing is wrong.
-TEST(ClusterFactsTest, WhatNobodyRecordedIsUnknown) {
+// A gap in the recordings is not a violation.
+TEST(ClusterFactsTest, GapsAreNotViolations) {
   ClusterFacts facts;
   EXPECT_EQ(Step(facts, With(1, Role::kFollower, 2, {1, 1}, 2), 0), "");
   const State far = With(2, Role::kFollower, 9, {1, 1, 5, 5, 6, 9}, 6);

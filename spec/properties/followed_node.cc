@@ -15,10 +15,10 @@
 namespace lockstep::spec {
 namespace {
 
-// Every node that a recording can name.
+// Maximum number of nodes that a recording can mention.
 constexpr size_t kSlots = 64;
 
-// All requests of the node's own clients that have had no outcome.
+// Calls `visit` for each request of the node's own clients that has no outcome yet.
 template <typename Visit>
 void VisitOpen(const State& state, const Visit& visit) {
   for (const PendingProposal& proposal : state.leading.proposals) visit(proposal.request_id);
@@ -31,7 +31,7 @@ void VisitOpen(const State& state, const Visit& visit) {
   if (state.transfer.has_value()) visit(state.transfer->request_id);
 }
 
-// The runs of the log's terms follow the log. False: a term falls.
+// Applies a log change to `runs`. Returns false if the terms in the log decrease.
 bool FollowLog(const LogChange& change, const Log& log, TermRuns& runs) {
   if (!change.any) return true;
   if (change.replaced) {
@@ -51,7 +51,7 @@ bool FollowLog(const LogChange& change, const Log& log, TermRuns& runs) {
 }  // namespace
 
 FollowedNode::FollowedNode(const State& state) {
-  // Of one node alone nothing is known of the others: whatever a check asks of them must be in their favour.
+  // The other nodes' states are unknown, so they get values that satisfy every check.
   watch_.nodes.resize(kSlots);
   for (size_t i = 1; i < kSlots; ++i) {
     watch_.nodes[i].started = true;
@@ -60,10 +60,10 @@ FollowedNode::FollowedNode(const State& state) {
   watch_.history.SlotOf(state.id);
   node().id = state.id;
   node().started = node().alive = true;
-  Know(state);
+  ResetTo(state);
 }
 
-void FollowedNode::Know(const State& state) {
+void FollowedNode::ResetTo(const State& state) {
   NodeShadow& shadow = node();
   shadow.start = state.start;
   shadow.role = state.role;
@@ -96,13 +96,13 @@ void FollowedNode::Know(const State& state) {
     shadow.chunks = {incoming->last_included, std::max(incoming->next_offset, incoming->storing_end),
                      incoming->total_bytes};
   }
-  KnowDisk(state);
+  ResetDiskTo(state);
   open_.clear();
   VisitOpen(state, [this](RequestId id) { open_.insert(id); });
 }
 
-// What the node knows to be durable, and the writes under way.
-void FollowedNode::KnowDisk(const State& state) {
+// Initializes the disk model from the node's durable state and its pending writes.
+void FollowedNode::ResetDiskTo(const State& state) {
   const Storage& storage = state.storage;
   Log durable = state.log;
   durable.TruncateAfter(std::max(storage.durable_index, durable.base_index()));
@@ -130,7 +130,7 @@ std::optional<Violation> FollowedNode::Restarted(const State& state, bool is_who
   NodeShadow& shadow = node();
   const DiskView disk{state.current_term, state.voted_for, state.snapshot, state.log};
   const DurableVote vote = shadow.disk.vote();
-  // A committed entry is on this disk for good, whatever else was written behind what is known.
+  // A committed entry on this disk must survive, whatever the node wrote after its last recorded step.
   const Index kept = std::min(shadow.commit_index, shadow.disk.log().last_index());
   const Term term = shadow.log.TermAt(kept);
   if (is_whole) {
@@ -145,7 +145,7 @@ std::optional<Violation> FollowedNode::Restarted(const State& state, bool is_who
                 absl::StrCat("starts with a log up to ", state.log.last_index(), ":", state.log.last_term(),
                              ", without ", kept, ":", term, ", which was committed and on its disk"));
   }
-  Know(state);
+  ResetTo(state);
   return watch_.violation;
 }
 
@@ -157,7 +157,7 @@ std::optional<Violation> FollowedNode::Stepped(uint64_t step, const Input& input
     view.message = &receive->message;
     watch_.history.SlotOf(receive->message.source);
   }
-  // What a halted node's state is does not matter any more.
+  // The state of a halted node is not checked.
   if ((after.halted ? TakeCompletions(view) : Check(view)) && CheckRequests(view)) {
     NodeShadow& shadow = node();
     shadow.role = after.role;
@@ -197,13 +197,13 @@ bool FollowedNode::Check(StepView& view) {
 }
 
 bool FollowedNode::CheckEffects(StepView& view) {
-  // Writes first: a message may wait for one that its step asks for later in the list.
+  // Writes are checked first, because a message may depend on a write that comes later in the same step's effects.
   for (const Effect& effect : view.effects) {
     if (!std::holds_alternative<effect::Send>(effect) && !CheckWrite(view, effect)) return false;
   }
   if (!CheckDurableIndex(view) || !CheckStalledDisk(view) || !CheckLease(view)) return false;
   Index apply_index = node().apply_index;
-  const effect::RoleChanged* told = nullptr;
+  const effect::RoleChanged* role_changed = nullptr;
   for (const Effect& effect : view.effects) {
     bool holds = true;
     if (const auto* send = std::get_if<effect::Send>(&effect)) {
@@ -211,7 +211,7 @@ bool FollowedNode::CheckEffects(StepView& view) {
     } else if (const auto* apply = std::get_if<effect::Apply>(&effect)) {
       holds = CheckApply(view, *apply, &apply_index);
     } else if (const auto* role = std::get_if<effect::RoleChanged>(&effect)) {
-      told = role;
+      role_changed = role;
     } else if (const auto* timer = std::get_if<effect::SetTimer>(&effect)) {
       holds = timer->timer != effect::Timer::kElection || CheckElectionTimer(view);
     } else if (const auto* chunk = std::get_if<effect::StoreSnapshotChunk>(&effect)) {
@@ -221,7 +221,7 @@ bool FollowedNode::CheckEffects(StepView& view) {
     }
     if (!holds) return false;
   }
-  return CheckRoleTold(view, told);
+  return CheckRoleTold(view, role_changed);
 }
 
 bool FollowedNode::CheckRequests(StepView& view) {

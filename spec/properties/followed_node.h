@@ -1,8 +1,8 @@
-// The laws of one node over its life, told by itself alone.
+// Checks the properties that can be verified from the steps of a single node, such as those in its recording.
 //
-// As the monitor, for whoever has what one node did and not what the others did (a recording of a real node): the step
-// laws, durability before promise, leases, membership's rules for one log, and that every request that has an outcome
-// was open. It may begin anywhere in the node's life. What needs the others is cluster_facts.h's.
+// These are the monitor's checks of single steps, durability before acknowledgement, leases, the membership rules for
+// one log, and that every outcome belongs to an open request. Checking may start at any state of the node.
+// cluster_facts.h checks the properties that involve several nodes.
 #ifndef LOCKSTEP_SPEC_PROPERTIES_FOLLOWED_NODE_H_
 #define LOCKSTEP_SPEC_PROPERTIES_FOLLOWED_NODE_H_
 
@@ -20,21 +20,21 @@ namespace lockstep::spec {
 
 class FollowedNode {
  public:
-  // The node is in `state`, by whatever way it came there.
+  // Starts checking at `state`, which is taken to be valid.
   explicit FollowedNode(const State& state);
 
-  // It started again, in `state`, after all that it did before was told (`is_whole`) or after steps that nobody told.
-  // DiskMatchesState, VoteOncePerTermInv: what was durable is still there.
+  // Reports a restart in `state`, and checks that durable data survived (DiskMatchesState, VoteOncePerTermInv).
+  // `is_whole` is true if all steps before the restart were reported.
   std::optional<Violation> Restarted(const State& state, bool is_whole);
 
-  // It took `input`; `after` is its state now, `effects` what this step alone emitted. `step` is the caller's number.
-  // Answers what is broken, if anything; then begin anew. Cost: O(members + effects), amortised.
+  // Checks a step with `input`. `after` is the resulting state, `effects` holds only this step's effects, and `step` is
+  // the caller's step number. After a violation, continue with a new object. Cost: O(members + effects), amortised.
   std::optional<Violation> Stepped(uint64_t step, const Input& input, const EffectSink& effects, const State& after);
 
  private:
   NodeShadow& node() { return watch_.nodes.front(); }
-  void Know(const State& state);
-  void KnowDisk(const State& state);
+  void ResetTo(const State& state);
+  void ResetDiskTo(const State& state);
   bool Check(StepView& view);
   bool CheckEffects(StepView& view);
   bool CheckRequests(StepView& view);

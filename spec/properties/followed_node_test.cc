@@ -10,7 +10,7 @@
 namespace lockstep::spec {
 namespace {
 
-// Node 1 of three leads term 1, its no-op is committed; node 2 follows. Each test takes one step of one of them.
+// Node 1 of three leads term 1 and has committed its no-op. Node 2 is a follower. Each test steps one of them once.
 class FollowedNodeTest : public ::testing::Test {
  protected:
   FollowedNodeTest() {
@@ -18,7 +18,7 @@ class FollowedNodeTest : public ::testing::Test {
     scene_.Replicate(1, 2);
   }
 
-  // The name of the property that the step breaks.
+  // Takes a step and returns the name of the violated property, or an empty string.
   std::string Take(uint32_t node, Event event, const Scene::Change& change) {
     FollowedNode followed(scene_.At(node));
     State after = scene_.At(node);
@@ -28,7 +28,7 @@ class FollowedNodeTest : public ::testing::Test {
     return violation.has_value() ? Name(violation->property) : "";
   }
 
-  // Node 2 as it would start from its disk now.
+  // Returns the state in which node 2 would restart from its current disk.
   State Started() const {
     const State& before = const_cast<Scene&>(scene_).At(2);
     State started;
@@ -52,7 +52,7 @@ class FollowedNodeTest : public ::testing::Test {
   Scene scene_;
 };
 
-TEST_F(FollowedNodeTest, NamesWhatAStepBreaks) {
+TEST_F(FollowedNodeTest, ReportsTheViolatedProperty) {
   EXPECT_EQ(Take(1, input::HeartbeatTimeout{}, [](State&, EffectSink&) {}), "");
   EXPECT_EQ(Take(2, input::ElectionTimeout{}, [](State& state, EffectSink&) { state.current_term = 0; }),
             "TermMonotonicProp");
@@ -67,7 +67,7 @@ TEST_F(FollowedNodeTest, NamesWhatAStepBreaks) {
             "RequestEndsOnce");
 }
 
-TEST_F(FollowedNodeTest, WhatWasDurableIsThereAfterARestart) {
+TEST_F(FollowedNodeTest, DurableStateMustSurviveARestart) {
   const State started = Started();
   for (const bool is_whole : {true, false}) {
     EXPECT_EQ(Restart(started, is_whole), "");
@@ -82,8 +82,8 @@ TEST_F(FollowedNodeTest, WhatWasDurableIsThereAfterARestart) {
   EXPECT_EQ(Restart(older, false), "VoteOncePerTermInv");
 }
 
-// What it wrote after its last recorded step may be there too.
-TEST_F(FollowedNodeTest, MoreThanWasRecordedMayBeThere) {
+// The disk may also hold writes from after the last recorded step.
+TEST_F(FollowedNodeTest, AllowsUnrecordedWritesAfterARestart) {
   State more = Started();
   more.current_term = more.storage.durable_term = 7;
   more.voted_for = kNoNode;

@@ -1,12 +1,11 @@
-// The laws of steps that are about messages which come late: answers to what is no longer asked, orders of a leader
-// that is gone.
+// Step properties for stale messages: replies to outdated requests, and TimeoutNow from a former leader.
 #include "absl/strings/str_cat.h"
 #include "spec/properties/step_laws.h"
 
 namespace lockstep::spec {
 namespace {
 
-// Whether the answer is to something that `before` has asked in its present term.
+// Returns false if the message is a reply to a request from an earlier term or election.
 bool IsAwaited(const NodeShadow& before, const Message& message) {
   if (const auto* reply = std::get_if<RequestVoteReply>(&message.body)) {
     return reply->election_term == before.term + (reply->pre_vote ? 1 : 0);

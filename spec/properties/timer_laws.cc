@@ -1,4 +1,4 @@
-// The laws of steps that are about timers: when they begin, and what has come about when they end.
+// Step properties for timers: when a node may reset them, and what it must do when they expire.
 #include "absl/strings/str_cat.h"
 #include "spec/properties/step_laws.h"
 
@@ -6,8 +6,8 @@ namespace lockstep::spec {
 
 namespace {
 
-// What happened in place of a reason.
-std::string WhatBegan(const StepView& view) {
+// Describes what the step did, for the report of an unjustified reset of the election timer.
+std::string DescribeTimerReset(const StepView& view) {
   const State& state = view.state;
   if (state.role == Role::kPreCandidate && view.before.role != Role::kPreCandidate) {
     return "it begins a pre-vote, which no timer asked for";
@@ -43,7 +43,7 @@ bool CheckElectionTimer(StepView& view) {
   return view.Fail(
       Property::kElectionTimerProp,
       absl::StrCat("the election timer begins anew for a ", ToString(state.role), " of term ", state.current_term,
-                   " on ", lockstep::ToString(view.input.event), ": ", WhatBegan(view)));
+                   " on ", lockstep::ToString(view.input.event), ": ", DescribeTimerReset(view)));
 }
 
 bool CheckStalledDisk(StepView& view) {

@@ -11,8 +11,8 @@
 
 namespace lockstep::linearizability::declared {
 
-// Returns groups of ascending indices into `calls`. `objects[i]` tells which copy of the model's state calls[i] acts
-// on. Elements such as balance[account] are separate as long as their indices come from the operation or its answer.
+// Returns groups of ascending indices into `calls`. `objects[i]` identifies the copy of the model's state on which
+// calls[i] acts. Elements such as balance[account] are independent if their indices come from the request or response.
 std::vector<std::vector<OperationId>> Components(const DeclaredModel& model, std::span<const RuleCall* const> calls,
                                                  std::span<const Key> objects);
 

@@ -34,11 +34,11 @@ class Matcher final : public format::CustomFunctions {
     const Scalar process = !uses_process_               ? Scalar(Nil())
                            : event.process_name.empty() ? Scalar(int64_t{event.process})
                                                         : Scalar(std::string(event.process_name));
-    RuleCall call{model_.Ask(function, process, ValueOf(data, event.key), data, event.value)};
-    DropScalarPatterns(event, &Rule::asked, call);
+    RuleCall call{model_.MatchRequest(function, process, ValueOf(data, event.key), data, event.value)};
+    DropScalarPatterns(event, &Rule::request_pattern, call);
     if (call.fitting.empty()) {
-      return source.ErrorAt(event.offset,
-                            absl::StrCat("the value of this ", function, " is not what the model says before `->`"));
+      return source.ErrorAt(
+          event.offset, absl::StrCat("the value of this ", function, " matches no pattern before `->` in the model"));
     }
     functions_.push_back(&model_.rules()[call.fitting.front().rule].function);
     calls_.push_back(std::move(call));
@@ -53,19 +53,19 @@ class Matcher final : public format::CustomFunctions {
     }
     const bool is_done = event.type == Event::Type::kOk;
     RuleCall& call = calls_[index];
-    call = {model_.Answer(call.fitting, is_done, data, event.value), true};
-    DropScalarPatterns(event, &Rule::told, call);
-    // What failed did not happen, and says nothing else unless the model does.
-    if (!call.fitting.empty() || (!is_done && !model_.TellsOfFailure(function))) return absl::OkStatus();
+    call = {model_.MatchResponse(call.fitting, is_done, data, event.value), true};
+    DropScalarPatterns(event, &Rule::response_pattern, call);
+    // A failed operation had no effect. It constrains the state only if the model has a `fail` rule for it.
+    if (!call.fitting.empty() || (!is_done && !model_.HasFailureRule(function))) return absl::OkStatus();
     return source.ErrorAt(event.offset,
-                          absl::StrCat("this answer to ", function, " is none that the model has behind `->`"));
+                          absl::StrCat("this response to ", function, " matches no pattern after `->` in the model"));
   }
 
   const RuleCall& call(uint32_t index) const { return calls_[index]; }
   const std::string& function(uint32_t index) const { return *functions_[index]; }
 
  private:
-  // A single name must not swallow a whole record whose fields were not recognized.
+  // Drops the rules in which a single name would match a whole record whose fields were not recognized.
   void DropScalarPatterns(const Event& event, Pattern Rule::*pattern, RuleCall& call) const {
     if (!event.value_is_record) return;
     std::erase_if(call.fitting,
@@ -164,9 +164,10 @@ std::string Explain(const Matcher& matcher, const History& history, Position eve
   for (OperationId id = 0; event != kNever && id < history.size(); ++id) {
     const Operation& op = history.operation(id);
     if (op.complete != event) continue;
-    return absl::StrCat("up to line ", history.complete_line(id), " no order explains the answers: there process ",
-                        history.ProcessName(op.process), " is told of its ", matcher.function(IndexOf(history, op)),
-                        " of line ", history.invoke_line(id));
+    return absl::StrCat("up to line ", history.complete_line(id),
+                        " no order explains the answers: on that line, process ", history.ProcessName(op.process),
+                        " completes its ", matcher.function(IndexOf(history, op)), " of line ",
+                        history.invoke_line(id));
   }
   return "no order explains all answers";
 }

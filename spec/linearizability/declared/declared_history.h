@@ -1,4 +1,4 @@
-// A history file judged by a declared model.
+// Checks a history file against a declared model.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_DECLARED_HISTORY_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_DECLARED_HISTORY_H_
 
@@ -20,22 +20,23 @@ namespace lockstep::linearizability::declared {
 struct DeclaredVerdict {
   Verdict verdict = Verdict::kUnknown;
   size_t operations = 0;
-  std::string words;  // Which answer no order explains, or why the verdict is unknown if the budget is not the reason.
+  // Describes the response that no order explains, or why the verdict is unknown if the budget is not the reason.
+  std::string words;
   report::Basis basis;
-  // As in HistoryFile.
+  // These fields have the same meaning as in HistoryFile.
   std::vector<std::string> assumed;
   std::vector<std::string> ignored;
   std::vector<format::Reading> doubts;
 };
 
-// Reads `source` as ReadHistory does and checks it. `expired`: null, or see budget.h.
-// Errors: InvalidArgument with a position in the history, for what the model does not know; with a position in the
-// model, if no order was found and a rule could not be computed; and for options that only built-in models have.
+// Reads `source` as ReadHistory does and checks it. `expired` may be null; see budget.h.
+// Errors: InvalidArgument with a position in the history if an event matches no rule; with a position in the model if
+// no order was found and a rule could not be evaluated; and for options that apply only to built-in models.
 absl::StatusOr<DeclaredVerdict> CheckDeclared(const format::Source& source, const format::ReadOptions& options,
                                               const DeclaredModel& model, const Budget& budget,
                                               const Expired* expired = nullptr);
 
-// The same with the default options, in the given or the detected format.
+// As above, with default options. If `format` is nullopt, the format is detected.
 inline absl::StatusOr<DeclaredVerdict> CheckDeclared(const format::Source& source, std::optional<format::Format> format,
                                                      const DeclaredModel& model, const Budget& budget,
                                                      const Expired* expired = nullptr) {

@@ -13,8 +13,8 @@ using format::Data;
 using format::Datum;
 using format::Event;
 
-// Any value that is no single one is the text that spells it.
-std::string Spelled(const Data& data, uint32_t index) {
+// Returns the textual form of a value, which represents collections as scalars.
+std::string DatumText(const Data& data, uint32_t index) {
   const Datum& datum = data[index];
   switch (datum.kind) {
     case Datum::Kind::kNil:
@@ -29,7 +29,7 @@ std::string Spelled(const Data& data, uint32_t index) {
       std::string text = datum.kind == Datum::Kind::kVector ? "[" : "{";
       for (uint32_t child : data.ChildrenOf(index)) {
         if (child != index + 1) text += ' ';
-        text += Spelled(data, child);
+        text += DatumText(data, child);
       }
       return text + (datum.kind == Datum::Kind::kVector ? "]" : "}");
     }
@@ -73,7 +73,7 @@ Scalar ValueOf(const Data& data, uint32_t index) {
   if (index == Event::kAbsent || data[index].kind == Datum::Kind::kNil) return Nil();
   if (data[index].kind == Datum::Kind::kInteger) return data[index].integer;
   if (data[index].kind == Datum::Kind::kBoolean) return data[index].integer != 0;
-  return Spelled(data, index);
+  return DatumText(data, index);
 }
 
 absl::StatusOr<DeclaredModel> DeclaredModel::Parse(const format::Source& source) {
@@ -86,7 +86,7 @@ bool DeclaredModel::Knows(std::string_view function) const {
   return std::any_of(rules_.begin(), rules_.end(), [&](const Rule& rule) { return rule.function == function; });
 }
 
-bool DeclaredModel::TellsOfFailure(std::string_view function) const {
+bool DeclaredModel::HasFailureRule(std::string_view function) const {
   return std::any_of(rules_.begin(), rules_.end(),
                      [&](const Rule& rule) { return rule.function == function && !rule.is_done; });
 }
@@ -101,25 +101,26 @@ std::string DeclaredModel::functions() const {
   return names;
 }
 
-std::vector<Fitting> DeclaredModel::Ask(std::string_view function, const Scalar& process, const Scalar& key,
-                                        const Data& data, uint32_t value) const {
+std::vector<Fitting> DeclaredModel::MatchRequest(std::string_view function, const Scalar& process, const Scalar& key,
+                                                 const Data& data, uint32_t value) const {
   std::vector<Fitting> fitting;
   for (size_t i = 0; i < rules_.size(); ++i) {
     if (rules_[i].function != function) continue;
     Fitting one{i, std::vector<Scalar>(rules_[i].locals)};
     one.locals[kProcessLocal] = process;
     one.locals[kKeyLocal] = key;
-    if (Match(rules_[i].asked, data, value, one.locals)) fitting.push_back(std::move(one));
+    if (Match(rules_[i].request_pattern, data, value, one.locals)) fitting.push_back(std::move(one));
   }
   return fitting;
 }
 
-std::vector<Fitting> DeclaredModel::Answer(const std::vector<Fitting>& asked, bool is_done, const Data& data,
-                                           uint32_t value) const {
+std::vector<Fitting> DeclaredModel::MatchResponse(const std::vector<Fitting>& candidates, bool is_done,
+                                                  const Data& data, uint32_t value) const {
   std::vector<Fitting> fitting;
-  for (Fitting one : asked) {
+  for (Fitting one : candidates) {
     const Rule& rule = rules_[one.rule];
-    if (rule.is_done == is_done && Match(rule.told, data, value, one.locals)) fitting.push_back(std::move(one));
+    if (rule.is_done == is_done && Match(rule.response_pattern, data, value, one.locals))
+      fitting.push_back(std::move(one));
   }
   return fitting;
 }

@@ -1,14 +1,14 @@
-// DeclaredModel: functions and a model of somebody's own, from a small file.
+// A user-defined sequential specification, parsed from a small text file.
 //
-//     state owner = nil, depth = 0           # What there is, and how it begins.
+//     state owner = nil, depth = 0           # The variables and their initial values.
 //
-//     acquire -> ok                          # An operation, and an answer that it can have ...
-//       owner == nil or owner == process     # ... if this holds;
-//       owner = process                      # then this changes.
+//     acquire -> ok                          # An operation and a possible response.
+//       owner == nil or owner == process     # A precondition.
+//       owner = process                      # The state changes.
 //       depth += 1
 //
-// README.md is the manual. A file is read once; what an operation was asked and told is matched with its rules when it
-// is read, and the rules that fit are applied to as many states as the checker tries.
+// README.md describes the language. Each operation's request and response are matched against the rules once, while the
+// history is read. The matching rules are then applied to every state that the checker tries.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_DECLARED_MODEL_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_DECLARED_MODEL_H_
 
@@ -26,36 +26,36 @@
 
 namespace lockstep::linearizability::declared {
 
-// A value of a history. A keyword is its name; what is no single value is the text that spells it; none is nil.
+// Converts a history value to a Scalar. A keyword becomes its name, a collection its text, and an absent value nil.
 Scalar ValueOf(const format::Data& data, uint32_t index);
 
-// What an operation's value, or an answer, looks like.
+// A pattern that matches an operation's argument or response.
 struct Pattern {
   enum class Kind : uint8_t { kAnything, kName, kConstant, kList, kMap };
   Kind kind = Kind::kAnything;
-  size_t local = 0;               // kName.
-  Scalar constant;                // kConstant.
-  std::vector<Pattern> parts;     // kList, kMap.
-  std::vector<std::string> keys;  // kMap: of the parts.
+  size_t local = 0;               // For kName.
+  Scalar constant;                // For kConstant.
+  std::vector<Pattern> parts;     // For kList and kMap.
+  std::vector<std::string> keys;  // For kMap: the field name of each part.
 };
 
-// A line below a rule's head: a condition, or a change.
+// A line of a rule's body: a condition or an assignment.
 struct Line {
-  std::optional<Expression> target;  // The variable that changes; nothing: a condition.
+  std::optional<Expression> target;  // The assigned variable, or nullopt for a condition.
   Expression value;
 };
 
 struct Rule {
   std::string function;
-  Pattern asked;
-  bool is_done = true;  // `ok`; else `fail`.
-  Pattern told;
-  size_t told_from = 0;  // The locals from here on are names of the answer's.
+  Pattern request_pattern;
+  bool is_done = true;  // True for `ok`, false for `fail`.
+  Pattern response_pattern;
+  size_t first_response_local = 0;  // Index of the first local that the response binds.
   size_t locals = 0;
   std::vector<Line> lines;
 };
 
-// Calls `visit` for the expression and for everything inside it.
+// Calls `visit` for the expression and all its subexpressions.
 template <typename Visit>
 void ForEachPart(const Expression& expression, const Visit& visit) {
   visit(expression);
@@ -67,11 +67,11 @@ void ForEachPart(const Line& line, const Visit& visit) {
   ForEachPart(line.value, visit);
 }
 
-// The locals that every rule has.
+// Indices of the locals that every rule has.
 inline constexpr size_t kProcessLocal = 0;
 inline constexpr size_t kKeyLocal = 1;
 
-// A rule that fits an operation, with the values of its names.
+// A rule that matches an operation, with the values bound to its locals.
 struct Fitting {
   size_t rule = 0;
   std::vector<Scalar> locals;
@@ -82,36 +82,36 @@ struct Fitting {
 
 class DeclaredModel {
  public:
-  // `source` outlives the model. Errors: InvalidArgument `file:line:column: expected ..., found ...`.
+  // `source` must outlive the model. Errors: InvalidArgument `file:line:column: expected ..., found ...`.
   static absl::StatusOr<DeclaredModel> Parse(const format::Source& source);
 
   bool Knows(std::string_view function) const;
-  std::string functions() const;  // "acquire, release".
+  std::string functions() const;  // Returns a list such as "acquire, release".
 
-  // The rules that fit what was asked; `value` is absent where the event has none.
-  std::vector<Fitting> Ask(std::string_view function, const Scalar& process, const Scalar& key,
-                           const format::Data& data, uint32_t value) const;
-  // Of those, the ones that fit the answer.
-  std::vector<Fitting> Answer(const std::vector<Fitting>& asked, bool is_done, const format::Data& data,
-                              uint32_t value) const;
-  // Whether a `fail` of the function says anything.
-  bool TellsOfFailure(std::string_view function) const;
+  // Returns the rules that match a request. `value` is Event::kAbsent if the event has no value.
+  std::vector<Fitting> MatchRequest(std::string_view function, const Scalar& process, const Scalar& key,
+                                    const format::Data& data, uint32_t value) const;
+  // Returns the rules in `candidates` that also match the response.
+  std::vector<Fitting> MatchResponse(const std::vector<Fitting>& candidates, bool is_done, const format::Data& data,
+                                     uint32_t value) const;
+  // Returns true if the model has a `fail` rule for the function.
+  bool HasFailureRule(std::string_view function) const;
 
   // Returns true if some rule mentions this local, which is kProcessLocal or kKeyLocal.
   bool Uses(size_t local) const;
 
   const format::Source& source() const { return *source_; }
   const std::vector<Rule>& rules() const { return rules_; }
-  const std::vector<Scalar>& initial() const { return initial_; }  // By variable.
+  const std::vector<Scalar>& initial() const { return initial_; }  // Indexed by variable.
 
  private:
   friend class Parser;
   explicit DeclaredModel(const format::Source& source) : source_(&source) {}
 
   const format::Source* source_;
-  std::vector<std::string> names_;  // Of the variables,
-  std::vector<size_t> indices_;     // how many brackets each has,
-  std::vector<Scalar> initial_;     // and what it begins with.
+  std::vector<std::string> names_;  // Name of each variable.
+  std::vector<size_t> indices_;     // Number of indices of each variable.
+  std::vector<Scalar> initial_;     // Initial value of each variable.
   std::vector<Rule> rules_;
 };
 

@@ -1,4 +1,4 @@
-// The examples say what they promise, and a mistake in a model is told with its place and what to write.
+// Tests the example models, and that errors in a model report their position and the expected syntax.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -10,7 +10,7 @@ namespace {
 
 using format::Source;
 
-// "linearizable", "not: " and why, "unknown", or the error.
+// Returns "linearizable", "not: " and the explanation, "unknown", or the error message.
 std::string Check(const Source& file, const std::string& history, const Budget& budget = {}) {
   absl::StatusOr<DeclaredModel> model = DeclaredModel::Parse(file);
   if (!model.ok()) return std::string(model.status().message());
@@ -26,7 +26,7 @@ Source Example(const std::string& name) {
   return *Source::Open("spec/linearizability/declared/examples/" + name + ".model");
 }
 
-// One operation of its own time.
+// Returns the events of one operation that overlaps no other.
 std::string Do(int process, const std::string& f, const std::string& value, const std::string& type = "ok",
                const std::string& answer = "") {
   const std::string event = "{:process " + std::to_string(process) + " :f :" + f;
@@ -34,13 +34,13 @@ std::string Do(int process, const std::string& f, const std::string& value, cons
          (answer.empty() ? value : answer) + "}\n";
 }
 
-TEST(DeclaredTest, ALockThatItsOwnerMayTakeAgain) {
+TEST(DeclaredTest, ReentrantLock) {
   const std::string twice = Do(1, "acquire", "nil") + Do(1, "acquire", "nil") + Do(1, "release", "nil");
   EXPECT_EQ(Check(Example("lock"), twice), "linearizable");
   EXPECT_EQ(Check(Example("lock"), twice + Do(1, "release", "nil") + Do(2, "acquire", "nil")), "linearizable");
   EXPECT_EQ(Check(Example("lock"), twice + Do(2, "acquire", "nil")),
-            "not: up to line 8 no order explains the answers: there process 2 is told of its acquire of line 7");
-  // That one was never answered: it may have happened.
+            "not: up to line 8 no order explains the answers: on that line, process 2 completes its acquire of line 7");
+  // The release has no response, so it may have taken effect.
   EXPECT_EQ(Check(Example("lock"), twice + "{:process 1 :f :release :type :invoke}\n" + Do(2, "acquire", "nil")),
             "linearizable");
 }
@@ -65,7 +65,7 @@ TEST(DeclaredTest, ACounterWithIncrement) {
             "not: ");
 }
 
-TEST(DeclaredTest, WholeOperationsHaveTheOrderOfTheirTimes) {
+TEST(DeclaredTest, IntervalRecordsAreOrderedByTime) {
   const auto record = [](int begin, int end, int total) {
     return R"({"ClientId":)" + std::to_string(begin) + R"(,"Input":{"op":"increment","value":1},"Call":)" +
            std::to_string(begin) + R"(,"Output":{"value":)" + std::to_string(total) + R"(},"Return":)" +
@@ -83,18 +83,18 @@ TEST(DeclaredTest, FieldsAndTexts) {
             "linearizable");
 }
 
-TEST(DeclaredTest, MistakesAreToldWithTheirPlace) {
+TEST(DeclaredTest, ModelErrorsReportTheirPosition) {
   const std::string history = Do(1, "read", "nil");
   EXPECT_EQ(CheckText("", history), "model:1:1: no operation; expected one such as `read -> ok value`");
   EXPECT_EQ(CheckText("state x\n", history),
-            "model:1:8: expected '=' and what x begins with, found the end of the line");
+            "model:1:8: expected '=' and the initial value of x, found the end of the line");
   EXPECT_EQ(CheckText("read x\n", history),
-            "model:1:7: expected `-> ok` or `-> fail` behind what was asked, found the end of the line");
+            "model:1:7: expected `-> ok` or `-> fail` after the request, found the end of the line");
   EXPECT_EQ(
       CheckText("read -> ok x\n  x == y\n", history),
       "model:2:8: nothing is called y; name it in a line `state y = ...` above, or in the operation's first line");
   EXPECT_EQ(CheckText("read -> ok x\n  x = 1\n", history),
-            "model:2:3: only what `state` names can change; to compare, write == in place of =");
+            "model:2:3: only `state` variables can be assigned; to compare, use == instead of =");
   EXPECT_EQ(CheckText("state b[a] = 0\nread -> ok x\n  b == x\n", history),
             "model:3:3: b has 1 values in brackets where `state` names it, and 0 here");
   EXPECT_EQ(CheckText("state x = 1, x = 2\n", history), "model:1:14: x is taken; choose another name");
@@ -103,12 +103,12 @@ TEST(DeclaredTest, MistakesAreToldWithTheirPlace) {
   EXPECT_NE(CheckText("read -> ok\n  " + std::string(5000, '('), history).find("too many brackets"), std::string::npos);
 }
 
-TEST(DeclaredTest, WhatTheModelDoesNotKnowIsTold) {
+TEST(DeclaredTest, ReportsEventsThatMatchNoRule) {
   EXPECT_EQ(Check(Example("counter"), Do(1, "jump", "1")), "history:1:1: the model has no jump; it has increment");
   EXPECT_EQ(Check(Example("bank"), Do(1, "debit", "5")),
-            "history:1:1: the value of this debit is not what the model says before `->`");
+            "history:1:1: the value of this debit matches no pattern before `->` in the model");
   EXPECT_EQ(Check(Example("bank"), Do(1, "read", ":a", "ok", "5")),
-            "history:2:1: this answer to read is none that the model has behind `->`");
+            "history:2:1: this response to read matches no pattern after `->` in the model");
   const std::string text = CheckText("state x = nil\nread -> ok y\n  x + 1 == y\n", Do(1, "read", "nil", "ok", "1"));
   EXPECT_NE(text.find("model:3:3: expected a number, found nil"), std::string::npos) << text;
 }
@@ -131,7 +131,7 @@ TEST(DeclaredTest, AnUnansweredOperationHasOneOfItsPossibleAnswers) {
 
   const std::string weak = "state v = 0\nswap x -> ok false\nswap x -> ok true\n  v = x\nread -> ok x\n  v == x\n";
   EXPECT_EQ(CheckText(weak, Do(9, "swap", "4", "info") + Do(1, "read", "nil", "ok", "4")), "linearizable");
-  // Of rules with the same answer the first counts, also when nobody heard it.
+  // Among rules with the same response the first one applies, even if the response was lost.
   const std::string first = "state v = 0\nput -> ok\n  v = 1\nput -> ok\n  v = 2\nread -> ok x\n  v == x\n";
   EXPECT_EQ(CheckText(first, Do(9, "put", "nil", "info") + Do(1, "read", "nil", "ok", "2")).substr(0, 4), "not:");
 }
@@ -153,7 +153,7 @@ TEST(DeclaredTest, StatesShareMemoryAndKeepToTheBudget) {
   EXPECT_EQ(Check(model, writes, {.bytes = 1 << 20}), "unknown");
 }
 
-TEST(DeclaredTest, IndependentStateIsCheckedApart) {
+TEST(DeclaredTest, IndependentStateIsCheckedSeparately) {
   std::string debits, answers;
   for (int i = 0; i < 40; ++i) {
     const std::string event =
@@ -166,7 +166,7 @@ TEST(DeclaredTest, IndependentStateIsCheckedApart) {
       "not:");
 }
 
-TEST(DeclaredTest, NothingIsLinearizableAndABudgetEnds) {
+TEST(DeclaredTest, EmptyHistoryPassesAndBudgetLimitsTheSearch) {
   EXPECT_EQ(Check(Example("counter"), ""), "linearizable");
   std::string many;
   for (int i = 0; i < 20; ++i)

@@ -47,7 +47,7 @@ Scalar Evaluation::Of(const Expression& expression) {
 }
 
 Scalar Evaluation::Logic(const Expression& expression) {
-  const bool decides = expression.kind == Kind::kOr;  // The value of a part that decides alone.
+  const bool decides = expression.kind == Kind::kOr;  // An operand with this value short-circuits.
   bool is_unknown = false;
   for (const Expression& part : expression.parts) {
     const Scalar value = Of(part);

@@ -1,8 +1,8 @@
-// Expressions of a declared model: what they are, and what they come to.
+// The syntax tree and the evaluator for expressions of a declared model.
 //
 //     or and not   == != < <= > >=   + - *   numbers, 'text', nil, true, false, names, balance[account]
 //
-// What nobody was told may be anything, and so may whatever is computed from it.
+// A value from a missing response is Unknown, and so is any result that depends on it.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_EXPRESSION_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_EXPRESSION_H_
 
@@ -20,8 +20,8 @@ namespace lockstep::linearizability::declared {
 struct Expression {
   enum class Kind : uint8_t {
     kConstant,
-    kLocal,     // A name of the operation's or the answer's: `number` counts them.
-    kVariable,  // Of the state; `parts` stand in brackets.
+    kLocal,     // A name bound by the request or response. `number` is its index.
+    kVariable,  // A state variable. `parts` are its indices.
     kNot,
     kOr,
     kAnd,
@@ -29,11 +29,12 @@ struct Expression {
     kUnequal,
     kLess,
     kLessOrEqual,
-    kSum,  // Like kOr, kAnd and kTimes, it has any number of parts, so that long chains do not nest.
+    // Like kOr, kAnd and kTimes, a sum has any number of parts, so that long chains do not nest.
+    kSum,
     kTimes,
   };
   Kind kind = Kind::kConstant;
-  size_t offset = 0;  // In the model's file.
+  size_t offset = 0;  // Position in the model's file.
   Scalar constant;
   size_t number = 0;
   std::vector<Expression> parts;
@@ -42,7 +43,7 @@ struct Expression {
 
 class Evaluation {
  public:
-  // All arguments outlive it. `initial`: what the variables begin with.
+  // All arguments must outlive this object. `initial` holds the variables' initial values.
   Evaluation(const std::vector<Scalar>& initial, const std::vector<Scalar>& locals, const StateStore& store,
              StateId state)
       : initial_(initial), locals_(locals), store_(store), state_(state) {}
@@ -50,7 +51,7 @@ class Evaluation {
   Scalar Of(const Expression& expression);
   Slot SlotOf(const Expression& variable);
 
-  // What could not be computed, and where; empty: nothing.
+  // Returns the first evaluation error, or an empty string if there was none.
   const std::string& error() const { return error_; }
   size_t error_offset() const { return error_offset_; }
 

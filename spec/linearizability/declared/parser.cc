@@ -9,7 +9,7 @@ namespace {
 
 using Kind = Expression::Kind;
 
-// Deeper than any model needs: it protects the stack.
+// Limits recursion to prevent a stack overflow. No realistic model nests this deeply.
 constexpr size_t kDepthMax = 200;
 
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }
@@ -44,11 +44,11 @@ bool IsReserved(std::string_view name) {
 
 }  // namespace
 
-// What is within something else.
+// Counts one level of nesting during its lifetime, and fails the parse beyond kDepthMax.
 class Parser::Nesting {
  public:
   explicit Nesting(Parser& parser) : parser_(parser) {
-    if (++parser_.depth_ > kDepthMax) parser_.FailWith(parser_.at_, "too many brackets within each other");
+    if (++parser_.depth_ > kDepthMax) parser_.FailWith(parser_.at_, "too many brackets are nested");
   }
   ~Nesting() { --parser_.depth_; }
 
@@ -71,7 +71,7 @@ bool Parser::AtLineEnd() {
 bool Parser::Take(std::string_view symbol) {
   SkipBlanks();
   if (text_.substr(at_, symbol.size()) != symbol) return false;
-  // `or` does not begin `order`.
+  // A keyword must not match a prefix of a name, such as `or` in `order`.
   const size_t end = at_ + symbol.size();
   if (IsNameBegin(symbol[0]) && end < text_.size() && (IsNameBegin(text_[end]) || IsDigit(text_[end]))) return false;
   at_ = end;
@@ -121,7 +121,7 @@ void Parser::ParseLine() {
   ParseHead(offset);
 }
 
-// state NAME = VALUE, NAME[INDEX, ...] = VALUE
+// Parses `state NAME = VALUE, NAME[INDEX, ...] = VALUE`.
 void Parser::ParseState() {
   do {
     SkipBlanks();
@@ -133,12 +133,12 @@ void Parser::ParseState() {
     size_t indices = 0;
     if (Take("[")) {
       do {
-        if (TakeName().empty()) return Fail(at_, "a name for what stands in brackets, such as balance[account]");
+        if (TakeName().empty()) return Fail(at_, "an index name in brackets, such as balance[account]");
         ++indices;
       } while (Take(","));
       if (!Take("]")) return Fail(at_, "']'");
     }
-    if (!Take("=")) return Fail(at_, "'=' and what " + name + " begins with");
+    if (!Take("=")) return Fail(at_, "'=' and the initial value of " + name);
     const std::optional<Scalar> initial = TakeConstant();
     if (!initial.has_value()) return Fail(at_, "a number, 'text', nil, true or false");
     model_.names_.push_back(name);
@@ -147,21 +147,21 @@ void Parser::ParseState() {
   } while (Take(","));
 }
 
-// FUNCTION [ASKED] -> ok|fail [TOLD]
+// Parses `FUNCTION [REQUEST] -> ok|fail [RESPONSE]`.
 void Parser::ParseHead(size_t offset) {
   Rule rule;
   while (at_ < text_.size() && !IsBlank(text_[at_]) && text_[at_] != '\n') rule.function += text_[at_++];
   locals_ = {"process", "key"};
-  if (AtLineEnd()) return Fail(at_, "`-> ok` or `-> fail`, and what was answered");
+  if (AtLineEnd()) return Fail(at_, "`-> ok` or `-> fail`, and the response");
   if (!Take("->")) {
-    rule.asked = ParsePattern(/*is_answer=*/false);
+    rule.request_pattern = ParsePattern(/*is_answer=*/false);
     if (!status_.ok()) return;
-    if (!Take("->")) return Fail(at_, "`-> ok` or `-> fail` behind what was asked");
+    if (!Take("->")) return Fail(at_, "`-> ok` or `-> fail` after the request");
   }
   rule.is_done = Take("ok");
   if (!rule.is_done && !Take("fail")) return Fail(at_, "ok or fail");
-  rule.told_from = locals_.size();
-  if (!AtLineEnd()) rule.told = ParsePattern(/*is_answer=*/true);
+  rule.first_response_local = locals_.size();
+  if (!AtLineEnd()) rule.response_pattern = ParsePattern(/*is_answer=*/true);
   rule.locals = locals_.size();
   if (IsReserved(rule.function)) return FailWith(offset, rule.function + " cannot be a function's name");
   model_.rules_.push_back(std::move(rule));
@@ -176,7 +176,7 @@ size_t Parser::AddLocal(const std::string& name, size_t offset) {
   return locals_.size() - 1;
 }
 
-// NAME, CONSTANT, [PATTERN ...], {NAME ...}
+// Parses NAME, CONSTANT, [PATTERN ...] or {NAME ...}.
 Pattern Parser::ParsePattern(bool is_answer) {
   const Nesting nesting(*this);
   Pattern pattern;
@@ -206,7 +206,7 @@ Pattern Parser::ParsePattern(bool is_answer) {
   }
   const std::string name = TakeName();
   if (name.empty()) {
-    Fail(offset, is_answer ? "a name for what was answered" : "a name for what was asked, or `->`");
+    Fail(offset, is_answer ? "a name for the response" : "a name for the request, or `->`");
     return pattern;
   }
   pattern.kind = Pattern::Kind::kName;
@@ -227,7 +227,7 @@ void Parser::ParseStep() {
     return;
   }
   if (line.value.kind != Kind::kVariable) {
-    return FailWith(offset, "only what `state` names can change; to compare, write == in place of =");
+    return FailWith(offset, "only `state` variables can be assigned; to compare, use == instead of =");
   }
   line.target = std::move(line.value);
   line.value = ParseOr();
@@ -265,7 +265,7 @@ Expression Parser::ParseComparison() {
   Expression left = ParseSum();
   const size_t offset = at_;
   const auto with = [&](Kind kind) { return Of(kind, offset, std::move(left), ParseSum()); };
-  const auto turned = [&](Kind kind) {
+  const auto swapped = [&](Kind kind) {
     Expression right = ParseSum();
     return Of(kind, offset, std::move(right), std::move(left));
   };
@@ -274,8 +274,8 @@ Expression Parser::ParseComparison() {
   if (Take("!=")) return with(Kind::kUnequal);
   if (Take("<=")) return with(Kind::kLessOrEqual);
   if (Take("<")) return with(Kind::kLess);
-  if (Take(">=")) return turned(Kind::kLessOrEqual);
-  if (Take(">")) return turned(Kind::kLess);
+  if (Take(">=")) return swapped(Kind::kLessOrEqual);
+  if (Take(">")) return swapped(Kind::kLess);
   return left;
 }
 
@@ -283,7 +283,7 @@ Expression Parser::ParseSum() {
   Chain chain(Kind::kSum, ParseProduct());
   while (status_.ok()) {
     SkipBlanks();
-    // `balance += 5` changes something.
+    // `+=` and `-=` are assignments, which end the sum.
     if (text_.substr(at_, 2) == "+=" || text_.substr(at_, 2) == "-=") break;
     const bool adds = Take("+");
     if (!adds && !Take("-")) break;

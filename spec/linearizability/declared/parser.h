@@ -1,4 +1,4 @@
-// Parser: a model's file to rules. Used by DeclaredModel::Parse.
+// Parses a model's file into rules. Used by DeclaredModel::Parse.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_PARSER_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_PARSER_H_
 
@@ -22,12 +22,12 @@ class Parser {
  private:
   class Nesting;
 
-  // ---- Characters. Blanks and comments are passed over within the line.
+  // ---- Tokens. These functions skip blanks and comments, but not line ends.
   void SkipBlanks();
   bool AtLineEnd();
   bool Take(std::string_view symbol);
   std::string TakeName();
-  // What the wanted thing is called, for the message. The first failure stands; after it all answers mean nothing.
+  // Records a syntax error. Only the first error is kept, and all parse results after it are meaningless.
   void Fail(size_t offset, std::string_view expected);
   void FailWith(size_t offset, std::string message);
 
@@ -39,7 +39,7 @@ class Parser {
   Pattern ParsePattern(bool is_answer);
   size_t AddLocal(const std::string& name, size_t offset);
 
-  // ---- Expressions, by what binds least.
+  // ---- Expressions, from the lowest precedence to the highest.
   Expression ParseOr();
   Expression ParseAnd();
   Expression ParseNot();
@@ -53,9 +53,9 @@ class Parser {
   DeclaredModel& model_;
   const std::string_view text_;
   size_t at_ = 0;
-  size_t depth_ = 0;  // Of brackets.
+  size_t depth_ = 0;  // Nesting depth of brackets.
   absl::Status status_;
-  std::vector<std::string> locals_;  // Of the rule at hand: process, key, and those of its head.
+  std::vector<std::string> locals_;  // Locals of the current rule: process, key and the names in its head.
 };
 
 }  // namespace lockstep::linearizability::declared

@@ -90,7 +90,7 @@ void RuleMachine::ApplyAnswered(const RuleCall& call, StateId state, State& outc
 
 void RuleMachine::ApplyUnanswered(const RuleCall& call, size_t index, StateId state, State& outcomes) {
   const Rule& rule = model_.rules()[call.fitting[index].rule];
-  if (!Writes(rule)) return;  // That is the same as not happening at all.
+  if (!Writes(rule)) return;  // A rule without assignments is equivalent to no effect.
   // Each entry is a run that waits at a guess, with the name to guess and the next candidate.
   struct Guess {
     Run run;
@@ -210,8 +210,9 @@ bool RuleMachine::IsShadowed(const RuleCall& call, size_t index, const std::vect
   for (size_t i = 0; i < index; ++i) {
     const Rule& earlier = model_.rules()[call.fitting[i].rule];
     Run run{.locals = call.fitting[i].locals, .state = state, .is_tentative = true};
-    if (earlier.is_done == later.is_done && Covers(earlier.told, later.told, locals, run.locals) &&
-        Finish(earlier, run) && run.is_certain) {
+    if (earlier.is_done == later.is_done &&
+        Covers(earlier.response_pattern, later.response_pattern, locals, run.locals) && Finish(earlier, run) &&
+        run.is_certain) {
       return true;
     }
   }
@@ -226,7 +227,7 @@ const std::vector<Scalar>& RuleMachine::Candidates() {
   std::set<Scalar> constants(model_.initial().begin(), model_.initial().end());
   constants.insert({Nil(), true, false, int64_t{0}});
   for (const Rule& rule : model_.rules()) {
-    AddConstants(rule.told, constants);
+    AddConstants(rule.response_pattern, constants);
     for (const Line& line : rule.lines) {
       ForEachPart(line, [&](const Expression& part) {
         constants.insert(part.constant);

@@ -20,16 +20,16 @@
 
 namespace lockstep::linearizability::declared {
 
-// An operation as the rules that can explain it.
+// An operation, represented by the rules that match it.
 struct RuleCall {
   std::vector<Fitting> fitting;
   bool is_answered = false;
 };
 
 enum class Guessing : uint8_t {
-  // Tries the constants of the model and the history, their neighbors, and new strings. A pass is always right.
+  // Tries the constants of the model and the history, their neighbors, and new strings. A pass is always sound.
   kCandidates,
-  // Lets the name, and everything computed from it, satisfy every condition. A violation is always right.
+  // Lets the name, and everything computed from it, satisfy every condition. A violation is always sound.
   kWildcard,
 };
 
@@ -39,7 +39,7 @@ class RuleMachine final : public Model {
   RuleMachine(const DeclaredModel& model, std::span<const RuleCall* const> calls, Guessing guessing, Meter& meter);
 
   State Initial() const override { return {StateStore::kInitial}; }
-  // Throws std::bad_alloc when the budget ends.
+  // Throws std::bad_alloc when the budget is exhausted.
   bool Apply(OperationId id, State& state) override;
   bool ReadOnly(OperationId id) const override;
   size_t bytes() const override { return store_.bytes(); }
@@ -50,13 +50,13 @@ class RuleMachine final : public Model {
   const absl::Status& error() const { return error_; }
 
  private:
-  // A rule part of the way through its lines.
+  // A partially executed rule.
   struct Run {
     std::vector<Scalar> locals;
     StateId state = StateStore::kInitial;
     size_t line = 0;
     bool is_certain = true;     // No condition so far held only by a wildcard.
-    bool is_tentative = false;  // The run rests on a guess, so an error only rules the guess out.
+    bool is_tentative = false;  // The run depends on a guess, so an error only rules out that guess.
   };
 
   void ApplyAnswered(const RuleCall& call, StateId state, State& outcomes);
@@ -79,7 +79,7 @@ class RuleMachine final : public Model {
   Meter& meter_;
   const bool calls_are_deterministic_;  // Every call has at most one outcome.
   StateStore store_;
-  size_t bytes_held_ = 0;  // The part of the store that the meter knows of.
+  size_t bytes_held_ = 0;  // Bytes of the store that have been charged to the meter.
   std::vector<Scalar> candidates_;
   bool is_incomplete_ = false;
   absl::Status error_;

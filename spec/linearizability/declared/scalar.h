@@ -1,4 +1,4 @@
-// A single value of a declared model: of its state, its operations and its answers.
+// A value in the state, the requests or the responses of a declared model.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_SCALAR_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_SCALAR_H_
 
@@ -9,7 +9,7 @@
 
 namespace lockstep::linearizability::declared {
 
-// Nobody was told: it may be anything.
+// A value from a missing response. It may equal anything.
 struct Unknown {
   friend auto operator<=>(const Unknown&, const Unknown&) = default;
 };
@@ -21,12 +21,12 @@ using Scalar = std::variant<Unknown, Nil, bool, int64_t, std::string>;
 
 inline bool IsUnknown(const Scalar& value) { return std::holds_alternative<Unknown>(value); }
 
-// As a model spells it: nil, true, 5, 'text'.
+// Formats a value in the model's syntax: nil, true, 5, 'text'.
 inline std::string InWords(const Scalar& value) {
   if (const auto* integer = std::get_if<int64_t>(&value)) return std::to_string(*integer);
   if (const auto* text = std::get_if<std::string>(&value)) return "'" + *text + "'";
   if (const auto* is_true = std::get_if<bool>(&value)) return *is_true ? "true" : "false";
-  return IsUnknown(value) ? "what nobody was told" : "nil";
+  return IsUnknown(value) ? "an unknown value" : "nil";
 }
 
 }  // namespace lockstep::linearizability::declared

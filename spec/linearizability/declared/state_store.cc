@@ -3,7 +3,7 @@
 namespace lockstep::linearizability::declared {
 namespace {
 
-// These include the containers' overhead and the room that they need to grow.
+// These sizes include the containers' overhead and spare capacity.
 constexpr size_t kNodeBytes = 96;
 constexpr size_t kEntryBytes = 96;
 

@@ -176,7 +176,8 @@ class EtcdModel final : public Model {
       return result == nullptr || result->deleted == (exists ? 1 : 0);
     }
     const uint32_t lease = leases_.NumberOf(step.lease);
-    if (step.lease != 0 && !std::ranges::binary_search(store_.leases, lease)) return false;  // etcd refuses that.
+    // etcd rejects unknown leases.
+    if (step.lease != 0 && !std::ranges::binary_search(store_.leases, lease)) return false;
     if (!exists) at = store_.entries.insert(at, Entry{});
     *at = {key, values_.NumberOf(step.value), store_.revision + 1, at->version + 1, lease};
     changed_ = true;

@@ -20,8 +20,8 @@ struct EtcdStep {
   enum class Kind : uint8_t { kRange, kPut, kDelete };
   Kind kind = Kind::kRange;
   std::string key;
-  std::string end;    // Of a range. Empty for a single key.
-  std::string value;  // Of a put: the value or its hash, in a form that is only good for comparing.
+  std::string end;    // End of a range. Empty for a single key.
+  std::string value;  // For a put, the value or its hash. It is only meaningful in comparisons.
   int64_t limit = 0;
   int64_t lease = 0;
   bool keys_only = false;

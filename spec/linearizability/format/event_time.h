@@ -1,10 +1,10 @@
-// The order of events where a file's places and its times disagree.
+// Orders the events of a file whose timestamps disagree with the order of its records.
 //
-// Idea: logs of several clients that were put one behind the other run back in time where the next one begins; then the
-// times are the order. Where they run back otherwise, nothing says which of the two is meant.
-// Contract: each process's own events keep the order that they have in the file.
-// At one and the same time, what begins comes before what ends. Left to others: whether the
-// verdict depends on it.
+// If the logs of several clients were concatenated, time jumps back where each log begins, and the timestamps define
+// the order. If time goes back in any other way, the intended order is ambiguous, and the caller must determine whether
+// the verdict depends on it.
+//
+// The events of each process keep their file order. At equal times, invocations precede completions.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_EVENT_TIME_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_EVENT_TIME_H_
 
@@ -17,10 +17,10 @@
 namespace lockstep::linearizability::format {
 
 enum class Times : uint8_t {
-  kNone,     // some event has no time
-  kForward,  // the times are in the order of the file
-  kJoined,   // several logs with clients of their own, one behind the other
-  kBack,     // they run back here and there
+  kNone,     // Some event has no timestamp.
+  kForward,  // The timestamps ascend in file order.
+  kJoined,   // The file concatenates several logs that share no client.
+  kBack,     // The timestamps go back in some other way.
 };
 
 Times TimesOf(const HistoryFile& file);

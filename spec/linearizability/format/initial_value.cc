@@ -31,7 +31,7 @@ void SettleInitialValue(const ReadOptions& options, HistoryFile* file) {
       for (const TransactionStep& step : *steps) take(step.kind, step.argument, step.expected, step.result, is_ok);
     }
   }
-  if (found.contains(kNil) && !written.contains(kNil)) return;  // Only the initial value can explain that.
+  if (found.contains(kNil) && !written.contains(kNil)) return;  // The initial value must be nil.
   ValuePool& values = file->history.mutable_values();
   const Value empty = values.String("");
   if (found.contains(empty) && !written.contains(empty)) {

@@ -1,10 +1,10 @@
-// What keys began with, where a file does not say it and its answers do.
+// Infers the initial value of keys from the responses, if a file does not declare it.
 //
-// Idea: an answer that nobody ever wrote was there at the beginning, or is wrong. An empty text is what programs
-// without nil begin with, so it is taken for the beginning. 0, and an empty text that is also written, may be
-// either: then the file can be meant in two ways.
-// Contract: only of registers and key-value stores, and only where neither option nor header says what keys began with.
-// Left to others: whether the verdict depends on it.
+// A value that is read but never written is either the initial value or a violation. Such an empty string is taken as
+// the initial value, because programs without nil start with it. A read of 0, or of an empty string that is also
+// written, is ambiguous. It adds an alternative reading, and the caller determines whether the verdict depends on it.
+//
+// This applies only to registers and key-value stores, and only if no option or header sets the initial value.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_INITIAL_VALUE_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_INITIAL_VALUE_H_
 
@@ -12,7 +12,7 @@
 
 namespace lockstep::linearizability::format {
 
-// Requires: `options` are what the file was read with.
+// Requires: `file` was read with `options`.
 void SettleInitialValue(const ReadOptions& options, HistoryFile* file);
 
 }  // namespace lockstep::linearizability::format

@@ -35,7 +35,7 @@ using MinHeap = std::priority_queue<T, std::vector<T>, std::greater<>>;
 
 // Gives each operation the lowest lane of its client in which nothing else is open.
 struct Client {
-  bool is_sequential = true;  // Whether it has an identity and no two of its operations properly overlap.
+  bool is_sequential = true;  // The client has an id, and no two of its operations properly overlap.
   const Interval* previous = nullptr;
   MinHeap<std::pair<long double, uint32_t>> busy;  // Lanes, by the end of their last operation.
   MinHeap<uint32_t> idle;

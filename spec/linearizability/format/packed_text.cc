@@ -17,7 +17,7 @@ bool IsGzip(std::string_view bytes) { return bytes.substr(0, 2) == "\x1f\x8b"; }
 
 enum class Utf16 : uint8_t { kNo, kLittle, kBig };
 
-// With a byte-order mark; or without one, where a history's first two characters are surely below U+0100.
+// Detects UTF-16 by its byte-order mark, or else by zero bytes: a history's first two characters are below U+0100.
 Utf16 Utf16Of(std::string_view bytes) {
   if (bytes.substr(0, 2) == "\xff\xfe") return Utf16::kLittle;
   if (bytes.substr(0, 2) == "\xfe\xff") return Utf16::kBig;
@@ -35,7 +35,7 @@ bool HasOldLineEnds(std::string_view text) {
 absl::StatusOr<std::string> Inflate(std::string_view bytes) {
   z_stream stream = {};
   constexpr int kWindowAndGzip = 15 + 16;
-  if (inflateInit2(&stream, kWindowAndGzip) != Z_OK) return absl::InternalError("zlib does not start");
+  if (inflateInit2(&stream, kWindowAndGzip) != Z_OK) return absl::InternalError("cannot initialize zlib");
   const auto end = absl::MakeCleanup([&stream] { inflateEnd(&stream); });
   std::string text;
   size_t next = 0;
@@ -55,9 +55,9 @@ absl::StatusOr<std::string> Inflate(std::string_view bytes) {
     const int result = inflate(&stream, Z_NO_FLUSH);
     text.resize(before + kChunk - stream.avail_out);
     if (result == Z_STREAM_END) {
-      // Files that were compressed apart may stand one behind the other.
+      // A gzip file may consist of several concatenated streams.
       if (stream.avail_in == 0 && next == bytes.size()) return text;
-      if (inflateReset(&stream) != Z_OK) return absl::InternalError("zlib does not start again");
+      if (inflateReset(&stream) != Z_OK) return absl::InternalError("cannot reset zlib");
     } else if (result != Z_OK || (stream.avail_in == 0 && next == bytes.size() && stream.avail_out != 0)) {
       return absl::InvalidArgumentError("this gzip file is cut or broken");
     }

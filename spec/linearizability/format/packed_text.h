@@ -1,5 +1,4 @@
-// Texts that are kept as something else: compressed by gzip, in UTF-16, as Windows' tools write them, or with lines
-// that end in a carriage return alone.
+// Decodes text that is compressed with gzip, encoded in UTF-16 (as Windows tools write it), or has CR line endings.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_PACKED_TEXT_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_PACKED_TEXT_H_
 
@@ -10,10 +9,10 @@
 
 namespace lockstep::linearizability::format {
 
-// Whether the bytes are one of these, told from how they begin.
+// Returns true if `bytes` appear to be in one of these encodings.
 bool IsPacked(std::string_view bytes);
 
-// The text in UTF-8, unpacked as often as need be. Errors: InvalidArgument for bytes that are cut or broken,
+// Removes all of these encodings and returns the text in UTF-8. Errors: InvalidArgument for truncated or corrupt input;
 // ResourceExhausted for more than 16 GiB of text.
 absl::StatusOr<std::string> Unpack(std::string_view bytes);
 

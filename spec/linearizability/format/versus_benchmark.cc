@@ -1,8 +1,8 @@
-// `./run bench versus`: this checker beside another one, on histories that are hard in different ways.
+// `./run bench versus` compares this checker with another one on histories that are hard in different ways.
 //
-// The other one is yours: $OTHER_CHECKER names a program that is called with a history in our NDJSON
-// (format/FORMATS.md) and decides it, such as a few lines around Porcupine. Its time is that of its process less what
-// an empty history costs it.
+// $OTHER_CHECKER names a program, such as a small wrapper around Porcupine, that checks the NDJSON history
+// (format/FORMATS.md) in its argument. Its reported time is the run time of its process minus that for an empty
+// history.
 
 #include <unistd.h>
 
@@ -45,7 +45,7 @@ HistoryShape ShapeOf(uint64_t seed) {
           .lies_percent = seed % 4 == 3 ? 1u : 0u};
 }
 
-// The time of the other program on the file, or its limit.
+// Returns the other program's run time on the file in milliseconds. The program is stopped after kSecondsMax.
 double RunOther(const std::string& program, const std::string& file) {
   const auto begin = Clock::now();
   const std::string command = absl::StrCat("timeout ", kSecondsMax, " ", program, " '", file, "' >/dev/null 2>&1");
@@ -82,7 +82,8 @@ int Compare(const std::string& program) {
     slower += ours > theirs + start;
   }
   std::filesystem::remove_all(folder);
-  std::printf("slower than the other one with its start (%.1f ms): %d of %d histories\n", start, slower, kHistories);
+  std::printf("slower than the other checker including its startup (%.1f ms): %d of %d histories\n", start, slower,
+              kHistories);
   return slower == 0 ? 0 : 1;
 }
 
@@ -92,9 +93,8 @@ int Compare(const std::string& program) {
 int main() {
   const char* program = std::getenv("OTHER_CHECKER");
   if (program == nullptr) {
-    std::fprintf(
-        stderr,
-        "bench versus: set OTHER_CHECKER to a program that decides the history in NDJSON that it is called with\n");
+    std::fprintf(stderr,
+                 "bench versus: set OTHER_CHECKER to a program that checks the NDJSON history file in its argument\n");
     return 2;
   }
   return lockstep::linearizability::Compare(program);

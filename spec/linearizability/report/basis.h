@@ -1,4 +1,4 @@
-// Counts the operations and results that a verdict rests on. A pass that rests on nothing is not reported as a pass.
+// Counts the operations and results that support a verdict. A vacuous pass is not reported as a pass.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_REPORT_BASIS_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_REPORT_BASIS_H_
 

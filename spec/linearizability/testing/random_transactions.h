@@ -13,12 +13,12 @@ struct TransactionShape {
   bool lists = true;  // List-append transactions, or else read-write registers.
   uint32_t transactions = 6;
   uint32_t processes = 3;
-  uint32_t keys = 2;             // In use at one time.
-  uint32_t writes_per_key = 32;  // After this many, a fresh key takes the place of the old one.
+  uint32_t keys = 2;             // Number of keys in use at one time.
+  uint32_t writes_per_key = 32;  // A key is replaced by a new one after this many writes.
   uint32_t steps_max = 4;
   uint32_t stale_snapshot_percent = 0;  // Transactions that read an earlier state.
-  uint32_t stale_read_percent = 0;      // Single reads that do.
-  uint32_t unknown_percent = 0;         // Half of these commit.
+  uint32_t stale_read_percent = 0;      // Single reads that see an earlier state.
+  uint32_t unknown_percent = 0;         // Transactions of unknown outcome. Half of them commit.
   uint32_t dirty_percent = 0;           // Transactions that commit and report a failure.
 };
 

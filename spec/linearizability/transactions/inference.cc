@@ -25,14 +25,14 @@ struct Write {
 struct Read {
   OperationId transaction = 0;
   Value result = kNil;
-  uint32_t length = 0;           // Of a list, without the transaction's own appends.
-  OperationId writer = kNobody;  // Of the version that was read.
+  uint32_t length = 0;           // Length of a list, without the transaction's own appends.
+  OperationId writer = kNobody;  // The writer of the version that was read.
 };
 
 struct KeyHistory {
   std::vector<OperationId> writers;  // Ascending, without failed transactions.
   std::vector<Read> reads;
-  std::vector<OperationId> observed;  // Of a list: the writer of each element of the longest read.
+  std::vector<OperationId> observed;  // For a list, the writer of each element of the longest read.
 };
 
 class Inference {

@@ -20,7 +20,7 @@ namespace lockstep::linearizability::transactions {
 struct Chain {
   OperationId first = 0;
   OperationId last = 0;
-  std::vector<OperationId> readers;  // Of the last version.
+  std::vector<OperationId> readers;  // Transactions that read the last version.
 };
 
 // The chains of one key whose order no read shows.

@@ -54,7 +54,7 @@ class Solver {
   }
 
  private:
-  // The points of a transaction. Without snapshots they are the same.
+  // Each transaction has a start point and a commit point. They coincide except under snapshot isolation.
   uint32_t Start(Node node) const { return node << shift_; }
   uint32_t Commit(Node node) const { return Start(node) + shift_; }
 
