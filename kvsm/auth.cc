@@ -12,7 +12,7 @@ bool HasRole(const proto::AuthUser& user, std::string_view role) {
   return std::find(user.roles().begin(), user.roles().end(), role) != user.roles().end();
 }
 
-// False: it did not have it.
+// Removes `role` from `user`. Returns false if the user did not have it.
 bool TakeRole(proto::AuthUser& user, const std::string& role) {
   auto& roles = *user.mutable_roles();
   const auto at = std::find(roles.begin(), roles.end(), role);
@@ -23,7 +23,7 @@ bool TakeRole(proto::AuthUser& user, const std::string& role) {
 
 }  // namespace
 
-// ---- Who may do what.
+// ---- Permission checks.
 
 const Auth::Rights* Auth::Find(const Asker& asker, Error& error) const {
   if (asker.kind == Asker::Kind::kNobody) {
@@ -181,7 +181,7 @@ Error Auth::DeleteUser(const std::string& name) {
 Error Auth::ChangePassword(const etcdserverpb::AuthUserChangePasswordRequest& request) {
   const auto at = users_.find(request.name());
   if (at == users_.end()) return Error::kUserNotFound;
-  // One that was added without a password goes on without.
+  // A user that was created without a password never gets one.
   if (!at->second.password_hash().empty()) at->second.set_password_hash(request.hashedpassword());
   at->second.set_since(revision_ + 1);
   EndTokens(request.name());

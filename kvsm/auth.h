@@ -1,9 +1,10 @@
-// Auth: users, roles, tokens, and what each user may do, as etcd has them.
+// Auth holds users, roles and tokens, and checks permissions by etcd's rules.
 //
-// All of it is replicated state, and a command is judged by the state that it finds in the log: so members never differ
-// over who may do what. A password comes here as a hash, a token too. Nothing is checked until it is enabled.
+// All of this is replicated state. A command is checked against the state at its position in the log, so all members
+// reach the same decision. Passwords and tokens arrive here as hashes. Nothing is checked until authentication is
+// enabled.
 //
-// The auth revision counts changes of users and roles. It tells whether a password was changed after somebody said it.
+// The auth revision counts changes to users and roles. It shows whether a password has changed since a login.
 #ifndef LOCKSTEP_KVSM_AUTH_H_
 #define LOCKSTEP_KVSM_AUTH_H_
 
@@ -24,7 +25,7 @@
 
 namespace lockstep::kvsm {
 
-// The user that must be there before authentication is enabled, and the role that may do anything.
+// The name of the user that must exist before authentication is enabled, and of the role that has all permissions.
 inline constexpr std::string_view kRoot = "root";
 
 class Auth {
@@ -38,28 +39,29 @@ class Auth {
   bool was_used() const { return revision_ > 1; }
   const Users& users() const { return users_; }
   const Roles& roles() const { return roles_; }
-  // Grows with whatever may change an answer of those below; says nothing of which.
+  // Returns a counter that increases with every change that may affect the permission checks below.
   uint64_t changes() const { return changes_; }
 
-  // ---- Who may do what. Each gives kNone if it may, or if authentication is not enabled; otherwise kUserEmpty of
-  // nobody, kInvalidAuthToken of a user whose password has changed, kPermissionDenied.
+  // ---- Permission checks. Each returns kNone if access is allowed or authentication is disabled.
+  // Errors: kUserEmpty for an anonymous caller, kInvalidAuthToken if the user's password has changed since the login,
+  // kPermissionDenied.
   Error MayRead(const Asker& asker, const KeyRange& range) const;
   Error MayWrite(const Asker& asker, const KeyRange& range) const;
   Error MayReadAll(const Asker& asker, const absl::btree_set<std::string>& keys) const;
   Error MayWriteAll(const Asker& asker, const absl::btree_set<std::string>& keys) const;
-  // What every user may.
+  // Checks that `asker` is an authenticated user.
   Error IsUser(const Asker& asker) const;
-  // What only those with the role "root" may. Besides: kUserNotFound.
+  // Checks that `asker` has the role "root". It can also return kUserNotFound.
   Error IsRoot(const Asker& asker) const;
 
-  // The user to whom a token was given; null: nobody, or it has ended.
+  // Returns the token with this hash, or null if it is unknown or has been removed.
   const proto::AuthToken* FindToken(std::string_view hash) const;
 
-  // ---- For the machine.
-  // Errors: etcd's.
+  // ---- Methods for Machine.
+  // Applies a change to users, roles or tokens. Returns the same errors as etcd.
   Error Change(const Asker& asker, const proto::ChangeAuth& change, int64_t log_millis);
   bool HasExpired(int64_t log_millis) const;
-  // Ends tokens whose time is over, at most so many.
+  // Removes at most `tokens_max` expired tokens.
   void Expire(int64_t log_millis, size_t tokens_max);
   enum class Tokens : uint8_t { kInclude, kOmit };
   void Save(proto::SnapshotHead& head, Tokens tokens = Tokens::kInclude) const;
@@ -75,7 +77,7 @@ class Auth {
     KeySet reads;
     KeySet writes;
   };
-  // Null: `error` says why there are none.
+  // Returns the permissions of `asker`. On failure, it sets `error` and returns null.
   const Rights* Find(const Asker& asker, Error& error) const;
   template <typename Keys, typename Contains>
   Error May(const Asker& asker, KeySet Rights::*set, const Keys& keys, Contains contains) const;
@@ -95,7 +97,7 @@ class Auth {
   void KeepTokens(const proto::KeepTokens& kept, int64_t log_millis);
   void InsertToken(const proto::AuthToken& token);
   void EndTokens(const std::string& user);
-  // Users or roles have changed.
+  // Records a change to users or roles, and returns kNone.
   Error Changed();
 
   bool enabled_ = false;
@@ -103,10 +105,10 @@ class Auth {
   uint64_t changes_ = 0;
   Users users_;
   Roles roles_;
-  std::map<std::string, proto::AuthToken, std::less<>> tokens_;  // By hash.
+  std::map<std::string, proto::AuthToken, std::less<>> tokens_;  // The tokens by hash.
   std::set<std::pair<int64_t, std::string>> by_deadline_;
   std::set<std::string> changed_tokens_;
-  mutable std::map<std::string, Rights, std::less<>> rights_;  // By user, as far as anybody has asked.
+  mutable std::map<std::string, Rights, std::less<>> rights_;  // A cache of permissions by user, filled on demand.
 };
 
 }  // namespace lockstep::kvsm

@@ -1,5 +1,5 @@
-// What users, roles, permissions and tokens mean, a table for each idea. Their interplay with commands is checked
-// against the model (model/).
+// Table-driven tests of users, roles, permissions and tokens. The tests in model/ compare their interaction with
+// commands against the reference model.
 #include "kvsm/auth.h"
 
 #include <gtest/gtest.h>
@@ -19,7 +19,7 @@ using authpb::Permission;
 
 const std::string kAll(1, '\0');
 
-TEST(KeySetTest, JoinsRangesAndAnswersForWholeOnes) {
+TEST(KeySetTest, MergesRangesAndChecksContainment) {
   const KeySet set({KeyRange::Between("b", "d"), KeyRange::One("a"), KeyRange::Between("d", "f"),
                     KeyRange::Between("e", "g"), KeyRange::Between("z", "y"), KeyRange::From("x")});
   const struct {
@@ -114,7 +114,7 @@ class AuthTest : public testing::TestWithParam<EngineKind> {
   std::shared_ptr<Machine> machine = std::make_shared<Machine>(MakeEngine(GetParam()));
 };
 
-TEST_P(AuthTest, NothingIsRefusedUntilItIsEnabled) {
+TEST_P(AuthTest, AllowsEverythingUntilEnabled) {
   EXPECT_EQ(machine->auth().MayWrite({}, KeyRange::From("")), Error::kNone);
   EXPECT_EQ(machine->auth().IsRoot({}), Error::kNone);
   Enable();
@@ -126,7 +126,7 @@ TEST_P(AuthTest, NothingIsRefusedUntilItIsEnabled) {
   EXPECT_EQ(machine->auth().IsRoot(Asker::Member()), Error::kNone);
 }
 
-TEST_P(AuthTest, EachRequestNeedsWhatItTouchesAndWhatItTells) {
+TEST_P(AuthTest, RequestsNeedPermissionForKeysWrittenAndReturned) {
   Enable();
   etcdserverpb::LeaseGrantRequest grant;
   for (const int64_t id : {7, 8}) {
@@ -173,7 +173,7 @@ TEST_P(AuthTest, EachRequestNeedsWhatItTouchesAndWhatItTells) {
   EXPECT_EQ(Apply(CommandKind::kLeaseRevoke, revoke, User("ann")), Error::kNone);
 }
 
-TEST_P(AuthTest, WhoseTokenIsKeptAliveIsKnownUntilThePasswordChanges) {
+TEST_P(AuthTest, RefreshedTokenIsValidUntilPasswordChanges) {
   EXPECT_EQ(AddToken("t", "ann", 0), Error::kAuthNotEnabled);
   Enable();
   EXPECT_EQ(AddToken("t", "eve", 0), Error::kAuthFailed);
@@ -200,7 +200,7 @@ TEST_P(AuthTest, WhoseTokenIsKeptAliveIsKnownUntilThePasswordChanges) {
   EXPECT_EQ(machine->auth().MayRead(User("ann"), KeyRange::One("a")), Error::kNone);
 }
 
-TEST_P(AuthTest, ImagesKeepThemAndThoseWithoutUsersAreAsBefore) {
+TEST_P(AuthTest, ImagesPreserveAuthAndKeepOldFormatWithoutUsers) {
   Enable();
   AddToken("t", "ann", 0);
   const auto read = [](const std::shared_ptr<Machine>& from) {
@@ -217,7 +217,8 @@ TEST_P(AuthTest, ImagesKeepThemAndThoseWithoutUsersAreAsBefore) {
   EXPECT_TRUE(again->auth().enabled());
   EXPECT_EQ(again->auth().MayWrite(User("ann"), KeyRange::One("a")), Error::kPermissionDenied);
   EXPECT_NE(again->auth().FindToken("t"), nullptr);
-  // "lockstep.kv 1", a head with revision 1 and nothing compacted, the end: as the first release wrote it.
+  // These are the bytes that the first release wrote: "lockstep.kv 1", a header with revision 1 and no compaction, and
+  // the end marker.
   const std::string empty = read(std::make_shared<Machine>(MakeEngine(GetParam())));
   EXPECT_EQ(empty, std::string("lockstep.kv 1\n\x0d\x08\x01\x10\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01", 28) + "E");
 }

@@ -1,11 +1,13 @@
-// Deferred ranges: long reads of a transaction that also writes, taken out of the log's order.
+// A deferred range is a long read in a writing transaction that is executed after the transaction has been applied.
 //
-//     asked:    get [a, z)     put k         In the log a million keys would be read by every member, while all later
-//     logged:   count [a, z)   put k         writes wait. A count is short, needs the same permission, and tells at
-//     later:    get [a, z) as of the count   which revision the member that was asked is to read the keys.
+//     request:   get [a, z)     put k
+//     log:       count [a, z)   put k
+//     later:     get [a, z) at the revision of the count
 //
-// A revision shows the state before a transaction or after it, nothing in between. So a range is deferred only if no
-// write comes before it, or none behind it touches its keys.
+// If the range were in the log, every member would read all of its keys while later writes wait. A count is fast, needs
+// the same permission, and yields the revision at which the member that received the request reads the keys.
+// A revision shows the state before or after a transaction, never in between. A range is therefore deferred only if no
+// write precedes it, or if no later write in the transaction touches its keys.
 #ifndef LOCKSTEP_KVSM_DEFERRED_RANGES_H_
 #define LOCKSTEP_KVSM_DEFERRED_RANGES_H_
 
@@ -23,34 +25,34 @@
 
 namespace lockstep::kvsm {
 
-// Those of both branches that may be long, and can be deferred. The thresholds of `work` say which pages are long, so
-// all calls for one request need the same thresholds.
+// Returns the ranges in both branches that may be long and can be deferred. The thresholds of `work` determine which
+// pages are long, so all calls for one request need the same thresholds.
 std::vector<KeyRange> DeferrableRanges(const etcdserverpb::TxnRequest& request, const Work& work = {});
-// `request` with a count in the place of each of them.
+// Returns `request` with each deferrable range replaced by a count.
 etcdserverpb::TxnRequest WithCounts(etcdserverpb::TxnRequest request, const Work& work = {});
 
-// Makes the response to a write from the body of its reply, in slices.
+// WriteResponse incrementally builds the response to a write from the body of the state machine's reply.
 class WriteResponse {
  public:
-  // A copy of `body`. What the arguments refer to outlives it.
+  // Builds a copy of `body`. The data that the arguments refer to must outlive this object.
   WriteResponse(std::string_view body, const Work& work) : parts_{{body}}, response_(work) {}
-  // `body` answers WithCounts(request); the response answers `request`, and is limited to `bytes_max`.
+  // Builds the response to `request`, of at most `bytes_max` bytes. `body` is the reply to WithCounts(request).
   WriteResponse(std::string_view body, const etcdserverpb::TxnRequest& request, const Work& work, size_t bytes_max);
 
-  // The earliest at which keys are still to be read; kNewest: none are.
+  // Returns the earliest revision at which keys remain to be read, or kNewest if none remain.
   Revision first_revision() const;
-  // Goes on until `slice` is over; true: there is more to do. Requires: `machine` is the same each time, has applied
-  // the write, and keeps first_revision().
+  // Works until `slice` is over, and returns true if work remains. Requires: `machine` is the same in every call, has
+  // applied the write, and retains first_revision().
   bool Step(const std::shared_ptr<Machine>& machine, const Slice& slice);
   // Returns the memory that the unfinished response takes.
   size_t bytes() const { return response_.size() + (query_.has_value() ? query_->bytes() : 0); }
   // Returns true if Step has ended early because the response exceeds its limit.
   bool is_too_large() const { return is_too_large_ || response_.size() > bytes_max_; }
-  // Once it has ended. But for the header.
+  // Returns the response without its header. Requires: Step has returned false.
   Encoded Take() { return std::move(response_); }
 
  private:
-  // Bytes to be copied, or a range to be read.
+  // A Part is either bytes to copy or a range to read.
   struct Part {
     std::string_view bytes;
     const etcdserverpb::RangeRequest* range = nullptr;
@@ -58,7 +60,7 @@ class WriteResponse {
   };
 
   std::deque<Part> parts_;
-  std::optional<Query> query_;  // Of the first one.
+  std::optional<Query> query_;  // The query for the first part.
   const size_t bytes_max_ = kUnlimitedBytes;
   bool is_too_large_ = false;
   Encoded response_;

@@ -1,5 +1,5 @@
-// Encoded: an encoded message that may be long. It is kept in pieces, so that nothing long is ever moved or copied at
-// once.
+// Encoded holds an encoded protobuf message that may be long. It stores the message in pieces, so that no single step
+// moves or copies much data.
 #ifndef LOCKSTEP_KVSM_ENCODED_H_
 #define LOCKSTEP_KVSM_ENCODED_H_
 
@@ -13,7 +13,7 @@
 
 namespace lockstep::kvsm {
 
-// An mvccpb.KeyValue: how long it is, and what it is.
+// These compute the encoded size of an mvccpb.KeyValue, and append its encoding.
 size_t KeyValueBytes(const VersionView& version);
 void AppendKeyValue(std::string& to, const VersionView& version);
 
@@ -29,20 +29,20 @@ class Encoded {
   explicit Encoded(const Work& work) : piece_bytes_(work.Threshold(kPieceBytes)) {}
   size_t piece_bytes() const { return piece_bytes_; }
 
-  // Where the next field is to be appended.
+  // Returns the buffer to which the next field must be appended.
   std::string& End() {
     if (last_.size() >= piece_bytes_) Seal();
     return last_;
   }
   void Append(Encoded other);
-  // A field that is a message, or bytes.
+  // Appends a message or bytes field.
   void AppendField(int number, Encoded value);
   void AppendField(int number, std::string_view value);
-  // A field that is a number; nothing, if it is 0.
+  // Appends a varint field, unless `value` is 0.
   void AppendNumber(int number, int64_t value);
-  // A field that is an mvccpb.KeyValue.
+  // Appends an mvccpb.KeyValue field.
   void AppendKeyValue(int number, const VersionView& version);
-  // Field 1 of all that is answered within a transaction: a header with a revision.
+  // Appends a response header with `revision`, which is field 1 of every response within a transaction.
   void AppendHeader(Revision revision);
 
   size_t size() const { return sealed_bytes_ + last_.size(); }

@@ -1,4 +1,4 @@
-// KeySet: a set of keys made of ranges, for questions about whole ranges: is all of [b, d) in it?
+// KeySet is a union of key ranges. It can tell whether it contains a whole range, such as [b, d).
 #ifndef LOCKSTEP_KVSM_KEY_SET_H_
 #define LOCKSTEP_KVSM_KEY_SET_H_
 
@@ -15,22 +15,22 @@ class KeySet {
  public:
   explicit KeySet(const std::vector<KeyRange>& ranges);
 
-  // Every key that the range may have. One that can have none counts as its first key.
+  // Returns true if the set contains every possible key of `range`. An empty range is treated as its first key.
   bool Contains(const KeyRange& range) const;
   // Cost: O(ranges * log keys).
   bool ContainsAll(const absl::btree_set<std::string>& keys) const;
 
  private:
-  // [begin, end); no end: all from `begin` on.
+  // The interval [begin, end), which is unbounded if `end` is unset.
   struct Interval {
     std::string begin;
     std::optional<std::string> end;
   };
   static Interval IntervalOf(const KeyRange& range);
-  // Null: there is none with this key.
+  // Returns the interval that contains `key`, or null.
   const Interval* Find(const std::string& key) const;
 
-  std::vector<Interval> intervals_;  // In order; they neither meet nor touch.
+  std::vector<Interval> intervals_;  // Sorted. The intervals neither overlap nor touch.
 };
 
 }  // namespace lockstep::kvsm

@@ -12,7 +12,7 @@ namespace {
 
 using etcdserverpb::RequestOp;
 
-// As a PutRequest, but without a copy of the new value, which may be long.
+// Parses a PutRequest without copying its value, which may be large.
 void AddKeyOfPut(std::string_view bytes, std::vector<WantedKey>& keys) {
   constexpr uint32_t kKeyTag = 0x0a;
   constexpr uint32_t kValueTag = 0x12;

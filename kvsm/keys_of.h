@@ -1,6 +1,6 @@
-// KeysOf: which keys a request or a command will look up, for whoever reads them from a disk beforehand.
+// These functions list the keys that a request or command will look up, so that they can be prefetched from disk.
 //
-// Single keys as they are now, that is: ranges and what was there in the past are not among them.
+// Only single keys at the current revision are listed. Ranges and reads at older revisions are not.
 #ifndef LOCKSTEP_KVSM_KEYS_OF_H_
 #define LOCKSTEP_KVSM_KEYS_OF_H_
 
@@ -12,12 +12,12 @@
 
 namespace lockstep::kvsm {
 
-// Each adds them to `keys`.
+// Each function appends to `keys`.
 void AddKeysOf(const etcdserverpb::RangeRequest& request, std::vector<WantedKey>& keys);
 void AddKeysOf(const etcdserverpb::TxnRequest& request, std::vector<WantedKey>& keys);
 void AddKeysOfCommand(std::string_view command, std::vector<WantedKey>& keys);
 
-// The key of a command that puts one, within its bytes; empty for other commands. Costs next to nothing.
+// Returns the key of a put command as a view into `command`, or an empty view for other commands. The call is cheap.
 std::string_view KeyOfPut(std::string_view command);
 
 }  // namespace lockstep::kvsm

@@ -1,12 +1,12 @@
-// What a machine keeps in the rows of its engine, and how it comes back: all but versions and leases (leases.cc).
+// Machine persists its state in the engine's rows and recovers it here, except for versions and leases (leases.cc).
 #include "kvsm/cluster_version.h"
 #include "kvsm/machine.h"
 
 namespace lockstep::kvsm {
 namespace {
 
-constexpr std::string_view kNumbersRow = "H";  // A SnapshotHead, with each turn.
-constexpr std::string_view kClusterRow = "C";  // One with alarms, members and users, when they have changed.
+constexpr std::string_view kNumbersRow = "H";  // A SnapshotHead with the counters, written at every commit.
+constexpr std::string_view kClusterRow = "C";  // A SnapshotHead with alarms, members and users, written on change.
 // From kClusterVersionChecks on, each token is a row with this prefix and its hash, so a login writes one small row.
 // In earlier versions the tokens are part of kClusterRow, where older releases look for them.
 constexpr std::string_view kTokenRow = "T";
@@ -54,7 +54,7 @@ absl::StatusOr<std::unique_ptr<Machine>> Machine::Open(std::unique_ptr<Engine> e
   proto::SnapshotHead numbers;
   const bool is_read =
       head.ParseFromString(ReadRow(*engine, kClusterRow)) && numbers.ParseFromString(ReadRow(*engine, kNumbersRow));
-  if (!is_read || numbers.revision() == 0) return absl::DataLossError("the state of the keys: its head is damaged");
+  if (!is_read || numbers.revision() == 0) return absl::DataLossError("key-value store: corrupt header row");
   head.set_revision(numbers.revision());
   head.set_compact_revision(numbers.compact_revision());
   head.set_log_millis(numbers.log_millis());
@@ -64,7 +64,7 @@ absl::StatusOr<std::unique_ptr<Machine>> Machine::Open(std::unique_ptr<Engine> e
     engine->ScanRows(kTokenRow, [&](std::string_view, std::string_view row) {
       are_tokens_read &= head.mutable_auth()->add_tokens()->ParseFromArray(row.data(), static_cast<int>(row.size()));
     });
-    if (!are_tokens_read) return absl::DataLossError("the state of the keys: a token is damaged");
+    if (!are_tokens_read) return absl::DataLossError("key-value store: corrupt token row");
   }
   auto machine = std::make_unique<Machine>(std::move(engine));
   machine->RestoreHead(head);
@@ -72,7 +72,7 @@ absl::StatusOr<std::unique_ptr<Machine>> Machine::Open(std::unique_ptr<Engine> e
   machine->are_token_rows_current_ = true;
   machine->leases_.KeepIn(nullptr);
   if (!machine->leases_.Open(machine->store_.engine())) {
-    return absl::DataLossError("the state of the keys: a lease is damaged");
+    return absl::DataLossError("key-value store: corrupt lease row");
   }
   machine->leases_.KeepIn(&machine->store_.engine());
   return machine;

@@ -1,6 +1,6 @@
-// LeaseTerms: how long each lease lasts, kept so that all of them can be frozen at once, for a snapshot or a list.
+// LeaseTerms stores the TTL and deadline of each lease. All of them can be frozen cheaply, for a snapshot or a listing.
 //
-// They lie in pages, by id. Freezing copies a pointer for each page; a page is copied before its next change.
+// The leases are stored by id in copy-on-write pages, so freezing copies only one pointer per page.
 #ifndef LOCKSTEP_KVSM_LEASE_TERMS_H_
 #define LOCKSTEP_KVSM_LEASE_TERMS_H_
 
@@ -19,10 +19,10 @@ struct LeaseTerm {
   int64_t deadline_millis = 0;
 };
 
-// The leases of one moment, by id. Any thread may read them.
+// FrozenLeases is a point-in-time view of the leases, in id order. Any thread may read it.
 class FrozenLeases {
  public:
-  // Null: there are no more.
+  // Returns the next lease, or null at the end.
   const LeaseTerm* Next();
   void Rewind() { page_ = at_ = 0; }
 
@@ -40,7 +40,7 @@ class LeaseTerms {
 
   // Adds or replaces a lease, and splits its page if that then holds `page_max` leases, or at least two.
   void Set(const LeaseTerm& term, size_t page_max);
-  // Requires: there is one.
+  // Requires: the lease exists.
   void Erase(int64_t id);
   FrozenLeases Freeze() const;
 
@@ -51,10 +51,10 @@ class LeaseTerms {
   };
   using Pages = absl::btree_map<int64_t, Page>;
 
-  // The page for that id, which nobody else sees.
+  // Returns the page for `id`, after copying it if a frozen view shares it.
   Pages::iterator Own(int64_t id);
 
-  Pages pages_;  // By the largest id that each may hold.
+  Pages pages_;  // Keyed by the largest id that each page may hold.
 };
 
 }  // namespace lockstep::kvsm

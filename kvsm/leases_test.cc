@@ -9,7 +9,7 @@
 namespace lockstep::kvsm {
 namespace {
 
-TEST(FrozenLeasesTest, TheyStayAsTheyWereWhileLeasesComeAndGo) {
+TEST(FrozenLeasesTest, AreUnaffectedByLaterChanges) {
   Work work;
   Leases leases;
   leases.UseThresholdsOf(work);
@@ -38,7 +38,7 @@ TEST(FrozenLeasesTest, TheyStayAsTheyWereWhileLeasesComeAndGo) {
   }
 }
 
-TEST(LeaseKeysTest, TheyAreThoseOfTheFirstMomentWhateverComesAndGoes) {
+TEST(LeaseKeysTest, ReturnsTheInitialKeysDespiteLaterChanges) {
   for (uint32_t seed = 0; seed < 200; ++seed) {
     std::mt19937 random(seed);
     Leases leases;
@@ -66,7 +66,7 @@ TEST(LeaseKeysTest, TheyAreThoseOfTheFirstMomentWhateverComesAndGoes) {
   }
 }
 
-TEST(LeaseKeysTest, TheyAreLostWithTheirLeaseThoughAnotherOneGetsItsId) {
+TEST(LeaseKeysTest, ReportsARevokedLeaseEvenIfItsIdIsReused) {
   Leases leases;
   for (const LeaseId id : {1, 2}) leases.Grant(id, 10, 10'000);
   LeaseKeys reader(leases, 1);

@@ -1,6 +1,6 @@
-// What a request needs to be permitted: etcd's rules, for each kind of request, transactions in depth.
+// These functions check requests against etcd's permission rules, including those in nested transactions.
 //
-// Errors: those of auth.h.
+// They return the errors that auth.h lists.
 #ifndef LOCKSTEP_KVSM_PERMISSION_H_
 #define LOCKSTEP_KVSM_PERMISSION_H_
 
@@ -10,13 +10,13 @@
 
 namespace lockstep::kvsm {
 
-// Whose keys are permitted decides what may be done. Beside that:
-// - whoever wants to know what was there before reads it;
-// - a lease takes its keys along when it is revoked, so nobody attaches a key to one that they may not revoke.
+// A request needs permission for the keys that it accesses. In addition:
+// - A write that returns previous values also needs read permission.
+// - Revoking a lease deletes its keys, so attaching a key to a lease requires permission to revoke that lease.
 Error Permit(const Auth& auth, const Asker& asker, const etcdserverpb::RangeRequest& request);
 Error Permit(const Auth& auth, const Leases& leases, const Asker& asker, const etcdserverpb::PutRequest& request);
 Error Permit(const Auth& auth, const Asker& asker, const etcdserverpb::DeleteRangeRequest& request);
-// Both branches, whichever is taken: otherwise the answer would tell what the comparisons have found.
+// Checks both branches, because the result would otherwise reveal the outcome of the comparisons.
 Error Permit(const Auth& auth, const Leases& leases, const Asker& asker, const etcdserverpb::TxnRequest& request);
 Error PermitRevoke(const Auth& auth, const Leases& leases, const Asker& asker, LeaseId lease);
 

@@ -1,7 +1,7 @@
-// Query: a range or a read-only transaction from outside, answered as of one moment, and encoded as it goes.
+// Query executes a client's range or read-only transaction at one revision, and encodes the response incrementally.
 //
-// Most are answered within the turn that asks. One that takes longer is asked anew by a query that holds its moment:
-// what it has yet to see stays, whatever is applied between its slices.
+// Most queries finish within one loop iteration. A longer one is restarted as a query that pins its revision, so that
+// the versions it needs survive whatever is applied between its slices.
 #ifndef LOCKSTEP_KVSM_QUERY_H_
 #define LOCKSTEP_KVSM_QUERY_H_
 
@@ -18,7 +18,7 @@
 
 namespace lockstep::kvsm {
 
-// Keeps a machine, and all that can be seen there from a revision on.
+// PinnedRevision keeps a machine alive, and retains every version that is visible at `revision` or later.
 class PinnedRevision {
  public:
   PinnedRevision(std::shared_ptr<Machine> machine, Revision revision)
@@ -38,35 +38,37 @@ class PinnedRevision {
 
 class Query {
  public:
-  // `request` outlives it. Without `holds` it is of no more use once anything is applied. What `asker` may see is what
-  // the same moment allows. `bytes_max` limits the response together with the memory for sorting it.
+  // `request` must outlive the query. If `holds` is true, the query pins its revision; otherwise it becomes invalid as
+  // soon as a command is applied. The permissions of `asker` are checked against the same state that is read.
+  // `bytes_max` limits the response together with the memory for sorting it.
   Query(std::shared_ptr<Machine> machine, const etcdserverpb::RangeRequest& request, const Asker& asker, bool holds,
         size_t bytes_max = kUnlimitedBytes);
   // Requires: IsReadOnly(request).
   Query(std::shared_ptr<Machine> machine, const etcdserverpb::TxnRequest& request, const Asker& asker, bool holds,
         size_t bytes_max = kUnlimitedBytes);
-  // A range that has been permitted already, as of a revision that the caller has pinned.
+  // Reads a range whose permissions have been checked already, at a revision that the caller has pinned.
   Query(std::shared_ptr<Machine> machine, const etcdserverpb::RangeRequest& request, Revision revision,
         size_t bytes_max);
   Query(const Query&) = delete;
   Query& operator=(const Query&) = delete;
 
-  // Goes on until `slice` is over; true: there is more to do.
+  // Works until `slice` is over, and returns true if work remains.
   bool Step(const Slice& slice);
-  // The state that it is answered from, and that one's revision.
+  // These return the machine and the revision that the query reads.
   const std::shared_ptr<Machine>& machine() const { return machine_; }
   Revision revision() const { return moment_.revision; }
 
-  // Once it has ended. Errors: those of auth.h, kCompacted, kFutureRev, kCorrupt, kResponseTooLarge.
+  // Returns the result after Step has returned false. Errors: those of auth.h, kCompacted, kFutureRev, kCorrupt,
+  // kResponseTooLarge.
   Error error() const { return error_; }
-  // But for the header. Before it has ended: what there is of it already, of a range.
+  // Returns the response without its header. For an unfinished range, it returns the part that is ready.
   Encoded TakeResponse() { return response_.Release(); }
   // Returns the memory that the unfinished response takes.
   size_t bytes() const;
 
  private:
   Query(std::shared_ptr<Machine> machine, bool holds, size_t bytes_max);
-  // Of what a request names.
+  // Pins the revision that the request names, or the current one if it names none.
   void Hold(Revision revision);
 
   const std::shared_ptr<Machine> machine_;

@@ -1,7 +1,7 @@
-// Storage: where states are kept: makes an engine for each, and finds the one that has lasted.
+// Storage creates an engine for each state, and recovers the persistent state after a restart.
 //
-// There is one state that serves; others come beside it while they are restored, and take its place. Where states last,
-// the former one may be dismantled only once the one after it is synced.
+// One state is active at a time. A new state exists beside it during a restore, and then replaces it. With persistent
+// storage, the old state may be dismantled only after the new one has been synced.
 #ifndef LOCKSTEP_KVSM_STORAGE_H_
 #define LOCKSTEP_KVSM_STORAGE_H_
 
@@ -25,10 +25,11 @@ class Storage {
  public:
   virtual ~Storage() = default;
 
-  // For a state that begins with nothing. If states last, the first EndTurn makes it the one that is found later.
+  // Returns an engine with an empty state. With persistent storage, its first EndTurn makes it the state that a restart
+  // recovers.
   virtual std::unique_ptr<Engine> MakeEngine() = 0;
 
-  // What its files take, whatever is in use of them; 0: it has none.
+  // Returns the total size of the files, including unused space, or 0 if there are no files.
   virtual int64_t stored_bytes() const { return 0; }
 
   // Returns ResourceExhausted while changes wait in memory because the disk is full. The call is cheap.
@@ -43,33 +44,33 @@ class Storage {
     return [] { return absl::OkStatus(); };
   }
 
-  // ---- By default nothing lasts.
+  // ---- Persistence. By default, nothing is persistent.
 
-  // Whether engines do.
+  // Returns true if the state survives a restart.
   virtual bool lasts() const { return false; }
-  // The state that was kept, as after one of the turns that were ended; null: there is none. Errors: DataLoss.
+  // Recovers the state as of one of the completed EndTurn calls. Returns null if none is stored. Errors: DataLoss.
   virtual absl::StatusOr<std::unique_ptr<Engine>> OpenEngine() { return nullptr; }
-  // Work for the background, after which all turns that have ended last.
+  // Returns a background task that makes everything durable that EndTurn has committed.
   virtual std::function<absl::Status()> Sync() {
     return [] { return absl::OkStatus(); };
   }
 
-  // ---- A state that lasts, as files (runtime/checkpoint.h). By default there are none.
+  // ---- Checkpoints: a persistent state as files (runtime/checkpoint.h). By default, they are not supported.
 
-  // How they are written; empty: there are none.
+  // Returns the format of the checkpoint files, or an empty string if checkpoints are not supported.
   virtual std::string checkpoint_form() const { return {}; }
   struct Copied {
     std::shared_ptr<const runtime::Checkpoint> files;
     std::string row;
   };
-  // Work for the background: the files as after the last turn that has ended, or a later one, and the value of the
-  // engine's row `name` there.
+  // Returns a background task that creates a checkpoint of the last commit or a later one. The task also returns the
+  // value of the engine's row `name` in that checkpoint.
   virtual std::function<absl::StatusOr<Copied>()> Copy(const std::string& /*name*/) {
-    return [] { return absl::UnimplementedError("states are not kept in files"); };
+    return [] { return absl::UnimplementedError("this storage engine cannot create checkpoints"); };
   }
-  // The storage of a state from elsewhere: it takes the place of this one, whose engines can be read on.
+  // Installs a checkpoint and returns the storage that replaces this one. This storage's engines remain readable.
   virtual absl::StatusOr<std::shared_ptr<Storage>> Replace(const runtime::Checkpoint& /*files*/) {
-    return absl::UnimplementedError("states are not kept in such files");
+    return absl::UnimplementedError("this storage engine cannot install checkpoints");
   }
 };
 

@@ -1,9 +1,9 @@
-// Work: how much is done before others have their turn, as a count.
+// Work counts the work done, so that long operations can yield to the event loop.
 //
-// One unit is a key that is looked at or changed, a watch that is told, a kilobyte that is copied: a fraction of a
-// microsecond. Everything counts what it does; what may be long asks its slice whether it is over, and goes on in a
-// later turn. It is a count and no time, so that it is the same everywhere and the simulator can hold every turn to it.
-// Only where files are read, which may take any time, a clock ends slices as well.
+// One unit is one key read or changed, one watch notified, or one kilobyte copied, and takes a fraction of a
+// microsecond. All code counts its work. A long operation checks whether its slice is over, and resumes in a later loop
+// iteration. A count is deterministic, unlike a time, so the simulator can enforce the limit on every iteration. A
+// clock also ends slices only where files are read, which can take any time.
 #ifndef LOCKSTEP_KVSM_WORK_H_
 #define LOCKSTEP_KVSM_WORK_H_
 
@@ -22,10 +22,10 @@ class Work {
   void Spend(uint64_t units) { done_ += units; }
   void SpendBytes(uint64_t bytes) { done_ += bytes >> 10; }
   uint64_t done() const { return done_; }
-  // Of what has taken the place of another one.
+  // Takes over the count and the settings of the Work that this one replaces.
   void GoOnFrom(const Work& other) { *this = other; }
 
-  // What one turn may do of something long.
+  // Returns the number of units that a long operation may use in one loop iteration.
   uint64_t slice() const { return slice_; }
   void SetSlice(uint64_t units) { slice_ = std::max<uint64_t>(1, units); }
 
@@ -34,7 +34,7 @@ class Work {
   uint64_t Threshold(uint64_t normal) const { return std::max<uint64_t>(1, normal / threshold_divisor_); }
   void SetThresholdDivisor(uint64_t divisor) { threshold_divisor_ = std::max<uint64_t>(1, divisor); }
 
-  // A slice is over after kSliceMicros, too, by a clock that only goes forward. Null: there is none.
+  // If a monotonic clock is set, a slice also ends after kSliceMicros. By default there is no clock.
   static constexpr int64_t kSliceMicros = 1000;
   void SetClock(std::function<int64_t()> clock_micros) { clock_micros_ = std::move(clock_micros); }
   const std::function<int64_t()>& clock_micros() const { return clock_micros_; }
@@ -46,12 +46,12 @@ class Work {
   std::function<int64_t()> clock_micros_;
 };
 
-// What is left of one turn's part.
+// Slice is the remaining work budget of one loop iteration.
 class Slice {
  public:
   explicit Slice(const Work& work)
       : Slice(work, work.done() + work.slice(), work.clock_micros() ? work.clock_micros()() + Work::kSliceMicros : 0) {}
-  // One that is never over.
+  // Returns an unlimited slice.
   static Slice Whole(const Work& work) { return Slice(work, std::numeric_limits<uint64_t>::max(), 0); }
   // Returns a slice that ends with this one, or after `units` more units of work if that is earlier.
   Slice Part(uint64_t units) const { return Slice(work_, work_.done() + std::min(units, left()), end_micros_); }
@@ -62,13 +62,13 @@ class Slice {
  private:
   Slice(const Work& work, uint64_t end, int64_t end_micros)
       : work_(work), begin_(work.done()), end_(end), end_micros_(end_micros) {}
-  // Something is done in each, however slow it is.
+  // A slice never times out before it has done some work, so that slow operations still make progress.
   bool is_late() const { return work_.done() > begin_ && work_.clock_micros()() >= end_micros_; }
 
   const Work& work_;
   const uint64_t begin_;
   const uint64_t end_;
-  const int64_t end_micros_;  // 0: no clock ends it.
+  const int64_t end_micros_;  // The deadline, or 0 if there is none.
 };
 
 }  // namespace lockstep::kvsm

@@ -23,11 +23,11 @@ bool Collector::Load(Revision changes_begin, std::string_view row) {
 
 bool Collector::Collect(Revision horizon, size_t versions_max, Work& work) {
   if (horizon > horizon_) {
-    // Those at the former horizon have more to let go now.
+    // The changes at the previous horizon must be visited again, because they now make more versions obsolete.
     if (next_.revision >= horizon_) next_ = {horizon_, 0};
     horizon_ = horizon;
     is_collecting_ = true;
-    cursor_.reset();  // It does not see what has happened since it was made, and that may go now, too.
+    cursor_.reset();  // The cursor does not see later writes, which may now be collectable too.
   }
   if (!is_collecting_) return false;
   const auto forget = [this](const std::string& place) { database_.Check(batch_.Delete(database_.versions_, place)); };
@@ -83,8 +83,8 @@ bool Collector::HasLaterVersion(const std::string& prefix, const VersionView& ve
                                              (newest.mod_revision == version.mod_revision && newest.sub > version.sub));
 }
 
-// In the same piece as what it tells of: a version that has gone must not come back because its change is looked at
-// again.
+// The progress row is written in the same batch as the deletions that it covers. Otherwise, visiting a change again
+// after a restart could resurrect a removed version.
 void Collector::WriteRow() {
   std::string row;
   for (const int64_t number : {horizon_, next_.revision, int64_t{next_.sub}}) {

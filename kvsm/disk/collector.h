@@ -1,8 +1,8 @@
-// Collector: removes the versions that a compaction has left to nobody, change by change, over many turns.
+// Collector is the garbage collector. It removes compacted versions incrementally, over many loop iterations.
 //
-// Each change up to the horizon lets the version before it go, a deletion before the horizon also itself; then the
-// changes before the horizon go. The values that stay move to their keys first, unless the next version is known, with
-// which they will go.
+// Each change up to the horizon makes its predecessor obsolete, and a deletion before the horizon is obsolete itself.
+// At the end, all change records before the horizon are removed. Surviving values are first moved to the `versions`
+// column family, unless a cached later version shows that this collection will remove them anyway.
 #ifndef LOCKSTEP_KVSM_DISK_COLLECTOR_H_
 #define LOCKSTEP_KVSM_DISK_COLLECTOR_H_
 
@@ -21,23 +21,24 @@ namespace lockstep::kvsm {
 
 class Collector {
  public:
-  // What is to be done is added to `batch`; `flush` writes that to the files.
+  // The collector adds its writes to `batch`, and calls `flush` to write the batch to the database.
   Collector(const DiskDatabase& database, StateNumber state, rocksdb::WriteBatch& batch, std::function<void()> flush)
       : database_(database), state_(state), batch_(batch), flush_(std::move(flush)) {}
 
-  // Which changes have let go what they may: it is written with each step, and so ahead of the turn's end.
+  // The row that records the collector's progress. It is written with each step, without waiting for EndTurn.
   static constexpr std::string_view kRow = "\1d";
-  // Goes on where the process before has stopped. `row`: empty if there is none. False: it is damaged.
+  // Resumes from the progress `row`, which is empty if none was stored. Returns false if the row is corrupt.
   bool Load(Revision changes_begin, std::string_view row);
 
-  // Goes on removing, for about so many versions, what only revisions before `horizon` see; fewer, if the values that
-  // it moves are large. False: there is nothing to do.
+  // Removes versions that only revisions before `horizon` can see. One call handles about `versions_max` versions, or
+  // fewer if it moves large values. Returns true if work remains.
   bool Collect(Revision horizon, size_t versions_max, Work& work);
-  // Changes of earlier revisions are gone.
+  // Returns the revision before which all change records have been removed.
   Revision changes_begin() const { return changes_begin_; }
 
  private:
-  // Memory knows a version that the collection under way will find, and which lets this one go. False: it may be so.
+  // Returns true if the key cache holds a later version that makes `version` obsolete in the current collection. A
+  // result of false is inconclusive.
   bool HasLaterVersion(const std::string& prefix, const VersionView& version) const;
   void WriteRow();
 
@@ -48,8 +49,8 @@ class Collector {
 
   Revision horizon_ = 0;
   bool is_collecting_ = false;
-  ChangePosition next_;                   // Where the removal goes on.
-  std::unique_ptr<ChangeCursor> cursor_;  // Is there, or null.
+  ChangePosition next_;                   // The next change to visit.
+  std::unique_ptr<ChangeCursor> cursor_;  // Positioned at next_, or null.
   size_t cursor_steps_ = 0;
   Revision changes_begin_ = 0;
 };

@@ -7,7 +7,7 @@
 
 namespace lockstep::kvsm {
 
-VersionView VersionAt(const rocksdb::Iterator& files, std::string_view key, ValueNote& value) {
+VersionView VersionAt(const rocksdb::Iterator& files, std::string_view key, ValueInfo& value) {
   const ChangePosition position = PositionOfVersion(View(files.key()));
   VersionView version{key, {}, 0, position.revision, 0, 0, position.sub};
   LOCKSTEP_CHECK(ReadVersion(View(files.value()), version, value));
@@ -47,7 +47,7 @@ bool KeyCursor::Find(Revision at, VersionView& found) {
       found.mod_revision = position.revision;
       found.sub = position.sub;
       if (tombstones_.Hide(found, at)) return false;
-      ValueNote value;
+      ValueInfo value;
       LOCKSTEP_CHECK(ReadVersion(View(files_->value()), found, value));
       if (value.is_elsewhere && wants_values_) {
         found.value = TakeValue(position);
@@ -72,7 +72,7 @@ std::string_view KeyCursor::TakeValue(ChangePosition position) {
   return value;
 }
 
-// A disk gives several values in the time of one, and those of the keys that come next will be wanted, too.
+// Reads the values of the next keys into the block cache. A disk serves several parallel reads in the time of one.
 void KeyCursor::ReadAhead() {
   std::vector<std::string> places;
   const std::unique_ptr<rocksdb::Iterator> next = database_.files_->Iterate(
@@ -80,7 +80,7 @@ void KeyCursor::ReadAhead() {
   next->Seek(files_->key());
   for (size_t i = 0; i < ahead_ && next->Valid() && View(next->key()) < bound_; ++i, next->Next()) {
     VersionView version;
-    ValueNote value;
+    ValueInfo value;
     LOCKSTEP_CHECK(ReadVersion(View(next->value()), version, value));
     if (value.is_elsewhere) places.push_back(ChangePlace(state_, PositionOfVersion(View(next->key()))));
   }

@@ -1,4 +1,4 @@
-// Cursors: what the files hold of a state, read in order: its keys, each with its versions; its changes.
+// Cursors iterate over a state in the database, either by key or by change.
 #ifndef LOCKSTEP_KVSM_DISK_CURSORS_H_
 #define LOCKSTEP_KVSM_DISK_CURSORS_H_
 
@@ -18,16 +18,16 @@
 
 namespace lockstep::kvsm {
 
-// Behind every change of a revision.
+// A sub-revision that sorts after every change of a revision.
 inline constexpr uint32_t kLastSub = UINT32_MAX;
 
 inline std::string_view View(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
 
-// The version where `files` is, without its value if that lies elsewhere.
-VersionView VersionAt(const rocksdb::Iterator& files, std::string_view key, ValueNote& value);
+// Returns the version at the iterator `files`. Its value is omitted if it is stored in the change record.
+VersionView VersionAt(const rocksdb::Iterator& files, std::string_view key, ValueInfo& value);
 
-// Keys in their order. `snapshot`: the files as they were then; null: as they are now. No step is long: among very
-// many keys that the collector has removed, it stops at one now and then, which has no versions.
+// KeyCursor iterates over keys in order. It reads from `snapshot`, or the current data if that is null. Each step is
+// bounded: in a long run of garbage-collected keys, the cursor occasionally stops at a key that has no versions.
 class KeyCursor {
  public:
   KeyCursor(const DiskDatabase& database, StateNumber state, const rocksdb::Snapshot* snapshot,
@@ -37,20 +37,20 @@ class KeyCursor {
   void Next();
   bool is_over() const { return is_over_; }
   std::string_view key() const { return key_; }
-  // What the places of all its versions begin with.
+  // Returns the prefix that the RocksDB keys of all versions of the current key share.
   const std::string& prefix() const { return prefix_; }
 
-  // What the key was at a revision; false: it was not there. To be asked once for each key; what it refers to lasts
-  // until the cursor goes on. Its value is there if the range wants values.
+  // Finds the current key's version at revision `at`, and returns false if the key did not exist then. Call it at most
+  // once per key. `found` is valid until the cursor moves, and includes the value if the range wants values.
   bool Find(Revision at, VersionView& found);
-  // What the version found last counts for.
+  // Returns the accounted size (BytesOf) of the version that was found last.
   int64_t bytes_found() const { return bytes_found_; }
 
  private:
-  // The value of the version at hand, which lies with its change.
+  // Reads the current version's value from its change record.
   std::string_view TakeValue(ChangePosition position);
   void ReadAhead();
-  // Where the files are, or where they have stopped among removed versions. Empty: at their end.
+  // Returns the RocksDB key at which the iterator stands or has paused among deleted entries. It is empty at the end.
   std::string_view Place();
   bool IsAtKey();
   void Settle();
@@ -69,10 +69,10 @@ class KeyCursor {
   std::string_view key_;
   rocksdb::PinnableSlice value_;
   int64_t bytes_found_ = 0;
-  size_t ahead_;  // Values that are read at once.
+  size_t ahead_;  // The number of values to read in parallel.
 };
 
-// Changes in their order, from `first` on.
+// ChangeCursor iterates over changes in revision order, starting at `first`.
 class ChangeCursor {
  public:
   ChangeCursor(const DiskDatabase& database, StateNumber state, const rocksdb::Snapshot* snapshot,

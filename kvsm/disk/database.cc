@@ -15,12 +15,12 @@
 namespace lockstep::kvsm {
 namespace {
 
-// Of the memory: for keys that are asked for often, and for what is not in a file yet.
-constexpr uint64_t kKeysPart = 8;
-constexpr uint64_t kUnwrittenPart = 4;
+// The key cache gets an eighth of the memory budget, and the memtables may use a quarter.
+constexpr uint64_t kKeyCacheDivisor = 8;
+constexpr uint64_t kMemtableDivisor = 4;
 
 uint64_t KeyCacheBytes(const DiskOptions& options) {
-  const uint64_t share = options.cache_bytes / kKeysPart;
+  const uint64_t share = options.cache_bytes / kKeyCacheDivisor;
   return options.thresholds.key_cache_bytes != 0 ? std::min(options.thresholds.key_cache_bytes, share) : share;
 }
 
@@ -32,7 +32,7 @@ std::shared_ptr<rocksdb::Cache> MakeKeyCache(const DiskOptions& options) {
   return rocksdb::NewLRUCache(cache);
 }
 
-// What all versions of a key begin with: filters know these.
+// Extracts the prefix that all versions of a key share. The Bloom filters are built on these prefixes.
 class KeyOfVersion final : public rocksdb::SliceTransform {
  public:
   const char* Name() const override { return "lockstep.KeyOfVersion"; }
@@ -46,15 +46,15 @@ class KeyOfVersion final : public rocksdb::SliceTransform {
 
 absl::StatusOr<std::shared_ptr<DiskDatabase>> DiskDatabase::Open(const DiskOptions& options) {
   if (options.cache_bytes < DiskOptions::kCacheBytesMin) {
-    return absl::InvalidArgumentError("the engine on disk wants at least " +
-                                      std::to_string(DiskOptions::kCacheBytesMin) + " bytes of cache");
+    return absl::InvalidArgumentError("the disk engine needs at least " + std::to_string(DiskOptions::kCacheBytesMin) +
+                                      " bytes of cache");
   }
   const DiskThresholds& thresholds = options.thresholds;
   const uint64_t rest_bytes = options.cache_bytes - KeyCacheBytes(options);
   auto files = runtime::StateFiles::Open(
       {.folder = options.folder,
        .cache_bytes = thresholds.block_cache_bytes != 0 ? thresholds.block_cache_bytes : rest_bytes,
-       .unwritten_bytes = options.cache_bytes / kUnwrittenPart,
+       .unwritten_bytes = options.cache_bytes / kMemtableDivisor,
        .lasts = options.lasts,
        .failed = options.failed,
        .memory = options.memory,
@@ -143,7 +143,7 @@ bool DiskDatabase::ReadValue(StateNumber state, const rocksdb::Snapshot* snapsho
     Check(status);
   } else {
     bool is_in_memory = false;
-    // Says that it is in memory also where it knows that there is none.
+    // KeyMayExist also sets `is_in_memory` when it knows that the key is absent, so both results are checked.
     if (!db_->KeyMayExist(options, changes_, place, space.GetSelf(), &is_in_memory) || !is_in_memory) return false;
     space.PinSelf();
   }

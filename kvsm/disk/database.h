@@ -1,4 +1,4 @@
-// DiskDatabase: the files of the engine on disk: states side by side in StateFiles, and a cache of keys.
+// DiskDatabase holds the disk engine's files, which several states can share (StateFiles), and the key cache.
 #ifndef LOCKSTEP_KVSM_DISK_DATABASE_H_
 #define LOCKSTEP_KVSM_DISK_DATABASE_H_
 
@@ -24,15 +24,15 @@ namespace lockstep::kvsm {
 using runtime::MakeFilesInMemory;
 
 struct DiskFigures : runtime::StateFigures {
-  uint64_t key_hits = 0;  // Keys found in memory, and those that were looked up in files.
+  uint64_t key_hits = 0;  // Lookups that the key cache answered. The misses went to RocksDB.
   uint64_t key_misses = 0;
 };
 
 class DiskDatabase final : public Storage, public std::enable_shared_from_this<DiskDatabase> {
  public:
-  // Errors: InvalidArgument for options that make no sense; DataLoss; those of the disk.
+  // Errors: InvalidArgument for invalid options, DataLoss, and I/O errors.
   static absl::StatusOr<std::shared_ptr<DiskDatabase>> Open(const DiskOptions& options);
-  // Removes the files in a folder. Nothing, if there are none.
+  // Removes the database files in `folder`, if there are any.
   static absl::Status Remove(const std::string& folder) { return runtime::StateFiles::Remove(folder); }
   static absl::Status Remove(const std::string& folder,
                              const std::shared_ptr<runtime::StorageEnvironment>& environment) {
@@ -41,7 +41,7 @@ class DiskDatabase final : public Storage, public std::enable_shared_from_this<D
   DiskDatabase(const DiskDatabase&) = delete;
   DiskDatabase& operator=(const DiskDatabase&) = delete;
 
-  // Engines keep this object alive. Not from two threads at a time.
+  // Engines keep this object alive. Calls must not be concurrent.
   std::unique_ptr<Engine> MakeEngine() override;
   bool lasts() const override { return options_.lasts; }
   absl::StatusOr<std::unique_ptr<Engine>> OpenEngine() override;
@@ -72,13 +72,13 @@ class DiskDatabase final : public Storage, public std::enable_shared_from_this<D
                std::shared_ptr<rocksdb::Cache> keys);
 
   const DiskThresholds& thresholds() const { return options_.thresholds; }
-  // As those of StateFiles.
+  // These methods forward to StateFiles.
   void Check(const rocksdb::Status& status) const { files_->Check(status); }
   absl::Status Write(rocksdb::WriteBatch& batch, bool may_refuse) { return files_->Write(batch, may_refuse); }
   std::unique_ptr<rocksdb::Iterator> Iterate(rocksdb::ColumnFamilyHandle* family, bool is_point,
                                              const rocksdb::Snapshot* snapshot, bool may_wait = true) const;
-  // The value of a version that lies with its change; it is read into `space`. False: it lies with its key by now.
-  // Without `may_wait` also where a file would have to be read.
+  // Reads a version's value from its change record into `space`, and points `value` at it. Returns false if the value
+  // has been moved to the version record, or if `may_wait` is false and the read would need file I/O.
   bool ReadValue(StateNumber state, const rocksdb::Snapshot* snapshot, ChangePosition position,
                  rocksdb::PinnableSlice& space, std::string_view& value, bool may_wait = true) const;
   void SetServing(StateNumber state, rocksdb::WriteBatch& batch) const { files_->SetServing(state, batch); }

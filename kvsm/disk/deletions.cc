@@ -1,4 +1,4 @@
-// How the engine on disk deletes ranges: key by key, or whole stretches by tombstones (tombstones.h).
+// The disk engine deletes a range key by key, or whole buckets at a time with tombstones (tombstones.h).
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -9,7 +9,7 @@
 namespace lockstep::kvsm {
 namespace {
 
-// Each step of an expansion looks for its place in the files. That is worth it for this part of a slice or more.
+// Each step of a tombstone expansion costs a seek, so a step runs only for at least this fraction of a slice.
 constexpr uint64_t kExpansionsPerSlice = 32;
 
 }  // namespace
@@ -31,7 +31,7 @@ bool DiskEngine::DeleteSome(const KeyRange& range, Revision revision, uint32_t& 
     }
     work().Spend(1);
     const KeyCounts::Place place = counts_.Find(from);
-    const KeyCounts::Stretch& stretch = counts_[place];
+    const KeyCounts::Bucket& stretch = counts_[place];
     const Tombstone whole{stretch.first, counts_.EndOf(place), revision, sub,
                           sub + static_cast<uint32_t>(stretch.count)};
     const bool reaches_end = range.kind == KeyRange::Kind::kFrom || (!whole.end.empty() && whole.end <= range.end);
@@ -39,7 +39,7 @@ bool DiskEngine::DeleteSome(const KeyRange& range, Revision revision, uint32_t& 
     if (stretch.count == 0) {
       // Nothing is there.
     } else if (from == whole.begin && reaches_end && !wants_each && !tombstones_.Overlap(whole)) {
-      DeleteStretch(place, whole);
+      DeleteBucket(place, whole);
       sub = whole.end_sub;
     } else {
       const KeyRange part = reaches_end ? whole.From(from) : KeyRange::Between(from, range.end);
@@ -84,7 +84,7 @@ Predecessor DiskEngine::WriteDeletion(const KeyCursor& walk, const VersionView& 
   return before;
 }
 
-void DiskEngine::DeleteStretch(KeyCounts::Place place, const Tombstone& tombstone) {
+void DiskEngine::DeleteBucket(KeyCounts::Place place, const Tombstone& tombstone) {
   const Revision revision = tombstone.revision;
   const KeyWeight weight = counts_.RemoveAll(place, revision);
   last_change_ = {revision, tombstone.end_sub - 1};
@@ -98,7 +98,7 @@ void DiskEngine::DeleteStretch(KeyCounts::Place place, const Tombstone& tombston
 }
 
 bool DiskEngine::ScanTombstone(const Tombstone& tombstone, uint32_t first, Visitor visitor) const {
-  // Readers come back for more: they go on where they have stopped.
+  // A reader usually returns for more, so the scan resumes at the position where it stopped.
   const auto stop = stops_.lower_bound(std::pair(tombstone.revision, first));
   const bool goes_on = stop != stops_.end() && stop->first >= std::pair(tombstone.revision, tombstone.sub);
   uint32_t sub = goes_on ? stop->first.second : tombstone.sub;
@@ -117,11 +117,11 @@ bool DiskEngine::ScanTombstone(const Tombstone& tombstone, uint32_t first, Visit
   return true;
 }
 
-// The deletions and what is left of the tombstone are written in one piece.
+// The deletions and the remainder of the tombstone are written in one atomic batch.
 void DiskEngine::ExpandTombstone(size_t keys_max) {
-  expansion_owed_ += std::min<uint64_t>(keys_max, work().slice());
-  if (expansion_owed_ <= work().slice() / kExpansionsPerSlice) return;
-  const uint64_t enough = work().done() + std::exchange(expansion_owed_, 0);
+  expansion_budget_ += std::min<uint64_t>(keys_max, work().slice());
+  if (expansion_budget_ <= work().slice() / kExpansionsPerSlice) return;
+  const uint64_t enough = work().done() + std::exchange(expansion_budget_, 0);
   if (!TryFlush()) return;
   const Slice slice(work());
   Tombstone left = tombstones_.TakeFirst();

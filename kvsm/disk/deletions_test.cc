@@ -1,4 +1,4 @@
-// Ranges that are deleted by tombstones, and turns with very many rows, against a machine in memory.
+// Compares range deletion by tombstones, and batches with many rows, against a machine with the memory engine.
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -42,7 +42,7 @@ etcdserverpb::TxnRequest Puts(int first, int end, LeaseId lease = 0, const std::
   return txn;
 }
 
-// No `end`: all from `first` on.
+// If `end` is 0, all keys from `first` on are deleted.
 etcdserverpb::TxnRequest Deletion(int first, int end = 0) {
   etcdserverpb::TxnRequest txn;
   etcdserverpb::DeleteRangeRequest& deletion = *txn.add_success()->mutable_request_delete_range();
@@ -59,12 +59,12 @@ class DeletionsTest : public testing::Test {
     files_ = MakeFilesInMemory();
     Open();
     machine = std::make_shared<Machine>(database_->MakeEngine());
-    witness = std::make_shared<Machine>(MakeEngine(EngineKind::kMemory));
+    reference = std::make_shared<Machine>(MakeEngine(EngineKind::kMemory));
     etcdserverpb::LeaseGrantRequest grant;
     grant.set_id(kLease);
     Apply(grant, CommandKind::kLeaseGrant);
   }
-  // What is written is there afterwards, whether its turn has ended or not.
+  // Everything that was written survives this crash, including the writes of an uncommitted batch.
   void Crash() {
     LOCKSTEP_CHECK(database_->Sync()().ok());
     machine = nullptr;
@@ -78,7 +78,7 @@ class DeletionsTest : public testing::Test {
     std::string reply;
     std::string expected;
     while (machine->ApplySome(command, Slice(machine->work()), reply)) machine->Collect(2);
-    witness->Apply(command, expected);
+    reference->Apply(command, expected);
     EXPECT_EQ(reply, expected);
     EXPECT_TRUE(machine->EndTurn().ok());
     return machine->work().done() - before;
@@ -106,7 +106,7 @@ class DeletionsTest : public testing::Test {
     request.set_limit(limit);
     etcdserverpb::RangeResponse response;
     etcdserverpb::RangeResponse expected;
-    EXPECT_EQ(machine->Range(request, response), witness->Range(request, expected));
+    EXPECT_EQ(machine->Range(request, response), reference->Range(request, expected));
     EXPECT_TRUE(response.SerializeAsString() == expected.SerializeAsString()) << key << " to " << end << " at " << at;
   }
   void CheckChanges(ChangePosition first, size_t count) const {
@@ -118,17 +118,17 @@ class DeletionsTest : public testing::Test {
       });
       return seen;
     };
-    EXPECT_EQ(changes(*machine), changes(*witness));
+    EXPECT_EQ(changes(*machine), changes(*reference));
   }
   void CheckAll() const {
-    EXPECT_TRUE(ImageOf(machine) == ImageOf(witness));
-    EXPECT_EQ(machine->bytes(), witness->bytes());
-    EXPECT_EQ(machine->key_count(), witness->key_count());
-    EXPECT_TRUE(machine->FindLease(kLease)->keys == witness->FindLease(kLease)->keys);
+    EXPECT_TRUE(ImageOf(machine) == ImageOf(reference));
+    EXPECT_EQ(machine->bytes(), reference->bytes());
+    EXPECT_EQ(machine->key_count(), reference->key_count());
+    EXPECT_TRUE(machine->FindLease(kLease)->keys == reference->FindLease(kLease)->keys);
   }
 
   std::shared_ptr<Machine> machine;
-  std::shared_ptr<Machine> witness;
+  std::shared_ptr<Machine> reference;
 
  private:
   void Open() {
@@ -142,16 +142,16 @@ class DeletionsTest : public testing::Test {
   std::shared_ptr<DiskDatabase> database_;
 };
 
-TEST_F(DeletionsTest, DeletingAndCompactingCostStretchesAndNotKeys) {
+TEST_F(DeletionsTest, DeletionAndCompactionCostIsPerBucket) {
   Apply(Puts(0, 10'000));
-  EXPECT_LT(Apply(Deletion(3, 9990)), 700U) << "there are 500 stretches";
+  EXPECT_LT(Apply(Deletion(3, 9990)), 700U) << "there are 500 buckets";
   CheckAll();
   CollectAll();
   EXPECT_LT(Compact(machine->revision()), 20U);
   CheckAll();
 }
 
-TEST_F(DeletionsTest, NobodyCanTellATombstoneFromItsDeletions) {
+TEST_F(DeletionsTest, TombstonesAreEquivalentToSingleDeletions) {
   constexpr int kKeys = 300;
   for (uint32_t seed = 1; seed <= 20; ++seed) {
     Begin();
@@ -191,7 +191,7 @@ TEST_F(DeletionsTest, NobodyCanTellATombstoneFromItsDeletions) {
 TEST_F(DeletionsTest, AnImageKeepsTombstonesThatAreExpandedAndCollectedMeanwhile) {
   Apply(Puts(0, 6000));
   Apply(Deletion(0));
-  const std::string expected = ImageOf(witness);
+  const std::string expected = ImageOf(reference);
   Image image(machine);
   Apply(Puts(0, 1));
   Compact(machine->revision());
@@ -209,7 +209,7 @@ TEST_F(DeletionsTest, AKeyThatIsPrefetchedWhileItsTombstoneIsExpandedStaysDelete
   CheckRange(Name(90), "", 0);
 }
 
-TEST_F(DeletionsTest, TheRowsOfManyLeasedKeysAreWrittenAsTheyComeAndTakenBackAfterACrash) {
+TEST_F(DeletionsTest, LeasedKeyRowsAreWrittenEarlyAndRolledBackAfterACrash) {
   Apply(Puts(0, 2000, kLease));
   std::string reply;
   machine->Apply(EncodeCommand(CommandKind::kTxn, 0, Deletion(0).SerializeAsString()), reply);
@@ -234,7 +234,7 @@ TEST_F(DeletionsTest, AScanPassesManyRemovedVersionsInSteps) {
   CheckAll();
 }
 
-TEST_F(DeletionsTest, AFolderOfFormat2IsWeighedAtItsFirstStart) {
+TEST_F(DeletionsTest, Format2GetsBucketWeightsAtFirstStart) {
   Apply(Puts(0, 500));
   Apply(Puts(200, 205, kLease));
   machine->ScanRows("\1c", [this](std::string_view name, std::string_view row) {

@@ -15,7 +15,7 @@ namespace lockstep::kvsm {
 
 namespace {
 
-constexpr uint64_t kStretchesPerUnit = 64;
+constexpr uint64_t kBucketsPerUnit = 64;
 
 }  // namespace
 
@@ -24,14 +24,14 @@ DiskEngine::DiskEngine(std::shared_ptr<DiskDatabase> database, StateNumber state
       state_(state),
       turn_(std::make_unique<Turn>()),
       rows_(*database_, state_, turn_->batch),
-      counts_(database_->options_.counted_keys_max, database_->thresholds().stretches_per_group),
+      counts_(database_->options_.counted_keys_max, database_->thresholds().buckets_per_group),
       collector_(std::make_unique<Collector>(*database_, state_, turn_->batch, [this] { Flush(); })) {
   work().SetClock(database_->options_.clock_micros);
 }
 
 DiskEngine::~DiskEngine() {
-  // A state that never served, or that nobody will ask for at the next start.
-  if (snapshot_ == nullptr && !(serves_ && lasts())) Dismantle(Slice::Whole(work()));
+  // A state is deleted if it never became the active one, or if it is not persistent.
+  if (snapshot_ == nullptr && !(is_active_ && lasts())) Dismantle(Slice::Whole(work()));
 }
 
 std::unique_ptr<Engine> DiskEngine::Freeze() const {
@@ -44,12 +44,12 @@ std::unique_ptr<Engine> DiskEngine::Freeze() const {
   return frozen;
 }
 
-// ---- Questions.
+// ---- Reads.
 
 std::unique_ptr<OwnVersion> DiskEngine::Read(const DiskDatabase& database, StateNumber state,
                                              const rocksdb::Iterator& files, std::string_view key, bool wants_value,
                                              bool may_wait) {
-  ValueNote value;
+  ValueInfo value;
   VersionView version = VersionAt(files, key, value);
   rocksdb::PinnableSlice space;
   const ChangePosition position{version.mod_revision, version.sub};
@@ -68,15 +68,15 @@ bool DiskEngine::AddValue(const std::string& prefix, HeldVersion& held, bool may
   return true;
 }
 
-const OwnVersion* DiskEngine::Look(std::string_view key, const std::string& prefix, Revision at,
-                                   bool wants_value) const {
-  const OwnVersion* const version = LookBelow(key, prefix, at, wants_value);
+const OwnVersion* DiskEngine::FindVersion(std::string_view key, const std::string& prefix, Revision at,
+                                          bool wants_value) const {
+  const OwnVersion* const version = FindVersionIgnoringTombstones(key, prefix, at, wants_value);
   return version != nullptr && tombstones_.Hide(version->view, at) ? nullptr : version;
 }
 
-const OwnVersion* DiskEngine::LookBelow(std::string_view key, const std::string& prefix, Revision at,
-                                        bool wants_value) const {
-  LOCKSTEP_CHECK(snapshot_ == nullptr);  // The cache knows what is newer.
+const OwnVersion* DiskEngine::FindVersionIgnoringTombstones(std::string_view key, const std::string& prefix,
+                                                            Revision at, bool wants_value) const {
+  LOCKSTEP_CHECK(snapshot_ == nullptr);  // The cache holds versions that are newer than a snapshot.
   HeldVersion held(*database_->keys_, prefix);
   const OwnVersion* newest = held.get();
   if (wants_value && newest != nullptr && !newest->has_value && newest->view.mod_revision <= at &&
@@ -99,8 +99,8 @@ const OwnVersion* DiskEngine::LookBelow(std::string_view key, const std::string&
     LOCKSTEP_CHECK(version->has_value || !wants_value);
     if (version->view.is_deletion()) return nullptr;
     if (at != kNewest) {
-      turn_->found_in_the_past = std::move(version);
-      return turn_->found_in_the_past.get();
+      turn_->found_historical = std::move(version);
+      return turn_->found_historical.get();
     }
     held = HeldVersion(*database_->keys_, prefix, std::move(version));
     newest = held.get();
@@ -111,7 +111,7 @@ const OwnVersion* DiskEngine::LookBelow(std::string_view key, const std::string&
 
 bool DiskEngine::LookUp(std::string_view key, Revision at, bool wants_value, VersionView& found) const {
   work().Spend(1);
-  const OwnVersion* const version = Look(key, KeyPrefix(state_, key), at, wants_value);
+  const OwnVersion* const version = FindVersion(key, KeyPrefix(state_, key), at, wants_value);
   if (version != nullptr) found = version->view;
   return version != nullptr;
 }
@@ -121,9 +121,9 @@ bool DiskEngine::ScanSome(const KeyRange& range, Revision at, const Slice& slice
   if (range.kind == KeyRange::Kind::kOne) {
     VersionView found;
     if (!LookUp(range.begin, at, range.wants_values, found)) return false;
-    // The visitor may ask for others.
+    // The visitor may look up other keys, which would invalidate `found`.
     const HeldVersion held = std::move(turn_->found);
-    const std::unique_ptr<OwnVersion> in_the_past = std::move(turn_->found_in_the_past);
+    const std::unique_ptr<OwnVersion> historical = std::move(turn_->found_historical);
     visitor(found);
     return false;
   }
@@ -190,9 +190,9 @@ int64_t DiskEngine::CountWithin(std::string_view begin, std::string_view end) co
 
 int64_t DiskEngine::CountBefore(std::string_view key) const {
   const KeyCounts::Place place = counts_.Find(key);
-  const KeyCounts::Stretch& stretch = counts_[place];
-  const bool has_any = stretch.count > 0 && stretch.first < key;
-  return counts_.Before(place) + (has_any ? CountWithin(stretch.first, key) : 0);
+  const KeyCounts::Bucket& bucket = counts_[place];
+  const bool has_any = bucket.count > 0 && bucket.first < key;
+  return counts_.Before(place) + (has_any ? CountWithin(bucket.first, key) : 0);
 }
 
 int64_t DiskEngine::Count(const KeyRange& range, Revision at) const {
@@ -207,18 +207,18 @@ int64_t DiskEngine::Count(const KeyRange& range, Revision at) const {
   Flush();
   if (range.kind == KeyRange::Kind::kFrom) return counts_.total() - CountBefore(range.begin);
   if (range.end <= range.begin) return 0;
-  const KeyCounts::Stretch& first = counts_[counts_.Find(range.begin)];
-  const KeyCounts::Stretch& last = counts_[counts_.Find(range.end)];
+  const KeyCounts::Bucket& first = counts_[counts_.Find(range.begin)];
+  const KeyCounts::Bucket& last = counts_[counts_.Find(range.end)];
   if (&first == &last) return first.count == 0 ? 0 : CountWithin(range.begin, range.end);
   return CountBefore(range.end) - CountBefore(range.begin);
 }
 
-// In the middle; or before `key`, which has just come, if it is the last one: then they come in their order, and there
-// is nothing to be counted.
-void DiskEngine::SplitStretch(std::string_view key, const KeyWeight& weight) {
+// Splits the bucket in the middle. If the newly added `key` is the bucket's last, the split is just before it instead:
+// keys are then probably arriving in order, and none need to be counted.
+void DiskEngine::SplitBucket(std::string_view key, const KeyWeight& weight) {
   Flush();
   const KeyCounts::Place place = counts_.Find(key);
-  const KeyCounts::Stretch& stretch = counts_[place];
+  const KeyCounts::Bucket& stretch = counts_[place];
   const std::string end = counts_.EndOf(place);
   const auto is_within = [&end](const KeyCursor& walk) { return !walk.is_over() && (end.empty() || walk.key() < end); };
   KeyCursor behind = KeysOf(KeyRange::From(key).WithValues(false));
@@ -248,7 +248,7 @@ void DiskEngine::Measure(const VersionView& version) {
   bytes_ += bytes;
   garbage_.BeginAt(version.mod_revision);
   if (version.sub == counts_.keys_max()) garbage_.Summarize();
-  // A version goes with the compaction that its successor survives, a deletion one revision later than that.
+  // A compaction at the successor's revision frees a version. A deletion marker is freed one revision later.
   if (version.is_deletion()) garbage_.AddOf(version.mod_revision, {.later = bytes});
 }
 
@@ -275,13 +275,13 @@ void DiskEngine::Append(const VersionView& version) {
   work().Spend(1);
   if (loader_ != nullptr) {
     Measure(version);
-    // It is heard later what the first ones have replaced.
+    // The loader reports later which versions these changes replaced.
     if (garbage_.empty()) garbage_.Add(version.mod_revision, 0);
     return loader_->AddChange(version);
   }
   const std::string prefix = KeyPrefix(state_, version.key);
   const OwnVersion* const found =
-      version.version == 1 ? nullptr : Look(version.key, prefix, kNewest, /*wants_value=*/false);
+      version.version == 1 ? nullptr : FindVersion(version.key, prefix, kNewest, /*wants_value=*/false);
   Measure(version);
   Predecessor before;
   KeyWeight more = WeightOf(version, BytesOf(version));
@@ -296,12 +296,12 @@ void DiskEngine::Append(const VersionView& version) {
   if (version.is_deletion()) {
     if (before.exists) counts_.Remove(version.key, version.mod_revision);
   } else if (!before.exists && counts_.Add(version.key)) {
-    SplitStretch(version.key, more);
+    SplitBucket(version.key, more);
   }
   WriteEarly();
 }
 
-// ---- A whole state.
+// ---- Bulk loading.
 
 void DiskEngine::BeginLoad() {
   loader_ = std::make_unique<Loader>(
@@ -317,7 +317,7 @@ absl::Status DiskEngine::EndLoad(Visitor visitor) {
   absl::Status status = loader_->Finish();
   loader_.reset();
   if (!status.ok()) return status;
-  // Each stretch is cut where it has enough.
+  // A new bucket starts whenever the current one is half full.
   const int64_t enough = std::max<int64_t>(1, counts_.keys_max() / 2);
   int64_t passed = 0;
   bool goes_on = true;
@@ -335,16 +335,16 @@ absl::Status DiskEngine::EndLoad(Visitor visitor) {
   return status;
 }
 
-// ---- Forgetting.
+// ---- Compaction and garbage collection.
 
-// Whole stretches of revisions are subtracted at once; of the last one the changes tell what belongs to which revision.
+// Whole revision buckets are subtracted at once. In the last one, the change records give the bytes for each revision.
 bool DiskEngine::CompactSome(Revision revision, const Slice& slice) {
   LOCKSTEP_CHECK(revision >= compacted_);
   if (revision == compacted_) return false;
   while (garbage_.FirstEndsBy(revision)) {
     if (slice.is_over()) return true;
-    const uint64_t stretches = work().Threshold(kStretchesPerUnit);
-    for (uint64_t i = 0; i < stretches && garbage_.FirstEndsBy(revision); ++i) bytes_ -= garbage_.TakeFirst();
+    const uint64_t buckets = work().Threshold(kBucketsPerUnit);
+    for (uint64_t i = 0; i < buckets && garbage_.FirstEndsBy(revision); ++i) bytes_ -= garbage_.TakeFirst();
     work().Spend(1);
   }
   if (garbage_.FirstContains(revision)) {
@@ -391,7 +391,8 @@ void DiskEngine::Unpin(Revision revision) {
 bool DiskEngine::Collect(size_t versions_max) {
   // On a full disk these writes would only use up the memory that commands need. The next command resumes the work.
   if (!database_->space().ok()) return false;
-  // They come first: the collector goes by the changes in the files, and removes what tombstones refer to.
+  // Tombstones are expanded first, because the collector follows change records and would remove the versions that
+  // tombstones refer to.
   if (!tombstones_.empty()) {
     ExpandTombstone(versions_max);
     return true;
@@ -403,7 +404,7 @@ bool DiskEngine::Collect(size_t versions_max) {
   const bool has_ended = collector_->changes_begin() != before;
   if (has_ended) Flush();
   if (more && turn_->batch.Count() >= database_->thresholds().collected_records) TryFlush();
-  // One compaction late: until their files are merged, removed keys take as long to pass as any.
+  // Buckets are merged one compaction late, because removed keys slow down scans until RocksDB compacts their files.
   if (has_ended) counts_.Join(before);
   return more;
 }

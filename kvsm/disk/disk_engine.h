@@ -1,9 +1,10 @@
-// DiskEngine: the engine on disk: one state in a DiskDatabase, which may be larger than memory.
+// DiskEngine is the disk engine for one state in a DiskDatabase. The state may be larger than memory.
 //
-// What a turn changes is written in one piece at its end. Some of it is written earlier, if it is much, or when
-// something must be read that memory does not know: after a crash that is taken back, unless its turn has ended. A
-// value is written once, where its revision is; where its key is stands how large it is. A compaction moves the values
-// that it leaves to their keys.
+// The changes of one loop iteration (a turn) form a batch, which EndTurn commits atomically. Parts of the batch are
+// written earlier if it grows large or a read misses the cache; recovery rolls them back if the batch was never
+// committed.
+// A value is written once, to the `changes` column family, and the `versions` column family stores its size. After a
+// compaction, the garbage collector moves the surviving values to `versions`.
 #ifndef LOCKSTEP_KVSM_DISK_DISK_ENGINE_H_
 #define LOCKSTEP_KVSM_DISK_DISK_ENGINE_H_
 
@@ -31,13 +32,13 @@ namespace lockstep::kvsm {
 
 class DiskEngine final : public Engine {
  public:
-  // How versions and changes are written; another number stands for other records.
+  // The format version of the stored records.
   static constexpr const char* kFormat = "3";
 
   DiskEngine(std::shared_ptr<DiskDatabase> database, StateNumber state);
   ~DiskEngine() override;
 
-  // Goes on with the state as it lies in the files. Errors: DataLoss.
+  // Recovers the state from the database. Errors: DataLoss; FailedPrecondition for an unsupported format.
   absl::Status Load();
 
   void Append(const VersionView& version) override;
@@ -57,7 +58,7 @@ class DiskEngine final : public Engine {
   int64_t Count(const KeyRange& range, Revision at) const override;
   void ScanChanges(ChangePosition first, Revision last, Visitor visitor) const override;
   bool CompactSome(Revision revision, const Slice& slice) override;
-  // Nothing of a compaction whose turn has not ended.
+  // Collects nothing for a compaction until EndTurn has committed it.
   bool Collect(size_t versions_max) override;
   void Pin(Revision revision) override { ++pins_[revision]; }
   void Unpin(Revision revision) override;
@@ -76,19 +77,19 @@ class DiskEngine final : public Engine {
   std::unique_ptr<Engine> Freeze() const override;
 
  private:
-  // What has been changed and is not written yet.
+  // Turn holds the changes that have not been written to the database yet.
   struct Turn {
     rocksdb::WriteBatch batch;
-    // Keys that it changes are held in the cache until it is written; false: not all of them.
+    // The changed keys are pinned in the cache until the batch is written. `holds_all` is false if some are not.
     std::vector<HeldVersion> held;
     bool holds_all = true;
 
-    // What was asked for last.
+    // These keep the result of the last lookup alive.
     HeldVersion found;
-    std::unique_ptr<OwnVersion> found_in_the_past;
+    std::unique_ptr<OwnVersion> found_historical;
   };
 
-  // `bytes`: what the version counts for with its value.
+  // `bytes` is the accounted size of the version, including its value.
   static KeyWeight WeightOf(const VersionView& version, int64_t bytes) {
     return version.is_deletion() ? KeyWeight{}
                                  : KeyWeight{bytes, BytesOf({version.key, {}}), version.lease != 0 ? 1 : 0};
@@ -99,77 +100,78 @@ class DiskEngine final : public Engine {
     return database_->Iterate(family, is_point, snapshot_.get());
   }
   bool LookUp(std::string_view key, Revision at, bool wants_value, VersionView& found) const;
-  // What the key was at a revision; null if it was not there. It lasts until the next call.
-  const OwnVersion* Look(std::string_view key, const std::string& prefix, Revision at, bool wants_value) const;
-  // The same as if there were no tombstones.
-  const OwnVersion* LookBelow(std::string_view key, const std::string& prefix, Revision at, bool wants_value) const;
-  // The version where `files` is. Any thread.
+  // Returns the key's version at revision `at`, or null if the key did not exist. It is valid until the next call.
+  const OwnVersion* FindVersion(std::string_view key, const std::string& prefix, Revision at, bool wants_value) const;
+  // Like FindVersion, but ignores tombstones.
+  const OwnVersion* FindVersionIgnoringTombstones(std::string_view key, const std::string& prefix, Revision at,
+                                                  bool wants_value) const;
+  // Reads the version at the iterator `files`. It may be called from any thread.
   static std::unique_ptr<OwnVersion> Read(const DiskDatabase& database, StateNumber state,
                                           const rocksdb::Iterator& files, std::string_view key, bool wants_value,
                                           bool may_wait);
-  // Adds the value to a version in the cache. False: it must be looked for at its key; or as ReadValue.
+  // Adds the value to a cached version. Returns false in the same cases as DiskDatabase::ReadValue.
   bool AddValue(const std::string& prefix, HeldVersion& held, bool may_wait) const;
-  // Adds the records of a change to what the turn writes.
+  // Adds the records of a change to the batch.
   void WriteChange(const std::string& prefix, const VersionView& version, const Predecessor& before);
-  // Adds the newest change to bytes() and to what compactions set free; `before`: a version whose place one has taken.
+  // These account for the newest change, and for the version `before` that it replaced, in bytes() and garbage_.
   void Measure(const VersionView& version);
   void MeasureReplaced(Revision revision, const Predecessor& before);
-  void SplitStretch(std::string_view key, const KeyWeight& weight);
+  void SplitBucket(std::string_view key, const KeyWeight& weight);
   int64_t CountWithin(std::string_view begin, std::string_view end) const;
   int64_t CountBefore(std::string_view key) const;
 
   // ---- deletions.cc
   bool DeleteEach(const KeyRange& range, Revision revision, uint32_t& sub, const Slice& slice, Visitor before,
                   std::string& next);
-  // Of the version that `walk` has just found.
+  // Writes the deletion of the version that `walk` has just found.
   Predecessor WriteDeletion(const KeyCursor& walk, const VersionView& found, const VersionView& deletion);
-  void DeleteStretch(KeyCounts::Place place, const Tombstone& tombstone);
-  // Its deletions from sub `first` on. False: the visitor wants no more.
+  void DeleteBucket(KeyCounts::Place place, const Tombstone& tombstone);
+  // Visits the tombstone's deletions from sub-revision `first` on. Returns false if the visitor stopped the scan.
   bool ScanTombstone(const Tombstone& tombstone, uint32_t first, Visitor visitor) const;
-  // Goes on with the oldest one.
+  // Continues to expand the oldest tombstone into single deletions.
   void ExpandTombstone(size_t keys_max);
 
   // ---- turns.cc
-  // Writes versions before the turn ends, for whoever reads the files.
+  // Writes the batch before it is committed, so that iterators see its versions.
   void Flush() const;
-  // The same, unless the disk is full or far behind: then false.
+  // Like Flush, but returns false without writing if the disk is full or RocksDB applies backpressure.
   bool TryFlush() const;
-  // Writes what the turn has changed so far if it is much, so that its end is short.
+  // Writes the batch early if it is large, so that the commit is fast.
   void WriteEarly();
-  // Adds the engine's own rows, and those of others, to what the turn writes.
+  // Adds the engine's own metadata rows and the caller's rows to the batch.
   void AddRows();
   void SetCountRows();
-  // False: a row is damaged.
+  // Loads the engine's metadata rows. Returns false if one is corrupt.
   bool LoadRows();
-  // Removes the versions of a turn that never ended.
+  // Removes the versions of a batch that was never committed.
   void RemoveUnended();
-  // Format 2 did not say what stretches weigh.
+  // Computes the weights of all buckets, which format 2 did not store.
   void WeighAll();
 
   const std::shared_ptr<DiskDatabase> database_;
   const StateNumber state_;
-  std::shared_ptr<const rocksdb::Snapshot> snapshot_;  // Of a frozen one.
+  std::shared_ptr<const rocksdb::Snapshot> snapshot_;  // Set only in a frozen engine.
   const std::unique_ptr<Turn> turn_;
   Rows rows_;
-  bool serves_ = false;             // It is the state that the next start finds.
-  std::unique_ptr<Loader> loader_;  // From BeginLoad until EndLoad.
+  bool is_active_ = false;          // True for the active state, which a restart recovers.
+  std::unique_ptr<Loader> loader_;  // Set between BeginLoad and EndLoad.
   KeyCounts counts_;
   int64_t bytes_ = 0;
   ChangePosition last_change_;
-  int64_t unsynced_ = 0;  // Changes since files were last asked to keep them.
+  int64_t unsynced_ = 0;  // The number of changes since the last sync was started.
 
   Tombstones tombstones_;
-  uint64_t expansion_owed_ = 0;  // Keys that Collect was asked for, while they were too few.
-  // Where readers of tombstones have stopped lately: keys, by revision and sub.
+  uint64_t expansion_budget_ = 0;  // The budget in keys that Collect has accumulated for the next expansion step.
+  // The keys at which recent tombstone scans stopped, by revision and sub-revision.
   mutable std::map<std::pair<Revision, uint32_t>, std::string, std::greater<>> stops_;
 
   Revision compacted_ = 0;
-  Revision compacted_before_ = 0;  // As of the last turn that has ended.
+  Revision compacted_before_ = 0;  // The value of compacted_ at the last commit.
   std::map<Revision, int> pins_;
   Garbage garbage_;
-  std::optional<ChangePosition> compacting_;  // Where the compaction under way goes on.
+  std::optional<ChangePosition> compacting_;  // The position at which the current compaction resumes.
 
-  std::unique_ptr<Collector> collector_;  // Null once it is dismantled.
+  std::unique_ptr<Collector> collector_;  // Null after Dismantle.
 };
 
 }  // namespace lockstep::kvsm

@@ -1,4 +1,4 @@
-// The options of the engine on disk.
+// The options of the disk engine.
 #ifndef LOCKSTEP_KVSM_DISK_DISK_OPTIONS_H_
 #define LOCKSTEP_KVSM_DISK_DISK_OPTIONS_H_
 
@@ -40,7 +40,7 @@ struct DiskThresholds {
             .collector_cursor_steps = 3,
             .prefetch_probes = 2,
             .tombstone_positions = 2,
-            .stretches_per_group = 4,
+            .buckets_per_group = 4,
             .table_file_bytes = 2000,
             .block_bytes = 256};
   }
@@ -67,7 +67,7 @@ struct DiskThresholds {
   // A range reads this many values in parallel. The number doubles from the minimum to the maximum.
   size_t read_ahead_min = 8;
   size_t read_ahead_max = 64;
-  // After this many deleted keys in a row, a scan skips the stretches that have no keys.
+  // After this many consecutive deleted keys, a scan skips the empty buckets.
   int deleted_keys_before_skip = 64;
   // The garbage collector renews its iterator after this many changes, since an iterator pins files and memory.
   size_t collector_cursor_steps = 1000;
@@ -75,8 +75,8 @@ struct DiskThresholds {
   size_t prefetch_probes = 512;
   // The engine remembers this many positions at which readers of range tombstones have paused.
   size_t tombstone_positions = 64;
-  // The key counts are summed in groups of at most this many stretches. It must be at least 2.
-  size_t stretches_per_group = 512;
+  // The key counts are summed in groups of at most this many buckets. It must be at least 2.
+  size_t buckets_per_group = 512;
   // The capacity of RocksDB's block cache. Zero means what the key cache leaves of DiskOptions::cache_bytes.
   uint64_t block_cache_bytes = 0;
   // The remaining members are those of runtime::StorageThresholds.
@@ -90,23 +90,24 @@ struct DiskThresholds {
 struct DiskOptions {
   static constexpr uint64_t kCacheBytesMin = 16 << 20;
 
-  std::string folder;  // Its files alone; made if need be.
-  // Memory for keys that are asked for often, blocks of files, and what is not in a file yet.
+  std::string folder;  // A directory for the engine's exclusive use. It is created if necessary.
+  // The total memory for the key cache, the block cache and the memtables.
   uint64_t cache_bytes = 512 << 20;
-  // False: it begins with nothing at each start, whatever the folder holds.
+  // If false, the engine starts empty every time, whatever the directory holds.
   bool lasts = true;
-  // Reading files may take any time: by this clock, which only goes forward, long work lets others have their turn.
-  // Null: only its amount counts, as in the simulator.
+  // A monotonic clock that limits the duration of a slice, since file reads can take any time. If it is null, as in the
+  // simulator, only the amount of work limits a slice.
   std::function<int64_t()> clock_micros;
-  // The files cannot be read or written any more. Must not return; null: the process says why and ends.
+  // Called when the files can no longer be read or written. It must not return. If it is null, the process prints the
+  // error and exits.
   std::function<void(const absl::Status& why)> failed;
 
-  // For tests: where the files lie instead of on the disk. Nothing is done in the background while there is little.
+  // For tests: an in-memory file system that replaces the disk. No background work runs while the data is small.
   std::shared_ptr<rocksdb::Env> memory;
-  bool is_killed = false;              // At its end, without a chance to write what is not in a file yet.
-  int64_t counted_keys_max = 2048;     // Of a stretch (key_counts.h).
-  uint64_t unwritten_rows_max = 1024;  // Of a turn (rows.h).
-  // What is sorted at a time while a state is loaded (loader.h); never more than a quarter of `cache_bytes`.
+  bool is_killed = false;              // If true, closing the database discards unflushed data, like a crash.
+  int64_t counted_keys_max = 2048;     // The maximum number of keys in a bucket (key_counts.h).
+  uint64_t unwritten_rows_max = 1024;  // A batch with this many pending rows writes them early (rows.h).
+  // The number of bytes that a bulk load sorts at a time (loader.h). It is capped at a quarter of `cache_bytes`.
   uint64_t loaded_bytes_max = 64 << 20;
   DiskThresholds thresholds;
   // This provides files, threads and time. Null selects the operating system.

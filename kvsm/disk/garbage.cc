@@ -13,12 +13,12 @@ void Garbage::BeginAt(int64_t revision) {
 }
 
 void Garbage::Add(int64_t revision, int64_t bytes) {
-  const int64_t stretch = revision / kRevisions;
-  LOCKSTEP_CHECK(stretch >= first_);
-  const auto at = static_cast<size_t>(stretch - first_);
+  const int64_t bucket = revision / kRevisions;
+  LOCKSTEP_CHECK(bucket >= first_);
+  const auto at = static_cast<size_t>(bucket - first_);
   if (at >= bytes_.size()) bytes_.resize(at + 1);
   bytes_[at] += bytes;
-  changed_.insert(stretch);
+  changed_.insert(bucket);
 }
 
 void Garbage::AddOf(int64_t revision, Freed freed) {
@@ -58,14 +58,14 @@ int64_t Garbage::TakeFirst() {
 }
 
 void Garbage::TakeChanged(absl::FunctionRef<void(int64_t, std::optional<int64_t>)> visitor) {
-  for (const int64_t stretch : std::exchange(changed_, {})) {
-    visitor(stretch, stretch < first_ ? std::nullopt : std::optional(bytes_[static_cast<size_t>(stretch - first_)]));
+  for (const int64_t bucket : std::exchange(changed_, {})) {
+    visitor(bucket, bucket < first_ ? std::nullopt : std::optional(bytes_[static_cast<size_t>(bucket - first_)]));
   }
 }
 
-void Garbage::Load(int64_t stretch, int64_t bytes) {
-  if (empty()) first_ = stretch;
-  bytes_.resize(static_cast<size_t>(stretch - first_ + 1));
+void Garbage::Load(int64_t bucket, int64_t bytes) {
+  if (empty()) first_ = bucket;
+  bytes_.resize(static_cast<size_t>(bucket - first_ + 1));
   bytes_.back() = bytes;
 }
 

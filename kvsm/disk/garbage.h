@@ -1,8 +1,8 @@
-// Garbage: how many bytes compactions will set free, by stretches of revisions.
+// Garbage tracks how many bytes a compaction will free, in buckets of revisions.
 //
-// A compaction must say at once how large the state is after it, long before the collector has removed anything. It
-// takes whole stretches from here, and reads the changes of its last stretch alone. Of a revision with very many
-// changes there is a summary, so that these need not be read.
+// A compaction must report the new size of the state at once, long before the collector has removed anything. It takes
+// the totals of whole buckets from here, and reads only the changes of its last bucket. A revision with very many
+// changes has a summary, so that they need not be read.
 #ifndef LOCKSTEP_KVSM_DISK_GARBAGE_H_
 #define LOCKSTEP_KVSM_DISK_GARBAGE_H_
 
@@ -18,22 +18,22 @@ namespace lockstep::kvsm {
 
 class Garbage {
  public:
-  // Stretch number n has the revisions from n * kRevisions on. Part of the format on disk.
+  // Bucket n starts at revision n * kRevisions. This constant is part of the on-disk format.
   static constexpr int64_t kRevisions = 1024;
 
-  // What changes of one revision leave to a compaction at that revision, and what to one at the next.
+  // The bytes that one revision's changes free in a compaction at that revision (`at_once`) and at the next (`later`).
   struct Freed {
     int64_t at_once = 0;
     int64_t later = 0;
   };
 
   bool empty() const { return bytes_.empty(); }
-  // `revision` is the newest. If there is no stretch, the first one will be its own.
+  // Makes `revision` the newest revision. If there are no buckets, its bucket becomes the first.
   void BeginAt(int64_t revision);
-  // A compaction at `revision` or later sets `bytes` more free; fewer, if they are negative. Requires: the revision is
-  // not before the first stretch.
+  // Adds `bytes`, which may be negative, to what a compaction at `revision` or later frees. Requires: `revision` is not
+  // before the first bucket.
   void Add(int64_t revision, int64_t bytes);
-  // The same for changes of `revision`.
+  // Like Add, for the bytes that the changes of `revision` free.
   void AddOf(int64_t revision, Freed freed);
 
   // Keeps a summary of the newest revision.
@@ -41,27 +41,27 @@ class Garbage {
   const std::map<int64_t, Freed>& summaries() const { return summaries_; }
   void DropSummariesBefore(int64_t revision);
 
-  // Whether a compaction at `revision` sets all of the first stretch free.
+  // Returns true if a compaction at `revision` frees all of the first bucket.
   bool FirstEndsBy(int64_t revision) const { return !empty() && first_revision() + kRevisions <= revision + 1; }
   bool FirstContains(int64_t revision) const { return !empty() && first_ == revision / kRevisions; }
   int64_t first_revision() const { return first_ * kRevisions; }
-  // Removes the first stretch, and returns its bytes. Requires: !empty().
+  // Removes the first bucket and returns its bytes. Requires: !empty().
   int64_t TakeFirst();
 
-  // Visits the stretches that have changed since the last call; those that were removed have no bytes.
-  void TakeChanged(absl::FunctionRef<void(int64_t stretch, std::optional<int64_t> bytes)> visitor);
-  // Takes a stretch back at a start. Requires: they come in their order.
-  void Load(int64_t stretch, int64_t bytes);
-  // The same two for summaries.
+  // Visits the buckets that have changed since the last call. For a removed bucket, `bytes` is nullopt.
+  void TakeChanged(absl::FunctionRef<void(int64_t bucket, std::optional<int64_t> bytes)> visitor);
+  // Restores a bucket at startup. Requires: buckets are loaded in ascending order.
+  void Load(int64_t bucket, int64_t bytes);
+  // These are the equivalents of TakeChanged and Load for summaries.
   void TakeChangedSummaries(absl::FunctionRef<void(int64_t revision, const Freed* freed)> visitor);
   void LoadSummary(int64_t revision, Freed freed) { summaries_[revision] = freed; }
 
  private:
-  std::deque<int64_t> bytes_;  // Of the stretches from number first_ on.
+  std::deque<int64_t> bytes_;  // The bytes of each bucket, starting with bucket first_.
   int64_t first_ = 0;
   std::set<int64_t> changed_;
   int64_t newest_ = 0;
-  Freed of_newest_;  // Until it has a summary.
+  Freed of_newest_;  // The running total for newest_, until it has a summary.
   std::map<int64_t, Freed> summaries_;
   std::set<int64_t> changed_summaries_;
 };

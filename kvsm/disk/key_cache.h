@@ -1,4 +1,4 @@
-// What is kept in memory of keys that are asked for often: their newest versions, in a cache of RocksDB's.
+// The key cache holds the newest versions of frequently used keys in a rocksdb::Cache.
 #ifndef LOCKSTEP_KVSM_DISK_KEY_CACHE_H_
 #define LOCKSTEP_KVSM_DISK_KEY_CACHE_H_
 
@@ -14,7 +14,7 @@
 
 namespace lockstep::kvsm {
 
-// A version with its bytes, or without those of its value.
+// OwnVersion is a version that owns a copy of its key and, optionally, of its value.
 struct OwnVersion {
   explicit OwnVersion(const VersionView& from) : OwnVersion(from, true, BytesOf(from)) {}
   OwnVersion(const VersionView& from, bool with_value, int64_t counts_for);
@@ -24,18 +24,18 @@ struct OwnVersion {
   std::string bytes;
   VersionView view;
   const bool has_value;
-  const int64_t counted;  // BytesOf the whole version.
+  const int64_t counted;  // The accounted size (BytesOf) of the version, including its value.
 };
 
-// What the cache holds for a key that has never been there, or not since what is compacted.
+// Returns the cache entry for a key that has no versions: it never existed, or it was deleted and compacted.
 std::unique_ptr<OwnVersion> NoVersion(std::string_view key);
 
-// The newest version of a key in the cache, which does not let go of it meanwhile. `prefix`: as KeyPrefix makes it.
+// HeldVersion pins the newest version of a key in the cache. `prefix` is the result of KeyPrefix.
 class HeldVersion {
  public:
   HeldVersion() = default;
   HeldVersion(rocksdb::Cache& cache, const std::string& prefix);
-  // Puts it there.
+  // Inserts `version` into the cache and pins it.
   HeldVersion(rocksdb::Cache& cache, const std::string& prefix, std::unique_ptr<OwnVersion> version);
   HeldVersion(HeldVersion&& other) noexcept : cache_(other.cache_), handle_(std::exchange(other.handle_, nullptr)) {}
   HeldVersion& operator=(HeldVersion&& other) noexcept {
@@ -47,7 +47,7 @@ class HeldVersion {
     if (handle_ != nullptr) cache_->Release(handle_);
   }
 
-  // Null: the cache does not know it.
+  // Returns null on a cache miss.
   const OwnVersion* get() const {
     return handle_ == nullptr ? nullptr : static_cast<const OwnVersion*>(cache_->Value(handle_));
   }

@@ -1,10 +1,10 @@
-// KeyCounts: how many keys there are, by stretches of their order, since an LSM tree does not know.
+// KeyCounts counts keys in buckets of adjacent keys, because an LSM tree cannot count a range quickly.
 //
-//     stretch:   ["", "f") 1804   ["f", "k") 0   ["k", ...) 977        each of at most so many keys
+//     buckets:   ["", "f") 1804   ["f", "k") 0   ["k", ...) 977        each holds a bounded number of keys
 //
-// Whoever wants the number in a range adds up whole stretches, and looks at the keys of those at its two ends alone.
-// Keys that are gone lie there until a compaction, and are passed, too: so they count for the size of a stretch. It is
-// in memory: some bytes for a thousand keys.
+// To count a range, the caller adds up whole buckets and scans only the two at its ends. Deleted keys stay in the
+// database until a compaction, and a scan must skip them, so they count toward a bucket's size. The counts are kept in
+// memory, at a fraction of a byte per key.
 #ifndef LOCKSTEP_KVSM_DISK_KEY_COUNTS_H_
 #define LOCKSTEP_KVSM_DISK_KEY_COUNTS_H_
 
@@ -17,11 +17,11 @@
 
 namespace lockstep::kvsm {
 
-// All that must be known of keys to delete them without a look at them.
+// KeyWeight holds the totals that are needed to delete a set of keys without reading them.
 struct KeyWeight {
-  int64_t bytes = 0;           // What their newest versions count for (BytesOf),
-  int64_t deletion_bytes = 0;  // and what their deletions would.
-  int64_t leased = 0;          // How many have a lease.
+  int64_t bytes = 0;           // The accounted size (BytesOf) of the newest versions.
+  int64_t deletion_bytes = 0;  // The accounted size that the deletions would have.
+  int64_t leased = 0;          // The number of keys with a lease.
 
   KeyWeight& operator+=(const KeyWeight& more) {
     return *this = {bytes + more.bytes, deletion_bytes + more.deletion_bytes, leased + more.leased};
@@ -34,64 +34,64 @@ struct KeyWeight {
 
 class KeyCounts {
  public:
-  // A stretch with more than `keys_max` keys is to be split, or with twice as many, those that are gone included.
-  // A group of stretches is split when it has more than `group_max` of them.
+  // A bucket must be split when it has more than `keys_max` live keys, or twice as many including deleted ones. A group
+  // of buckets is split when it has more than `group_max` of them.
   explicit KeyCounts(int64_t keys_max, size_t group_max = 512);
 
-  struct Stretch {
-    std::string first;  // No key of it is below; the first stretch has "".
+  struct Bucket {
+    std::string first;  // The inclusive lower bound, which is "" for the first bucket.
     int64_t count = 0;
-    int64_t gone = 0;          // Keys that lie there and are gone: at most so many.
-    int64_t last_gone = 0;     // The revision by which the latest of them has.
-    KeyWeight weight;          // Of the keys that are there.
-    int64_t last_changed = 0;  // No key of it has changed after this revision, since the start.
-    bool is_changed = false;   // Since TakeChanged.
+    int64_t gone = 0;          // An upper bound on the deleted keys that are still stored.
+    int64_t last_gone = 0;     // No key was deleted after this revision.
+    KeyWeight weight;          // The total of the live keys.
+    int64_t last_changed = 0;  // The newest revision that changed a key since startup.
+    bool is_changed = false;   // True if the bucket has changed since TakeChanged.
   };
   struct Place {
     size_t group = 0;
     size_t at = 0;
   };
 
-  // The stretch that `key` belongs to. Cost: O(log keys), as for the others, but for Before.
+  // Returns the bucket that contains `key`. This and the other per-key methods take O(log keys) time.
   Place Find(std::string_view key) const;
-  const Stretch& operator[](Place place) const { return groups_[place.group].stretches[place.at]; }
-  // False: there is none behind it.
+  const Bucket& operator[](Place place) const { return groups_[place.group].buckets[place.at]; }
+  // Advances `place` to the next bucket. Returns false if there is none.
   bool Next(Place& place) const;
-  // Where the next one begins; empty: there is none.
+  // Returns the lower bound of the next bucket, or an empty string if there is none.
   std::string EndOf(Place place) const { return Next(place) ? (*this)[place].first : std::string(); }
 
-  // A key has come. True: its stretch is to be split.
+  // Counts a new key. Returns true if its bucket must be split.
   bool Add(std::string_view key);
-  // A key has gone, by a change of `revision`.
+  // Records that `key` was deleted at `revision`.
   void Remove(std::string_view key, int64_t revision);
-  // All keys of the stretch have. Returns what they weighed.
+  // Records that all keys of the bucket were deleted. Returns their weight.
   KeyWeight RemoveAll(Place place, int64_t revision);
-  // A key has come, changed or gone at `revision`, and weighs so much more for it.
+  // Adds `more` to the weight of the bucket of `key`, which was created, changed or deleted at `revision`.
   void Weigh(std::string_view key, const KeyWeight& more, int64_t revision);
-  // Cuts the stretch of `first` there; `count`, `gone` and `weight` are of its keys that are not below that.
+  // Splits a bucket at the key `first`. `count`, `gone` and `weight` describe the upper part.
   void Split(std::string_view first, int64_t count, int64_t gone, const KeyWeight& weight = {});
-  // So many keys lie in the stretch and are gone: one that has come and gone several times was counted as often.
+  // Corrects the bucket's number of deleted keys. Remove overcounts a key that is deleted several times.
   void SetGone(Place place, int64_t gone);
-  // Keys that have gone before `horizon` lie there no more. Joins small neighbours.
+  // Forgets the keys that were deleted before `horizon`, and merges small adjacent buckets.
   void Join(int64_t horizon);
 
-  // Tells the stretches that have changed since the last call; null: there is none any more that begins so.
-  void TakeChanged(absl::FunctionRef<void(const std::string& first, const Stretch* stretch)> visitor);
+  // Visits the buckets that have changed since the last call. `bucket` is null if no bucket starts at `first` any more.
+  void TakeChanged(absl::FunctionRef<void(const std::string& first, const Bucket* bucket)> visitor);
   size_t changed() const { return changed_.size(); }
-  // Adds one as it was told, behind all others. Requires: the first one is "".
-  void Load(const Stretch& stretch);
+  // Appends a bucket that TakeChanged reported earlier. Requires: buckets are loaded in order, starting at "".
+  void Load(const Bucket& bucket);
 
-  // How many keys there are below `place`: adds up a number for each thousand stretches, and for some hundred others.
+  // Returns the number of keys before `place`. It sums the preceding groups, and the preceding buckets of one group.
   int64_t Before(Place place) const;
   int64_t total() const { return total_; }
   int64_t keys_max() const { return keys_max_; }
 
  private:
-  void Change(Stretch& stretch);
+  void Change(Bucket& bucket);
   void SplitGroup(size_t at);
 
   struct Group {
-    std::vector<Stretch> stretches;  // At least one.
+    std::vector<Bucket> buckets;  // Never empty.
     int64_t count = 0;
   };
 
@@ -99,7 +99,7 @@ class KeyCounts {
   const size_t group_max_;
   std::vector<Group> groups_;
   int64_t total_ = 0;
-  std::vector<std::string> changed_;  // How they begin; some may have gone.
+  std::vector<std::string> changed_;  // The lower bounds of changed buckets, including removed ones.
 };
 
 }  // namespace lockstep::kvsm

@@ -53,14 +53,14 @@ Predecessor Loader::Find(rocksdb::Iterator& files, std::string_view key, const s
     return {};
   }
   VersionView version;
-  ValueNote value;
+  ValueInfo value;
   LOCKSTEP_CHECK(ReadVersion(View(files.value()), version, value));
   if (version.is_deletion()) return {};
   return {true, PositionOfVersion(View(files.key())), BytesOf({key, {}}) + value.bytes};
 }
 
 void Loader::Write() {
-  // In the order of the files: the newest version of a key first.
+  // The versions are sorted in database order: by key, with the newest version first.
   std::vector<Change*> sorted;
   sorted.reserve(run_.size());
   for (Change& change : run_) sorted.push_back(&change);
@@ -68,7 +68,7 @@ void Loader::Write() {
     const int order = a->version.key.compare(b->version.key);
     return order != 0 ? order < 0 : a > b;
   });
-  // What was written before can be found from now on.
+  // Ingesting the versions written so far lets the iterator below find them.
   if (!versions_.Ingest().ok()) sorted.clear();
   const std::unique_ptr<rocksdb::Iterator> files = database_.Iterate(database_.versions_, /*is_point=*/true, nullptr);
   std::string record;

@@ -1,10 +1,10 @@
-// Loader: a whole state, written as files that the database takes as they are (runtime/rocks/sorted_files.h).
+// Loader bulk-loads a whole state into sorted files, which RocksDB ingests unchanged (runtime/rocks/sorted_files.h).
 //
-//     base       by key            -> versions, as it comes
-//     changes    as they happened  -> changes, as they come; versions, sorted by key in memory, so many at a time
+//     base versions   arrive by key        -> written to `versions` directly
+//     changes         arrive by revision   -> written to `changes`, and to `versions` in runs that are sorted in memory
 //
-// A change says which version it has taken the place of. That one lies beside it once they are sorted; or in the files,
-// where it is looked for in the order of the keys.
+// A change record names the version that it replaced. That version is either adjacent in the sorted run or already in
+// the database, where it is looked up in key order.
 #ifndef LOCKSTEP_KVSM_DISK_LOADER_H_
 #define LOCKSTEP_KVSM_DISK_LOADER_H_
 
@@ -26,14 +26,14 @@ namespace lockstep::kvsm {
 
 class Loader {
  public:
-  // Hears of each version whose place a change of `revision` has taken, before Finish returns.
+  // This callback is called, before Finish returns, for each version that a change at `revision` replaced.
   using Replaced = std::function<void(Revision revision, const Predecessor& before)>;
   Loader(DiskDatabase& database, StateNumber state, Replaced replaced);
 
-  // As Engine::LoadBase and Append.
+  // These correspond to Engine::LoadBase and Engine::Append.
   void AddBase(const VersionView& version);
   void AddChange(const VersionView& version);
-  // All of it can be read from now on. Errors: ResourceExhausted if the disk is full.
+  // Makes everything that was added readable. Errors: ResourceExhausted if the disk is full.
   absl::Status Finish();
 
  private:
@@ -43,9 +43,9 @@ class Loader {
   };
 
   std::string_view Keep(std::string_view bytes);
-  // Writes the changes in memory.
+  // Writes the buffered changes.
   void Write();
-  // The newest version of the key in the files.
+  // Returns the newest version of `key` in the database.
   Predecessor Find(rocksdb::Iterator& files, std::string_view key, const std::string& prefix) const;
 
   DiskDatabase& database_;
@@ -56,7 +56,7 @@ class Loader {
 
   const uint64_t bytes_max_;
   uint64_t bytes_ = 0;
-  const std::unique_ptr<char[]> first_space_;  // For keys and values, again and again.
+  const std::unique_ptr<char[]> first_space_;  // A reusable buffer for keys and values.
   std::pmr::monotonic_buffer_resource space_;
   std::vector<Change> run_;
 };

@@ -1,4 +1,4 @@
-// What the engine on disk knows of keys before they are asked for, and how other threads read them beforehand.
+// The disk engine checks here whether a key is in memory, and prefetches keys on other threads.
 #include <rocksdb/db.h>
 
 #include <utility>
@@ -17,11 +17,11 @@ bool Serves(const HeldVersion& held, bool wants_value) {
 }  // namespace
 
 bool DiskEngine::IsAtHand(const WantedKey& wanted) const {
-  LOCKSTEP_CHECK(snapshot_ == nullptr);  // What it finds goes into the cache, which knows what is newest.
+  LOCKSTEP_CHECK(snapshot_ == nullptr);  // The result goes into the cache, which must hold only the newest versions.
   const std::string prefix = KeyPrefix(state_, wanted.key);
   HeldVersion held(*database_->keys_, prefix);
   if (Serves(held, wanted.wants_value)) return true;
-  // Files in memory stand for files on disk, of which no block is ever in the cache.
+  // An in-memory file system simulates a disk whose blocks are never in the block cache.
   if (database_->options_.memory != nullptr) return false;
   if (held.get() != nullptr) return AddValue(prefix, held, /*may_wait=*/false);
   const std::unique_ptr<rocksdb::Iterator> files =
@@ -29,7 +29,7 @@ bool DiskEngine::IsAtHand(const WantedKey& wanted) const {
   files->Seek(VersionPlace(prefix, kNewest, kLastSub));
   if (!files->status().ok()) return false;
   if (!turn_->holds_all) return true;
-  // Whoever asks next need not look there again.
+  // Caching the result saves the next lookup a seek.
   std::unique_ptr<OwnVersion> version =
       files->Valid() ? Read(*database_, state_, *files, wanted.key, wanted.wants_value, /*may_wait=*/false)
                      : NoVersion(wanted.key);
@@ -38,7 +38,7 @@ bool DiskEngine::IsAtHand(const WantedKey& wanted) const {
   return is_at_hand;
 }
 
-// First keys of which nothing is known; then the values that do not lie with them.
+// The task first reads the keys that are not cached, and then the values that are stored in change records.
 std::function<void()> DiskEngine::Prefetch(std::vector<WantedKey> keys) const {
   std::vector<std::string> places;
   std::vector<std::string> with_values;
@@ -61,7 +61,7 @@ std::function<void()> DiskEngine::Prefetch(std::vector<WantedKey> keys) const {
         with_values.empty() ? nullptr : database->Iterate(database->versions_, /*is_point=*/true, /*snapshot=*/nullptr);
     for (const std::string& place : with_values) {
       files->Seek(place);
-      ValueNote value;
+      ValueInfo value;
       if (!files->Valid()) continue;
       const VersionView version = VersionAt(*files, {}, value);
       if (value.is_elsewhere) changes.push_back(ChangePlace(state, {version.mod_revision, version.sub}));
@@ -70,9 +70,9 @@ std::function<void()> DiskEngine::Prefetch(std::vector<WantedKey> keys) const {
   };
 }
 
-// What is read stays the newest, so it goes into the cache, and whoever applies the commands finds it there.
+// The versions that the task reads stay the newest until the commands are applied, so they go into the key cache.
 std::function<void()> DiskEngine::PrefetchForCommands(std::vector<WantedKey> keys) const {
-  // Not so under a tombstone, which may be expanded meanwhile.
+  // Keys under a tombstone are excluded, because its expansion may write newer versions meanwhile.
   std::erase_if(keys, [this](const WantedKey& wanted) { return tombstones_.Over(wanted.key) != nullptr; });
   if (keys.size() <= database_->thresholds().prefetch_probes)
     std::erase_if(keys, [this](const WantedKey& wanted) { return IsAtHand(wanted); });
@@ -87,10 +87,10 @@ std::function<void()> DiskEngine::PrefetchForCommands(std::vector<WantedKey> key
         const std::string prefix = KeyPrefix(state, key);
         if (Serves(HeldVersion(*database->keys_, prefix), wants_value)) continue;
         files->Seek(VersionPlace(prefix, kNewest, kLastSub));
-        if (!files->status().ok()) continue;  // Whoever asks next hears of it.
+        if (!files->status().ok()) continue;  // The next lookup reports the error.
         std::unique_ptr<OwnVersion> version =
             files->Valid() ? Read(*database, state, *files, key, wants_value, /*may_wait=*/true) : NoVersion(key);
-        if (!version->has_value && wants_value) continue;  // It has been moved meanwhile.
+        if (!version->has_value && wants_value) continue;  // The collector has moved the value meanwhile.
         const HeldVersion kept(*database->keys_, prefix, std::move(version));
       }
     });

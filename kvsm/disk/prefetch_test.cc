@@ -1,4 +1,4 @@
-// Keys that lie on disk and not in memory: whoever has them read beforehand need not wait for them.
+// Tests that keys which are only on disk can be read without blocking after a prefetch.
 #include <gtest/gtest.h>
 
 #include <filesystem>
@@ -22,7 +22,7 @@ class PrefetchTest : public testing::Test {
     Open();
     engine = database_->MakeEngine();
     for (int i = 0; i < kKeys; ++i) {
-      // Without a pattern, so that the files are as large as what is in them.
+      // The values are incompressible, so that the files are as large as their contents.
       std::string value;
       for (uint32_t bits = static_cast<uint32_t>(i) + 1; value.size() < 2000;) {
         value += static_cast<char>((bits = bits * 1664525 + 1013904223) >> 24);
@@ -35,7 +35,7 @@ class PrefetchTest : public testing::Test {
     }
     ASSERT_TRUE(EndTurnDespiteBackpressure().ok());
     ASSERT_TRUE(database_->Sync()().ok());
-    // Nothing is in memory after a start.
+    // A restart empties the caches.
     engine.reset();
     database_.reset();
     Open();
@@ -53,7 +53,7 @@ class PrefetchTest : public testing::Test {
     for (const WantedKey& wanted : keys) count += engine->IsAtHand(wanted) ? 1 : 0;
     return count;
   }
-  // Files may be merged meanwhile, and nobody has read the new ones: then it is done once more.
+  // The prefetch is retried, because a RocksDB compaction may replace the files with ones that are not cached.
   int AtHandAfterPrefetch(const std::vector<WantedKey>& keys) const {
     int count = 0;
     for (int tries = 0; tries < 20 && count != static_cast<int>(keys.size()); ++tries) {
@@ -90,7 +90,7 @@ class PrefetchTest : public testing::Test {
   std::shared_ptr<DiskDatabase> database_;
 };
 
-TEST_F(PrefetchTest, OtherThreadsLookForTheLastOfVeryManyKeys) {
+TEST_F(PrefetchTest, LargeBatchesProbeTheCacheInTheBackground) {
   engine->Append({"hot", "new", kKeys + 2, kKeys + 2, 1, 0, 0});
   EXPECT_EQ(engine->PrefetchForCommands(std::vector<WantedKey>(100, {"hot", true})), nullptr);
   const auto work = engine->PrefetchForCommands(std::vector<WantedKey>(10'000, {"hot", true}));
@@ -101,9 +101,9 @@ TEST_F(PrefetchTest, OtherThreadsLookForTheLastOfVeryManyKeys) {
   EXPECT_EQ(found.value, "new");
 }
 
-TEST_F(PrefetchTest, WhatWasReadBeforehandIsAtHand) {
+TEST_F(PrefetchTest, PrefetchedKeysAreInMemory) {
   const std::vector<WantedKey> keys = SomeKeys(/*with_values=*/true);
-  EXPECT_LT(AtHand(keys), 10) << "they lie in files that nobody has read";
+  EXPECT_LT(AtHand(keys), 10) << "the keys are in files that have not been read";
   EXPECT_EQ(AtHandAfterPrefetch(keys), 100);
   VersionView found;
   ASSERT_TRUE(engine->Find(keys[7].key, kNewest, found));
@@ -111,7 +111,7 @@ TEST_F(PrefetchTest, WhatWasReadBeforehandIsAtHand) {
   EXPECT_EQ(found.value.size(), 2000u);
 }
 
-TEST_F(PrefetchTest, WhoeverDoesNotWantValuesWaitsForNone) {
+TEST_F(PrefetchTest, KeyOnlyPrefetchReadsNoValues) {
   const std::vector<WantedKey> keys = SomeKeys(/*with_values=*/false);
   EXPECT_EQ(AtHandAfterPrefetch(keys), 100);
   EXPECT_LT(AtHand(SomeKeys(/*with_values=*/true)), 10);
@@ -119,7 +119,7 @@ TEST_F(PrefetchTest, WhoeverDoesNotWantValuesWaitsForNone) {
   ASSERT_TRUE(engine->FindWithoutValue(keys[7].key, found));
   EXPECT_EQ(found.mod_revision, 7 * 40 + 2);
   ASSERT_TRUE(engine->Find(keys[7].key, kNewest, found));
-  EXPECT_EQ(found.value.size(), 2000u) << "whoever wants it gets it all the same";
+  EXPECT_EQ(found.value.size(), 2000u) << "the value is still read on demand";
 }
 
 TEST_F(PrefetchTest, AValueIsFoundThoughACompactionHasMovedItMeanwhile) {
@@ -138,14 +138,14 @@ TEST_F(PrefetchTest, AValueIsFoundThoughACompactionHasMovedItMeanwhile) {
   }
 }
 
-TEST_F(PrefetchTest, AKeyThatIsNotThereIsAtHandOnceThatIsKnown) {
+TEST_F(PrefetchTest, CachesTheAbsenceOfAKey) {
   const std::vector<WantedKey> keys = {{"key1x"}, {"nothing"}};
   EXPECT_EQ(AtHandAfterPrefetch(keys), 2);
   VersionView found;
   EXPECT_FALSE(engine->Find(keys[0].key, kNewest, found));
 }
 
-TEST_F(PrefetchTest, AChangeOfThisTurnIsNotHiddenByWhatWasRead) {
+TEST_F(PrefetchTest, PrefetchDoesNotHideUncommittedChanges) {
   engine->Prefetch({{Key(5)}})();
   engine->Append({Key(5), "new", 7, kKeys + 2, 2, 0, 0});
   EXPECT_TRUE(engine->IsAtHand({Key(5)}));

@@ -6,7 +6,7 @@ namespace lockstep::kvsm {
 namespace {
 
 constexpr size_t kStateBytes = 4;
-// A zero byte of a key is followed by one that is greater than what ends a key, so that "a" comes before "a\0".
+// A zero byte in a key is escaped with a byte greater than the terminator's, so that "a" sorts before "a\0".
 constexpr char kZeroInKey = '\xff';
 constexpr char kEndOfKey = '\x01';
 constexpr size_t kEndBytes = 2;
@@ -123,7 +123,7 @@ void AppendVersion(const VersionView& version, bool with_value, std::string& to)
   if (with_value) to.append(version.value);
 }
 
-bool ReadVersion(std::string_view record, VersionView& version, ValueNote& value) {
+bool ReadVersion(std::string_view record, VersionView& version, ValueInfo& value) {
   uint64_t bits = 0;
   if (!TakeNumbers(record, version) || !TakeVarint(record, bits)) return false;
   value = {(bits & 1) != 0, static_cast<int64_t>(bits >> 1)};

@@ -1,10 +1,11 @@
-// Records: what the engine on disk writes for a version, and where, so that the order of bytes is the order wanted.
+// The disk engine's RocksDB keys (called places) and values. The keys are encoded so that their bytewise order is the
+// order in which they are read.
 //
-//     versions:  state | key | revision and sub, inverted -> numbers, and the value or its size   the newest first
-//     changes:   state | revision | sub                   -> numbers, what was before, key, value
-//     rows:      state | name                             -> whatever belongs to the state besides
+//     versions:  state | key | inverted revision and sub -> metadata, and the value or its size   (newest first)
+//     changes:   state | revision | sub                  -> metadata, predecessor, key, value
+//     rows:      state | name                            -> other data of the state
 //
-// Several states may share the files: each has a number (database.h).
+// Several states may share one database, so each has a number (database.h).
 #ifndef LOCKSTEP_KVSM_DISK_RECORDS_H_
 #define LOCKSTEP_KVSM_DISK_RECORDS_H_
 
@@ -19,38 +20,39 @@ namespace lockstep::kvsm {
 
 using StateNumber = uint32_t;
 
-// Behind what all versions of a key have in common.
+// The size of the revision and sub-revision, which follow the KeyPrefix in a version's RocksDB key.
 inline constexpr size_t kPlaceBytes = 12;
 
-// ---- Places.
+// ---- RocksDB keys.
 
-// What all versions of `key` begin with, and no version of another key does.
+// Returns the prefix that all versions of `key` share, and that no version of another key has.
 std::string KeyPrefix(StateNumber state, std::string_view key);
-// Of a version; with kNewest or any other revision, and the largest `sub`: from where on the key's versions up to then
-// lie, the latest first.
+// Returns the RocksDB key of a version. With the largest `sub`, a seek to it finds the newest version at or before
+// `revision`, which may be kNewest.
 std::string VersionPlace(std::string_view prefix, Revision revision, uint32_t sub);
 std::string ChangePlace(StateNumber state, ChangePosition position);
 std::string RowPlace(StateNumber state, std::string_view name);
-// Behind everything of the state.
+// Returns an exclusive upper bound for all RocksDB keys of the state.
 std::string EndOfState(StateNumber state);
 
-// The key that `prefix` was made of: a part of it, or made in `space`.
+// Decodes the key from a KeyPrefix. The result points into `prefix` or into `space`.
 std::string_view KeyIn(std::string_view prefix, std::string& space);
 ChangePosition PositionOfVersion(std::string_view place);
 ChangePosition PositionOfChange(std::string_view place);
 
-// ---- Contents.
+// ---- RocksDB values.
 
-// With its value, or without, which is then that of the change at the same position.
+// Encodes a version record. If `with_value` is false, the value is in the change record at the same position.
 void AppendVersion(const VersionView& version, bool with_value, std::string& to);
-struct ValueNote {
+struct ValueInfo {
   bool is_elsewhere = false;
   int64_t bytes = 0;
 };
-// All but the key, the revision and the sub, which the place says and `version` has already. False: this is no version.
-bool ReadVersion(std::string_view record, VersionView& version, ValueNote& value);
+// Decodes a version record, and returns false if it is malformed. The caller must already have set the key, revision
+// and sub-revision of `version` from the RocksDB key.
+bool ReadVersion(std::string_view record, VersionView& version, ValueInfo& value);
 
-// The version of a key that a change has taken the place of.
+// The version of a key that a change replaced.
 struct Predecessor {
   bool exists = false;
   ChangePosition position;
@@ -58,7 +60,7 @@ struct Predecessor {
 };
 
 void AppendChange(const VersionView& version, const Predecessor& before, std::string& to);
-// As ReadVersion, with the key.
+// Like ReadVersion, but decodes a change record, which includes the key.
 bool ReadChange(std::string_view record, VersionView& version, Predecessor& before);
 
 }  // namespace lockstep::kvsm

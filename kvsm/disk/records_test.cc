@@ -1,4 +1,4 @@
-// What RocksDB compares is bytes: their order must be that of keys and revisions.
+// RocksDB compares bytes, so the encoding must preserve the order of keys and revisions.
 #include "kvsm/disk/records.h"
 
 #include <gtest/gtest.h>
@@ -13,7 +13,7 @@ namespace {
 
 using namespace std::string_literals;
 
-TEST(RecordsTest, PlacesAreInTheOrderOfKeysAndThenTheLatestFirst) {
+TEST(RecordsTest, VersionsSortByKeyThenNewestFirst) {
   const std::vector<std::string> keys = {""s,      "\0"s,   "\0\0"s,  "\0\x01"s, "\0\xff"s, "\x01"s, "a"s,       "a\0"s,
                                          "a\0\0"s, "a\0b"s, "a\x01"s, "ab"s,     "b"s,      "\xff"s, "\xff\xff"s};
   std::string last;
@@ -47,7 +47,7 @@ TEST(RecordsTest, ChangesAreInTheOrderInWhichTheyHappened) {
   }
 }
 
-TEST(RecordsTest, WhatIsWrittenIsReadAndACutRecordIsNone) {
+TEST(RecordsTest, ChangesRoundTripAndTruncationIsRejected) {
   const VersionView version{"key", "value", 5, 300, 4, 77, 2};
   const Predecessor before{true, {299, 1}, 1000};
   std::string record;
@@ -72,7 +72,7 @@ TEST(RecordsTest, AVersionHasItsValueOrItsSize) {
     std::string record;
     AppendVersion(version, with_value, record);
     VersionView read{"key", {}, 0, 300, 0, 0, 2};
-    ValueNote value;
+    ValueInfo value;
     ASSERT_TRUE(ReadVersion(record, read, value));
     EXPECT_EQ(value.is_elsewhere, !with_value);
     EXPECT_EQ(value.bytes, 5);
@@ -85,7 +85,7 @@ TEST(RecordsTest, AVersionHasItsValueOrItsSize) {
   }
 }
 
-TEST(KeyCountsTest, StretchesAreSplitJoinedAndAddedUp) {
+TEST(KeyCountsTest, SplitsMergesAndSumsBuckets) {
   KeyCounts counts(4);
   constexpr int kKeys = 10'000;
   const auto name = [](int i) { return std::to_string(100'000 + i); };
@@ -95,11 +95,11 @@ TEST(KeyCountsTest, StretchesAreSplitJoinedAndAddedUp) {
   EXPECT_EQ(counts.total(), kKeys);
   for (int i = 0; i < kKeys; i += 37) {
     const KeyCounts::Place place = counts.Find(name(i));
-    const KeyCounts::Stretch& stretch = counts[place];
-    EXPECT_LE(stretch.first, name(i));
-    const int first = stretch.first.empty() ? 0 : std::stoi(stretch.first) - 100'000;
+    const KeyCounts::Bucket& bucket = counts[place];
+    EXPECT_LE(bucket.first, name(i));
+    const int first = bucket.first.empty() ? 0 : std::stoi(bucket.first) - 100'000;
     EXPECT_EQ(counts.Before(place), first);
-    EXPECT_GT(first + stretch.count, i);
+    EXPECT_GT(first + bucket.count, i);
   }
   for (int i = 0; i < kKeys; ++i) {
     if (i % 100 != 0) counts.Remove(name(i), i);
@@ -107,16 +107,16 @@ TEST(KeyCountsTest, StretchesAreSplitJoinedAndAddedUp) {
   counts.Join(kKeys);
   EXPECT_EQ(counts.total(), kKeys / 100);
   int64_t sum = 0;
-  int stretches = 0;
+  int buckets = 0;
   KeyCounts::Place place;
   do {
     EXPECT_EQ(counts.Before(place), sum);
     EXPECT_EQ(counts.Find(counts[place].first).at, place.at);
     sum += counts[place].count;
-    ++stretches;
+    ++buckets;
   } while (counts.Next(place));
   EXPECT_EQ(sum, kKeys / 100);
-  EXPECT_LE(stretches, kKeys / 100);
+  EXPECT_LE(buckets, kKeys / 100);
 }
 
 }  // namespace

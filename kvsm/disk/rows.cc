@@ -15,7 +15,7 @@ namespace {
 constexpr std::string_view kUndoRow = "\1u";
 constexpr uint64_t kSkippedMax = 8;
 
-// The latest comes first.
+// The newest undo record sorts first.
 std::string UndoName(int64_t number) { return std::string(kUndoRow) + ChangePlace(0, {kNewest - number, 0}); }
 
 }  // namespace
@@ -45,7 +45,7 @@ void Rows::Write() {
 }
 
 void Rows::WriteUndoably() {
-  // Often they are neighbours, as those of one lease are: then they need not be looked for one by one.
+  // The rows are often adjacent, like those of one lease. An iterator then saves a point lookup for each.
   const std::unique_ptr<rocksdb::Iterator> next = database_.files_->Iterate(
       database_.rows_, /*is_point=*/false, /*snapshot=*/nullptr, /*may_wait=*/true, kSkippedMax);
   std::string undo;
@@ -69,17 +69,17 @@ void Rows::WriteUndoably() {
 }
 
 bool Rows::Undo() {
-  bool is_whole = true;
+  bool is_valid = true;
   Scan(kUndoRow, [&](std::string_view record, std::string_view undo) {
-    while (is_whole && !undo.empty()) {
+    while (is_valid && !undo.empty()) {
       std::string_view name;
       std::string_view before;
-      is_whole = TakeSized(undo, name) && TakeSized(undo, before);
-      if (is_whole) WriteOne(name, before);
+      is_valid = TakeSized(undo, name) && TakeSized(undo, before);
+      if (is_valid) WriteOne(name, before);
     }
     WriteOne(record, {});
   });
-  return is_whole;
+  return is_valid;
 }
 
 }  // namespace lockstep::kvsm

@@ -1,8 +1,8 @@
-// Rows: what belongs to a state besides its versions, by name. A crash leaves all that a turn has set, or nothing.
+// Rows stores the named metadata of a state. After a crash, either all rows that a batch set are present or none are.
 //
-// Usually they are written in the one piece that ends their turn. A turn with very many writes them as it goes, each
-// time with an undo record of what they were before. Its end removes these records; a start that finds some applies
-// them.
+// Rows are normally written in the atomic write that commits their batch. A batch with very many rows writes them
+// early, together with undo records of their old values. The commit removes the undo records, and recovery applies any
+// that it finds.
 #ifndef LOCKSTEP_KVSM_DISK_ROWS_H_
 #define LOCKSTEP_KVSM_DISK_ROWS_H_
 
@@ -20,23 +20,24 @@ namespace lockstep::kvsm {
 
 class Rows {
  public:
-  // Whatever is to be written is added to `batch`.
+  // All writes are added to `batch`.
   Rows(const DiskDatabase& database, StateNumber state, rocksdb::WriteBatch& batch)
       : database_(database), state_(state), batch_(batch) {}
 
   // An empty value removes the row.
   void Set(std::string_view name, std::string_view value);
   size_t unwritten() const { return unwritten_.size(); }
-  // Those in the files whose names begin so, in their order.
+  // Visits, in order, the rows in the database whose names start with `begin`.
   void Scan(std::string_view begin, Engine::RowVisitor visitor) const;
 
-  // Adds all that has been set to the batch, for good: the turn ends.
+  // Adds all pending rows to the batch for its commit, and removes the undo records.
   void Write();
-  // The same for some of them within a turn, with an undo record. Requires: the batch has none of these rows yet.
+  // Adds some pending rows to the batch before its commit, with an undo record. Requires: the batch has none of these
+  // rows yet.
   void WriteUndoably();
-  // Adds a row that belongs with the versions in the batch, whether their turn ends or not.
+  // Adds a row that is written atomically with the versions in the batch, whether or not they are committed later.
   void WriteOne(std::string_view name, std::string_view value);
-  // At a start: takes back what a turn has written that never ended. False: an undo record is damaged.
+  // Rolls back the rows of an uncommitted batch at startup. Returns false if an undo record is corrupt.
   bool Undo();
 
  private:
@@ -44,7 +45,7 @@ class Rows {
   const StateNumber state_;
   rocksdb::WriteBatch& batch_;
   std::map<std::string, std::string, std::less<>> unwritten_;
-  int64_t undo_records_ = 0;  // Of this turn.
+  int64_t undo_records_ = 0;  // The number of undo records since the last commit.
 };
 
 }  // namespace lockstep::kvsm

@@ -24,9 +24,9 @@ std::optional<Tombstone> Tombstone::FromRow(std::string_view row) {
   uint64_t sub = 0;
   uint64_t end_sub = 0;
   std::string_view begin;
-  const bool is_whole =
+  const bool is_valid =
       TakeVarint(row, revision) && TakeVarint(row, sub) && TakeVarint(row, end_sub) && TakeSized(row, begin);
-  if (!is_whole || sub >= end_sub) return std::nullopt;
+  if (!is_valid || sub >= end_sub) return std::nullopt;
   return Tombstone{std::string(begin), std::string(row), static_cast<Revision>(revision), static_cast<uint32_t>(sub),
                    static_cast<uint32_t>(end_sub)};
 }

@@ -1,10 +1,10 @@
-// Tombstones: ranges of keys that have been deleted as a whole, without a look at any of their keys.
+// A tombstone deletes a whole range of keys without reading them.
 //
-//     stretches:   | a b c | d e f | g h i | j k l |        deleting [b, k) at revision 9:
+//     buckets:     | a b c | d e f | g h i | j k l |        deleting [b, k) at revision 9:
 //     deletions:       b c  [ 3 keys ] [ 3 keys ] j         9.0 9.1, tombstones for 9.2 to 9.4 and 9.5 to 9.7, 9.8
 //
-// A tombstone stands for one deletion of each key that was in its range just before its revision, in the keys' order.
-// Later, in the background, it is expanded: these deletions are written one by one, and it shrinks from its front.
+// A tombstone represents one deletion, in key order, for each key that was in its range just before its revision. It is
+// later expanded in the background: the deletions are written one by one, and the tombstone shrinks from the front.
 #ifndef LOCKSTEP_KVSM_DISK_TOMBSTONES_H_
 #define LOCKSTEP_KVSM_DISK_TOMBSTONES_H_
 
@@ -21,46 +21,46 @@
 namespace lockstep::kvsm {
 
 struct Tombstone {
-  // What the names of their rows begin with.
+  // The prefix of the names of tombstone rows.
   static constexpr std::string_view kRow = "\1t";
 
   std::string begin;
-  std::string end;  // Empty: it has none.
+  std::string end;  // Empty if the range has no upper bound.
   Revision revision = 0;
-  uint32_t sub = 0;      // Of its first deletion.
-  uint32_t end_sub = 0;  // Behind its last one.
+  uint32_t sub = 0;      // The sub-revision of the first deletion.
+  uint32_t end_sub = 0;  // One past the sub-revision of the last deletion.
 
-  // Its keys from `first` on, without their values.
+  // Returns the tombstone's range from `first` on, for a scan without values.
   KeyRange From(std::string_view first) const {
     return (end.empty() ? KeyRange::From(first) : KeyRange::Between(first, end)).WithValues(false);
   }
-  // Stays the same while it shrinks.
+  // Returns the name of the row, which does not change while the tombstone shrinks.
   std::string RowName() const;
   std::string ToRow() const;
-  // Nothing: the row is damaged.
+  // Returns nullopt if the row is corrupt.
   static std::optional<Tombstone> FromRow(std::string_view row);
 };
 
-// Their ranges do not overlap.
+// Tombstones is a set of tombstones whose ranges do not overlap.
 class Tombstones {
  public:
   bool empty() const { return by_begin_.empty(); }
-  // The one whose range has `key`; null: there is none.
+  // Returns the tombstone that covers `key`, or null.
   const Tombstone* Over(std::string_view key) const;
-  // Whether one of them has deleted this version by revision `at`.
+  // Returns true if a tombstone has deleted `version` at or before revision `at`.
   bool Hide(const VersionView& version, Revision at) const;
   bool Overlap(const Tombstone& other) const;
-  // The first one that has a deletion at `position` or later; null: there is none.
+  // Returns the first tombstone that has a deletion at or after `position`, or null.
   const Tombstone* FirstFrom(ChangePosition position) const;
 
   // Requires: !Overlap(tombstone).
   void Add(Tombstone tombstone);
-  // Removes the oldest one. Requires: !empty().
+  // Removes and returns the oldest tombstone. Requires: !empty().
   Tombstone TakeFirst();
 
  private:
   std::map<std::string, Tombstone, std::less<>> by_begin_;
-  std::map<std::pair<Revision, uint32_t>, std::string> begins_;  // By revision and end_sub.
+  std::map<std::pair<Revision, uint32_t>, std::string> begins_;  // The keys of by_begin_, by revision and end_sub.
 };
 
 }  // namespace lockstep::kvsm

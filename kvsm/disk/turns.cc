@@ -1,4 +1,4 @@
-// What the engine on disk writes when, and how a start finds the state as the last whole turn has left it.
+// The disk engine commits its batches here, and recovers the state of the last committed batch at startup.
 #include <initializer_list>
 #include <optional>
 #include <string>
@@ -11,8 +11,8 @@
 namespace lockstep::kvsm {
 namespace {
 
-// The engine's own rows: how many keys a stretch has, what compactions free of a stretch of revisions and of a large
-// revision, and numbers.
+// The engine's metadata rows hold the counts of a key bucket, the bytes that a compaction frees in a revision bucket
+// and in a large revision, and the engine's counters.
 constexpr std::string_view kCountRow = "\1c";
 constexpr std::string_view kGarbageRow = "\1g";
 constexpr std::string_view kSummaryRow = "\1s";
@@ -39,7 +39,7 @@ bool DiskEngine::TryFlush() const {
   return true;
 }
 
-// What a full disk refuses now stays for the end of the turn, which can wait for space.
+// Writes that a full disk refuses stay in the batch until EndTurn, whose caller can wait for space.
 void DiskEngine::WriteEarly() {
   if (lasts() && rows_.unwritten() + counts_.changed() >= database_->options_.unwritten_rows_max && TryFlush()) {
     SetCountRows();
@@ -52,12 +52,12 @@ void DiskEngine::WriteEarly() {
 absl::Status DiskEngine::EndTurn() {
   if (lasts()) AddRows();
   if (turn_->batch.Count() > 0) {
-    // Whoever has loaded a state rather waits than do all of it again.
-    absl::Status status = database_->Write(turn_->batch, /*may_refuse=*/serves_);
+    // The first commit of a state blocks instead of failing, because a failure would mean loading the state again.
+    absl::Status status = database_->Write(turn_->batch, /*may_refuse=*/is_active_);
     if (!status.ok()) return status;
   }
   Flush();
-  serves_ = true;
+  is_active_ = true;
   compacted_before_ = compacted_;
   if (lasts() && unsynced_ >= database_->thresholds().unsynced_changes) {
     unsynced_ = 0;
@@ -68,25 +68,25 @@ absl::Status DiskEngine::EndTurn() {
 
 void DiskEngine::SetRow(std::string_view name, std::string_view value) {
   rows_.Set(name, value);
-  // Nobody sees a state that does not serve yet: it need not wait for the end.
-  if (serves_ || rows_.unwritten() < database_->thresholds().loaded_rows) return;
+  // A state that is not active yet is invisible to recovery, so its rows can be written before the commit.
+  if (is_active_ || rows_.unwritten() < database_->thresholds().loaded_rows) return;
   rows_.Write();
   Flush();
 }
 
 void DiskEngine::SetCountRows() {
-  counts_.TakeChanged([this](const std::string& first, const KeyCounts::Stretch* stretch) {
-    if (stretch == nullptr) return SetRow(std::string(kCountRow) + first, {});
-    const KeyWeight& weight = stretch->weight;
+  counts_.TakeChanged([this](const std::string& first, const KeyCounts::Bucket* bucket) {
+    if (bucket == nullptr) return SetRow(std::string(kCountRow) + first, {});
+    const KeyWeight& weight = bucket->weight;
     SetRow(std::string(kCountRow) + first,
-           RowOf({stretch->count, stretch->gone, weight.bytes, weight.deletion_bytes, weight.leased}));
+           RowOf({bucket->count, bucket->gone, weight.bytes, weight.deletion_bytes, weight.leased}));
   });
 }
 
 void DiskEngine::AddRows() {
   SetCountRows();
-  garbage_.TakeChanged([this](int64_t stretch, std::optional<int64_t> bytes) {
-    SetRow(std::string(kGarbageRow) + ChangePlace(0, {stretch, 0}), bytes.has_value() ? RowOf({*bytes}) : "");
+  garbage_.TakeChanged([this](int64_t bucket, std::optional<int64_t> bytes) {
+    SetRow(std::string(kGarbageRow) + ChangePlace(0, {bucket, 0}), bytes.has_value() ? RowOf({*bytes}) : "");
   });
   garbage_.TakeChangedSummaries([this](Revision revision, const Garbage::Freed* freed) {
     SetRow(std::string(kSummaryRow) + ChangePlace(0, {revision, 0}),
@@ -95,15 +95,15 @@ void DiskEngine::AddRows() {
   SetRow(kNumbersRow,
          RowOf({bytes_, compacted_, last_change_.revision, last_change_.sub, collector_->changes_begin()}));
   rows_.Write();
-  if (serves_) return;
+  if (is_active_) return;
   rows_.WriteOne(kFormatRow, kFormat);
   database_->SetServing(state_, turn_->batch);
 }
 
-// ---- A start.
+// ---- Recovery.
 
 absl::Status DiskEngine::Load() {
-  serves_ = true;
+  is_active_ = true;
   const std::string& folder = database_->options_.folder;
   std::string format = "1";
   ScanRows(kFormatRow, [&format](std::string_view, std::string_view row) { format = row; });
@@ -121,10 +121,10 @@ absl::Status DiskEngine::Load() {
 }
 
 bool DiskEngine::LoadRows() {
-  bool is_whole = true;
-  const auto take = [&is_whole](std::string_view& row) {
+  bool is_valid = true;
+  const auto take = [&is_valid](std::string_view& row) {
     uint64_t number = 0;
-    is_whole = TakeVarint(row, number) && is_whole;
+    is_valid = TakeVarint(row, number) && is_valid;
     return static_cast<int64_t>(number);
   };
   bool has_numbers = false;
@@ -138,11 +138,11 @@ bool DiskEngine::LoadRows() {
     changes_begin = take(row);
   });
   ScanRows(kCountRow, [&](std::string_view name, std::string_view row) {
-    KeyCounts::Stretch stretch{std::string(name.substr(kCountRow.size())), take(row)};
-    if (!row.empty()) stretch.gone = take(row);
-    if (!row.empty()) stretch.weight = {take(row), take(row), take(row)};
-    stretch.last_gone = last_change_.revision;  // At the latest.
-    counts_.Load(stretch);
+    KeyCounts::Bucket bucket{std::string(name.substr(kCountRow.size())), take(row)};
+    if (!row.empty()) bucket.gone = take(row);
+    if (!row.empty()) bucket.weight = {take(row), take(row), take(row)};
+    bucket.last_gone = last_change_.revision;  // This is an upper bound.
+    counts_.Load(bucket);
   });
   ScanRows(kGarbageRow, [&](std::string_view name, std::string_view row) {
     garbage_.Load(PositionOfChange(name).revision, take(row));
@@ -153,7 +153,7 @@ bool DiskEngine::LoadRows() {
   ScanRows(Tombstone::kRow, [&](std::string_view name, std::string_view row) {
     std::optional<Tombstone> tombstone = Tombstone::FromRow(row);
     if (!tombstone.has_value()) {
-      is_whole = false;
+      is_valid = false;
     } else if (tombstone->revision > last_change_.revision) {
       rows_.WriteOne(name, {});  // Its turn never ended.
     } else {
@@ -162,7 +162,7 @@ bool DiskEngine::LoadRows() {
   });
   std::string collected;
   ScanRows(Collector::kRow, [&](std::string_view, std::string_view row) { collected = row; });
-  return has_numbers && is_whole && collector_->Load(changes_begin, collected);
+  return has_numbers && is_valid && collector_->Load(changes_begin, collected);
 }
 
 void DiskEngine::RemoveUnended() {

@@ -1,5 +1,5 @@
-// Values lie with their changes until a compaction moves them to their keys: they are the same all the time, also after
-// a crash in the middle of that.
+// Values stay in their change records until garbage collection moves them to the version records. These tests check
+// that reads return the same values throughout, even after a crash during the move.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -24,14 +24,14 @@ class ValuesTest : public testing::Test {
   void Open() {
     auto opened = DiskDatabase::Open({.folder = "/keys",
                                       .cache_bytes = DiskOptions::kCacheBytesMin,
-                                      .clock_micros = [this] { return now += look_micros; },
+                                      .clock_micros = [this] { return now += clock_step_micros; },
                                       .memory = memory_,
                                       .is_killed = true,
                                       .counted_keys_max = 20});
     ASSERT_TRUE(opened.ok()) << opened.status();
     database = *std::move(opened);
   }
-  // What is written is there afterwards, whether its turn has ended or not.
+  // Everything that was written survives this crash, including the writes of an uncommitted batch.
   void Crash() {
     ASSERT_TRUE(database->Sync()().ok());
     engine.reset();
@@ -78,13 +78,13 @@ class ValuesTest : public testing::Test {
   std::map<std::string, std::string> keys;
   Revision revision = 1;
   int64_t now = 0;
-  int64_t look_micros = 0;  // That pass between two looks at the clock.
+  int64_t clock_step_micros = 0;  // The time that passes between two reads of the clock.
 
  private:
   const std::shared_ptr<rocksdb::Env> memory_ = MakeFilesInMemory();
 };
 
-TEST_F(ValuesTest, ACompactionMovesThemAndMayBeCutShortAnywhere) {
+TEST_F(ValuesTest, CollectionMovesValuesAndSurvivesACrashAtAnyStep) {
   for (int crash_after = 0; crash_after < 60; ++crash_after) {
     for (int i = 0; i < 50; ++i) {
       const int key = (i * 7 + crash_after) % kKeys;
@@ -97,7 +97,7 @@ TEST_F(ValuesTest, ACompactionMovesThemAndMayBeCutShortAnywhere) {
     engine->Compact(revision - crash_after % 3);
     ASSERT_TRUE(engine->EndTurn().ok());
     for (int step = 0; step < crash_after && engine->Collect(1); ++step) Check();
-    // What a scan asks for is written at once, though the turn does not end.
+    // A scan flushes the batch, although the batch is not committed.
     Check();
     Crash();
     Check();
@@ -106,13 +106,14 @@ TEST_F(ValuesTest, ACompactionMovesThemAndMayBeCutShortAnywhere) {
   }
 }
 
-TEST_F(ValuesTest, ACompactionFreesTheSameBytesWithinAndAcrossStretchesAndStarts) {
+TEST_F(ValuesTest, CompactionFreesExactBytesAcrossBucketsAndRestarts) {
   const auto bytes_of = [](Revision at) { return BytesOf({Name(0), "value " + std::to_string(at)}); };
-  constexpr Revision kStretch = Garbage::kRevisions;
-  while (revision < 6 * kStretch) Put(static_cast<int>(revision % kKeys));
-  for (const Revision at : {Revision{100}, kStretch - 2, kStretch - 1, kStretch, 4 * kStretch + 7, 6 * kStretch}) {
+  constexpr Revision kBucketRevisions = Garbage::kRevisions;
+  while (revision < 6 * kBucketRevisions) Put(static_cast<int>(revision % kKeys));
+  for (const Revision at : {Revision{100}, kBucketRevisions - 2, kBucketRevisions - 1, kBucketRevisions,
+                            4 * kBucketRevisions + 7, 6 * kBucketRevisions}) {
     engine->Compact(at);
-    // What each key was then, and all later versions.
+    // Each key's version at the compaction revision remains, and so do all later versions.
     int64_t expected = 0;
     for (Revision kept = at - kKeys + 1; kept <= revision; ++kept) expected += bytes_of(kept);
     EXPECT_EQ(engine->bytes(), expected) << at;
@@ -121,8 +122,8 @@ TEST_F(ValuesTest, ACompactionFreesTheSameBytesWithinAndAcrossStretchesAndStarts
   }
 }
 
-// Most of its versions have been written by then.
-TEST_F(ValuesTest, ALongTurnThatDoesNotEndLeavesNothing) {
+// Most versions of the batch have already been written at the time of the crash.
+TEST_F(ValuesTest, LargeUncommittedBatchIsRolledBack) {
   for (int i = 0; i < kKeys; ++i) Put(i);
   ASSERT_TRUE(engine->EndTurn().ok());
   const auto before = keys;
@@ -132,7 +133,7 @@ TEST_F(ValuesTest, ALongTurnThatDoesNotEndLeavesNothing) {
   Check();
 }
 
-// What the last compaction has left to nobody need not be gone when the next one comes.
+// A compaction may start before the garbage of the previous one has been collected.
 TEST_F(ValuesTest, TheNextCompactionMayComeBeforeTheLastIsCollected) {
   for (int i = 0; i < 30; ++i) Put(i);
   engine->Compact(revision);
@@ -148,12 +149,12 @@ TEST_F(ValuesTest, TheNextCompactionMayComeBeforeTheLastIsCollected) {
   Check();
 }
 
-// However slow they are, something is done in each slice.
+// Each slice makes progress, however slow the file reads are.
 TEST_F(ValuesTest, SlowFilesEndASliceEarly) {
   for (int i = 0; i < kKeys; ++i) Put(i);
   ASSERT_TRUE(engine->EndTurn().ok());
   const auto slices = [&](int64_t micros) {
-    look_micros = micros;
+    clock_step_micros = micros;
     KeyRange rest = KeyRange::From("");
     int seen = 0;
     int count = 1;
@@ -168,7 +169,7 @@ TEST_F(ValuesTest, SlowFilesEndASliceEarly) {
   EXPECT_EQ(slices(1'000'000), kKeys);
 }
 
-TEST_F(ValuesTest, AFolderOfTheFormerFormatIsRefused) {
+TEST_F(ValuesTest, RefusesFormat1) {
   Put(1);
   ASSERT_TRUE(engine->EndTurn().ok());
   engine->SetRow("\1f", "");

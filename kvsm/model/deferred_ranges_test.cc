@@ -1,4 +1,5 @@
-// The deferred ranges of a transaction, read while later commands are applied, are what the model reads at once.
+// A transaction's deferred ranges, which are read while later commands are applied, must match what the model reads
+// immediately.
 #include "kvsm/deferred_ranges.h"
 
 #include <gtest/gtest.h>
@@ -27,7 +28,7 @@ TEST_P(DeferredRangesTest, TheResponseIsThatOfTheWholeTransaction) {
     Model model;
     const auto machine = std::make_shared<Machine>(MakeEngine(GetParam()));
     machine->work().SetSlice(2);
-    const auto go_on = [&] {
+    const auto apply_next = [&] {
       const std::string command = tape.Command(model.revision(), model.log_millis());
       std::string reply;
       machine->Apply(command, reply);
@@ -36,7 +37,7 @@ TEST_P(DeferredRangesTest, TheResponseIsThatOfTheWholeTransaction) {
       machine->Collect(100);
     };
     for (int i = 0; i < 40; ++i) {
-      go_on();
+      apply_next();
       const etcdserverpb::TxnRequest request = tape.Txn(model.revision(), /*depth=*/2);
       const PinnedRevision pinned(machine, machine->revision());
       const std::string expected = model.Apply(EncodeCommand(CommandKind::kTxn, 0, request.SerializeAsString()));
@@ -46,13 +47,13 @@ TEST_P(DeferredRangesTest, TheResponseIsThatOfTheWholeTransaction) {
       const Reply reply = DecodeReply(logged).value();
       WriteResponse response(reply.body, request, machine->work(), kUnlimitedBytes);
       do {
-        go_on();
+        apply_next();
       } while (response.Step(machine, Slice(machine->work())));
-      std::string told;
-      EncodeReply(reply.error, reply.revision, told);
-      response.Take().AppendTo(told);
-      ASSERT_EQ(told, expected) << "seed " << seed << ": " << request.ShortDebugString();
-      if (logged != told) ++deferred;
+      std::string actual;
+      EncodeReply(reply.error, reply.revision, actual);
+      response.Take().AppendTo(actual);
+      ASSERT_EQ(actual, expected) << "seed " << seed << ": " << request.ShortDebugString();
+      if (logged != actual) ++deferred;
     }
   }
   EXPECT_GT(deferred, 200);

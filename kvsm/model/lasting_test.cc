@@ -1,5 +1,5 @@
-// A state that lasts, against one in memory: whenever the process is killed, the next one finds the state as it was
-// after a turn that had ended, no earlier than what was synced, and goes on from there to the same images.
+// Compares a persistent state with one in memory. After a kill at any point, the next process must recover the state of
+// a committed batch, no older than the last sync, and must produce the same images from there on.
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 #include <rapidcheck/gtest.h>
@@ -26,7 +26,7 @@ std::string WholeImage(const std::shared_ptr<Machine>& machine) {
   return bytes;
 }
 
-// One process after the other, over the same files.
+// Process is one run of the program. Successive runs share the same files.
 class Process {
  public:
   explicit Process(const std::shared_ptr<rocksdb::Env>& memory) {
@@ -52,7 +52,7 @@ class Process {
     RC_ASSERT(machine->EndTurn().ok());
   }
   void Sync() { RC_ASSERT(database_->Sync()().ok()); }
-  // The state takes the place of the one there was, which may go once that lasts.
+  // Replaces the state with a restored copy. The old state may be deleted once the new one is durable.
   void Restore(bool syncs) {
     const std::string image = WholeImage(machine);
     ImageReader reader(database_->MakeEngine());
@@ -70,44 +70,44 @@ class Process {
   }
 
   std::shared_ptr<Machine> machine;
-  size_t applied = 0;  // Commands of the log.
+  size_t applied = 0;  // The number of log commands that have been applied.
 
  private:
   std::shared_ptr<DiskDatabase> database_;
   std::vector<std::shared_ptr<Machine>> old_;
 };
 
-RC_GTEST_PROP(Lasting, AKilledProcessGoesOnFromATurnThatHadEnded, ()) {
+RC_GTEST_PROP(Lasting, AKilledProcessRecoversACommittedBatch, ()) {
   const auto bytes = rc::gen::container<std::vector<uint8_t>>(40, rc::gen::arbitrary<uint8_t>());
   const auto count = *rc::gen::inRange<size_t>(0, 80);
   const auto tapes = *rc::gen::container<std::vector<std::vector<uint8_t>>>(count, bytes);
   const std::shared_ptr<rocksdb::Env> memory = MakeFilesInMemory();
   auto process = std::make_unique<Process>(memory);
-  const auto witness = std::make_shared<Machine>(MakeEngine(EngineKind::kMemory));
+  const auto reference = std::make_shared<Machine>(MakeEngine(EngineKind::kMemory));
   std::vector<std::string> log;
-  std::vector<std::string> images = {WholeImage(witness)};  // After each command.
-  size_t ended = 0;                                         // Commands of the last turn that has,
-  size_t synced = 0;                                        // and of what is on the disk for sure.
+  std::vector<std::string> images = {WholeImage(reference)};  // The image after each command.
+  size_t ended = 0;                                           // The number of committed commands.
+  size_t synced = 0;                                          // The number of durable commands.
   for (const std::vector<uint8_t>& tape_bytes : tapes) {
     Tape tape(tape_bytes);
-    log.push_back(tape.Command(witness->revision(), witness->log_millis()));
+    log.push_back(tape.Command(reference->revision(), reference->log_millis()));
     std::string expected;
-    witness->Apply(log.back(), expected);
-    images.push_back(WholeImage(witness));
+    reference->Apply(log.back(), expected);
+    images.push_back(WholeImage(reference));
     const bool syncs_within = tape.Chance(4);
     while (process->applied < log.size()) {
       std::string reply;
       process->machine->work().SetSlice(static_cast<uint64_t>(1 + tape.Draw(20)));
       while (process->machine->ApplySome(log[process->applied], Slice(process->machine->work()), reply)) {
-        // What of the command is written already must not count for anything.
+        // Recovery must ignore the writes of a partly applied command.
         if (syncs_within) process->Sync();
       }
       ++process->applied;
       if (process->applied == log.size()) RC_ASSERT(reply == expected);
     }
     RC_ASSERT(WholeImage(process->machine) == images.back());
-    RC_ASSERT(process->machine->bytes() == witness->bytes());
-    RC_ASSERT(process->machine->key_count() == witness->key_count());
+    RC_ASSERT(process->machine->bytes() == reference->bytes());
+    RC_ASSERT(process->machine->key_count() == reference->key_count());
     if (syncs_within) {
       process->Sync();
       synced = ended;

@@ -19,7 +19,7 @@ Error Users::WantsRoot(const Asker& asker) const {
   return users_.at(asker.user).roles.contains("root") ? Error::kNone : Error::kPermissionDenied;
 }
 
-// Goes through the range from permission to permission, until none leads further.
+// Advances through the range from one permission to the next, until no permission extends the covered part.
 Error Users::WantsKeys(const Asker& asker, bool write, const std::string& key, const std::string& end) const {
   if (WantsRoot(asker) == Error::kNone) return Error::kNone;
   const Error denied = WantsUser(asker);

@@ -1,6 +1,6 @@
-// Users: who may do what, written naively: permissions are looked at one after the other, for each question anew.
+// Users is the naive reference model of access control. Every check scans the permissions one by one.
 //
-// Tokens are unknown here: no reply depends on them.
+// Tokens are not modelled, because no reply depends on them.
 #ifndef LOCKSTEP_KVSM_MODEL_USERS_H_
 #define LOCKSTEP_KVSM_MODEL_USERS_H_
 
@@ -18,24 +18,24 @@ namespace lockstep::kvsm::model {
 class Users {
  public:
   bool enabled() const { return enabled_; }
-  // Why somebody may not do what every user may, what root may, touch every key of a range. kNone: it may.
+  // These check that `asker` is a user, is root, or may access every key of a range. They return kNone on success.
   Error WantsUser(const Asker& asker) const;
   Error WantsRoot(const Asker& asker) const;
   Error WantsKeys(const Asker& asker, bool write, const std::string& key, const std::string& end) const;
-  // By somebody who may.
+  // Applies a change. The caller has already checked the permission.
   Error Change(const proto::ChangeAuth& request);
 
  private:
   struct User {
     std::set<std::string> roles;
-    uint64_t since = 0;  // When its password was set.
+    uint64_t since = 0;  // The auth revision at which the password was set.
   };
-  using Range = std::pair<std::string, std::string>;  // A key and a range's end.
+  using Range = std::pair<std::string, std::string>;  // A key and a range end.
 
   bool enabled_ = false;
   uint64_t revision_ = 1;
   std::map<std::string, User> users_;
-  std::map<std::string, std::map<Range, int>> roles_;  // Kinds of permission.
+  std::map<std::string, std::map<Range, int>> roles_;  // The permission type, by role and range.
 };
 
 }  // namespace lockstep::kvsm::model

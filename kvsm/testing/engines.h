@@ -1,4 +1,4 @@
-// Every kind of engine, for tests that hold for all of them: ValuesIn(kAllEngines), MakeEngine(GetParam()).
+// Helpers for tests that run on every kind of engine. Use ValuesIn(kAllEngines) and MakeEngine(GetParam()).
 #ifndef LOCKSTEP_KVSM_TESTING_ENGINES_H_
 #define LOCKSTEP_KVSM_TESTING_ENGINES_H_
 
@@ -20,7 +20,7 @@ inline constexpr EngineKind kAllEngines[] = {EngineKind::kMemory, EngineKind::kD
 // Divides every threshold (Work::Threshold), so that a few small keys take the paths for large data.
 inline constexpr uint64_t kThresholdDivisorOfTests = 1024;
 
-// Stretches are short, and little is sorted at a time, so that there are many.
+// Returns options with small buckets and sort runs, so that a few keys produce many of both.
 inline DiskOptions DiskOptionsOfTests(std::shared_ptr<rocksdb::Env> memory) {
   return {.folder = "/keys",
           .cache_bytes = DiskOptions::kCacheBytesMin,
@@ -50,7 +50,7 @@ inline std::unique_ptr<Engine> MakeEngine(EngineKind kind) {
   return engine;
 }
 
-// The names of a suite's instances.
+// Names the instances of a parameterized test suite.
 inline constexpr auto kEngineName = [](const auto& info) {
   return std::string(info.param == EngineKind::kMemory ? "Memory"
                      : info.param == EngineKind::kDisk ? "Disk"

@@ -8,13 +8,13 @@
 namespace lockstep::runtime {
 namespace {
 
-// A reply's body may hold a million keys, which protobuf would copy at once. It is the last field, so it is put behind
-// the others, and taken from there, as it is.
+// A reply's body may hold a million keys, which protobuf would copy in one step. The body is the last field, so it is
+// instead appended after the other fields, and split off again, without a copy.
 constexpr uint64_t kWireTypeMask = 7, kWireTypeVarint = 0, kWireTypeBytes = 2;
 constexpr uint64_t kReplyTag = proto::PeerMessage::kReplyFieldNumber << 3 | kWireTypeBytes;
 constexpr uint64_t kBodyTag = proto::PeerReply::kBodyFieldNumber << 3 | kWireTypeBytes;
 
-// All that a PeerMessage with this reply has before the bytes of the body.
+// Returns the encoding of a PeerMessage with this reply, up to the first byte of the body.
 std::string EncodeHead(const proto::PeerReply& reply, size_t body_bytes) {
   std::string fields = reply.SerializeAsString();
   AppendVarint(fields, kBodyTag);
@@ -25,7 +25,8 @@ std::string EncodeHead(const proto::PeerReply& reply, size_t body_bytes) {
   return head + fields;
 }
 
-// The body of `message`, with the other fields in `reply`. Nothing, unless it is a reply that ends with its body.
+// Returns the body of `message` and parses the other fields into `reply`. Returns nullopt unless `message` is a reply
+// whose last field is its body.
 std::optional<SharedBytes> SplitReply(const SharedBytes& message, proto::PeerReply& reply) {
   std::string_view left = message.view();
   uint64_t tag = 0, value = 0;
@@ -66,16 +67,16 @@ void PeerCalls::Ask(NodeId leader, uint64_t id, const LeaderRequest& request) {
 
 void PeerCalls::Reply(const Source& source, const LeaderReply& reply) {
   proto::PeerMessage message;
-  auto& told = *message.mutable_reply();
-  told.set_id(source.id);
-  told.set_start(source.start);
-  told.set_not_leader(reply.not_leader);
-  told.set_code(static_cast<uint32_t>(reply.status.code));
-  told.set_text(reply.status.text);
+  auto& encoded = *message.mutable_reply();
+  encoded.set_id(source.id);
+  encoded.set_start(source.start);
+  encoded.set_not_leader(reply.not_leader);
+  encoded.set_code(static_cast<uint32_t>(reply.status.code));
+  encoded.set_text(reply.status.text);
   if (reply.body.size() > pieces_.piece_bytes()) {
-    return pieces_.Send(source.node, EncodeHead(told, reply.body.size()), reply.body);
+    return pieces_.Send(source.node, EncodeHead(encoded, reply.body.size()), reply.body);
   }
-  if (!reply.body.empty()) told.set_body(reply.body.data(), reply.body.size());
+  if (!reply.body.empty()) encoded.set_body(reply.body.data(), reply.body.size());
   pieces_.Send(source.node, message.SerializeAsString());
 }
 

@@ -1,4 +1,4 @@
-// PeerCalls: what a node's services ask of the leader's, and are asked as the leader's, over the side channel.
+// PeerCalls carries forwarded requests to the leader, and its replies back, over the side channel.
 #ifndef LOCKSTEP_SERVER_COMMON_PEER_CALLS_H_
 #define LOCKSTEP_SERVER_COMMON_PEER_CALLS_H_
 
@@ -15,7 +15,7 @@
 
 namespace lockstep::runtime {
 
-// A command for the log; or, if `method` is not empty, a call of that method.
+// A LeaderRequest is a command for the log or, if `method` is not empty, a call of that method.
 struct LeaderRequest {
   uint32_t kind = 0;  // The client protocol defines the kinds of commands.
   std::string method;
@@ -23,37 +23,37 @@ struct LeaderRequest {
   // The authenticated caller of a method, and the auth revision of its login. A command has them in its body.
   std::string user = {};
   uint64_t user_since = 0;
-  uint64_t reply_bytes_max = 0;  // The largest reply body that the asking node accepts, or 0 if it does not say.
+  uint64_t reply_bytes_max = 0;  // The largest reply body that the requesting node accepts, or 0 if unspecified.
 };
 
 struct LeaderReply {
-  bool not_leader = false;  // Nothing has been done: ask whoever leads.
+  bool not_leader = false;  // If true, the request had no effect and should be sent to the current leader.
   RpcStatus status;
   SharedBytes body;  // The machine's reply, or the method's response.
 };
 
 class PeerCalls {
  public:
-  // Who asks, and which of its requests it is.
+  // Source identifies the requesting node and its request.
   struct Source {
     NodeId node;
     uint64_t id = 0;
     uint64_t start = 0;
   };
   struct Callbacks {
-    // Another node asks: Reply is to be called once.
+    // Called for a request from another node. The handler must call Reply once.
     std::function<void(const LeaderRequest& request, const Source& source)> asked;
-    // The node `source` has answered request `id`; perhaps late, or twice.
+    // Called when node `source` replies to request `id`. A reply may be late or duplicated.
     std::function<void(NodeId source, uint64_t id, const LeaderReply& reply)> answered;
   };
-  // Long messages of which not all arrives are given up after `patience_micros`.
-  PeerCalls(Clock& clock, Scheduler& scheduler, int64_t patience_micros, Callbacks callbacks,
+  // A long message that arrives only in part is discarded after `timeout_micros`.
+  PeerCalls(Clock& clock, Scheduler& scheduler, int64_t timeout_micros, Callbacks callbacks,
             Pieces::Limits limits = {Pieces::kPieceBytes, Pieces::kUnfinishedBytesMax})
-      : pieces_(clock, scheduler, patience_micros, limits), callbacks_(std::move(callbacks)) {}
+      : pieces_(clock, scheduler, timeout_micros, limits), callbacks_(std::move(callbacks)) {}
 
-  // `start` is drawn anew at each start of this node: an answer to an earlier one is none.
+  // `start` is a random number for this run of the process. Replies to earlier runs are ignored.
   void Attach(SideChannel& channel, uint64_t start);
-  // Requires: `id` was never used before since Attach.
+  // Sends a request to `leader`. Requires: `id` has not been used since Attach.
   void Ask(NodeId leader, uint64_t id, const LeaderRequest& request);
   void Reply(const Source& source, const LeaderReply& reply);
   void Receive(NodeId source, std::string_view bytes);

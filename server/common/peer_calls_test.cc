@@ -13,7 +13,7 @@ namespace {
 constexpr NodeId kPeer{2, 0};
 constexpr uint64_t kStart = 77;
 
-// One node that answers itself.
+// The fixture is a single node that replies to itself.
 class PeerCallsTest : public testing::Test, public SideChannel {
  protected:
   PeerCallsTest() {
@@ -22,7 +22,7 @@ class PeerCallsTest : public testing::Test, public SideChannel {
   }
   void Send(NodeId /*peer*/, std::string bytes) override { sent.push_back(std::move(bytes)); }
   void Reply() { calls.Reply({kPeer, 9, kStart}, {.status = {RpcCode::kOk, "words"}, .body = SharedBytes(body)}); }
-  // The same, as protobuf itself encodes it, and earlier releases did.
+  // Returns the same reply as protobuf encodes it, which is what earlier releases sent.
   std::string Encoded() const {
     proto::PeerMessage message;
     message.mutable_reply()->set_id(9);
@@ -47,7 +47,7 @@ class PeerCallsTest : public testing::Test, public SideChannel {
                   }}};
 };
 
-TEST_F(PeerCallsTest, ALongReplyLeavesOnePieceInEachTurnAndIsPlainProtobuf) {
+TEST_F(PeerCallsTest, SendsALongReplyAsPlainProtobufOnePiecePerIteration) {
   Reply();
   std::string whole;
   while (clock.RunNext()) {
@@ -62,7 +62,7 @@ TEST_F(PeerCallsTest, ALongReplyLeavesOnePieceInEachTurnAndIsPlainProtobuf) {
   EXPECT_TRUE(whole == Encoded());
 }
 
-TEST_F(PeerCallsTest, PiecesComeInAnyOrderAndNoneStandsInForAnother) {
+TEST_F(PeerCallsTest, ReassemblesReorderedAndDuplicatedPieces) {
   Reply();
   clock.Advance(0);
   for (size_t i = sent.size(); i-- > 0;) calls.Receive(kPeer, sent[i == 2 ? 3 : i]);

@@ -1,4 +1,4 @@
-// SideChannel: what the services of different nodes say to each other, beside the log.
+// SideChannel carries messages between the services of different nodes, outside the Raft log.
 #ifndef LOCKSTEP_SERVER_COMMON_SIDE_CHANNEL_H_
 #define LOCKSTEP_SERVER_COMMON_SIDE_CHANNEL_H_
 
@@ -10,7 +10,7 @@
 
 namespace lockstep::runtime {
 
-// May lose and delay what is sent, and change its order; never delivers anything twice.
+// Messages may be lost, delayed or reordered, but are never duplicated.
 class SideChannel {
  public:
   virtual ~SideChannel() = default;

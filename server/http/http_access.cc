@@ -9,7 +9,7 @@ bool Has(const std::vector<std::string>& list, const std::string& text) {
   return std::find(list.begin(), list.end(), text) != list.end();
 }
 
-// Without its port, and an IPv6 address without its brackets.
+// Returns `host` without its port, and without the brackets of an IPv6 address.
 std::string NameOf(const std::string& host) {
   if (host.starts_with('[')) return host.substr(1, host.find(']') - 1);
   return host.substr(0, host.find(':'));

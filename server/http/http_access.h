@@ -1,9 +1,9 @@
-// HttpAccess: which requests for pages are answered, and which web pages may read the answers.
+// HttpAccess decides which HTTP requests are served, and which web origins may read the responses.
 //
-// A browser lets any web page send requests to any server that its user can reach. Two things hold a strange page off:
-// it cannot read an answer that does not name its origin (CORS), and a server that knows its own names refuses requests
-// that call it by the strange page's, whose address has been changed to the server's (DNS rebinding, CVE-2018-5702).
-// With TLS a certificate says the latter already.
+// A browser lets any web page send requests to any server that its user can reach. There are two defences against an
+// untrusted page. It cannot read a response that does not allow its origin (CORS). The server also refuses requests for
+// an unknown host name, which stops a page that points its own name at the server's address (DNS rebinding,
+// CVE-2018-5702). With TLS, the certificate already provides the second defence.
 #ifndef LOCKSTEP_SERVER_HTTP_HTTP_ACCESS_H_
 #define LOCKSTEP_SERVER_HTTP_HTTP_ACCESS_H_
 
@@ -18,15 +18,16 @@
 namespace lockstep::runtime {
 
 struct HttpAccess {
-  // Of a request that is for no page: one that calls the server by a name that is not among HttpOptions::hosts (empty:
-  // any will do), or OPTIONS, with which browsers ask beforehand. Nothing: its page is to be asked.
+  // The immediate response to a CORS preflight (OPTIONS), or to a request for a host that is not in HttpOptions::hosts.
+  // An empty list allows any host. If this is unset, the request goes to its handler.
   std::optional<HttpResponse> answer;
-  // Whose pages may read the answer, of HttpOptions::origins ("*": everybody's); empty: the answer says nothing of it.
+  // The entry of HttpOptions::origins that may read the response ("*" for all). If it is empty, no CORS headers are
+  // sent.
   std::string allowed_origin;
 };
 HttpAccess CheckAccess(const HttpOptions& options, const HttpRequest& request);
 
-// What an answer says beside the origin, by lower-case names.
+// The CORS response headers, with lower-case names.
 inline constexpr std::string_view kAllowOrigin = "access-control-allow-origin";
 inline constexpr std::array<std::pair<std::string_view, std::string_view>, 2> kAllowMore = {
     {{"access-control-allow-methods", "POST, GET, OPTIONS, PUT, DELETE"},

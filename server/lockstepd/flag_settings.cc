@@ -14,10 +14,10 @@
 namespace lockstep::runtime {
 namespace {
 
-// A command has a few bytes of its own before the request (kvsm/command.h).
+// A command adds a header of a few bytes to the request (kvsm/command.h).
 constexpr uint64_t kRequestBytesMax = FrameLimits{}.payload_bytes_max - 64;
-constexpr int64_t kQuotaBytesDefault = int64_t{2} << 30;  // etcd's.
-constexpr int64_t kQuotaBytesNone = int64_t{1} << 62;     // More than anybody has.
+constexpr int64_t kQuotaBytesDefault = int64_t{2} << 30;  // This is etcd's default.
+constexpr int64_t kQuotaBytesNone = int64_t{1} << 62;     // This is effectively unlimited.
 constexpr uint64_t kTokenSecondsMax = 365 * 24 * 3600;
 
 absl::Status Refuse(const std::string& flag, const std::string& why) {
@@ -85,7 +85,8 @@ absl::Status ReadCluster(const FlagValues& flags, Settings& settings) {
   const std::vector<std::string> parts = flags.List("initial-cluster");
   for (const std::string& part : parts) {
     const size_t equals = part.find('=');
-    if (equals == std::string::npos) return Refuse("initial-cluster", absl::StrCat("'", part, "' is no NAME=URL"));
+    if (equals == std::string::npos)
+      return Refuse("initial-cluster", absl::StrCat("'", part, "' must have the form NAME=URL"));
     const std::string url = part.substr(equals + 1);
     if (auto parsed = ParseUrl(url); !parsed.ok()) {
       return Refuse("initial-cluster", std::string(parsed.status().message()));
@@ -115,10 +116,10 @@ absl::Status ReadCompaction(const FlagValues& flags, Settings& settings) {
       return Refuse("auto-compaction-retention", "a number of revisions is wanted");
     return absl::OkStatus();
   }
-  if (mode != "periodic") return Refuse("auto-compaction-mode", "'periodic' or 'revision' is wanted");
+  if (mode != "periodic") return Refuse("auto-compaction-mode", "must be 'periodic' or 'revision'");
   if (is_number && kept != "0") kept += "h";
   const auto micros = ParseDuration(kept);
-  if (!micros.has_value()) return Refuse("auto-compaction-retention", "a duration is wanted, such as 1h");
+  if (!micros.has_value()) return Refuse("auto-compaction-retention", "must be a duration, such as 1h");
   settings.compaction_micros = *micros;
   return absl::OkStatus();
 }
@@ -128,7 +129,7 @@ bool IsAnyHost(const std::string& address) {
   return host.empty() || host == "0.0.0.0" || host == "[::]";
 }
 
-// Where clients are told to come: to where this member listens, if nothing else is said.
+// Reads the advertised client URLs, which default to the URLs that this member listens on.
 absl::Status ReadClientUrls(const FlagValues& flags, Settings& settings) {
   if (auto advertised = ReadUrls(flags, "advertise-client-urls"); !advertised.ok()) return advertised.status();
   settings.client_urls = flags.List("advertise-client-urls");
@@ -139,12 +140,12 @@ absl::Status ReadClientUrls(const FlagValues& flags, Settings& settings) {
     settings.client_urls.push_back(FormatUrl({url.is_secure, address}));
     if (!is_any) continue;
     settings.remarks.push_back(absl::StrCat("clients on other machines are told to use ", settings.client_urls.back(),
-                                            ": say --advertise-client-urls"));
+                                            ": set --advertise-client-urls"));
   }
   return absl::OkStatus();
 }
 
-absl::Status ReadWhere(const FlagValues& flags, Settings& settings) {
+absl::Status ReadAddresses(const FlagValues& flags, Settings& settings) {
   auto clients = ReadUrls(flags, "listen-client-urls");
   if (!clients.ok()) return clients.status();
   if (clients->empty()) return Refuse("listen-client-urls", "a URL is wanted");
@@ -222,7 +223,7 @@ absl::Status ReadClientLimits(const FlagValues& flags, Settings& settings) {
 
 absl::Status ReadBackupFormat(const FlagValues& flags, Settings& settings) {
   const std::string format = flags.Text("backup-format");
-  if (format != "etcd" && format != "lockstep") return Refuse("backup-format", "'etcd' or 'lockstep' is wanted");
+  if (format != "etcd" && format != "lockstep") return Refuse("backup-format", "must be 'etcd' or 'lockstep'");
   settings.backups_are_images = format == "lockstep";
   return absl::OkStatus();
 }
@@ -236,7 +237,7 @@ absl::Status ReadStorage(const FlagValues& flags, Settings& settings) {
     return Refuse("cache-bytes", absl::StrCat("at least ", kvsm::DiskOptions::kCacheBytesMin, " is wanted"));
   }
   if (!settings.keeps_on_disk && flags.IsSaid("cache-bytes")) {
-    settings.remarks.emplace_back("--cache-bytes counts only with --storage-engine=disk");
+    settings.remarks.emplace_back("--cache-bytes has no effect without --storage-engine=disk");
   }
   return absl::OkStatus();
 }
@@ -248,7 +249,7 @@ absl::Status ReadTlsVersion(const FlagValues& flags, Settings& settings) {
   return absl::OkStatus();
 }
 
-// A list in which * stands for everything, as an empty one does.
+// Reads an allowlist. An empty result allows everything, so a list that contains * is cleared.
 std::vector<std::string> ReadAllowed(const FlagValues& flags, const std::string& flag) {
   std::vector<std::string> allowed = flags.List(flag);
   if (std::find(allowed.begin(), allowed.end(), "*") != allowed.end()) allowed.clear();
@@ -310,12 +311,12 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags) {
   if (absl::Status status = ReadStorage(flags, settings); !status.ok()) return status;
   if (absl::Status status = ReadTlsVersion(flags, settings); !status.ok()) return status;
   settings.auth_token = flags.Text("auth-token");
-  // As etcd, which takes its own for what makes no sense.
+  // As in etcd, invalid values fall back to the defaults.
   const uint64_t seconds = flags.Number("auth-token-ttl");
   settings.auth_token_ttl_seconds = seconds == 0 ? 300 : static_cast<int64_t>(std::min(seconds, kTokenSecondsMax));
   const uint64_t cost = flags.Number("bcrypt-cost");
   settings.bcrypt_cost = cost < 4 || cost > 31 ? 10 : static_cast<int>(cost);
-  if (absl::Status status = ReadWhere(flags, settings); !status.ok()) return status;
+  if (absl::Status status = ReadAddresses(flags, settings); !status.ok()) return status;
   if (absl::Status status = ReadCluster(flags, settings); !status.ok()) return status;
   if (absl::Status status = ReadCompaction(flags, settings); !status.ok()) return status;
   if (absl::Status status = CheckTls(settings.client_tls, ""); !status.ok()) return status;

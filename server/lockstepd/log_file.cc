@@ -26,7 +26,7 @@ int OpenToAppend(const std::string& path) {
   return open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, S_IRUSR | S_IWUSR);
 }
 
-// The path of a file that was full at `now`.
+// Returns the path for a file that is rotated at `now`.
 std::string OldPath(const std::filesystem::path& path, const timespec& now, bool local_time) {
   tm parts{};
   local_time ? localtime_r(&now.tv_sec, &parts) : gmtime_r(&now.tv_sec, &parts);
@@ -54,12 +54,12 @@ absl::StatusOr<LogRotation> ParseLogRotation(const std::string& json) {
     rotation.files_max = values.value("maxbackups", size_t{0});
     rotation.local_time = values.value("localtime", false);
     if (values.value("compress", false)) {
-      return absl::InvalidArgumentError("old files are not compressed: leave out 'compress'");
+      return absl::InvalidArgumentError("compression of rotated files is not supported: remove 'compress'");
     }
     if (rotation.bytes_max == 0) rotation.bytes_max = uint64_t{100} << 20;
     return rotation;
   } catch (const nlohmann::json::exception& error) {
-    return absl::InvalidArgumentError(absl::StrCat("it cannot be read: ", error.what()));
+    return absl::InvalidArgumentError(absl::StrCat("invalid JSON: ", error.what()));
   }
 }
 
@@ -106,11 +106,11 @@ absl::StatusOr<LogOutput> OpenLogOutputs(const std::vector<std::string>& outputs
 }
 
 void LogFile::Write(std::string_view line) {
-  if (rotation_.has_value() && bytes_ > 0 && bytes_ + line.size() > rotation_->bytes_max) BeginAnew();
+  if (rotation_.has_value() && bytes_ > 0 && bytes_ + line.size() > rotation_->bytes_max) Rotate();
   if (write(fd_, line.data(), line.size()) > 0) bytes_ += line.size();
 }
 
-void LogFile::BeginAnew() {
+void LogFile::Rotate() {
   timespec now{};
   clock_gettime(CLOCK_REALTIME, &now);
   if (rename(path_.c_str(), OldPath(path_, now, rotation_->local_time).c_str()) != 0) return;
@@ -125,7 +125,7 @@ void LogFile::RemoveOld() const {
   const std::filesystem::path path(path_);
   const std::string folder = path.has_parent_path() ? path.parent_path().string() : ".";
   std::error_code error;
-  std::set<std::string, std::greater<>> old;  // The names begin alike and go on with the time: the newest first.
+  std::set<std::string, std::greater<>> old;  // The names differ only in the time, so the newest sorts first.
   for (std::filesystem::directory_iterator at(folder, error), end; !error && at != end; at.increment(error)) {
     if (IsOldName(at->path().filename().string(), path)) old.insert(at->path().string());
   }

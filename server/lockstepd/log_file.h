@@ -1,6 +1,6 @@
-// LogFile: a file of log lines that is begun anew once it is full.
+// LogFile appends log lines to a file, and rotates the file when it is full.
 //
-// The full one keeps its folder and gets the time into its name: member.log becomes member-2026-12-21T03-04-05.678.log.
+// A rotated file stays in its directory and gets a timestamp: member.log becomes member-2026-12-21T03-04-05.678.log.
 #ifndef LOCKSTEP_SERVER_LOCKSTEPD_LOG_FILE_H_
 #define LOCKSTEP_SERVER_LOCKSTEPD_LOG_FILE_H_
 
@@ -17,27 +17,28 @@
 
 namespace lockstep::runtime {
 
-// From --log-rotation-config-json. Errors: InvalidArgument.
+// Parses the value of --log-rotation-config-json. Errors: InvalidArgument.
 absl::StatusOr<LogRotation> ParseLogRotation(const std::string& json);
 
-// Whether an output of --log-outputs is a file's path.
+// Returns true if `output`, an element of --log-outputs, is a file path.
 bool IsLogFile(std::string_view output);
 
 class LogFile {
  public:
-  // Goes on with the file, if there is one. Without `rotation` it grows for ever. Errors: those of the file.
+  // Opens or creates the file for appending. Without `rotation`, it grows without limit. Errors: InvalidArgument if the
+  // file cannot be opened.
   static absl::StatusOr<std::unique_ptr<LogFile>> Open(const std::string& path, std::optional<LogRotation> rotation);
   ~LogFile();
   LogFile(const LogFile&) = delete;
   LogFile& operator=(const LogFile&) = delete;
 
-  // One line with its end, in one piece. What cannot be written is lost.
+  // Writes `line`, which includes its newline, in one system call. The line is lost if the write fails.
   void Write(std::string_view line);
 
  private:
   LogFile(std::string path, std::optional<LogRotation> rotation, int fd, uint64_t bytes);
 
-  void BeginAnew();
+  void Rotate();
   void RemoveOld() const;
 
   const std::string path_;
@@ -48,7 +49,7 @@ class LogFile {
 
 using LogOutput = std::function<void(std::string_view line)>;
 
-// One output for all of --log-outputs. Errors: those of the files.
+// Returns a function that writes to all of --log-outputs. Errors: those of LogFile::Open.
 absl::StatusOr<LogOutput> OpenLogOutputs(const std::vector<std::string>& outputs,
                                          const std::optional<LogRotation>& rotation);
 

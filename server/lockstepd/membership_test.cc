@@ -81,8 +81,8 @@ TEST(MembershipTest, AFounderWhoseFlagsHaveChangedIsStillOneOfItsCluster) {
   EXPECT_EQ(WithRecord(silent, record).peer_urls, std::vector<std::string>{"http://localhost:2"});
 }
 
-// Until all founders have met, nobody depends on what one has: its command line can be put right.
-TEST(MembershipTest, AFounderThatHasMetNobodyBeginsAnewUnderOtherFlags) {
+// Until all founders have met, no member depends on a founder's state, so its flags can still be corrected.
+TEST(MembershipTest, AnIsolatedFounderBootstrapsAgainWithNewFlags) {
   Process process;
   Settings settings = SettingsOf("m2", false);
   settings.data_dir = testing::TempDir() + "/anew";
@@ -92,7 +92,7 @@ TEST(MembershipTest, AFounderThatHasMetNobodyBeginsAnewUnderOtherFlags) {
     std::filesystem::create_directories(settings.data_dir + "/member");
     std::ofstream(settings.data_dir + "/member/identity") << identity;
   };
-  // As a node writes them; with the checksums of these very texts.
+  // These identity files are in the format that a node writes, with valid checksums.
   make("lockstep node, format 2\ndisk 0000000000000001\nvoters 1.0 2.0\ncrc32c cf2574d1\n");
   EXPECT_TRUE((*RememberMember(process.env, settings)).has_value()) << "the same flags";
   settings.token = "other";
@@ -101,7 +101,7 @@ TEST(MembershipTest, AFounderThatHasMetNobodyBeginsAnewUnderOtherFlags) {
   make("lockstep node, format 2\ndisk 0000000000000001\nvoters 1.0 2.0\nformed\ncrc32c f4ae94b7\n");
   settings.token = "third";
   EXPECT_TRUE((*RememberMember(process.env, settings)).has_value()) << "it takes part";
-  // Whoever says nothing of the cluster, or leaves this member out, means no other one.
+  // Flags that list no cluster, or omit this member, do not request a different cluster.
   make("lockstep node, format 2\ndisk 0000000000000001\nvoters 1.0 2.0\ncrc32c cf2574d1\n");
   settings.names_cluster = false;
   settings.token = "other";
@@ -116,7 +116,7 @@ TEST(MembershipTest, AFounderThatHasMetNobodyBeginsAnewUnderOtherFlags) {
   EXPECT_TRUE((*RememberMember(process.env, settings)).has_value()) << "nobody knows whether it did";
 }
 
-TEST(MembershipTest, TheFilesOfAnEtcdMemberAreNoEmptyStore) {
+TEST(MembershipTest, RefusesAnEtcdDataDirectory) {
   Process process;
   TcpNetwork network(process.loop, nullptr);
   Settings settings = SettingsOf("m1", false);
@@ -155,7 +155,7 @@ TEST(MembershipTest, AFounderThatHasLostItsDiskIsRefused) {
   EXPECT_TRUE(CheckNotBootstrapped(settings, page).ok()) << "another cluster";
 }
 
-TEST(MembershipTest, WhoeverJoinsIsTheMemberWithItsUrls) {
+TEST(MembershipTest, AJoiningMemberIsIdentifiedByItsUrls) {
   const Settings settings = SettingsOf("m3", true);
   MembersPage page = PageOfFounders(settings);
   EXPECT_FALSE(RecordOfJoining(settings, page).ok()) << "that one has been started before";
@@ -195,7 +195,7 @@ TEST(MembershipTest, ThePageIsReadAsItWasWritten) {
   }
 }
 
-TEST(CertificatesTest, AreMadeOnceAndOfUse) {
+TEST(CertificatesTest, AreGeneratedOnceAndLoad) {
   const std::string folder = testing::TempDir() + "/auto";
   std::filesystem::remove_all(folder);
   const auto files = MakeCertificate(folder, "localhost");
@@ -208,12 +208,12 @@ TEST(CertificatesTest, AreMadeOnceAndOfUse) {
   EXPECT_TRUE(MakeCertificate(folder + "/number", "127.0.0.1").ok());
 }
 
-TEST(NetworksTest, MembersAreKnownByTheirHostsUnlessNobodyCanTell) {
+TEST(NetworksTest, PeerHostsAreVerifiedUnlessDisabledOrWithoutCa) {
   const auto settings_of = [](const std::vector<std::string>& more) {
-    std::vector<std::string> said = {"--listen-peer-urls=https://localhost:1", "--peer-cert-file=a",
-                                     "--peer-key-file=b"};
-    said.insert(said.end(), more.begin(), more.end());
-    const auto settings = MakeSettings(*ReadFlags(said, [](const std::string&) { return std::nullopt; }));
+    std::vector<std::string> arguments = {"--listen-peer-urls=https://localhost:1", "--peer-cert-file=a",
+                                          "--peer-key-file=b"};
+    arguments.insert(arguments.end(), more.begin(), more.end());
+    const auto settings = MakeSettings(*ReadFlags(arguments, [](const std::string&) { return std::nullopt; }));
     EXPECT_TRUE(settings.ok()) << settings.status();
     return *settings;
   };
@@ -230,7 +230,7 @@ TEST(NetworksTest, MembersAreKnownByTheirHostsUnlessNobodyCanTell) {
   EXPECT_EQ((*MakePeerTls(settings_of({})))->policy.verify, TlsVerify::kNever);
 }
 
-TEST(NetworksTest, EachOfSeveralAddressesIsListenedAt) {
+TEST(NetworksTest, ListensOnEveryAddress) {
   EventLoop loop;
   ManyAddresses network(std::make_unique<TcpNetwork>(loop, nullptr), {"127.0.0.1:0"});
   const auto listener = network.Listen("127.0.0.1:0", nullptr);

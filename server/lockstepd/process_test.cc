@@ -1,4 +1,4 @@
-// The daemon as a process: what it tells systemd, what it does in sandboxes and within limits, whose its files are.
+// Tests of the daemon as a process: systemd notifications, sandboxes, resource limits and file permissions.
 #include <gtest/gtest.h>
 #include <linux/capability.h>
 #include <signal.h>
@@ -30,7 +30,7 @@ class ProcessTest : public testing::Test {
     std::filesystem::remove_all(folder_);
   }
 
-  // It serves, which takes a write that is synced, and ends when it is told to.
+  // Expects the daemon to become ready, which requires a synced write, and to exit cleanly on SIGTERM.
   void ExpectServes(const std::function<void()>& before = nullptr) {
     StartedDaemon daemon(folder_, before);
     EXPECT_EQ(daemon.NextNotice(), "READY=1") << daemon.Errors();
@@ -38,7 +38,7 @@ class ProcessTest : public testing::Test {
     EXPECT_EQ(daemon.NextNotice(), "STOPPING=1") << daemon.Errors();
     EXPECT_EQ(daemon.Wait(), 0) << daemon.Errors();
   }
-  // It ends by itself, and says why.
+  // Expects the daemon to exit with an error message that contains `why`.
   void ExpectRefuses(const std::string& why, const std::function<void()>& before) {
     StartedDaemon daemon(folder_, before);
     EXPECT_EQ(daemon.Wait(), 1) << daemon.Errors();
@@ -48,18 +48,18 @@ class ProcessTest : public testing::Test {
   std::string folder_;
 };
 
-TEST_F(ProcessTest, SystemdIsToldWhenItServesAndWhenItStops) { ExpectServes(); }
+TEST_F(ProcessTest, NotifiesSystemdWhenReadyAndStopping) { ExpectServes(); }
 
-// While it waits for a cluster that does not answer, too.
-TEST_F(ProcessTest, ItStopsBeforeItHasStarted) {
+// The daemon also stops while it waits for a cluster that does not respond.
+TEST_F(ProcessTest, StopsDuringStartup) {
   StartedDaemon daemon(folder_, nullptr, {"--initial-cluster-state=existing"});
   daemon.AwaitCatchesSignals();
   daemon.Signal(SIGTERM);
   EXPECT_EQ(daemon.Wait(), 0) << daemon.Errors();
 }
 
-// What kernels before 5.11, gVisor and strict containers lack or forbid.
-TEST_F(ProcessTest, ItServesWithoutNewerCalls) {
+// Kernels before 5.11, gVisor and strict containers lack or forbid these system calls.
+TEST_F(ProcessTest, ServesWithoutNewerSystemCalls) {
   for (const int error : {ENOSYS, EPERM}) {
     SCOPED_TRACE(error);
     ExpectServes([error] {
@@ -68,18 +68,18 @@ TEST_F(ProcessTest, ItServesWithoutNewerCalls) {
   }
 }
 
-TEST_F(ProcessTest, ALimitOfFileSizesIsSaid) {
+TEST_F(ProcessTest, ReportsAFileSizeLimit) {
   ExpectRefuses("ulimit -f", [] {
     const rlimit limit{1 << 20, 1 << 20};
     setrlimit(RLIMIT_FSIZE, &limit);
   });
 }
 
-// A call that fails is not "there is nothing": then it would begin anew, or advise to.
-TEST_F(ProcessTest, AFolderThatCannotBeListedOrLockedIsSaid) {
+// A failed system call must not be mistaken for an empty directory, or the daemon would bootstrap again or advise it.
+TEST_F(ProcessTest, ReportsADirectoryThatCannotBeListedOrLocked) {
   ExpectServes();
   ExpectRefuses("data/member/log: cannot list: Cannot allocate memory", [] {
-    setenv("LSAN_OPTIONS", "detect_leaks=0", 1);  // It lists folders too.
+    setenv("LSAN_OPTIONS", "detect_leaks=0", 1);  // LeakSanitizer also lists directories.
     if (!DenyCalls({SYS_getdents64}, ENOMEM)) _exit(126);
   });
   ExpectRefuses("data: cannot lock the folder: No locks available", [] {
@@ -88,18 +88,18 @@ TEST_F(ProcessTest, AFolderThatCannotBeListedOrLockedIsSaid) {
   ExpectServes();
 }
 
-TEST_F(ProcessTest, AFolderThatItMayNotReadIsSaid) {
+TEST_F(ProcessTest, ReportsAnUnreadableDirectory) {
   ExpectServes();
   ASSERT_EQ(chmod((folder_ + "/data").c_str(), 0), 0);
   ExpectRefuses("data/restore.state: cannot be examined: Permission denied", [] {
-    // Root may read everything, unless it gives that up.
+    // Root can read everything unless it drops these capabilities.
     prctl(PR_CAPBSET_DROP, CAP_DAC_OVERRIDE);
     prctl(PR_CAPBSET_DROP, CAP_DAC_READ_SEARCH);
   });
 }
 
-// Whatever the umask; and what an earlier version made for everybody to read is corrected.
-TEST_F(ProcessTest, ItsFilesAreItsUsersAlone) {
+// The files are private under any umask, and world-readable files from an earlier release are corrected.
+TEST_F(ProcessTest, FilesAreAccessibleOnlyToTheirOwner) {
   const auto expect_private = [this] {
     for (const auto& entry : std::filesystem::recursive_directory_iterator(folder_ + "/data")) {
       struct stat info {};
@@ -113,7 +113,7 @@ TEST_F(ProcessTest, ItsFilesAreItsUsersAlone) {
   ExpectServes([] { umask(0); });
   expect_private();
   for (const auto& entry : std::filesystem::recursive_directory_iterator(folder_ + "/data")) {
-    if (entry.path().filename() == "member.json") continue;  // This one was always private.
+    if (entry.path().filename() == "member.json") continue;  // This file was always private.
     chmod(entry.path().c_str(), entry.is_directory() ? 0755 : 0644);
   }
   chmod((folder_ + "/data").c_str(), 0755);

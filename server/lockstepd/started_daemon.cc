@@ -20,7 +20,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// A port of the loopback that is free at this moment.
+// Returns a URL with a loopback port that is currently free.
 std::string FreePort() {
   const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   sockaddr_in address{};
@@ -40,8 +40,8 @@ int ListenForNotices(const std::string& path) {
   path.copy(address.sun_path, sizeof address.sun_path - 1);
   unlink(path.c_str());
   LOCKSTEP_CHECK(bind(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0);
-  const timeval patience{60, 0};
-  setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+  const timeval timeout{60, 0};
+  setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
   return fd;
 }
 
@@ -90,7 +90,7 @@ std::string StartedDaemon::NextNotice() {
 void StartedDaemon::Signal(int signal) const { kill(pid_, signal); }
 
 void StartedDaemon::AwaitCatchesSignals() const {
-  // It blocks them, to read them from a descriptor. [proc(5)]
+  // The daemon blocks the signals in order to read them from a descriptor. See proc(5) for the status file.
   constexpr std::string_view kBlocked = "SigBlk:";
   for (uint64_t blocked = 0; (blocked & (uint64_t{1} << (SIGTERM - 1))) == 0; usleep(10'000)) {
     std::ifstream status(absl::StrCat("/proc/", pid_, "/status"));

@@ -1,4 +1,4 @@
-// StartedDaemon: lockstepd as a process, a cluster of one, for tests of what operators and systems see of it.
+// StartedDaemon runs lockstepd as a child process with a single-member cluster, for tests of its external behaviour.
 #ifndef LOCKSTEP_SERVER_LOCKSTEPD_STARTED_DAEMON_H_
 #define LOCKSTEP_SERVER_LOCKSTEPD_STARTED_DAEMON_H_
 
@@ -12,21 +12,21 @@ namespace lockstep::runtime {
 
 class StartedDaemon {
  public:
-  // Keeps its files in `folder`/data, its errors in `folder`/errors. `before` runs in the process before the program;
-  // `flags` are said besides those of a cluster of one.
+  // The daemon keeps its data in `folder`/data and writes its stderr to `folder`/errors. `before` runs in the child
+  // process before exec. `flags` are added to those of the single-member cluster.
   explicit StartedDaemon(const std::string& folder, const std::function<void()>& before = nullptr,
                          const std::vector<std::string>& flags = {});
-  // Kills it, if it still runs.
+  // Kills the daemon if it is still running.
   ~StartedDaemon();
   StartedDaemon(const StartedDaemon&) = delete;
   StartedDaemon& operator=(const StartedDaemon&) = delete;
 
-  // What systemd would hear next of it; empty: nothing for a minute.
+  // Returns the daemon's next systemd notification, or an empty string after a timeout of one minute.
   std::string NextNotice();
   void Signal(int signal) const;
-  // Waits until it takes SIGTERM in a way of its own.
+  // Waits until the daemon has taken over the handling of SIGTERM.
   void AwaitCatchesSignals() const;
-  // Waits for its end: the exit status, or 128 + the signal that ended it.
+  // Waits for the daemon to exit. Returns its exit status, or 128 plus the number of the signal that killed it.
   int Wait();
   std::string Errors() const;
 

@@ -16,7 +16,7 @@ std::string IdText(NodeId node) { return absl::StrFormat("%x", kvsm::MemberId(no
 void PeerWatch::OnConnected(NodeId peer) {
   Peer& its = peers_[peer];
   its.reach = Reach::kUp;
-  if (!std::exchange(its.told_up, true)) log_.Info("connected", {{"member", name_of_(peer)}});
+  if (!std::exchange(its.logged_up, true)) log_.Info("connected", {{"member", name_of_(peer)}});
 }
 
 void PeerWatch::OnDisconnected(NodeId peer, const absl::Status& why, bool was_up) {
@@ -24,9 +24,9 @@ void PeerWatch::OnDisconnected(NodeId peer, const absl::Status& why, bool was_up
   its.reach = was_up ? Reach::kUnknown : Reach::kDown;
   if (was_up) ++its.losses;
   ++its.failures;
-  const bool told = seldom_.Info(was_up ? "a member is lost" : "a member cannot be reached",
-                                 {{"member", name_of_(peer)}, {"why", std::string(why.message())}});
-  if (told) its.told_up = false;
+  const bool logged = seldom_.Info(was_up ? "a member is lost" : "a member cannot be reached",
+                                   {{"member", name_of_(peer)}, {"why", std::string(why.message())}});
+  if (logged) its.logged_up = false;
 }
 
 void PeerWatch::TellWhatIsMissing(const Configuration& configuration, NodeId self) {
@@ -55,14 +55,14 @@ void PeerWatch::AddMetrics(MetricsText& metrics, NodeId self, const std::map<Nod
   for (const auto& [id, peer] : peers_) {
     metrics.Value(static_cast<double>(peer.losses), {{"Local", IdText(self)}, {"Remote", IdText(id)}});
   }
-  metrics.Counter("etcd_network_peer_sent_failures_total", "How often a member could not be reached, or was lost.");
+  metrics.Counter("etcd_network_peer_sent_failures_total", "Failed and lost connections to a member.");
   for (const auto& [id, peer] : peers_) metrics.Value(static_cast<double>(peer.failures), {{"To", IdText(id)}});
   metrics.Counter("etcd_network_peer_sent_bytes_total", "Bytes sent to a member.");
   for (const auto& [id, its] : traffic) metrics.Value(static_cast<double>(its.sent_bytes), {{"To", IdText(id)}});
   metrics.Counter("etcd_network_peer_received_bytes_total", "Bytes received from a member.");
   for (const auto& [id, its] : traffic) metrics.Value(static_cast<double>(its.received_bytes), {{"From", IdText(id)}});
   metrics.Histogram("etcd_network_peer_round_trip_time_seconds",
-                    "Heartbeats of this member, while it leads, until another one has answered.");
+                    "Round-trip time of heartbeats to a member, measured while this member leads.");
   for (const auto& [id, durations] : round_trips) metrics.Value(durations, {{"To", IdText(id)}});
 }
 

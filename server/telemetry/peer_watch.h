@@ -1,4 +1,4 @@
-// PeerWatch: which of the other members this one reaches, for the log and the metrics.
+// PeerWatch tracks which peers this member can reach, for the log and the metrics.
 #ifndef LOCKSTEP_SERVER_TELEMETRY_PEER_WATCH_H_
 #define LOCKSTEP_SERVER_TELEMETRY_PEER_WATCH_H_
 
@@ -17,40 +17,41 @@ namespace lockstep::runtime {
 
 class PeerWatch {
  public:
-  // How operators call a member.
+  // Returns the name by which operators know a member.
   using NameOf = std::function<std::string(NodeId)>;
 
-  // Everything outlives this object.
+  // `log` and `seldom` must outlive this object.
   PeerWatch(const LogLines& log, SeldomLines& seldom, NameOf name_of)
       : log_(log), seldom_(seldom), name_of_(std::move(name_of)) {}
 
   void OnConnected(NodeId peer);
-  // `was_up`: there was a connection; otherwise none could be made.
+  // `was_up` is true if a connection was lost, and false if an attempt to connect failed.
   void OnDisconnected(NodeId peer, const absl::Status& why, bool was_up);
   void Forget(NodeId peer) { peers_.erase(peer); }
 
-  // To be called while no leader is known: says for whom the cluster waits.
+  // Logs the unreachable voters if they prevent a quorum. Call it while no leader is known.
   void TellWhatIsMissing(const Configuration& configuration, NodeId self);
 
-  // Under etcd's names, with what goes to each member and comes from it.
+  // Adds the connection, traffic and round-trip metrics of each peer, under etcd's names.
   void AddMetrics(MetricsText& metrics, NodeId self, const std::map<NodeId, PeerTraffic>& traffic,
                   const std::map<NodeId, Durations>& round_trips) const;
 
  private:
-  // Nobody calls a member to whom there is nothing to say: of one that was lost it is not known then whether it is
-  // back.
+  // A member connects to a peer only when it has something to send, so the state of a peer is unknown after a lost
+  // connection.
   enum class Reach : uint8_t { kUnknown, kUp, kDown };
   struct Peer {
     Reach reach = Reach::kUnknown;
-    bool told_up = false;  // What the log said last: each loss that it tells is followed by the return.
+    // True if the log last reported the peer as connected. Every logged loss is followed by a logged reconnection.
+    bool logged_up = false;
     uint64_t losses = 0;
-    uint64_t failures = 0;  // And attempts to connect in vain.
+    uint64_t failures = 0;  // Lost connections plus failed attempts to connect.
   };
 
   const LogLines& log_;
   SeldomLines& seldom_;
   const NameOf name_of_;
-  std::map<NodeId, Peer> peers_;  // Those that were ever called.
+  std::map<NodeId, Peer> peers_;  // The peers for which a connection was ever attempted.
 };
 
 }  // namespace lockstep::runtime

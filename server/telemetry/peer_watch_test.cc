@@ -8,7 +8,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// What an operator reads.
+// Checks the log lines and metrics that an operator sees.
 class PeerWatchTest : public testing::Test {
  protected:
   template <typename Act>
@@ -27,7 +27,7 @@ class PeerWatchTest : public testing::Test {
   const Configuration three{.voters = {{1, 0}, {2, 0}, {3, 0}}};
 };
 
-TEST_F(PeerWatchTest, ALossIsToldWithItsReasonAndSoIsTheReturn) {
+TEST_F(PeerWatchTest, LogsDisconnectionWithReasonAndReconnection) {
   const auto lose_and_return = [this] {
     watch.OnDisconnected({2, 0}, absl::UnavailableError("reset"), true);
     for (int i = 0; i < 1000; ++i) watch.OnDisconnected({2, 0}, Refused(), false);
@@ -53,7 +53,7 @@ TEST_F(PeerWatchTest, ALossIsToldWithItsReasonAndSoIsTheReturn) {
       << metrics.text();
 }
 
-TEST_F(PeerWatchTest, MetricsTellHowMembersAreReached) {
+TEST_F(PeerWatchTest, ExportsPeerMetrics) {
   watch.OnDisconnected({2, 0}, Refused(), false);
   RoundTrips trips(clock);
   const auto step = [&trips](const std::vector<Effect>& effects, const MessageBody& received) {
@@ -67,9 +67,9 @@ TEST_F(PeerWatchTest, MetricsTellHowMembersAreReached) {
   step({beat(1)}, TimeoutNow{});
   clock.Advance(3000);
   step({beat(2)}, HeartbeatReply{.round = 1});
-  step({beat(3)}, HeartbeatReply{.round = 1});  // Once more: it counts for nothing.
+  step({beat(3)}, HeartbeatReply{.round = 1});  // A duplicate reply is ignored.
   clock.Advance(20'000);
-  step({beat(1)}, HeartbeatReply{.round = 3});  // The second one was lost; a new term begins.
+  step({beat(1)}, HeartbeatReply{.round = 3});  // The reply to round 2 was lost, and a new term begins.
   step({}, HeartbeatReply{.round = 2});
   MetricsText metrics;
   watch.AddMetrics(metrics, self, {{{2, 0}, {.sent_bytes = 5, .received_bytes = 6}}}, trips.durations());
@@ -83,7 +83,7 @@ TEST_F(PeerWatchTest, MetricsTellHowMembersAreReached) {
   }
 }
 
-TEST_F(PeerWatchTest, WhoeverIsMissingForAQuorumIsNamed) {
+TEST_F(PeerWatchTest, LogsTheVotersMissingForAQuorum) {
   const auto ask = [this] { watch.TellWhatIsMissing(three, self); };
   EXPECT_EQ(Lines(ask), "") << "nobody has been called yet";
   watch.OnDisconnected({2, 0}, Refused(), false);

@@ -24,7 +24,7 @@ int CountOpenFiles() {
   int count = 0;
   while (readdir(folder) != nullptr) ++count;
   closedir(folder);
-  return count - 3;  // Itself and its parent are listed, and what lists them is open.
+  return count - 3;  // The listing includes ".", ".." and the descriptor that reads it.
 }
 
 }  // namespace
@@ -38,14 +38,14 @@ void MetricsText::AddProcess() {
   const auto page_bytes = static_cast<double>(sysconf(_SC_PAGESIZE));
   rlimit files{};
   getrlimit(RLIMIT_NOFILE, &files);
-  Counter("process_cpu_seconds_total", "Time that this process has run, in seconds.",
+  Counter("process_cpu_seconds_total", "User and system CPU time, in seconds.",
           Seconds(usage.ru_utime) + Seconds(usage.ru_stime));
   Gauge("process_start_time_seconds", "When this process started, in seconds since the Unix epoch.",
         static_cast<double>(kStartTime));
-  Gauge("process_resident_memory_bytes", "Memory in use.", static_cast<double>(resident) * page_bytes);
-  Gauge("process_virtual_memory_bytes", "Memory that is mapped.", static_cast<double>(pages) * page_bytes);
+  Gauge("process_resident_memory_bytes", "Resident memory size, in bytes.", static_cast<double>(resident) * page_bytes);
+  Gauge("process_virtual_memory_bytes", "Virtual memory size, in bytes.", static_cast<double>(pages) * page_bytes);
   Gauge("process_open_fds", "Open files and connections.", CountOpenFiles());
-  Gauge("process_max_fds", "How many there may be.", static_cast<double>(files.rlim_cur));
+  Gauge("process_max_fds", "Maximum number of open file descriptors.", static_cast<double>(files.rlim_cur));
 }
 
 }  // namespace lockstep::runtime

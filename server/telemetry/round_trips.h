@@ -1,4 +1,4 @@
-// RoundTrips: how long a leader's heartbeats take until they are answered, seen from the core's inputs and effects.
+// RoundTrips measures the round-trip times of a leader's heartbeats, from the core's inputs and effects.
 #ifndef LOCKSTEP_SERVER_TELEMETRY_ROUND_TRIPS_H_
 #define LOCKSTEP_SERVER_TELEMETRY_ROUND_TRIPS_H_
 
@@ -19,7 +19,7 @@ class RoundTrips {
  public:
   explicit RoundTrips(const Clock& clock) : clock_(clock) {}
 
-  // As DriverObserver::OnStep is called.
+  // Call this from DriverObserver::OnStep.
   void OnStep(const Input& input, const EffectSink& effects) {
     if (const auto* received = std::get_if<input::Receive>(&input.event)) {
       const auto* reply = std::get_if<HeartbeatReply>(&received->message.body);
@@ -31,7 +31,7 @@ class RoundTrips {
       if (heartbeat != nullptr) OnSend(send->message.dest, heartbeat->round);
     }
   }
-  // By the member that answered.
+  // Returns the round-trip times for each peer.
   const std::map<NodeId, Durations>& durations() const { return durations_; }
 
  private:
@@ -39,11 +39,11 @@ class RoundTrips {
     uint64_t number = 0;
     int64_t begun_micros = 0;
   };
-  static constexpr size_t kOpenMax = 64;  // Of a member that does not answer.
+  static constexpr size_t kOpenMax = 64;  // The maximum number of unanswered heartbeats tracked per peer.
 
   void OnSend(NodeId dest, uint64_t round) {
     std::deque<Round>& open = open_[dest];
-    if (!open.empty() && round <= open.back().number) open.clear();  // They are counted anew in each term.
+    if (!open.empty() && round <= open.back().number) open.clear();  // Round numbers restart in each term.
     open.push_back({round, clock_.ReadMonotonic().micros});
     if (open.size() > kOpenMax) open.pop_front();
   }

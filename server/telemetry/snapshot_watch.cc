@@ -8,7 +8,7 @@ namespace lockstep::runtime {
 
 void SnapshotWatch::OnStep(const Input& input, const EffectSink& effects) {
   if (const auto* const installed = std::get_if<input::SnapshotInstalled>(&input.event); installed != nullptr) {
-    if (!installed->ok) return;  // The disk's error has been told.
+    if (!installed->ok) return;  // The disk error has already been logged.
     log_.Info("the snapshot is in place", {{"index", absl::StrCat(installed->last_included.index)},
                                            {"bytes", absl::StrCat(bytes_)},
                                            {"millis", absl::StrCat((input.now.micros - begun_micros_) / 1000)}});
@@ -22,7 +22,7 @@ void SnapshotWatch::OnStep(const Input& input, const EffectSink& effects) {
     }
     const auto* const send = std::get_if<effect::Send>(&effect);
     const auto* const chunk = send == nullptr ? nullptr : std::get_if<InstallSnapshot>(&send->message.body);
-    // Of one that is made only now, nobody knows yet how large it is.
+    // The size of a snapshot that is still being created is not known yet.
     if (chunk == nullptr || chunk->offset != 0 || chunk->total_bytes == 0) continue;
     seldom_.Info("a member is sent a snapshot",
                  {{"member", name_of_(send->message.dest)}, {"bytes", absl::StrCat(chunk->total_bytes)}});

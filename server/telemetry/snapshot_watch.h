@@ -1,4 +1,4 @@
-// SnapshotWatch: tells which member is sent a snapshot, and when one that has come is in place.
+// SnapshotWatch logs when a snapshot is sent to a member, and when a received snapshot has been installed.
 #ifndef LOCKSTEP_SERVER_TELEMETRY_SNAPSHOT_WATCH_H_
 #define LOCKSTEP_SERVER_TELEMETRY_SNAPSHOT_WATCH_H_
 
@@ -14,18 +14,18 @@ namespace lockstep::runtime {
 
 class SnapshotWatch {
  public:
-  // `name_of` says how a member is called in lines. All outlive this object.
+  // `name_of` returns a member's name for the log. `log` and `seldom` must outlive this object.
   SnapshotWatch(const LogLines& log, SeldomLines& seldom, std::function<std::string(NodeId)> name_of)
       : log_(log), seldom_(seldom), name_of_(std::move(name_of)) {}
 
-  // As DriverObserver::OnStep is called.
+  // Call this from DriverObserver::OnStep.
   void OnStep(const Input& input, const EffectSink& effects);
 
  private:
   const LogLines& log_;
   SeldomLines& seldom_;
   const std::function<std::string(NodeId)> name_of_;
-  int64_t begun_micros_ = 0;  // When the first part came of the one that is coming.
+  int64_t begun_micros_ = 0;  // The arrival time of the first chunk of the incoming snapshot.
   uint64_t bytes_ = 0;
 };
 

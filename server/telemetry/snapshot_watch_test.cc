@@ -9,7 +9,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// What an operator reads while a member joins.
+// Checks the log lines that an operator sees while a member joins.
 class SnapshotWatchTest : public testing::Test {
  protected:
   std::string Lines(int64_t now_micros, const Event& event, const std::vector<Effect>& effects) {
@@ -31,14 +31,14 @@ class SnapshotWatchTest : public testing::Test {
   SnapshotWatch watch{log, seldom, [](NodeId id) { return "m" + std::to_string(id.number); }};
 };
 
-TEST_F(SnapshotWatchTest, ALeaderTellsWhomItSendsOneOnceItIsMade) {
+TEST_F(SnapshotWatchTest, LeaderLogsTheRecipientOnceTheSizeIsKnown) {
   EXPECT_EQ(Lines(0, input::HeartbeatTimeout{}, {Chunk(0, 0)}), "");
   const std::string line = Lines(0, input::HeartbeatTimeout{}, {Chunk(0, 30)});
   EXPECT_NE(line.find(R"("msg":"a member is sent a snapshot","member":"m2","bytes":"30")"), std::string::npos) << line;
   EXPECT_EQ(Lines(0, input::HeartbeatTimeout{}, {Chunk(10, 30), Chunk(0, 30)}), "") << "once is enough";
 }
 
-TEST_F(SnapshotWatchTest, TheReceiverTellsThatItComesAndHowLongItTook) {
+TEST_F(SnapshotWatchTest, ReceiverLogsStartAndDuration) {
   const auto store = [](uint64_t offset) {
     return effect::StoreSnapshotChunk{.source = {1, 0}, .offset = offset, .bytes = 10, .total_bytes = 20};
   };
