@@ -1,4 +1,4 @@
-// Answer: how a client's request has ended.
+// Answer is the result of a client's request.
 #ifndef LOCKSTEP_CLIENT_ANSWER_H_
 #define LOCKSTEP_CLIENT_ANSWER_H_
 

@@ -14,12 +14,12 @@ using runtime::ClientVerdict;
 Caller::Caller(const Host& host, const std::vector<std::string>& members, const CallerOptions& options)
     : host_(host),
       options_(options),
-      given_(members.begin(), members.end()),
+      initial_addresses_(members.begin(), members.end()),
       cluster_(options.line.cluster),
-      trouble_(absl::UnavailableError("no member has been reached")),
+      last_error_(absl::UnavailableError("no member has been reached")),
       pump_timer_(host.scheduler),
-      rest_timer_(host.scheduler),
-      patience_timer_(host.scheduler),
+      backoff_timer_(host.scheduler),
+      deadline_timer_(host.scheduler),
       close_timer_(host.scheduler) {
   for (const std::string& member : members) AddLine(member);
 }
@@ -28,7 +28,7 @@ Caller::~Caller() { CancelAll(); }
 
 void Caller::CancelAll() {
   ending_ = true;
-  while (!open_.empty()) GiveUp(open_.begin()->first, absl::CancelledError("the client has ended"));
+  while (!open_.empty()) GiveUp(open_.begin()->first, absl::CancelledError("the client has been closed"));
 }
 
 void Caller::Close(int64_t timeout_micros, std::function<void()> closed) {
@@ -38,7 +38,7 @@ void Caller::Close(int64_t timeout_micros, std::function<void()> closed) {
   pump_timer_.Set(0, [this] { Pump(); });
 }
 
-Caller::Way Caller::WayOf(CallKind kind) {
+Caller::Queue Caller::QueueOf(CallKind kind) {
   if (kind == CallKind::kPropose) return kCommands;
   return kind == CallKind::kReadStale ? kStaleReads : kFreshReads;
 }
@@ -52,8 +52,8 @@ void Caller::Call(CallKind kind, std::string bytes, Done done, int64_t timeout_m
   open.end_micros = host_.clock.ReadMonotonic().micros + open.timeout_micros;
   deadlines_.emplace(open.end_micros, id);
   open_.emplace(id, std::move(open));
-  waiting_[WayOf(kind)].insert(id);
-  if (!patience_timer_.is_set() || deadlines_.begin()->first < timer_end_micros_) SetPatience();
+  waiting_[QueueOf(kind)].insert(id);
+  if (!deadline_timer_.is_set() || deadlines_.begin()->first < timer_end_micros_) SetDeadlineTimer();
   if (!pump_timer_.is_set()) pump_timer_.Set(0, [this] { Pump(); });
 }
 
@@ -63,29 +63,29 @@ void Caller::AddLine(const std::string& address) {
   std::unique_ptr<Line>& line = lines_[address];
   if (line != nullptr) return;
   Line::Callbacks callbacks;
-  callbacks.news = [this, at = &line] { OnNews(**at); };
+  callbacks.news = [this, at = &line] { OnStatus(**at); };
   callbacks.reply = [this](const ClientReply& reply) { OnReply(reply); };
   callbacks.lost = [this, at = &line](const absl::Status& why) { OnLost(**at, why); };
   line = std::make_unique<Line>(host_.scheduler, host_.entropy, host_.network, address, options_.line,
                                 std::move(callbacks));
 }
 
-// Of two clusters whose addresses were mixed up only one is spoken to.
+// If the addresses belong to several clusters by mistake, the client uses only one of them.
 bool Caller::IsOurs(const Line& line) const { return line.is_up() && line.welcome().cluster == cluster_; }
 
-void Caller::OnNews(Line& line) {
+void Caller::OnStatus(Line& line) {
   if (cluster_ == 0) cluster_ = line.welcome().cluster;
   if (!IsOurs(line)) {
-    trouble_ = absl::FailedPreconditionError(absl::StrCat(line.address(), " belongs to another cluster"));
+    last_error_ = absl::FailedPreconditionError(absl::StrCat(line.address(), " belongs to another cluster"));
     return;
   }
   const std::vector<std::string>& members = line.news().members;
   for (const std::string& member : members) AddLine(member);
   ChooseLeader();
   if (leader_ == &line && !members.empty()) {
-    // Who has left is not looked for any more.
+    // Stop reconnecting to members that have left the cluster.
     std::erase_if(lines_, [this, &members](const auto& entry) {
-      return !entry.second->is_up() && !given_.contains(entry.first) &&
+      return !entry.second->is_up() && !initial_addresses_.contains(entry.first) &&
              std::find(members.begin(), members.end(), entry.first) == members.end();
     });
   }
@@ -93,10 +93,10 @@ void Caller::OnNews(Line& line) {
 }
 
 void Caller::OnLost(Line& line, const absl::Status& why) {
-  trouble_ = absl::Status(why.code(), absl::StrCat(line.address(), ": ", std::string(why.message())));
+  last_error_ = absl::Status(why.code(), absl::StrCat(line.address(), ": ", std::string(why.message())));
   if (leader_ == &line) leader_ = nullptr;
   if (stale_ == &line) stale_ = nullptr;
-  TakeBack([&line](const Attempt& attempt) { return attempt.line == &line; });
+  RequeueAttempts([&line](const Attempt& attempt) { return attempt.line == &line; });
   ChooseLeader();
   Pump();
 }
@@ -118,13 +118,13 @@ void Caller::ChooseLeader() {
     const bool leads = IsOurs(*line) && line->news().leads;
     if (leads && (leader == nullptr || line->news().term > leader->news().term)) leader = line.get();
   }
-  // One that steps down answers what it has; nobody asks it anything more.
+  // A leader that steps down still answers its pending requests, but gets no new ones.
   const bool is_new = leader != nullptr && leader != leader_;
   leader_ = leader;
   if (!is_new) return;
-  rest_timer_.Stop();
-  // What another member was asked may be lost with it, and is asked again. The session sees to it that this is once.
-  TakeBack([this](const Attempt& attempt) {
+  backoff_timer_.Stop();
+  // Resend the requests in flight to other members, since they may be lost. The session deduplicates them.
+  RequeueAttempts([this](const Attempt& attempt) {
     const bool is_stale = attempt.call != 0 && open_.at(attempt.call).kind == CallKind::kReadStale;
     return attempt.line != leader_ && !is_stale;
   });
@@ -133,7 +133,7 @@ void Caller::ChooseLeader() {
 // ---- Sending -------------------------------------------------------------------------------------------
 
 void Caller::Pump() {
-  if (rest_timer_.is_set()) return;
+  if (backoff_timer_.is_set()) return;
   if (closed_ != nullptr) return EndSession();
   if (stale_ == nullptr) {
     std::vector<Line*> up;
@@ -142,9 +142,9 @@ void Caller::Pump() {
     }
     if (!up.empty()) stale_ = up[host_.entropy.Draw() % up.size()];
   }
-  for (size_t way = 0; way < kWays; ++way) {
-    Line* line = way == kStaleReads ? stale_ : leader_;
-    std::set<uint64_t>& waiting = waiting_[way];
+  for (size_t queue = 0; queue < kQueues; ++queue) {
+    Line* line = queue == kStaleReads ? stale_ : leader_;
+    std::set<uint64_t>& waiting = waiting_[queue];
     while (line != nullptr && !waiting.empty() && attempts_.size() < options_.window) {
       const uint64_t id = *waiting.begin();
       if (!Begin(id, open_.at(id), *line)) break;
@@ -165,17 +165,17 @@ bool Caller::Begin(uint64_t id, Open& open, Line& line) {
   if (bytes.size() > line.welcome().command_bytes_max) {
     End(id, {Outcome::kRefused,
              absl::InvalidArgumentError(absl::StrCat("a request of ", bytes.size(), " bytes, at most ",
-                                                     line.welcome().command_bytes_max, " can be carried")),
+                                                     line.welcome().command_bytes_max, " are allowed")),
              ""});
     return true;
   }
-  waiting_[WayOf(open.kind)].erase(id);
+  waiting_[QueueOf(open.kind)].erase(id);
   Send(id, line, open.kind, std::move(bytes));
   open.attempt = last_attempt_;
   return true;
 }
 
-// Gives a command its number in the session. False: it has to wait for one.
+// Assigns a command its sequence number in the session. Returns false if it has to wait for one.
 bool Caller::Number(Open& open) {
   if (session_ == 0) {
     OpenSession();
@@ -214,7 +214,7 @@ void Caller::Send(uint64_t call, Line& line, CallKind kind, std::string bytes) {
 
 void Caller::OnReply(const ClientReply& reply) {
   const auto attempt = attempts_.extract(reply.id);
-  if (attempt.empty()) return;  // Asked again meanwhile.
+  if (attempt.empty()) return;  // The request has been resent or has completed.
   const uint64_t id = attempt.mapped().call;
   if (id == 0) {
     OnSession(reply);
@@ -233,8 +233,8 @@ void Caller::OnReply(const ClientReply& reply) {
     case ClientVerdict::kTryAgain:
     case ClientVerdict::kMayHaveHappened:
       if (open.kind == CallKind::kReadStale && stale_ == attempt.mapped().line) stale_ = NextLine(*stale_);
-      WaitAgain(id, open, reply.verdict == ClientVerdict::kMayHaveHappened);
-      Rest(reply.why);
+      Requeue(id, open, reply.verdict == ClientVerdict::kMayHaveHappened);
+      BackOff(reply.why);
       break;
     case ClientVerdict::kRefused:
     case ClientVerdict::kReplyCannotBeHad: {
@@ -248,11 +248,11 @@ void Caller::OnReply(const ClientReply& reply) {
 
 void Caller::OnSession(const ClientReply& reply) {
   session_attempt_ = 0;
-  if (reply.verdict != ClientVerdict::kDone) return Rest(reply.why);
+  if (reply.verdict != ClientVerdict::kDone) return BackOff(reply.why);
   // A client that has a session sends only one command of its own: the one that ends it.
   if (std::exchange(session_, 0) != 0) return;
   const auto session = runtime::DecodeSessionReply(reply.bytes.view());
-  if (!session.ok()) return Rest(session.status());
+  if (!session.ok()) return BackOff(session.status());
   std::from_chars(session->data(), session->data() + session->size(), session_);
   last_sequence_ = 0;
   sequences_.clear();
@@ -262,15 +262,15 @@ void Caller::OnCommandDone(uint64_t id, Open& open, const ClientReply& reply) {
   auto inner = runtime::DecodeSessionReply(reply.bytes.view());
   if (inner.ok()) return End(id, {Outcome::kDone, absl::OkStatus(), *std::move(inner)});
   if (absl::IsNotFound(inner.status())) {
-    // Nothing was done now; what was open in the session may have been before.
+    // The session is gone. This attempt had no effect, but earlier attempts may have.
     if (open.session == session_) session_ = 0;
-    return WaitAgain(id, open, false);
+    return Requeue(id, open, false);
   }
   if (absl::IsAlreadyExists(inner.status())) open.may_have_happened = true;
   GiveUp(id, inner.status());
 }
 
-void Caller::TakeBack(const std::function<bool(const Attempt&)>& which) {
+void Caller::RequeueAttempts(const std::function<bool(const Attempt&)>& which) {
   for (auto at = attempts_.begin(); at != attempts_.end();) {
     const Attempt attempt = at->second;
     if (!which(attempt)) {
@@ -279,43 +279,43 @@ void Caller::TakeBack(const std::function<bool(const Attempt&)>& which) {
     }
     at = attempts_.erase(at);
     if (attempt.call == 0) {
-      session_attempt_ = 0;  // If it was made, it will end by itself.
+      session_attempt_ = 0;  // If the session was created, it will expire.
     } else {
-      WaitAgain(attempt.call, open_.at(attempt.call), true);
+      Requeue(attempt.call, open_.at(attempt.call), true);
     }
   }
 }
 
-void Caller::WaitAgain(uint64_t id, Open& open, bool may_have_happened) {
+void Caller::Requeue(uint64_t id, Open& open, bool may_have_happened) {
   open.attempt = 0;
   open.may_have_happened = open.may_have_happened || may_have_happened;
-  waiting_[WayOf(open.kind)].insert(id);
+  waiting_[QueueOf(open.kind)].insert(id);
 }
 
-// Asks nobody anything for a moment.
-void Caller::Rest(const absl::Status& why) {
-  trouble_ = why;
+// Suspends sending for a short, random time.
+void Caller::BackOff(const absl::Status& why) {
+  last_error_ = why;
   const int64_t delay = host_.entropy.DrawBetween(options_.retry_micros / 2, options_.retry_micros);
-  if (!rest_timer_.is_set()) rest_timer_.Set(delay, [this] { Pump(); });
+  if (!backoff_timer_.is_set()) backoff_timer_.Set(delay, [this] { Pump(); });
 }
 
-// ---- Ends ----------------------------------------------------------------------------------------------
+// ---- Timeouts and completion ---------------------------------------------------------------------------
 
-void Caller::SetPatience() {
+void Caller::SetDeadlineTimer() {
   if (open_.empty()) return;
   timer_end_micros_ = deadlines_.begin()->first;
   const int64_t delay = timer_end_micros_ - host_.clock.ReadMonotonic().micros;
-  patience_timer_.Set(std::max<int64_t>(delay, 0), [this] { OnPatienceEnds(); });
+  deadline_timer_.Set(std::max<int64_t>(delay, 0), [this] { OnDeadline(); });
 }
 
-void Caller::OnPatienceEnds() {
+void Caller::OnDeadline() {
   const int64_t now = host_.clock.ReadMonotonic().micros;
   while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
     const uint64_t id = deadlines_.begin()->second;
     GiveUp(id, absl::DeadlineExceededError(absl::StrCat("not answered within ", open_.at(id).timeout_micros / 1000,
-                                                        " ms; last trouble: ", std::string(trouble_.message()))));
+                                                        " ms; last error: ", std::string(last_error_.message()))));
   }
-  SetPatience();
+  SetDeadlineTimer();
   Pump();
 }
 
@@ -328,7 +328,7 @@ void Caller::GiveUp(uint64_t id, const absl::Status& why) {
 void Caller::End(uint64_t id, Answer answer) {
   auto node = open_.extract(id);
   Open& open = node.mapped();
-  waiting_[WayOf(open.kind)].erase(id);
+  waiting_[QueueOf(open.kind)].erase(id);
   deadlines_.erase({open.end_micros, id});
   attempts_.erase(open.attempt);
   if (open.session != 0 && open.session == session_) sequences_.erase(open.sequence);

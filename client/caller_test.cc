@@ -1,5 +1,5 @@
-// Clients of a replicated list, over a bad network, while its members crash, lose power and are cut off: what was
-// acknowledged is there once, what was refused is not there, and what is read is fresh.
+// Tests clients of a replicated list under network faults, crashes, power losses and partitions. Acknowledged commands
+// must appear exactly once, refused commands must not appear, and reads must not be stale.
 #include "client/caller.h"
 
 #include <gtest/gtest.h>
@@ -27,7 +27,7 @@ namespace {
 
 using runtime::ClientCallKind;
 
-// A list: a command is a word to append, its reply the word's place, from 1. A query is answered with the length.
+// A list of words. A command appends a word and returns its position, counted from 1. A query returns the length.
 class ListMachine final : public runtime::StateMachine {
  public:
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
@@ -60,7 +60,7 @@ class ListMachine final : public runtime::StateMachine {
   std::vector<std::string> words_;
 };
 
-// A list under sessions.
+// A ListMachine wrapped in a SessionMachine.
 class SessionList final : public runtime::StateMachine {
  public:
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
@@ -78,7 +78,7 @@ class SessionList final : public runtime::StateMachine {
   runtime::SessionMachine sessions_{list_};
 };
 
-// Clients' connections: slow, in pieces, and sometimes cut.
+// Delays, fragments and sometimes cuts the clients' connections.
 class Faults final : public runtime::LinkFaults {
  public:
   explicit Faults(uint64_t seed) : entropy_(seed) {}
@@ -180,7 +180,7 @@ class Members {
   std::map<uint32_t, Up> up_;
 };
 
-// A process that calls: a host of its own and a Caller.
+// A client process with its own host and Caller.
 struct Process {
   Process(Members& members, uint64_t number, const std::vector<std::string>& addresses, const CallerOptions& options)
       : entropy(number),
@@ -235,7 +235,7 @@ TEST(CallerTest, WithoutALeaderNothingIsDoneAndStaleReadsAreServed) {
   EXPECT_EQ(Await(members, process.caller, ClientCallKind::kPropose, "c").reply, "2");
 }
 
-TEST(CallerTest, WhatCannotBeCarriedIsRefused) {
+TEST(CallerTest, OversizedRequestIsRefused) {
   Members members(1);
   Process process(members, 1, {Members::AddressOf(1)}, {});
   const Answer answer = Await(members, process.caller, ClientCallKind::kPropose, std::string((1 << 20) + 1, 'x'));
@@ -244,7 +244,7 @@ TEST(CallerTest, WhatCannotBeCarriedIsRefused) {
   EXPECT_EQ(Await(members, process.caller, ClientCallKind::kPropose, "a").reply, "1");
 }
 
-TEST(CallerTest, MembersOfAnotherClusterAreNotSpokenTo) {
+TEST(CallerTest, MembersOfAnotherClusterAreIgnored) {
   Members members(1);
   CallerOptions options;
   options.line.cluster = 43;
@@ -311,7 +311,7 @@ class Load {
     });
   }
 
-  // Of all clients.
+  // These are shared by all clients.
   static uint64_t longest;
   static bool stopped;
 
@@ -371,7 +371,7 @@ void RunSeed(uint64_t seed) {
     Break(members, entropy);
   }
 
-  // All is well again: everybody's writes are done again soon.
+  // Once the faults are healed, every client's writes must succeed again soon.
   members.faults.cut.clear();
   members.faults.cut_ppm = 0;
   members.cluster().cut_off.clear();
@@ -404,7 +404,7 @@ void RunSeed(uint64_t seed) {
   }
 }
 
-TEST(CallerTest, NothingIsLostOrDoneTwiceWhateverBreaks) {
+TEST(CallerTest, NoCommandIsLostOrDuplicatedUnderFaults) {
   const char* seeds = std::getenv("SEEDS");
   for (uint64_t seed = 1; seed <= (seeds == nullptr ? 30u : std::strtoull(seeds, nullptr, 10)); ++seed) {
     RunSeed(seed);

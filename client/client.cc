@@ -26,12 +26,12 @@ ClientCallKind KindOf(ReadLevel level) {
 }
 
 absl::Status Check(const std::vector<std::string>& members, const ClientOptions& options) {
-  if (members.empty()) return absl::InvalidArgumentError("client: no member is named");
+  if (members.empty()) return absl::InvalidArgumentError("client: no member address is given");
   for (const std::string& member : members) {
     const auto address = runtime::SplitAddress(member);
     if (!address.ok()) return address.status();
     if (address->host.empty() || address->port == 0) {
-      return absl::InvalidArgumentError(absl::StrCat(member, ": nobody can be reached there"));
+      return absl::InvalidArgumentError(absl::StrCat(member, ": a member address needs a host and a non-zero port"));
     }
   }
   if (options.patience_micros <= 0) return absl::InvalidArgumentError("client: `patience_micros` is not positive");
@@ -78,7 +78,7 @@ class Client::Impl {
 
   ~Impl() {
     if (!thread_.joinable()) return;
-    // Behind everything that has been handed over.
+    // This task runs after all requests that have been posted.
     loop_.Post([this] { caller_->Close(kCloseMicros, [this] { loop_.Stop(); }); });
     thread_.join();
   }

@@ -1,12 +1,13 @@
-// Client: asks the members of a replicated group from any other process.
+// Client sends commands and queries to a replicated group from another process.
 //
 //     lockstep::Client client({"host1:8001", "host2:8001"}, {});
 //     const lockstep::Answer answer = client.Propose("add 5");
 //
-// It finds who leads and goes on with the next leader, also through changes of the members. A command takes effect
-// once, however often it had to be sent. The members serve clients where their program has said so
-// (Node::ServeClients). Calls may come from any thread. Callbacks run on the client's own, one after the other, and may
-// ask for more, but not wait for it.
+// The client finds the leader, and follows leader and membership changes. A command takes effect at most once, however
+// often it is resent. Members accept clients at the address given to Node::ServeClients.
+//
+// All methods are thread-safe. Callbacks run one at a time on the client's own thread. A callback may submit further
+// requests, but must not wait for them.
 #ifndef LOCKSTEP_CLIENT_CLIENT_H_
 #define LOCKSTEP_CLIENT_CLIENT_H_
 
@@ -23,45 +24,49 @@
 
 namespace lockstep {
 
-// Files in PEM. A client's certificate may have any name but a member's.
+// Paths of PEM files. A client's certificate may have any name except a member's.
 struct ClientTls {
   std::string certificate;
   std::string key;
-  std::string authority;  // Who has signed the members' certificates, and this one.
-  std::string revoked;    // Certificates that the authority has taken back; empty: none.
+  std::string authority;  // The CA certificate that signed the members' certificates and this one.
+  std::string revoked;    // The CA's certificate revocation list. Optional.
 };
 
 struct ClientOptions {
-  uint64_t cluster = 0;  // The members' `NodeOptions::cluster`; 0: that of the first one reached.
+  uint64_t cluster = 0;  // The members' `NodeOptions::cluster`. If 0, the first member reached determines it.
   int64_t patience_micros = 10'000'000;
-  // Requests that may be open; more are refused. Of these so many are under way at a time, at most 1024.
+  // Limits on the number and total size of pending requests; further requests are refused. At most `window` requests,
+  // which may not exceed 1024, are in flight at a time.
   size_t requests_max = 100'000;
   uint64_t bytes_max = 256 << 20;
   size_t window = 256;
-  // Silence after which the members forget what this client's last commands were answered.
+  // The session timeout. After this long without a command, the members discard the replies that they keep to
+  // deduplicate this client's retries. It must be at least `patience_micros`, the default request timeout.
   int64_t session_micros = 600'000'000;
-  std::optional<ClientTls> tls;  // None: in the clear.
-  // False: a member's certificate must be valid for its host, whatever its name.
+  std::optional<ClientTls> tls;  // If unset, connections are not encrypted.
+  // If false, a member's certificate may have any name, but must be valid for the member's host.
   bool checks_certificate_names = true;
 };
 
 class Client final {
  public:
-  // `members`: "host:port" of one or more; the others are learnt from them. Tries to reach them from now on.
+  // `members` lists the "host:port" of at least one member; the others are discovered. Starts connecting immediately.
   Client(std::vector<std::string> members, const ClientOptions& options);
-  // Answers what is open, and waits for at most a second to end its session. No request may be made any more.
+  // Completes all pending requests, and waits at most one second to end the session. No request may be submitted once
+  // the destructor has started.
   ~Client();
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
 
-  // What makes every request of this client be refused: an address that is none, certificates that cannot be used.
+  // Returns an error if the configuration is unusable, for example because of an invalid address or certificate. The
+  // client then refuses every request.
   const absl::Status& status() const;
 
   using Done = std::function<void(Answer)>;
-  // `done` runs once.
+  // These submit a request and call `done` exactly once with its answer.
   void Propose(std::string command, Done done);
   void Read(std::string query, ReadLevel level, Done done);
-  // Waiting for the answer. Refused on the client's own thread.
+  // These block until the answer arrives. They are refused if called from a callback of this client.
   Answer Propose(std::string command);
   Answer Read(std::string query, ReadLevel level = ReadLevel::kLinearizable);
 
@@ -70,7 +75,7 @@ class Client final {
   void Read(std::string query, ReadLevel level, Done done, int64_t timeout_micros);
   Answer Propose(std::string command, int64_t timeout_micros);
   Answer Read(std::string query, ReadLevel level, int64_t timeout_micros);
-  // These return at once. A callback of this client must not wait for the future.
+  // These return immediately. A callback of this client must not wait for the future.
   std::future<Answer> ProposeAsync(std::string command, int64_t timeout_micros = 0);
   std::future<Answer> ReadAsync(std::string query, ReadLevel level = ReadLevel::kLinearizable,
                                 int64_t timeout_micros = 0);

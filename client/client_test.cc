@@ -1,4 +1,4 @@
-// A client and the members as their programs use them, over sockets.
+// Tests the public client API against members over real sockets.
 #include "client/client.h"
 
 #include <gtest/gtest.h>
@@ -18,7 +18,7 @@
 namespace lockstep {
 namespace {
 
-// One member that serves clients; `tls`: with these certificates.
+// A member that serves clients, with the certificates in `tls` if given.
 class Member {
  public:
   explicit Member(const std::optional<runtime::TlsFiles>& tls = std::nullopt)
@@ -56,7 +56,7 @@ ClientOptions Impatient() {
   return options;
 }
 
-TEST(ClientTest, AsksWaitingAndWithoutWaiting) {
+TEST(ClientTest, SupportsBlockingAndAsynchronousCalls) {
   Member member;
   Client client({member.address}, {});
   EXPECT_EQ(client.status(), absl::OkStatus());
@@ -80,7 +80,7 @@ TEST(ClientTest, AsksWaitingAndWithoutWaiting) {
   EXPECT_EQ(client.Read("n").reply, "1999");
 }
 
-TEST(ClientTest, WhatIsOpenAtTheEndIsAnswered) {
+TEST(ClientTest, DestructorCompletesPendingRequests) {
   int answers = 0;
   {
     Client client({"127.0.0.1:1"}, {});
@@ -93,7 +93,7 @@ TEST(ClientTest, WhatIsOpenAtTheEndIsAnswered) {
   EXPECT_EQ(answers, 10);
 }
 
-TEST(ClientTest, WhatNoClientCanWorkWithIsRefused) {
+TEST(ClientTest, InvalidOptionsAreRejected) {
   for (const char* address : {"host", "host:0", "host:97600", ":1"}) {
     EXPECT_EQ(Client({address}, {}).status().code(), absl::StatusCode::kInvalidArgument) << address;
   }
@@ -123,7 +123,7 @@ TEST(ClientTest, MembersRefuseToServeWhatClientsCouldNotUse) {
   EXPECT_NE(status.message().find("SessionMachine"), absl::string_view::npos) << status;
 }
 
-TEST(ClientTest, WithCertificatesOnlyWhomTheAuthorityHasSignedIsServed) {
+TEST(ClientTest, TlsRequiresACertificateFromTheAuthority) {
   runtime::Certificates ours(testing::TempDir() + "/client_ours");
   runtime::Certificates others(testing::TempDir() + "/client_others");
   Member member(ours.Make("lockstep-node-1"));
@@ -142,7 +142,7 @@ TEST(ClientTest, WithCertificatesOnlyWhomTheAuthorityHasSignedIsServed) {
   EXPECT_EQ(Client({member.address}, Impatient()).Propose("a=1").outcome, Outcome::kRefused) << "in the clear";
 }
 
-TEST(ClientTest, WhoShowsNoMembersNameIsNotTakenForOne) {
+TEST(ClientTest, ServerWithoutAMemberNameIsRejected) {
   runtime::Certificates ours(testing::TempDir() + "/client_ours");
   Member member(ours.Make("somebody-else"));
   const runtime::TlsFiles mine = ours.Make("somebody");

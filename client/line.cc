@@ -37,24 +37,24 @@ void Line::Connect() {
   reader_ = runtime::FrameReader(runtime::FrameLimits{});
   silent_micros_ = 0;
   connection_ = network_.Connect(address_, *this);
-  timer_.Set(options_.ping_micros, [this] { Test(); });
+  timer_.Set(options_.ping_micros, [this] { Ping(); });
 }
 
 void Line::OnConnected() {
   if (connection_ == nullptr) return;
-  stage_ = Stage::kGreeting;
+  stage_ = Stage::kHandshaking;
   connection_->Write(EncodeClientMessage(runtime::ClientHello{.cluster = options_.cluster}));
 }
 
-// Turns of the timer are counted, not time: while this process stands still, nothing is held against the member.
-void Line::Test() {
+// Counts timer ticks rather than elapsed time, so that a pause of this process does not count against the member.
+void Line::Ping() {
   silent_micros_ += options_.ping_micros;
   const int64_t allowed = stage_ == Stage::kUp ? options_.silence_micros : options_.connect_timeout_micros;
   if (silent_micros_ > allowed) {
     return End(absl::DeadlineExceededError(absl::StrCat("no answer for ", silent_micros_ / 1000, " ms")));
   }
   if (stage_ == Stage::kUp) connection_->Write({runtime::EncodeFrameHead(FrameKind::kPing, "", 0)});
-  timer_.Set(options_.ping_micros, [this] { Test(); });
+  timer_.Set(options_.ping_micros, [this] { Ping(); });
 }
 
 void Line::OnBytes(size_t count) {
@@ -64,18 +64,18 @@ void Line::OnBytes(size_t count) {
     const auto frame = reader_.Next();
     if (!frame.ok()) return End(frame.status());
     if (!frame->has_value()) return;
-    Take(**frame);
+    HandleFrame(**frame);
   }
 }
 
-void Line::Take(const runtime::Frame& frame) {
+void Line::HandleFrame(const runtime::Frame& frame) {
   if (frame.kind == FrameKind::kPing) return;
   const auto message = runtime::DecodeClientMessage(frame);
   if (!message.ok()) return End(message.status());
   const auto* welcome = std::get_if<ClientWelcome>(&*message);
   const auto* news = std::get_if<ClientNews>(&*message);
   const auto* reply = std::get_if<ClientReply>(&*message);
-  if (stage_ == Stage::kGreeting && welcome != nullptr) {
+  if (stage_ == Stage::kHandshaking && welcome != nullptr) {
     if (absl::Status status = Check(*welcome); !status.ok()) return End(status);
     welcome_ = *welcome;
   } else if (welcome_.version != 0 && news != nullptr) {
@@ -86,11 +86,11 @@ void Line::Take(const runtime::Frame& frame) {
   } else if (stage_ == Stage::kUp && reply != nullptr) {
     callbacks_.reply(*reply);
   } else {
-    End(absl::InvalidArgumentError("the member speaks out of its turn"));
+    End(absl::InvalidArgumentError("the member sent an unexpected message"));
   }
 }
 
-// Whether this is a member that the client was meant to reach.
+// Returns an error if the member has rejected the client, or if its version or certificate name is unacceptable.
 absl::Status Line::Check(const ClientWelcome& welcome) const {
   if (welcome.version == 0) return absl::PermissionDeniedError(welcome.reason);
   if (welcome.version < runtime::kClientVersionMin || welcome.version > runtime::kClientVersionMax) {
@@ -108,7 +108,7 @@ void Line::End(const absl::Status& why) {
   if (connection_ == nullptr) return;
   stage_ = Stage::kIdle;
   welcome_ = {};
-  // This may be a call of the connection itself.
+  // Destroy the connection later, because this may run within one of its callbacks.
   ended_ = std::move(connection_);
   const int64_t delay = entropy_.DrawBetween(reconnect_micros_ / 2, reconnect_micros_);
   reconnect_micros_ = std::min(2 * reconnect_micros_, options_.reconnect_max_micros);

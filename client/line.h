@@ -1,7 +1,7 @@
-// Line: a client's connection to one member, made again whenever it ends, later and later, with jitter.
+// Line is a client's connection to one member. It reconnects with exponential backoff and jitter.
 //
-// A network that is cut tells nobody. So the member is asked every `ping_micros` whether it is there, and given up if
-// it has not answered for `silence_micros`.
+// A network partition produces no error. The client therefore pings the member every `ping_micros`, and closes the
+// connection if nothing has arrived for `silence_micros`.
 #ifndef LOCKSTEP_CLIENT_LINE_H_
 #define LOCKSTEP_CLIENT_LINE_H_
 
@@ -19,8 +19,8 @@
 namespace lockstep::client {
 
 struct LineOptions {
-  uint64_t cluster = 0;      // Of which the member must be; 0: any.
-  bool checks_names = true;  // A certificate must bear the member's name.
+  uint64_t cluster = 0;      // The cluster that the member must belong to; 0 accepts any.
+  bool checks_names = true;  // If true, the member's certificate must carry its node name.
   int64_t reconnect_min_micros = 20'000;
   int64_t reconnect_max_micros = 1'000'000;
   int64_t connect_timeout_micros = 2'000'000;
@@ -31,9 +31,9 @@ struct LineOptions {
 class Line final : private runtime::ConnectionHandler {
  public:
   struct Callbacks {
-    std::function<void()> news;  // What the member says of itself has changed; the first time it is up.
+    std::function<void()> news;  // Called when the connection is up, and when the member's status changes.
     std::function<void(const runtime::ClientReply&)> reply;
-    std::function<void(const absl::Status&)> lost;  // The connection has ended, or could not be made.
+    std::function<void(const absl::Status&)> lost;  // Called when the connection closes or cannot be established.
   };
   Line(runtime::Scheduler& scheduler, runtime::Entropy& entropy, runtime::Network& network, std::string address,
        const LineOptions& options, Callbacks callbacks);
@@ -41,14 +41,14 @@ class Line final : private runtime::ConnectionHandler {
 
   bool is_up() const { return stage_ == Stage::kUp; }
   const std::string& address() const { return address_; }
-  // Of a line that is up.
+  // These are valid only while is_up().
   const runtime::ClientWelcome& welcome() const { return welcome_; }
   const runtime::ClientNews& news() const { return news_; }
-  // Requires: it is up.
+  // Requires: is_up().
   void Send(const runtime::ClientCall& call);
 
  private:
-  enum class Stage : uint8_t { kIdle, kConnecting, kGreeting, kUp };
+  enum class Stage : uint8_t { kIdle, kConnecting, kHandshaking, kUp };
 
   void OnConnected() override;
   std::span<char> SpaceForBytes() override { return reader_.Space(); }
@@ -57,8 +57,8 @@ class Line final : private runtime::ConnectionHandler {
   void OnClosed(const absl::Status& why) override { End(why); }
 
   void Connect();
-  void Test();
-  void Take(const runtime::Frame& frame);
+  void Ping();
+  void HandleFrame(const runtime::Frame& frame);
   absl::Status Check(const runtime::ClientWelcome& welcome) const;
   void End(const absl::Status& why);
 
@@ -70,13 +70,13 @@ class Line final : private runtime::ConnectionHandler {
 
   Stage stage_ = Stage::kIdle;
   std::unique_ptr<runtime::Connection> connection_;
-  std::unique_ptr<runtime::Connection> ended_;  // Ended within one of its own calls: let go later.
+  std::unique_ptr<runtime::Connection> ended_;  // A closed connection, kept until its own callback has returned.
   runtime::FrameReader reader_;
   runtime::ClientWelcome welcome_;
   runtime::ClientNews news_;
   int64_t reconnect_micros_;
   int64_t silent_micros_ = 0;
-  runtime::Timer timer_;  // Of the next test, or of the next attempt.
+  runtime::Timer timer_;  // Schedules the next ping or the next connection attempt.
 };
 
 }  // namespace lockstep::client

@@ -1,7 +1,7 @@
-// Checkpoint: a whole state as the files in which a durable state machine keeps it.
+// A Checkpoint is a complete state in the form of a durable state machine's own files.
 //
-// An image says the same in one form for all machines. A checkpoint is for those that keep their states alike, and
-// spares both sides all work on what the files hold: they are sent as they are, and taken as they come.
+// An image holds the same state in a format that every state machine can read. A checkpoint works only between machines
+// with the same storage format, but neither side has to encode or decode it: the files are transferred unchanged.
 #ifndef LOCKSTEP_RUNTIME_CHECKPOINT_H_
 #define LOCKSTEP_RUNTIME_CHECKPOINT_H_
 
@@ -17,7 +17,7 @@ namespace lockstep::runtime {
 
 class Checkpoint {
  public:
-  struct Part {  // One of the files.
+  struct Part {  // Describes one file.
     std::string name;
     uint64_t bytes = 0;
     uint32_t crc32c = 0;
@@ -27,12 +27,12 @@ class Checkpoint {
 
   virtual ~Checkpoint() = default;
 
-  // How the files are written. Machines of another form cannot use them.
+  // Returns the name of the storage format. A machine with another format cannot use the files.
   virtual const std::string& form() const = 0;
   virtual const std::vector<Part>& parts() const = 0;
-  // Fills `out` from `offset` on, as File::Read. Any thread.
+  // Fills `out` from file `part`, starting at `offset`, like File::Read. Thread-safe.
   virtual absl::StatusOr<size_t> Read(size_t part, uint64_t offset, std::span<char> out) const = 0;
-  // Where the operating system has the file, so that it can be given another name; empty: it can only be read.
+  // Returns the file's path in the operating system, for hard links. If it is empty, only Read gives access.
   virtual std::string PlaceOf(size_t /*part*/) const { return {}; }
 };
 

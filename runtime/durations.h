@@ -1,5 +1,4 @@
-// Durations: how often something took how long, as metrics tell it. The bounds double, as etcd's do, from a thousandth
-// of a second.
+// Durations is a latency histogram for metrics. As in etcd, the bucket bounds start at 1 ms and double.
 #ifndef LOCKSTEP_RUNTIME_DURATIONS_H_
 #define LOCKSTEP_RUNTIME_DURATIONS_H_
 
@@ -21,7 +20,7 @@ class Durations {
     total_micros_ += micros;
   }
 
-  // By bound, each without those below; the last: longer than all bounds.
+  // Returns the count of each bucket, not cumulative. The last bucket counts durations above the highest bound.
   const std::array<uint64_t, kBounds + 1>& counts() const { return counts_; }
   int64_t total_micros() const { return total_micros_; }
 

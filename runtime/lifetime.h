@@ -1,8 +1,8 @@
-// Lifetime: a member by which an object's callbacks find out that the object has gone.
+// Lifetime is a data member that disables an object's pending callbacks when the object is destroyed.
 //
-//     scheduler_.RunAfter(0, lifetime_.Guard([this] { GoOn(); }));   // Does nothing once this object has ended.
+//     scheduler_.RunAfter(0, lifetime_.Guard([this] { Resume(); }));   // Does nothing after destruction.
 //
-// Other threads may hold and drop what Guard returns; it is called, like the object itself, on the host's thread.
+// Other threads may hold and destroy the result of Guard, but only the host's thread may call it or use the object.
 #ifndef LOCKSTEP_RUNTIME_LIFETIME_H_
 #define LOCKSTEP_RUNTIME_LIFETIME_H_
 
@@ -18,7 +18,7 @@ class Lifetime {
   Lifetime& operator=(const Lifetime&) = delete;
   ~Lifetime() { End(); }
 
-  // `function`, as long as the object lives; afterwards a call does nothing.
+  // Returns a wrapper that calls `function` while the object is alive, and does nothing afterwards.
   template <typename Function>
   auto Guard(Function function) const {
     return [alive = alive_, function = std::move(function)](auto&&... arguments) {
@@ -26,14 +26,14 @@ class Lifetime {
     };
   }
 
-  // For a function of the object that calls somebody who may end it: false from then on.
+  // Returns a flag that becomes false when the lifetime ends. Check it after a callback that may destroy the object.
   std::shared_ptr<const bool> alive() const { return alive_; }
 
-  // From now on, before the object itself has gone, nothing that is guarded is called. An object's destructor begins
-  // with this if its other members would call back while they end.
+  // Disables all guarded callbacks now. Call it first in a destructor if other members call back when they are
+  // destroyed.
   void End() { *alive_ = false; }
   bool has_ended() const { return !*alive_; }
-  // Ends, and begins anew for what is guarded from now on.
+  // Disables the callbacks guarded so far. Callbacks guarded later work normally.
   void Renew() {
     End();
     alive_ = std::make_shared<bool>(true);

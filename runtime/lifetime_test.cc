@@ -10,7 +10,7 @@
 namespace lockstep::runtime {
 namespace {
 
-TEST(LifetimeTest, WhatIsGuardedIsCalledAsLongAsTheObjectLives) {
+TEST(LifetimeTest, GuardedCallbackRunsOnlyWhileTheObjectLives) {
   std::optional<Lifetime> lifetime(std::in_place);
   std::string heard;
   const std::function<void(const std::string&)> hear =
@@ -37,7 +37,7 @@ TEST(LifetimeTest, AFunctionSeesThatItsObjectHasEnded) {
   EXPECT_FALSE(*alive);
 }
 
-TEST(LifetimeTest, RenewedItDropsOnlyWhatWasGuardedBefore) {
+TEST(LifetimeTest, RenewDisablesOnlyEarlierCallbacks) {
   Lifetime lifetime;
   std::string called;
   const auto before = lifetime.Guard([&called] { called += "before"; });

@@ -22,7 +22,7 @@ void PrometheusText::Line(std::string_view suffix, double value, const Labels& l
     before = ",";
   }
   absl::StrAppend(&text_, labels.empty() ? " " : "} ");
-  // Whole numbers without an exponent, so that they can be compared by eye.
+  // Print integers without an exponent, so that they are easy to compare.
   if (value == static_cast<double>(static_cast<int64_t>(value))) {
     absl::StrAppend(&text_, static_cast<int64_t>(value), "\n");
   } else {

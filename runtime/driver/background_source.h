@@ -1,4 +1,4 @@
-// A snapshot's content, read in the background while the host's thread does other things. There it ends, too.
+// BackgroundSource reads and destroys a SnapshotSource in the background, so that the host's thread does not block.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_BACKGROUND_SOURCE_H_
 #define LOCKSTEP_RUNTIME_DRIVER_BACKGROUND_SOURCE_H_
 
@@ -15,7 +15,7 @@ namespace lockstep::runtime {
 
 class BackgroundSource final : public SnapshotSource {
  public:
-  // Reads `source` where `files` works in the background.
+  // Reads `source` on the background thread of `files`.
   BackgroundSource(Files& files, std::unique_ptr<SnapshotSource> source) : files_(files) {
     next_->source = std::move(source);
   }
@@ -28,7 +28,7 @@ class BackgroundSource final : public SnapshotSource {
         [](const absl::Status&) {});
   }
 
-  bool Seek() override { return !next_->is_there; }
+  bool Seek() override { return !next_->is_ready; }
 
   bool Await(std::function<void()> found) override {
     files_.RunInBackground(
@@ -36,11 +36,11 @@ class BackgroundSource final : public SnapshotSource {
           next->piece = next->source->Read(kPieceBytes);
           return absl::OkStatus();
         },
-        // Nobody may be left to hear of it.
+        // This object may be destroyed before the read completes.
         [next = std::weak_ptr(next_), found = std::move(found)](const absl::Status&) {
-          const auto there = next.lock();
-          if (there == nullptr) return;
-          there->is_there = true;
+          const auto locked = next.lock();
+          if (locked == nullptr) return;
+          locked->is_ready = true;
           found();
         });
     return true;
@@ -48,7 +48,7 @@ class BackgroundSource final : public SnapshotSource {
 
   // Requires: Seek has returned false.
   absl::StatusOr<std::string> Read(size_t /*bytes_wanted*/) override {
-    next_->is_there = false;
+    next_->is_ready = false;
     return std::exchange(next_->piece, std::string());
   }
 
@@ -57,7 +57,7 @@ class BackgroundSource final : public SnapshotSource {
   struct Next {
     std::unique_ptr<SnapshotSource> source;
     absl::StatusOr<std::string> piece = std::string();
-    bool is_there = false;
+    bool is_ready = false;
   };
 
   Files& files_;

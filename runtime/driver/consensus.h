@@ -1,8 +1,8 @@
-// Consensus: what a node offers to whoever wants something replicated.
+// Consensus is the interface through which a program submits requests to a node.
 //
-// A Driver is one, and so is the Node around it. A request is answered once, later, by a call of `done`. Where an error
-// is returned there is no other answer: InvalidArgument for what is larger than can be replicated
-// (`RequestLimits::command_bytes_max`, limits.h), ResourceExhausted if the budgets do not allow the request,
+// Driver and Node implement it. An accepted request is answered exactly once, by a later call of `done`. If a method
+// returns an error, `done` is not called. Errors: InvalidArgument if the request is too large to replicate
+// (`RequestLimits::command_bytes_max`, limits.h); ResourceExhausted if it exceeds the request budgets;
 // FailedPrecondition if the node has stopped.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_CONSENSUS_H_
 #define LOCKSTEP_RUNTIME_DRIVER_CONSENSUS_H_
@@ -25,13 +25,13 @@ class Consensus {
   virtual ~Consensus() = default;
   // Replicates and applies `command`; the answer has the state machine's reply.
   virtual absl::StatusOr<RequestId> Propose(SharedBytes command, AnswerDone done) = 0;
-  // Asks the state machine `query`; the answer has its reply.
+  // Runs `query` on the state machine; the answer has its reply.
   virtual absl::StatusOr<RequestId> Read(std::string query, ReadLevel level, AnswerDone done) = 0;
   virtual absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange& change, AnswerDone done) = 0;
   virtual absl::StatusOr<RequestId> TransferLeadership(NodeId target, AnswerDone done) = 0;
   // Starts to return the disk space of log entries that a snapshot can replace. It affects only this node.
   virtual void ReclaimLogSpace() {}
-  // All that the core knows. Changes with every turn.
+  // Returns the core's state, which may change in every event loop iteration.
   virtual const State& state() const = 0;
 };
 

@@ -1,4 +1,4 @@
-// Nodes whose state machines keep their states on disk: one sentence each.
+// Tests nodes whose state machines keep their state on disk.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -11,7 +11,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// Notes what reaches it.
+// Records the calls that it receives.
 class Probe final : public StateMachine {
  public:
   void Apply(std::span<const Command> commands, std::vector<std::string>& replies) override {
@@ -35,11 +35,11 @@ class Probe final : public StateMachine {
   std::vector<Index> applied;
   int restored = 0;
   bool reads_first = false;
-  Index fetched = 0;  // Up to here what commands need has been read.
-  int unread = 0;     // Commands that were applied before.
+  Index fetched = 0;  // The last index that has been prefetched.
+  int unread = 0;     // The number of commands applied without a prefetch.
 };
 
-// Has no space for the state of a snapshot, for a while.
+// Fails a number of restores as if the disk were full.
 class FullMachine final : public StateMachine, private DurableMachine {
  public:
   FullMachine(Files& files, StateMachine& inner, int& refusals) : inner_(files, "state", inner), refusals_(refusals) {}
@@ -68,7 +68,7 @@ class FullMachine final : public StateMachine, private DurableMachine {
 
 class DurableTest : public testing::Test {
  protected:
-  // `in_memory`: nodes that keep their states there.
+  // The nodes in `in_memory` keep their state in memory.
   void Make(uint32_t founders, std::set<uint32_t> in_memory = {}, ClusterId id = 42, uint32_t chunk_bytes = 1 << 20) {
     cluster = std::make_unique<MemoryCluster>(founders);
     cluster->id = id;
@@ -111,7 +111,7 @@ class DurableTest : public testing::Test {
 
   std::unique_ptr<MemoryCluster> cluster;
   std::map<uint32_t, Probe*> probes;
-  uint32_t full_ = 0;  // The node whose disk has no space for the states of so many snapshots.
+  uint32_t full_ = 0;  // The node whose restores fail with a full disk.
   int refusals_ = 0;
   std::set<uint32_t> in_memory_;
 
@@ -121,7 +121,7 @@ class DurableTest : public testing::Test {
   uint32_t starting_ = 0;
 };
 
-TEST_F(DurableTest, AStartGoesOnFromTheStateOnDisk) {
+TEST_F(DurableTest, RestartResumesFromTheStateOnDisk) {
   Make(1);
   Put(5);
   const auto map = probes[1]->map.map();
@@ -131,11 +131,11 @@ TEST_F(DurableTest, AStartGoesOnFromTheStateOnDisk) {
   EXPECT_EQ(probes[1]->map.map(), map);
   EXPECT_EQ(cluster->driver(1).state().applied_index, last);
   Put(1, "w");
-  EXPECT_EQ(probes[1]->applied.size(), 1u);  // Nothing of before.
+  EXPECT_EQ(probes[1]->applied.size(), 1u);  // No earlier command is applied again.
   EXPECT_GT(probes[1]->applied[0], last);
 }
 
-TEST_F(DurableTest, WhatTheStateLostWithThePowerIsAppliedAgain) {
+TEST_F(DurableTest, EntriesLostInAPowerFailureAreReapplied) {
   Make(1);
   Put(25);
   const auto map = probes[1]->map.map();
@@ -159,7 +159,7 @@ TEST_F(DurableTest, TheLogIsCompactedAndNoImageWritten) {
   EXPECT_FALSE(HasImage(1));
 }
 
-// Whoever needs a state gets it, whatever it is kept in here and there.
+// State transfer works for every combination of in-memory and on-disk members.
 TEST_F(DurableTest, MembersInMemoryAndOnDiskGiveEachOtherTheirStates) {
   for (const std::set<uint32_t>& in_memory : {std::set<uint32_t>{}, {1}, {2}, {3}, {1, 2}, {2, 3}}) {
     Make(3, in_memory);
@@ -171,7 +171,7 @@ TEST_F(DurableTest, MembersInMemoryAndOnDiskGiveEachOtherTheirStates) {
     cluster->cut_off.clear();
     ExpectAllEqual();
     EXPECT_GE(probes[behind]->restored, 1);
-    // The image is of no more use once the state on disk has left it behind.
+    // The image is obsolete once the on-disk state is newer.
     Put(45, "x");
     cluster->clock().Advance(3'000'000);
     Put(15, "y");
@@ -182,8 +182,8 @@ TEST_F(DurableTest, MembersInMemoryAndOnDiskGiveEachOtherTheirStates) {
   }
 }
 
-// It has nothing newer than the state that it began with, and the follower is needed for a majority.
-TEST_F(DurableTest, ALeaderThatHasJustBegunGivesItsState) {
+// The leader has no state newer than the one that it started with, and needs the follower for a majority.
+TEST_F(DurableTest, RestartedLeaderSendsItsState) {
   Make(3);
   const uint32_t leader = Put(1);
   const uint32_t behind = leader % 3 + 1, third = behind % 3 + 1;
@@ -303,7 +303,7 @@ TEST_F(DurableTest, AFullDiskMakesTheStateOfASnapshotWait) {
   EXPECT_TRUE(cluster->driver(3).storage().ok());
 }
 
-TEST_F(DurableTest, WhatCommandsNeedIsReadBeforeTheyAreApplied) {
+TEST_F(DurableTest, CommandsArePrefetchedBeforeApply) {
   Make(3);
   Put(1);
   for (const auto& [number, probe] : probes) probe->reads_first = true;
@@ -315,7 +315,7 @@ TEST_F(DurableTest, WhatCommandsNeedIsReadBeforeTheyAreApplied) {
   }
 }
 
-TEST_F(DurableTest, ASavedStateIsWhereAMachineInMemoryBegins) {
+TEST_F(DurableTest, InMemoryMachineStartsFromASavedState) {
   Make(1);
   Put(35);
   const auto map = probes[1]->map.map();

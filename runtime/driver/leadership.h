@@ -1,11 +1,12 @@
-// Leadership: from when until when a program may act as the leader: a fence for effects outside the log.
+// Leadership tells a program when it may act as the leader, so that it can fence side effects outside the log.
 //
-//     elected ... all before is applied, a quorum has confirmed it        the lease ends, or is given up
+//     elected ... earlier entries applied, confirmed by a quorum          the lease expires or is revoked
 //                 OnLeading(term)  ====================================  OnSteppingDown(term)  ... the next OnLeading
 //
-// No other node is elected while a leader's lease lasts (core/read.h), so the next one begins after this one was told
-// to end, as long as its thread runs. A process that stood still is told before anything else of its node goes on; its
-// own threads go on at that moment too. What must not happen even then needs a storage that refuses earlier terms.
+// No other node is elected while a leader's lease is valid (core/read.h). So as long as this node's thread runs, it
+// gets OnSteppingDown before the next leader gets OnLeading. A process that was paused is notified before its node does
+// anything else, but the program's other threads resume at the same moment. To be safe in that case too, the external
+// storage must reject writes from earlier terms.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_LEADERSHIP_H_
 #define LOCKSTEP_RUNTIME_DRIVER_LEADERSHIP_H_
 
@@ -26,7 +27,8 @@ class Leadership {
   Leadership(const Clock& clock, Scheduler& scheduler, Callbacks callbacks)
       : clock_(clock), callbacks_(std::move(callbacks)), timer_(scheduler) {}
 
-  // After each step, before its effects are carried out: what ends a lease must not leave before the program knows.
+  // Call after each step and before performing its effects, so that the program is notified before any message that
+  // ends the lease is sent.
   void Look(const State& state) {
     const LeaderState& leading = state.leading;
     const bool leads = state.role == Role::kLeader && state.options.lease_micros > 0 && !leading.lease_revoked &&
@@ -41,12 +43,12 @@ class Leadership {
     callbacks_.leading(term_);
   }
 
-  // Before anything else is done for the node: it may have stood still.
+  // Checks whether the lease has expired. Call before any other work for the node, since the process may have paused.
   void Look() {
     if (term_ != 0 && Left() <= 0) End();
   }
 
-  // The node ends.
+  // Ends the current leadership, if any. Call when the node stops.
   void End() {
     if (term_ == 0) return;
     timer_.Stop();
@@ -60,7 +62,7 @@ class Leadership {
   }
 
   void OnTimer() {
-    // Mostly it has been prolonged meanwhile.
+    // The lease has usually been extended since the timer was set.
     const int64_t left = Left();
     if (left <= 0) return End();
     timer_.Set(left, [this] { OnTimer(); });
@@ -68,7 +70,7 @@ class Leadership {
 
   const Clock& clock_;
   const Callbacks callbacks_;
-  Term term_ = 0;  // Of which the program was told; 0: it does not lead.
+  Term term_ = 0;  // The term reported to the program, or 0 if this node does not lead.
   int64_t until_micros_ = 0;
   Timer timer_;
 };

@@ -1,4 +1,4 @@
-// What a leader is told of its time, and what it tells the log of time.
+// Tests leadership notifications and log time.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -16,7 +16,7 @@ namespace {
 
 constexpr int64_t kDayMillis = 86'400'000;
 
-// Who acts as the leader, and that nobody else does.
+// Tracks which node acts as the leader, and checks that there is at most one.
 class Watch final : public DriverObserver {
  public:
   Watch(uint32_t number, std::map<uint32_t, Term>& acting) : number_(number), acting_(acting) {}
@@ -76,8 +76,8 @@ TEST_F(LeadershipTest, ALeaderThatHandsOverEndsFirst) {
   EXPECT_EQ(AwaitActing(), next.number);
 }
 
-// Who is told to campaign may win before the lease ends: what is asked by lease in the same turn needs a quorum.
-TEST_F(LeadershipTest, AReadByLeaseIsNotAnsweredBehindAHandover) {
+// The transfer target may win before the lease expires, so a lease read in the same loop iteration needs a quorum.
+TEST_F(LeadershipTest, LeaseReadNeedsAQuorumAfterATransferStarts) {
   cluster_.StartAll();
   const uint32_t leader = AwaitActing();
   ASSERT_TRUE(cluster_.Propose(leader, "a=1").status.ok());
@@ -96,7 +96,7 @@ TEST_F(LeadershipTest, AReadByLeaseIsNotAnsweredBehindAHandover) {
   EXPECT_GT(answered, asked);
 }
 
-TEST_F(LeadershipTest, WithoutLeasesNobodyIsToldAnything) {
+TEST_F(LeadershipTest, NoNotificationsWithoutLeases) {
   cluster_.options.core.lease_micros = 0;
   cluster_.StartAll();
   ASSERT_NE(cluster_.AwaitLeader(), 0u);
@@ -118,8 +118,8 @@ class SessionMap final : public StateMachine {
   SessionMachine sessions{map};
 };
 
-// Two clients are right about the date, and one is a day ahead.
-TEST(LogTimeTest, ADateThatIsWrongEndsNoSessionAndKeepsNoneOpen) {
+// Two clients have correct clocks, and one is a day ahead.
+TEST(LogTimeTest, WrongWallClockDoesNotAffectSessionExpiry) {
   MemoryCluster cluster(3);
   cluster.make_machine = [](Files&) { return std::make_unique<SessionMap>(); };
   cluster.StartAll();
@@ -136,7 +136,7 @@ TEST(LogTimeTest, ADateThatIsWrongEndsNoSessionAndKeepsNoneOpen) {
   ASSERT_TRUE(propose(EncodePlainCommand(now + kDayMillis, "a=1")).ok());
   EXPECT_EQ(sessions(), 1u) << "a clock that is a day ahead has ended it";
 
-  // Time goes on through a change of leader, and the session ends when it is due.
+  // Log time continues across a leader change, and the session expires on time.
   cluster.clock().Advance(40'000'000);
   ASSERT_TRUE(propose(EncodePlainCommand(now, "a=2")).ok());
   EXPECT_EQ(sessions(), 1u);

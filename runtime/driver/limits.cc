@@ -7,10 +7,9 @@
 namespace lockstep::runtime {
 namespace {
 
-// A batch of the log lies in one segment, whose places are numbers of 32 bits: it may hold so much of payloads, and
-// what comes with them.
+// A log batch must fit in one segment, whose offsets have 32 bits. This payload limit leaves room for the metadata.
 constexpr uint64_t kBatchBytesMax = uint64_t{3} << 30;
-// Of an entry in a message's header, at most: term, size, kind and checksum.
+// Maximum size of an entry's term, size, kind and checksum in a message header.
 constexpr uint64_t kEntryHeadBytesMax = 24;
 
 uint64_t Carried(const Carriers& carriers) {

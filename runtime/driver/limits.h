@@ -1,10 +1,9 @@
-// Limits that have to fit together: what a command, a page of entries or a piece of a snapshot may be, and what has to
-// carry it.
+// Checks that the size limits of commands, entry batches and snapshot chunks fit the layers that transport them.
 //
-//     command --> record of the log --> frame, within the peer's budget --> the follower's log --> snapshot, in pieces
+//     command --> log record --> frame, within the peer's budget --> the follower's log --> snapshot chunks
 //
-// What any of these cannot carry would stay in the leader's log for ever, and everything behind it uncommitted. So it
-// is refused where it enters, and options under which that could not be known are refused at the start.
+// A command that is too large for any of these layers would stay in the leader's log forever, and block the commit of
+// all later entries. It is therefore rejected when it is proposed, and inconsistent options are rejected at startup.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_LIMITS_H_
 #define LOCKSTEP_RUNTIME_DRIVER_LIMITS_H_
 
@@ -16,19 +15,19 @@
 
 namespace lockstep::runtime {
 
-// What carries a node's messages to the others.
+// The limits of the transport between nodes.
 struct Carriers {
   FrameLimits frames;
-  uint64_t send_bytes_max = UINT64_MAX;  // Waiting for one peer.
+  uint64_t send_bytes_max = UINT64_MAX;  // Maximum bytes queued for one peer.
 };
 
-// The largest command under these options: `requests.command_bytes_max`, or all that can be carried if that is 0.
+// Returns the maximum command size: `requests.command_bytes_max`, or the transport's limit if that is 0.
 uint64_t CommandBytesMax(const DriverOptions& options, const Carriers& carriers);
 
-// Errors: InvalidArgument naming the options that contradict each other, and what fits.
+// Returns InvalidArgument if the options conflict. The message names the option and its maximum value.
 absl::Status ValidateLimits(const DriverOptions& options, const Carriers& carriers);
 
-// Members that a configuration may name: it has to fit into a message's header and a snapshot's, several times.
+// Maximum number of members. A configuration must fit several times into a message header and a snapshot header.
 inline constexpr size_t kMembersMax = 1000;
 
 }  // namespace lockstep::runtime

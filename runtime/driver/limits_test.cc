@@ -1,4 +1,4 @@
-// A command that no follower can take is refused before it is in the log, and what can be taken arrives.
+// Tests that a command too large for the followers is rejected before it enters the log, and that all others replicate.
 #include "runtime/driver/limits.h"
 
 #include <gtest/gtest.h>
@@ -13,7 +13,7 @@ namespace {
 
 constexpr uint64_t kFrameBytes = FrameLimits{}.payload_bytes_max;
 
-TEST(LimitsTest, WhatNoFollowerCanTakeIsRefusedAndTheGroupGoesOn) {
+TEST(LimitsTest, OversizedCommandIsRefusedAndTheGroupContinues) {
   MemoryCluster cluster(3);
   cluster.StartAll();
   const uint32_t leader = cluster.AwaitLeader();
@@ -45,7 +45,7 @@ TEST(LimitsTest, ManyCommandsThatTogetherExceedAFrameArrive) {
   EXPECT_EQ(cluster.machine(leader % 3 + 1).map().size(), 50u);
 }
 
-TEST(LimitsTest, TheLimitIsWhatCanBeCarried) {
+TEST(LimitsTest, CommandLimitFollowsTheTransportLimits) {
   EXPECT_EQ(CommandBytesMax({}, {}), kFrameBytes);
   EXPECT_EQ(CommandBytesMax({}, {.send_bytes_max = 5000}), 5000u);
   EXPECT_EQ(CommandBytesMax({.requests = {.command_bytes_max = 7}}, {}), 7u);
@@ -67,13 +67,13 @@ TEST(LimitsTest, OptionsThatContradictEachOtherAreRefused) {
   expect_refused([](DriverOptions& o) { o.core.uncommitted_bytes_max = uint64_t{4} << 30; }, "uncommitted_bytes_max");
   expect_refused([](DriverOptions& o) { o.core.inflight_bytes_max = uint64_t{4} << 30; }, "inflight_bytes_max");
   EXPECT_FALSE(ValidateLimits({.requests = {.command_bytes_max = 5001}}, {.send_bytes_max = 5000}).ok());
-  // The start asks.
+  // Starting a node validates the limits.
   MemoryCluster cluster(1);
   cluster.options.core.append_bytes_max = kFrameBytes + 1;
   EXPECT_EQ(cluster.Start(1).code(), absl::StatusCode::kInvalidArgument);
 }
 
-TEST(LimitsTest, AConfigurationHasRoomForSoManyMembers) {
+TEST(LimitsTest, ConfigurationSizeIsLimited) {
   MemoryCluster cluster(1);
   cluster.StartAll();
   const uint32_t leader = cluster.AwaitLeader();

@@ -1,7 +1,7 @@
-// MachineCalls: how the driver calls the state machine: one call after the other, in the order in which they are made.
+// MachineCalls runs the driver's calls to the state machine one at a time, in submission order.
 //
-//     on the host's thread       Apply  turn  Lookup  turn  Freeze ...     a call is over when Run returns
-//     on a thread of its own     turn  turn  turn  turn ...                votes, heartbeats and the log go on
+//     on the host's thread       Apply  loop  Lookup  loop  Freeze ...     a call is complete when Run returns
+//     on a thread of its own     loop  loop  loop  loop ...                votes, heartbeats and log writes continue
 //                                  Apply    Lookup    Freeze ...
 #ifndef LOCKSTEP_RUNTIME_DRIVER_MACHINE_CALLS_H_
 #define LOCKSTEP_RUNTIME_DRIVER_MACHINE_CALLS_H_
@@ -23,19 +23,19 @@ class MachineCalls {
         has_thread_(options.machine_thread || host.machine.takes_long()),
         stalls_(stalls) {}
 
-  // The state machine works on a thread of its own.
+  // Returns true if the state machine runs on its own thread.
   bool has_thread() const { return has_thread_; }
 
-  // Calls it; then `done` runs on the host's thread.
+  // Runs `call`, and then `done` on the host's thread.
   void Run(const std::function<absl::Status()>& call, const Completion& done) const {
     if (has_thread_) return RunInBackground(call, stalls_ != nullptr ? stalls_->Watch(done) : done);
     done(call());
   }
-  // The same for a call that is never made on the host's thread: it must not be followed by others until it has ended.
+  // Like Run, but always in the background. No other call may be made until this one has completed.
   void RunInBackground(const std::function<absl::Status()>& call, const Completion& done) const {
     background_.RunInBackground(call, done);
   }
-  // Where that is.
+  // Returns the object whose background thread runs the calls.
   Files& background() const { return background_; }
 
  private:

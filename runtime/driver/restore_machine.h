@@ -1,4 +1,4 @@
-// Restores a state machine from a snapshot, whatever that consists of.
+// Restores a state machine from a snapshot, which may be an image or a checkpoint.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_RESTORE_MACHINE_H_
 #define LOCKSTEP_RUNTIME_DRIVER_RESTORE_MACHINE_H_
 
@@ -9,7 +9,7 @@
 
 namespace lockstep::runtime {
 
-// `last`: the entry that the state is after. Errors: those of the snapshot and of the state machine.
+// `last` is the last entry that the snapshot includes. Errors: those of the snapshot and of the state machine.
 // A state on disk is marked with `cluster`, unless that is zero (cluster_note.h).
 absl::Status RestoreMachine(StateMachine& machine, LogPosition last, SnapshotSource& source, uint64_t cluster = 0);
 

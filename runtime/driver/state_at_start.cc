@@ -9,7 +9,7 @@
 namespace lockstep::runtime {
 
 absl::StatusOr<bool> GoesOnFrom(LogPosition state, const std::optional<Snapshot>& snapshot, const Log& log) {
-  // One from before the log begins has been left behind by the state on disk.
+  // A snapshot from before the log's base is obsolete, because the on-disk state has superseded it.
   const bool has_snapshot = snapshot.has_value() && snapshot->last_included.index >= log.base_index();
   const LogPosition taken = has_snapshot ? snapshot->last_included : LogPosition{};
   if (state.index > std::max(log.last_index(), taken.index)) {

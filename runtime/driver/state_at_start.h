@@ -1,4 +1,4 @@
-// Whether a node goes on from the state that its machine has on disk.
+// Decides whether a node can resume from its state machine's on-disk state.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_STATE_AT_START_H_
 #define LOCKSTEP_RUNTIME_DRIVER_STATE_AT_START_H_
 
@@ -10,9 +10,10 @@
 
 namespace lockstep::runtime {
 
-// `state`: the position of the state on disk, {0, 0} if there is none. False: it is older than the snapshot, or of
-// another history, and is to be restored from `snapshot`; if there is none, the log has everything.
-// Errors: DataLoss if neither of them fits the log, saying what to do.
+// Returns true if the node can resume from `state`, the position of the on-disk state ({0, 0} if there is none).
+// Returns false if that state is older than the snapshot or from a different history. It must then be restored from
+// `snapshot`, or from the complete log if there is no snapshot.
+// Errors: DataLoss, with recovery advice, if neither the state nor the snapshot matches the log.
 absl::StatusOr<bool> GoesOnFrom(LogPosition state, const std::optional<Snapshot>& snapshot, const Log& log);
 
 }  // namespace lockstep::runtime

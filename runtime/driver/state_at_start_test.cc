@@ -5,7 +5,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// A log of entries of one term after another.
+// Returns a log whose entries after `base` have these terms.
 Log LogOf(LogPosition base, const std::vector<Term>& terms) {
   Log log(base, {});
   for (const Term term : terms) log.Append({term, 1, EntryKind::kCommand});
@@ -20,14 +20,14 @@ std::optional<Snapshot> At(Index index, Term term) {
 
 constexpr std::nullopt_t kNone = std::nullopt;
 
-TEST(StateAtStartTest, AStateThatTheLogHasGoesOn) {
+TEST(StateAtStartTest, ResumesFromAStateThatMatchesTheLog) {
   const Log log = LogOf({4, 1}, {2, 2, 3});
   for (const LogPosition state : {LogPosition{4, 1}, LogPosition{5, 2}, LogPosition{7, 3}}) {
     EXPECT_EQ(*GoesOnFrom(state, kNone, log), true);
     EXPECT_EQ(*GoesOnFrom(state, At(4, 1), log), true);
-    EXPECT_EQ(*GoesOnFrom(state, At(2, 1), log), true);  // Left behind.
+    EXPECT_EQ(*GoesOnFrom(state, At(2, 1), log), true);  // The snapshot is obsolete.
   }
-  EXPECT_EQ(*GoesOnFrom({}, kNone, LogOf({}, {1, 1})), true);  // A new node's.
+  EXPECT_EQ(*GoesOnFrom({}, kNone, LogOf({}, {1, 1})), true);  // The node is new.
 }
 
 TEST(StateAtStartTest, AnOlderStateThanTheSnapshotIsRestored) {

@@ -1,5 +1,5 @@
-// ForwardingObserver: passes on everything that a node tells. Who stands between a node and its program's observer
-// overrides what it wants to know.
+// ForwardingObserver forwards all events of a node to another observer. Subclasses override the events that they
+// intercept.
 #ifndef LOCKSTEP_RUNTIME_GROUP_FORWARDING_OBSERVER_H_
 #define LOCKSTEP_RUNTIME_GROUP_FORWARDING_OBSERVER_H_
 

@@ -276,7 +276,8 @@ void Group::Flush() {
   if (witness_ != nullptr) witness_->Rest();
 }
 
-// The callbacks of open requests run here, and may call this object. So the parts go in order, while the rest is whole.
+// The callbacks of pending requests run here, and may call this object. The parts are therefore destroyed in order,
+// while the other members are still valid.
 Group::~Group() {
   client_addresses_.reset();
   client_port_.reset();

@@ -74,7 +74,7 @@ struct GroupHooks {
   std::function<void(const absl::Status&)> older_copy_found;
 };
 
-// What a group runs with once its data directory is open. All of it outlives the group.
+// The dependencies that a group needs once its data directory is open. All of them outlive the group.
 struct GroupParts {
   Network& network;  // It carries the connections between members.
   StateMachine& machine;
@@ -96,7 +96,8 @@ class Group final : public Consensus {
   // Listens, restores the state machine, which must be freshly constructed, and takes part once the founders have met.
   // Call it once. After an error the group can only be destroyed. Errors: those of the address and of Driver::Start.
   absl::Status Start(const GroupParts& parts);
-  // Saves what lets the next start be faster and notice more. Call it before the destructor on a clean shutdown.
+  // Saves data that speeds up the next start and helps to detect rollbacks. Call it before the destructor on a clean
+  // shutdown.
   void Flush();
   // Writes nothing. Open requests are answered and may have taken effect. A leader should call HandOver first.
   ~Group() override;
@@ -208,15 +209,15 @@ class Group final : public Consensus {
   const GroupHost host_;
   const GroupOptions options_;
   std::optional<GroupParts> parts_;
-  SessionMachine* sessions_ = nullptr;  // This is the state machine's SessionMachine, if it has one.
+  SessionMachine* sessions_ = nullptr;  // The state machine's SessionMachine, or null.
   // Each of the following members may use those before it.
   DataDirectory data_;
   std::unique_ptr<Relay> relay_;
   std::unique_ptr<Peers> peers_;
   std::unique_ptr<Founder> founder_;
   std::unique_ptr<Driver> driver_;
-  State idle_state_;      // This is state() while there is no driver.
-  absl::Status stopped_;  // It is an error if there will never be a driver.
+  State idle_state_;      // The value of state() while there is no driver.
+  absl::Status stopped_;  // An error if there will never be a driver.
   Requests refused_;
   Timer refuse_timer_;
   absl::Status removed_;

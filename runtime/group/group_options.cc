@@ -33,11 +33,11 @@ bool IsEncoded(CommandEncoding encoding, std::string_view command) {
 }
 
 absl::Status ValidateGroupOptions(const GroupOptions& options) {
-  if (options.cluster == 0) return Invalid("`cluster` is 0: draw a number for the cluster, once");
+  if (options.cluster == 0) return Invalid("`cluster` is 0: choose a random id, the same on all nodes");
   if (options.id.number == 0) return Invalid("`id` has no number: nodes are numbered from 1");
   if (absl::Status status = CheckTimeouts(options); !status.ok()) return status;
   if (options.former.has_value() && (options.former->cluster == 0 || options.former->cluster == options.cluster)) {
-    return Invalid("`former.cluster` is 0 or `cluster`: the new cluster wants a number that none had before");
+    return Invalid("`former.cluster` is 0 or `cluster`: the new cluster needs an id that was never used before");
   }
   if (options.founding.has_value()) {
     if (absl::Status status = ValidateConfiguration(*options.founding); !status.ok()) {

@@ -16,7 +16,7 @@
 
 namespace lockstep::runtime {
 
-// This tells Group::Propose how to treat a command if the state machine is a SessionMachine.
+// Determines how Group::Propose treats a command if the state machine is a SessionMachine.
 enum class CommandEncoding : uint8_t {
   // The results of the Encode functions in sessions.h are passed on, and their replies are returned encoded. Any other
   // command goes to the wrapped machine, and its reply is that machine's.
@@ -56,8 +56,8 @@ struct GroupOptions {
   // member of `cluster`, which must be a new id, and keeps its whole log. Writes that the lost members acknowledged and
   // the survivor never received are gone. The option is ignored once the takeover is done.
   std::optional<FormerCluster> former;
-  // This is the newest version of the replicated application that the program supports. Peers learn it when they
-  // connect (ApplicationVersionOf). Number versions from 3: a peer that states none counts as version 1 or 2. A
+  // The newest version of the replicated application that the program supports. Peers learn it when they connect
+  // (ApplicationVersionOf). Number versions from 3: a peer that states none counts as version 1 or 2. A
   // SessionMachine's supported version replaces it.
   uint32_t application_version = 0;
 
@@ -82,8 +82,8 @@ struct GroupOptions {
   std::string directory;
   std::string listen_address = "127.0.0.1:0";  // The form is "host:port". Port 0 selects a free port.
   std::string announced_address;               // Peers connect to this address. The default is the listening one.
-  // These are the addresses of the other members. A member that is not listed is reached at the address that AddMember
-  // replicated or that its own hello announces.
+  // The addresses of the other members. A member that is not listed is reached at the address that AddMember replicated
+  // or that its own hello announces.
   std::map<NodeId, std::string> addresses;
   // If false, a peer's certificate may have any name that the authority has signed.
   bool checks_certificate_names = true;
@@ -93,7 +93,7 @@ struct GroupOptions {
   // ---- Timeouts and limits. They should be the same on all nodes.
 
   DriverOptions driver;               // Group fills in its `id`, `group` and cluster ids.
-  uint64_t segment_bytes = 64 << 20;  // This is the size of a log file.
+  uint64_t segment_bytes = 64 << 20;  // The size of a log segment file.
   // At most this many bytes wait for one peer and channel. Further messages are dropped and resent later. No command
   // may be larger.
   uint64_t send_bytes_max = 128 << 20;

@@ -9,32 +9,32 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr int kLooksWithoutLeader = 4;
+constexpr int kPollsWithoutLeader = 4;
 constexpr int kJoinPolls = 10;
 constexpr int kJoinTries = 25;
 constexpr size_t kAddressBytesMax = 300;
-// How far behind a learner may be that is given a vote.
+// Maximum number of entries by which a learner may lag when it is promoted.
 constexpr Index kBehindMax = 1000;
 
-// The first byte of a note.
-constexpr char kIsAnybodyThere = '?';  // The address to which it was sent follows, except from released nodes.
-constexpr char kHere = '!';            // The same address follows, except from released nodes.
+// The first byte of a message is its kind.
+constexpr char kProbe = '?';          // The address to which it was sent follows, except from released nodes.
+constexpr char kProbeResponse = '!';  // The same address follows, except from released nodes.
 constexpr char kAmIMember = 'm';
-constexpr char kRemoved = '-';  // The index of the configuration without it follows.
+constexpr char kRemoved = '-';  // The index of the configuration that removed the receiver follows.
 
 }  // namespace
 
-Members::Members(Host host) : host_(std::move(host)), look_timer_(host_.scheduler) {
+Members::Members(Host host) : host_(std::move(host)), poll_timer_(host_.scheduler) {
   host_.peers.SetNoteReceiver(host_.group, Topic::kMembers,
                               [this](NodeId source, std::string_view bytes) { Receive(source, bytes); });
-  look_timer_.Set(0, [this] { Look(); });
+  poll_timer_.Set(0, [this] { Poll(); });
 }
 
 Members::~Members() {
   lifetime_.End();
   host_.peers.SetNoteReceiver(host_.group, Topic::kMembers, nullptr);
   for (const auto& [node, joining] : std::exchange(joining_, {})) {
-    joining.done({absl::CancelledError("this node ends"), effect::Reason::kHalted, kNoNode, 0, ""});
+    joining.done({absl::CancelledError("this node is stopping"), effect::Reason::kHalted, kNoNode, 0, ""});
   }
 }
 
@@ -87,7 +87,7 @@ void Members::Add(NodeId node, const std::string& address, AnswerDone done) {
 void Members::AskJoining(NodeId node) {
   Joining& joining = joining_.at(node);
   if (++joining.tries > kJoinTries) return AbandonJoin(node);
-  Send(node, kIsAnybodyThere, joining.address);
+  Send(node, kProbe, joining.address);
   joining.timer->Set(host_.poll_micros * kJoinPolls / kJoinTries, [this, node] { AskJoining(node); });
 }
 
@@ -109,13 +109,13 @@ void Members::AbandonJoin(NodeId node) {
          std::move(joining.done));
 }
 
-// It has answered.
+// Adds a node that has responded to the probe.
 void Members::Join(NodeId node) {
   auto joining = joining_.extract(node);
   added_addresses_[node] = joining.mapped().address;
   const Configuration& now = host_.state().configuration();
   ConfigurationChange change;
-  // One that is a member already keeps its vote: only its address is another.
+  // An existing voter stays a voter; only its address changes.
   change.members.push_back({now.IsVoter(node) ? ChangeKind::kAddVoter : ChangeKind::kAddLearner, node});
   for (NodeId member : now.Members()) {
     // An address that another Add is still trying must not be replicated.
@@ -185,10 +185,10 @@ void Members::Remove(NodeId node, AnswerDone done) {
          });
 }
 
-// ---- Who is where --------------------------------------------------------------------------------------
+// ---- Addresses -----------------------------------------------------------------------------------------
 
 void Members::OnConfigurationChanged(const ConfigurationEntry& entry) {
-  // Not within the driver's turn.
+  // Defer the update, because the driver may be in the middle of a step.
   host_.scheduler.RunAfter(0, lifetime_.Guard([this, addresses = entry.configuration.addresses] {
     UseAddresses(addresses);
     TrackMembership();
@@ -208,7 +208,7 @@ void Members::UseAddresses(const std::vector<MemberAddress>& addresses) {
   }
 }
 
-// ---- Whether this node is one --------------------------------------------------------------------------
+// ---- Detecting this node's removal ---------------------------------------------------------------------
 
 // Only a configuration after `joined_` can remove this node. Earlier ones lack it because it had not joined yet.
 void Members::TrackMembership() {
@@ -224,8 +224,8 @@ void Members::TrackMembership() {
   if (joined_.has_value() && *joined_ > left_) left_ = 0;
 }
 
-void Members::Look() {
-  look_timer_.Set(host_.poll_micros, [this] { Look(); });
+void Members::Poll() {
+  poll_timer_.Set(host_.poll_micros, [this] { Poll(); });
   TrackMembership();
   if (!joined_.has_value() || is_removed()) return;
   const State& state = host_.state();
@@ -234,8 +234,8 @@ void Members::Look() {
     return Leave(latest.index);
   }
   // A node that was down during its removal, or did not see it committed, hears from no leader. It asks the others.
-  looks_without_leader_ = state.leader == kNoNode ? looks_without_leader_ + 1 : 0;
-  if (looks_without_leader_ < kLooksWithoutLeader) return;
+  polls_without_leader_ = state.leader == kNoNode ? polls_without_leader_ + 1 : 0;
+  if (polls_without_leader_ < kPollsWithoutLeader) return;
   for (NodeId member : latest.configuration.Members()) {
     if (member != state.id) Send(member, kAmIMember);
   }
@@ -248,9 +248,9 @@ void Members::Receive(NodeId source, std::string_view bytes) {
   const std::string_view text = bytes.substr(1);
   Index index = 0;
   switch (bytes[0]) {
-    case kIsAnybodyThere:
-      return Send(source, kHere, text);
-    case kHere:
+    case kProbe:
+      return Send(source, kProbeResponse, text);
+    case kProbeResponse:
       // A late answer to an earlier Add says nothing about this address.
       if (joining_.contains(source) && (text.empty() || text == joining_.at(source).address)) Join(source);
       return;

@@ -1,11 +1,11 @@
-// Members: who joins, votes and leaves, as a program that embeds a node asks for it; and how one hears that it has
-// left.
+// Members adds, promotes and removes members for a program that embeds a node, and detects this node's own removal.
 //
-//     Add(4, "host4:7001")    node 4 has answered there --> it learns --> Promote(4), once it has caught up --> it
-//     votes Remove(4)               it is told, now or when it comes back
+//     Add(4, "host4:7001")    node 4 becomes a learner once it has responded at that address
+//     Promote(4)              it becomes a voter once it has caught up
+//     Remove(4)               it is notified, now or when it returns
 //
-// Addresses are replicated with the configuration, so that every member knows them after a restart. What members say to
-// each other of this goes beside the log, as notes, and is said again until it is heard.
+// Addresses are replicated with the configuration, so that every member knows them after a restart. Probes and removal
+// notices travel as peer notes outside the log, and are repeated until they arrive.
 #ifndef LOCKSTEP_RUNTIME_GROUP_MEMBERS_H_
 #define LOCKSTEP_RUNTIME_GROUP_MEMBERS_H_
 
@@ -37,28 +37,29 @@ class Members {
     uint64_t group = 0;
     std::function<const State&()> state;
     std::function<absl::StatusOr<RequestId>(const ConfigurationChange&, AnswerDone)> change;
-    // This node is no member any more; says since when. Never within a call.
+    // Called when this node has been removed; the status names the log index. It is never called synchronously.
     std::function<void(const absl::Status&)> removed;
-    // This is the interval of the checks for removal. Add waits for ten intervals.
+    // The interval of the checks for removal. Add waits for ten intervals.
     int64_t poll_micros = 500'000;
     // Returns true if a peer responds to this leader. If it is null, every peer is assumed to.
     std::function<bool(NodeId)> is_responsive;
   };
-  // Everything outlives this object.
+  // The objects in `host` must outlive this object.
   explicit Members(Host host);
   ~Members();
 
-  // ---- Asked of the leader; others refuse. Each is answered once, never within the call.
+  // ---- Requests. Only the leader accepts them. Each is answered exactly once, and never within the call.
 
-  // Lets a node join as a learner. It must run already, so that nobody is added whom nobody can reach.
-  // Answers besides those of a change of configuration: InvalidArgument; Unavailable if it does not answer there.
+  // Adds a node as a learner. The node must already be running, so that an unreachable node is never added.
+  // Errors, besides those of a configuration change: InvalidArgument; Unavailable if it does not respond at `address`.
   void Add(NodeId node, const std::string& address, AnswerDone done);
-  // Gives a learner its vote. Answers besides: FailedPrecondition if it is none; Unavailable until it has caught up.
+  // Makes a learner a voter. Additional errors: FailedPrecondition if it is not a learner; Unavailable until it has
+  // caught up.
   void Promote(NodeId node, AnswerDone done);
-  // Answers besides: Unavailable if the voters that remain and respond would not be a majority.
+  // Removes a member. Additional error: Unavailable if the remaining responsive voters would not be a majority.
   void Remove(NodeId node, AnswerDone done);
 
-  // The configuration is another. May come from an observer of the driver.
+  // Call when the configuration has changed. It is safe to call from a driver observer.
   void OnConfigurationChanged(const ConfigurationEntry& entry);
 
   // Returns true from the moment that this node learns of its removal until it is added again.
@@ -85,19 +86,19 @@ class Members {
   void Refuse(const absl::Status& why, AnswerDone done);
   absl::Status CheckQuorumWithout(NodeId removed) const;
   bool RefusesHere(const AnswerDone& done);
-  void Look();
+  void Poll();
   void Receive(NodeId source, std::string_view bytes);
   void Leave(Index index);
 
   const Host host_;
   Lifetime lifetime_;
   std::map<NodeId, Joining> joining_;
-  // These are the addresses that Add has set. Unlike those that the program sets, they yield to replicated ones.
+  // The addresses that Add has set. Unlike those that the program sets, replicated addresses override them.
   std::map<NodeId, std::string> added_addresses_;
-  std::optional<Index> joined_;  // This is the index of the configuration that last added this node.
-  Index left_ = 0;               // The configuration without this node, if it has been told.
-  int looks_without_leader_ = 0;
-  Timer look_timer_;
+  std::optional<Index> joined_;  // The index of the configuration that last added this node.
+  Index left_ = 0;               // The index of the configuration that removed this node, or 0 if none is known.
+  int polls_without_leader_ = 0;
+  Timer poll_timer_;
 };
 
 }  // namespace lockstep::runtime

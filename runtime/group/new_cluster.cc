@@ -18,12 +18,12 @@
 namespace lockstep::runtime {
 namespace {
 
-// Where the new files are made; beside them one of these two names, once they are whole:
+// The staging directory for the new files. Once they are complete, it also holds one of the two marker files below.
 constexpr const char* kFolder = "new-cluster";
-constexpr const char* kWhole = "whole";    // The old files are to be removed,
-constexpr const char* kMoving = "moving";  // they are: the new ones are to be moved into their place.
+constexpr const char* kWhole = "whole";    // The old files must be removed next.
+constexpr const char* kMoving = "moving";  // The old files are gone, and the new ones must be moved into place.
 constexpr const char* kFolders[] = {"log", "snapshots"};
-// What a node is told by the other members, and knows of them (/runtime/group/bootstrap): there are none any more.
+// These files concern the former members (/runtime/group/bootstrap), so they are obsolete.
 constexpr const char* kOfOthers[] = {"refused", "testimonies"};
 
 constexpr uint64_t kBatchBytes = 4 << 20;
@@ -34,7 +34,7 @@ std::string In(std::string_view folder, std::string_view name) {
   return absl::StrCat(std::string(folder), "/", std::string(name));
 }
 
-// Removes the files of a folder, if there is one; not durably.
+// Removes the files in a directory, if it exists. Does not sync the directory.
 absl::Status Empty(Files& files, const std::string& folder) {
   const auto names = files.List(folder);
   if (absl::IsNotFound(names.status())) return absl::OkStatus();
@@ -97,8 +97,8 @@ absl::Status AbsorbCheckpoint(const DataDirectory& data, StateMachine& machine, 
   return status;
 }
 
-// What a folder holds of a node, as its core would begin with it. The snapshot has no bytes if only the state on disk
-// stands for the entries before the log.
+// Returns the state with which the node's core would start from this directory. The snapshot has no bytes if only the
+// on-disk state covers the entries before the log.
 absl::StatusOr<State> Begin(const DataDirectory& data, NodeId id, bool has_state_on_disk) {
   DurableState durable{data.stored.term, data.stored.voted_for, {}, data.stored.log};
   const Log& log = data.stored.log;
@@ -115,7 +115,7 @@ absl::StatusOr<State> Begin(const DataDirectory& data, NodeId id, bool has_state
   return Start(id, {}, 0, durable, effects);
 }
 
-// Copies a node's state to files that are as new.
+// Copies a node's state into a newly created data directory.
 class Copy {
  public:
   Copy(OfflineFiles& files, DataDirectory& from, DataDirectory& to, const State& state, Configuration alone)
@@ -154,7 +154,7 @@ class Copy {
     return result;
   }
 
-  // The entries from `next` on, as many as one write may hold.
+  // Copies as many entries from `next` on as fit into one write.
   absl::Status CopyBatch(Index& next) {
     effect::AppendLog append;
     append.first = next;
@@ -162,7 +162,7 @@ class Copy {
     uint64_t bytes = 0;
     for (; next <= state_.log.last_index() && bytes < kBatchBytes && append.entries.size() < kBatchEntries; ++next) {
       EntryMeta entry = state_.log.At(next);
-      // Who was a member before is nobody's business any more.
+      // Drop the former configurations.
       if (entry.kind == EntryKind::kConfiguration) entry = {entry.term, 0, EntryKind::kNoOp};
       if (entry.kind == EntryKind::kCommand) {
         auto payload = Read(next);
@@ -181,7 +181,7 @@ class Copy {
     const auto at =
         std::lower_bound(outside.begin(), outside.end(), index,
                          [](const DataReference& reference, Index i) { return reference.position.index < i; });
-    // Its data stays where it is, and so does what the log says of it.
+    // A payload outside the log stays in place, and its entry keeps the same checksum.
     if (at != outside.end() && at->position.index == index) return Payload{{}, at->crc32c};
     auto payloads = from_.log->Read(index, index);
     if (!payloads.ok()) return payloads.status();
@@ -278,7 +278,7 @@ absl::Status FinishNewCluster(Files& files) {
   const auto has = [&names](std::string_view name) { return std::count(names->begin(), names->end(), name) != 0; };
   absl::Status status;
   if (has(kWhole) || has(kMoving)) {
-    // The process that decided it may have ended before that was on the disk: nothing may be built on it until it is.
+    // The process that wrote the marker may have crashed before syncing it. Make it durable before relying on it.
     if (status = files.SyncDirectory(kFolder); !status.ok()) return status;
   }
   if (has(kWhole)) {
@@ -305,7 +305,7 @@ absl::Status FinishNewCluster(Files& files) {
     }
     if (status = files.SyncDirectory(""); !status.ok()) return status;
   }
-  // Of a making that was not finished, all; else only the name that says how far it is.
+  // This removes all staged files of an incomplete conversion, or only the marker of a complete one.
   for (const char* folder : kFolders) {
     if (status = Empty(files, In(kFolder, folder)); !status.ok()) return status;
   }

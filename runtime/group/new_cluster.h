@@ -1,13 +1,12 @@
-// NewCluster: a majority of the members is lost for good; the files of one that is left become those of a cluster of
-// one.
+// Disaster recovery after the permanent loss of a majority: converts a survivor's files into a single-member cluster.
 //
-//     log        [ snapshot | 5 6 C 8 9 ]      what was in the log counts as committed: any of it may have been;
-//     becomes    [ snapshot | 5 6 - 8 9 + ]    whoever was a member is none any more, at no index (C: a configuration);
-//                                              what the survivor's machine is to be told of that comes last (+)
+//     log        [ snapshot | 5 6 C 8 9 ]      all entries count as committed, since any of them may have been;
+//     becomes    [ snapshot | 5 6 - 8 9 + ]    configuration entries (C) become no-ops, which drops the old members;
+//                                              commands that inform the state machine are appended (+)
 //
-// The new cluster has a number of its own, so that members of the former one that come back are strangers to it. All is
-// made beside the old files and takes their place in steps that whoever opens the folder next finishes: stopped at any
-// point, the folder is either still the former cluster's, with everything in it, or the new one's.
+// The new cluster has its own id, so it rejects returning members of the former one. The new files are staged next to
+// the old ones and then moved into place; the next open completes an interrupted move. After a crash at any point, the
+// directory holds either the complete former cluster or the new one.
 #ifndef LOCKSTEP_RUNTIME_GROUP_NEW_CLUSTER_H_
 #define LOCKSTEP_RUNTIME_GROUP_NEW_CLUSTER_H_
 
@@ -22,8 +21,8 @@
 
 namespace lockstep::runtime {
 
-// Makes the files of `options.former` those of the node `options.identity`, the only member of its cluster.
-// Errors: FailedPrecondition if there is nothing in them to go on with; what opening them refuses; those of the disk.
+// Converts the files of `options.former` into those of `options.identity`, the only member of a new cluster.
+// Errors: FailedPrecondition if they hold no state to continue from; errors from opening them; I/O errors.
 absl::Status MakeNewCluster(Files& files, Entropy& entropy, const DataDirectoryOptions& options);
 
 // Creates the files of `options.identity`, the only member of its cluster, whose state is what `source` yields, as of
@@ -33,11 +32,11 @@ absl::Status MakeClusterFromSnapshot(Files& files, Entropy& entropy, const DataD
                                      LogPosition last, std::unique_ptr<SnapshotSource> source,
                                      const std::function<absl::Status(Files&)>& add_files);
 
-// Finishes what was decided when the process ended, and removes what was not. To be called before the files are opened.
+// Completes an interrupted conversion if it was committed, and otherwise discards it. Call before opening the files.
 absl::Status FinishNewCluster(Files& files);
 
-// The cluster whose files these are, or will be once they are opened. Changes nothing. Errors: NotFound: there are
-// none.
+// Returns the id of the cluster that the files belong to, or will once they are opened. Changes nothing.
+// Errors: NotFound if there are no such files.
 absl::StatusOr<ClusterId> FindCluster(Files& files);
 
 }  // namespace lockstep::runtime

@@ -1,4 +1,4 @@
-// A majority is lost for good: the one that is left goes on alone, with everything that its disk holds.
+// Tests recovery from the permanent loss of a majority: the survivor continues alone with all data on its disk.
 #include "runtime/group/new_cluster.h"
 
 #include <gtest/gtest.h>
@@ -16,7 +16,7 @@ constexpr ClusterId kNew = 43;
 
 class NewClusterTest : public testing::Test {
  protected:
-  // Three nodes that have agreed on `count` keys; then two of them are gone. Returns the third.
+  // Replicates `count` keys on three nodes, and then stops two of them. Returns the survivor.
   uint32_t Lose(int count, bool of_leader) {
     cluster.options.core.snapshot_trailing_entries = 4;
     cluster.StartAll();
@@ -61,7 +61,7 @@ TEST_F(NewClusterTest, TheSurvivorLeadsAloneWithEverything) {
   EXPECT_TRUE(cluster.AwaitAllApplied());
   ExpectKeys(left, 50);
   Put(left, 50, 5);
-  // Asked for again, it has been done; nothing is repeated.
+  // A repeated takeover has no further effect.
   cluster.LosePower(left);
   ASSERT_TRUE(TakeOver(left).ok());
   ASSERT_EQ(cluster.AwaitLeader(), left);
@@ -69,7 +69,7 @@ TEST_F(NewClusterTest, TheSurvivorLeadsAloneWithEverything) {
   ExpectKeys(left, 55);
 }
 
-// Whoever wrote them may have been told, by a leader that is no more.
+// The lost leader may have acknowledged these entries to a client.
 TEST_F(NewClusterTest, EntriesThatNobodyKnowsToBeCommittedAreTaken) {
   cluster.StartAll();
   const uint32_t leader = cluster.AwaitLeader();
@@ -89,14 +89,14 @@ TEST_F(NewClusterTest, EntriesThatNobodyKnowsToBeCommittedAreTaken) {
   ExpectKeys(leader, 4);
 }
 
-TEST_F(NewClusterTest, WhoJoinsGetsTheStateAndNeverHearsOfTheFormerMembers) {
+TEST_F(NewClusterTest, JoinerGetsTheStateWithoutTheFormerMembers) {
   cluster.StartAll();
   const uint32_t leader = cluster.AwaitLeader();
   Put(leader, 0, 30);
   cluster.driver(leader).TakeSnapshot();
   ASSERT_TRUE(
       cluster.clock().RunUntil([&] { return cluster.driver(leader).state().snapshot.last_included.index > 0; }));
-  // Members change behind the snapshot: what is sent of that later must name nobody.
+  // The membership changes after the snapshot. When those entries are replicated later, they must name no members.
   const Answer added = cluster.Await([&](AnswerDone done) {
     return cluster.driver(leader).ChangeConfiguration({{{ChangeKind::kAddLearner, {4, 0}}}, Transition::kAuto},
                                                       std::move(done));
@@ -153,8 +153,8 @@ TEST_F(NewClusterTest, CommandsOutsideTheLogStayWhereTheyAre) {
   EXPECT_EQ(cluster.Read(leader, "small", ReadLevel::kLinearizable).reply, "2");
 }
 
-// An older copy is better than nothing, and nobody is left who could be harmed.
-TEST_F(NewClusterTest, WhatTheOthersHaveRefusedIsTaken) {
+// An older copy is better than nothing, and no other member is left that it could harm.
+TEST_F(NewClusterTest, AcceptsADirectoryMarkedAsAnOlderCopy) {
   const uint32_t left = Lose(5, true);
   {
     MemoryClock clock;
@@ -172,11 +172,11 @@ TEST_F(NewClusterTest, WhatTheOthersHaveRefusedIsTaken) {
   EXPECT_FALSE(cluster.content(left).Exists("testimonies"));
 }
 
-TEST_F(NewClusterTest, WhereThereIsNothingToGoOnWithItIsRefused) {
+TEST_F(NewClusterTest, RefusesADirectoryWithoutState) {
   const absl::Status empty = TakeOver(1);
   EXPECT_EQ(empty.code(), absl::StatusCode::kFailedPrecondition) << empty;
   EXPECT_NE(empty.message().find("no files of a former cluster"), std::string::npos) << empty;
-  // Made, and never heard of anybody.
+  // This node has files, but has never heard from a peer.
   cluster.id = kFormer;
   cluster.former.reset();
   cluster.Stop(2);
@@ -184,7 +184,7 @@ TEST_F(NewClusterTest, WhereThereIsNothingToGoOnWithItIsRefused) {
   cluster.Stop(2);
   const absl::Status idle = TakeOver(2);
   EXPECT_EQ(idle.code(), absl::StatusCode::kFailedPrecondition) << idle;
-  // It is what it was.
+  // The failed takeover has left the files unchanged.
   cluster.Stop(2);
   cluster.id = kFormer;
   cluster.former.reset();
@@ -201,7 +201,7 @@ TEST_F(NewClusterTest, TheFormerClustersNameIsRefusedAfterwards) {
   EXPECT_EQ(refused.code(), absl::StatusCode::kFailedPrecondition) << refused;
 }
 
-// Ends the process at an operation on a file: from then on nothing is done.
+// Simulates a crash at one file operation: no later operation takes effect.
 class Ending final : public DiskFaults {
  public:
   explicit Ending(int operations) : left_(operations) {}
@@ -218,9 +218,9 @@ class Ending final : public DiskFaults {
   int left_;
 };
 
-// The process ends anywhere, again while it recovers, and then the machine goes down too, with anything of what was not
-// synced: the files are the former cluster's or the new one's, and whole.
-TEST_F(NewClusterTest, StoppedAnywhereNothingIsLost) {
+// The process crashes at any point and again during recovery, and then a power loss drops any part of the unsynced
+// data. The files must be complete, and belong to either the former cluster or the new one.
+TEST_F(NewClusterTest, CrashAtAnyPointLosesNothing) {
   const uint32_t left = Lose(20, false);
   const MemoryDisk before = cluster.content(left).Durable();
   MemoryClock clock;
@@ -260,7 +260,7 @@ TEST_F(NewClusterTest, StoppedAnywhereNothingIsLost) {
       ASSERT_TRUE(data.ok()) << data.status() << " after " << operations << ", " << again;
       EXPECT_EQ(data->is_taken_over, *cluster_id == kFormer);
       EXPECT_EQ(data->stored.log.configuration().configuration.Members(), (NodeSet{{left, 0}}));
-      // Leaders' first entries, the keys, and what the machine is told.
+      // The log has the leaders' no-op entries, the keys, and the takeover's commands.
       const auto commands = data->log->Read(1, data->stored.log.last_index());
       ASSERT_TRUE(commands.ok()) << commands.status();
       ASSERT_EQ(commands->size(), 21u) << "after " << operations << ", " << again;

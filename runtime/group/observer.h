@@ -31,28 +31,28 @@ struct NodeStatus {
   NodeId id;
   Role role = Role::kFollower;
   Term term = 0;
-  NodeId leader;            // It is kNoNode if no leader is known.
-  Index first_index = 0;    // This is the first entry that the log still has.
-  Index last_index = 0;     // This is the last entry of the log.
-  Index durable_index = 0;  // This is the last entry on disk.
-  Index commit_index = 0;   // This is the last entry known to be committed.
-  Index applied_index = 0;  // This is the last entry that the state machine has applied.
+  NodeId leader;            // kNoNode if no leader is known.
+  Index first_index = 0;    // The first entry that the log still has.
+  Index last_index = 0;     // The last entry of the log.
+  Index durable_index = 0;  // The last entry on disk.
+  Index commit_index = 0;   // The last entry known to be committed.
+  Index applied_index = 0;  // The last entry that the state machine has applied.
   ConfigurationEntry configuration;
   Snapshot snapshot;
   // It is OK once the bootstrap is complete. Until then the node neither votes nor acknowledges, the error says what an
   // operator can do, and `awaited` lists the missing founders.
   absl::Status founding;
   std::vector<NodeId> awaited;
-  absl::Status storage;          // It is an error while the disk fails or is full.
-  absl::Status stopped;          // It is an error once the node has stopped permanently.
-  size_t requests = 0;           // This many requests are open.
-  uint64_t request_bytes = 0;    // The open requests hold this many bytes.
-  bool is_new = false;           // It is true if this start created the data directory.
-  absl::Status removed;          // It is an error once the node has been removed from the cluster.
-  absl::Status machine;          // It is an error while the state machine is stalled.
-  absl::Status diverged;         // It is an error if the last comparison did not confirm this node's state but another.
-  absl::Status ready;            // It is OK if this node is a working member that has caught up since its start.
-  uint32_t cluster_version = 0;  // This is the cluster version of the applied state (SessionMachine).
+  absl::Status storage;              // An error while the disk fails or is full.
+  absl::Status stopped;              // An error once the node has stopped permanently.
+  size_t requests = 0;               // The number of pending requests.
+  uint64_t request_bytes = 0;        // The total size of the pending requests.
+  bool is_new = false;               // True if this start created the data directory.
+  absl::Status removed;              // An error once the node has been removed from the cluster.
+  absl::Status machine;              // An error while the state machine is stalled.
+  absl::Status diverged;             // An error if the last comparison confirmed a state other than this node's.
+  absl::Status ready;                // OK if this node is a working member that has caught up since its start.
+  uint32_t cluster_version = 0;      // The cluster version of the applied state (SessionMachine).
   uint64_t state_checks_passed = 0;  // A majority has confirmed this node's state this many times since its start.
   uint64_t leader_changes = 0;       // This node has learned of this many new leaders since its start.
 

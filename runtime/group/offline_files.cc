@@ -17,7 +17,7 @@ class OfflineFiles::OfflineFile final : public File {
   absl::StatusOr<uint64_t> Size() const override { return below_->Size(); }
 
   void WriteAndSync(uint64_t offset, std::vector<SharedBytes> parts, Completion done) override {
-    files_.asked_.emplace_back([file = below_, offset, parts = std::move(parts), done = std::move(done)]() mutable {
+    files_.pending_.emplace_back([file = below_, offset, parts = std::move(parts), done = std::move(done)]() mutable {
       absl::Status status;
       for (const SharedBytes& part : parts) {
         if (status.ok()) status = file->Write(offset, part.view());
@@ -34,9 +34,9 @@ class OfflineFiles::OfflineFile final : public File {
 };
 
 void OfflineFiles::Settle() {
-  while (!asked_.empty()) {
-    const auto work = std::move(asked_.front());
-    asked_.pop_front();
+  while (!pending_.empty()) {
+    const auto work = std::move(pending_.front());
+    pending_.pop_front();
     work();
   }
 }
@@ -69,7 +69,7 @@ absl::Status OfflineFiles::SyncDirectory(const std::string& directory) {
 }
 
 void OfflineFiles::RunInBackground(std::function<absl::Status()> work, Completion done) {
-  asked_.emplace_back([work = std::move(work), done = std::move(done)] { done(work()); });
+  pending_.emplace_back([work = std::move(work), done = std::move(done)] { done(work()); });
 }
 
 }  // namespace lockstep::runtime

@@ -1,7 +1,7 @@
-// OfflineFiles: a folder of a disk for work that nobody waits for beside: everything happens within Settle.
+// OfflineFiles is a view of a directory that runs all asynchronous operations on the caller's thread, within Settle.
 //
-// The stores of a node (log, snapshots) are written for a thread that goes on meanwhile. Work on a folder that no node
-// uses has no such thread: it asks, and settles.
+// The log and the snapshot store expect an event loop. Offline work on a directory that no node uses has none, so it
+// starts an operation and then calls Settle.
 #ifndef LOCKSTEP_RUNTIME_GROUP_OFFLINE_FILES_H_
 #define LOCKSTEP_RUNTIME_GROUP_OFFLINE_FILES_H_
 
@@ -17,10 +17,10 @@ namespace lockstep::runtime {
 
 class OfflineFiles final : public Files {
  public:
-  // The files of `below` under `folder`; all of them if that is empty.
+  // Exposes the files of `below` under `folder`, or all of them if `folder` is empty.
   OfflineFiles(Files& below, std::string folder) : below_(below), folder_(std::move(folder)) {}
 
-  // Does what has been asked for, and what that asks for, until nothing is left.
+  // Runs the queued operations, including those that they queue, until none is left.
   void Settle();
 
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
@@ -38,7 +38,7 @@ class OfflineFiles final : public Files {
 
   Files& below_;
   const std::string folder_;
-  std::deque<std::function<void()>> asked_;
+  std::deque<std::function<void()>> pending_;
 };
 
 }  // namespace lockstep::runtime

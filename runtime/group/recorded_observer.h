@@ -1,4 +1,4 @@
-// RecordedObserver: records what a node tells.
+// RecordedObserver passes a node's events to a Recorder, and then to another observer.
 #ifndef LOCKSTEP_RUNTIME_GROUP_RECORDED_OBSERVER_H_
 #define LOCKSTEP_RUNTIME_GROUP_RECORDED_OBSERVER_H_
 

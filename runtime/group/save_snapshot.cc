@@ -42,7 +42,7 @@ absl::Status SaveSnapshot(Files& files, Entropy& entropy, const DataDirectoryOpt
   const bool is_checkpoint = !data->snapshots->checkpoint_form().empty();
   Snapshot snapshot;
   if (!*goes_on && is_checkpoint) {
-    // The node has ended before its state machine has taken these files.
+    // The node stopped before its state machine had restored this checkpoint.
     const auto source = data->snapshots->OpenCurrent();
     if (!source.ok()) return source.status();
     if (absl::Status status = RestoreMachine(machine, current->last_included, **source, options.identity.cluster);

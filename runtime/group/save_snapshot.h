@@ -1,4 +1,4 @@
-// A state on disk becomes the node's snapshot, from which a machine in memory can begin.
+// Writes an on-disk state as the node's snapshot, so that an in-memory state machine can start from it.
 //
 // A node whose machine keeps its state on disk has no other snapshot (snapshotter.h). Before its files are used without
 // that machine, by one in memory or as those of a new cluster (new_cluster.h), the state must be written as an image.
@@ -11,9 +11,10 @@
 
 namespace lockstep::runtime {
 
-// Opens the state of `machine`, as new, and makes it the snapshot of the node's `files`, unless that is as good. No
-// process may use either. Whenever it is interrupted, it can be done again, and a start with `machine` goes on as
-// before. Errors: those of OpenDataDirectory, of the machine and of a state that does not fit the log.
+// Opens the state of `machine`, which must be freshly constructed, and saves it as the snapshot in `files`, unless that
+// snapshot is already up to date. No other process may use either. After an interruption the call can be repeated, and
+// a start with `machine` works as before.
+// Errors: those of OpenDataDirectory and of the machine; an error if the state does not match the log.
 absl::Status SaveSnapshot(Files& files, Entropy& entropy, const DataDirectoryOptions& options, StateMachine& machine);
 
 }  // namespace lockstep::runtime

@@ -1,17 +1,18 @@
-// DurableMachine: the side of a state machine that keeps its state on disk, larger than memory maybe.
+// DurableMachine is the interface of a state machine that persists its state, which may be larger than memory.
 //
-//     log      ... 5  6  7  8  9         the state on disk is that after 7: a start opens it and goes on with 8,
-//     state    ---------->|              without a snapshot; the log keeps what comes after a state that is synced
+//     log      ... 5  6  7  8  9         the on-disk state includes entry 7: a restart opens it and applies from 8,
+//     state    ---------->|              without a snapshot; the log keeps all entries after the last synced state
 //
-// StateMachine::durable() returns it. Commands, questions and Freeze are those of every state machine; what is here
-// says from when on their effects last. One write takes the state from one position of the log to a later one, with all
-// that belongs to it: whenever a process ends, the disk holds the state after one entry, and says which.
+// StateMachine::durable() returns this interface. Commands, queries and Freeze work as in any state machine; the
+// methods here control when their effects become persistent. Each write atomically advances the state from one log
+// position to a later one. After any crash, the disk therefore holds the state as of exactly one entry, and that
+// entry's position.
 //
-// Nobody copies such a state to make the log shorter: it is its own snapshot. Freeze is called only when another node
-// needs the state, for a backup and for a state comparison. It yields the same bytes as a machine in memory would, so
-// that members may keep theirs differently.
-// What it yields is read in the background, while commands are applied, and maybe another state restored. Machines that
-// keep their states alike can give each other their files instead, which takes far less work.
+// The on-disk state serves as its own snapshot, so log compaction does not copy it. Freeze is called only when another
+// node needs the state, for a backup and for a state comparison. It must yield the same bytes as an in-memory machine
+// would, so that members can use different storage. Its result is read in the background while commands are applied,
+// and possibly while another state is restored. Machines with the same storage format can exchange their files instead,
+// which is much cheaper.
 #ifndef LOCKSTEP_RUNTIME_MACHINE_DURABLE_MACHINE_H_
 #define LOCKSTEP_RUNTIME_MACHINE_DURABLE_MACHINE_H_
 
@@ -29,7 +30,7 @@
 
 namespace lockstep::runtime {
 
-// A row that a machine around this one keeps with the state (sessions.h does). An empty value: there is none.
+// A metadata row that a wrapping machine (such as sessions.h) stores with the state. An empty value deletes the row.
 struct Note {
   std::string key;
   std::string value;
@@ -41,46 +42,47 @@ class DurableMachine {
  public:
   virtual ~DurableMachine() = default;
 
-  // The node starts. Returns the position of the state on disk, {0, 0} if there is none; `notes` gets the rows kept
-  // with it, in the order of their keys. Called before all else, and once: only a start with GroupOptions::former may
-  // call it a second time. Errors: DataLoss saying what is damaged; those of the disk.
+  // Opens the on-disk state and returns its position, or {0, 0} if there is none. `notes` receives the stored metadata
+  // rows in key order. Open is called once, before any other method; only a start with GroupOptions::former may call it
+  // a second time. Errors: DataLoss naming the damage; I/O errors.
   virtual absl::StatusOr<LogPosition> Open(std::vector<Note>& notes) = 0;
 
-  // What has been applied since the last Commit makes the state the one after `last`. Writes all of it, the position
-  // and `notes` at once: after a crash all of that is there or nothing. It need not be synced, but no later write may
-  // outlive it. No command is half applied. Comes after each batch, where Apply ran, and also where nothing but the
-  // position has changed.
-  // Errors: ResourceExhausted if the disk is full: nothing is applied until the same call has succeeded; others stop
-  // the node.
+  // Atomically writes the changes applied since the last Commit, the position `last` and `notes`. The write need not be
+  // synced, but if a crash loses it, it must lose all later writes too. Commit is called after each batch, on the
+  // thread that ran Apply, even if only the position has changed. It is never called while a command is partly applied.
+  // Errors: ResourceExhausted if the disk is full; the call is then retried, and nothing is applied until it succeeds.
+  // Any other error stops the node.
   virtual absl::Status Commit(LogPosition last, std::span<const Note> notes) = 0;
 
-  // Returns work that makes everything committed so far durable. It runs in the background, once, while commands are
-  // applied; then the log may forget what led to this state. Called only where nothing is applied and not committed.
+  // Returns a task that makes everything committed so far durable. The task runs once, in the background, while
+  // commands are applied. Afterwards the log may discard the entries that led to this state. Sync is called only when
+  // all applied commands have been committed.
   virtual std::function<absl::Status()> Sync() = 0;
 
-  // As StateMachine::Restore, which is not called then. The new state is the one after `last`, with these notes and no
-  // others, and durable. It takes the old one's place at once (make it beside, then rename): after a crash the disk
-  // holds one of them, whole. Errors: ResourceExhausted if the disk is full: the call comes again, until there is
-  // space; others stop the node.
+  // Replaces StateMachine::Restore, which is not called for a durable machine. The new state must be durable, and have
+  // the position `last` and exactly these notes. It must replace the old state atomically (for example, write it
+  // separately and rename it), so that a crash leaves one of the two intact.
+  // Errors: ResourceExhausted if the disk is full; the call is then retried until there is space. Any other error stops
+  // the node.
   virtual absl::Status Restore(LogPosition last, std::span<const Note> notes, SnapshotSource& source) = 0;
 
-  // ---- States as files (checkpoint.h). By default a machine gives none and takes none.
+  // ---- Checkpoints (checkpoint.h). By default a machine neither produces nor accepts them.
 
-  // How they are written; empty: there are none. The same for as long as the machine lives.
+  // Returns the name of the storage format, or an empty string if checkpoints are unsupported. It must never change.
   virtual std::string checkpoint_form() const { return {}; }
   struct Copied {
     LogPosition last;
     std::shared_ptr<const Checkpoint> files;
   };
-  // Returns work that copies the files, or gives them another name, as a crash would leave them: with the state of the
-  // last Commit, or of a later one. It runs in the background, once, while commands are applied. That state lasts from
-  // then on. Called only where nothing is applied and not committed.
+  // Returns a task that copies or hard-links the files in a crash-consistent way, with the state of the last Commit or
+  // a later one. The task runs once, in the background, while commands are applied, and must make that state durable.
+  // Copy is called only when all applied commands have been committed.
   virtual std::function<absl::StatusOr<Copied>()> Copy() {
-    return [] { return absl::UnimplementedError("this state machine does not give its files away"); };
+    return [] { return absl::UnimplementedError("this state machine cannot create checkpoints"); };
   }
-  // As Restore, from such files. `notes` gets the rows that were kept with the state.
+  // Like Restore, but from a checkpoint. `notes` receives the metadata rows that were stored with the state.
   virtual absl::Status RestoreFiles(LogPosition /*last*/, const Checkpoint& /*files*/, std::vector<Note>& /*notes*/) {
-    return absl::UnimplementedError("this state machine does not take the files of others");
+    return absl::UnimplementedError("this state machine cannot restore checkpoints");
   }
 };
 

@@ -14,7 +14,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// A file: the magic, the checksum of all that follows, the position, the notes, the state.
+// A file consists of the magic, a checksum of the rest, the position, the notes and the state.
 constexpr std::string_view kMagic = "LKSTPST1";
 constexpr size_t kHeadBytes = 12;
 constexpr std::string_view kPrefix = "state-";
@@ -25,7 +25,7 @@ std::string PathOf(const std::string& directory, uint64_t number) {
   return absl::StrFormat("%s/%s%016x", directory, std::string(kPrefix), number);
 }
 
-// The numbers of the files in `directory`, ascending; none if there is no such directory.
+// Returns the file numbers in `directory` in ascending order, or none if the directory does not exist.
 absl::StatusOr<std::vector<uint64_t>> List(Files& files, const std::string& directory) {
   const auto names = files.List(directory);
   if (absl::IsNotFound(names.status())) return std::vector<uint64_t>();
@@ -45,7 +45,7 @@ void AppendText(std::string& bytes, std::string_view text) {
   bytes += text;
 }
 
-// Takes numbers and texts off the front of a file whose checksum holds.
+// These consume numbers and strings from the front of a file whose checksum has been verified.
 uint64_t TakeNumber(std::string_view& in) {
   const auto number = LoadLittle<uint64_t>(in.data());
   in.remove_prefix(8);
@@ -67,7 +67,7 @@ class UnreadableSource final : public SnapshotSource {
   const absl::Status why_;
 };
 
-// The one file of a state, in memory.
+// A checkpoint that holds the state's only file in memory.
 class FileCopy final : public Checkpoint {
  public:
   explicit FileCopy(std::string bytes) : bytes_(std::move(bytes)), parts_{{"state", bytes_.size(), Crc32c(bytes_)}} {}
@@ -89,7 +89,7 @@ struct Saved {
   std::string state;
 };
 
-// Nothing if the file is not whole.
+// Returns nullopt if the file is incomplete or damaged.
 std::optional<Saved> Decode(std::string_view in) {
   if (in.size() < kHeadBytes || !in.starts_with(kMagic)) return std::nullopt;
   const auto crc = LoadLittle<uint32_t>(in.data() + kMagic.size());
@@ -147,7 +147,7 @@ absl::StatusOr<LogPosition> FileMachine::Find(Files& files, const std::string& d
   return saved->last;
 }
 
-// It is read while commands are applied, so it is a copy.
+// Returns a copy, because the result is read while commands are applied.
 std::unique_ptr<SnapshotSource> FileMachine::Freeze() {
   auto state = ReadToEnd(*inner_.Freeze());
   if (!state.ok()) return std::make_unique<UnreadableSource>(state.status());
@@ -211,7 +211,7 @@ absl::Status FileMachine::Commit(LogPosition last, std::span<const Note> notes) 
   return absl::OkStatus();
 }
 
-// Written anew, since a file whose sync has failed once can never be trusted.
+// Writes a new file, because a file whose sync has ever failed cannot be trusted.
 std::function<absl::Status()> FileMachine::Sync() {
   return [&files = files_, directory = directory_, number = ++number_, bytes = Encode()] {
     return bytes.ok() ? Save(files, directory, number, *bytes) : bytes.status();
@@ -235,7 +235,7 @@ absl::Status FileMachine::RestoreFiles(LogPosition last, const Checkpoint& files
   if (!read.ok()) return read.status();
   auto saved = Decode(bytes);
   if (!saved.has_value() || saved->last != last) {
-    return absl::DataLossError(absl::StrCat("the file of a state that is not the one after ", ToString(last)));
+    return absl::DataLossError(absl::StrCat("the checkpoint does not hold the state after entry ", ToString(last)));
   }
   TextSource source(std::move(saved->state));
   if (absl::Status status = inner_.Restore(source); !status.ok()) return status;

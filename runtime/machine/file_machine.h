@@ -1,12 +1,12 @@
-// FileMachine: keeps the state of another state machine, one that lives in memory, in files of its own.
+// FileMachine persists the state of an in-memory state machine in files.
 //
 //     MapMachine map;
-//     FileMachine machine(files, "state", map);      // A start goes on from the state in "state/".
+//     FileMachine machine(files, "state", map);      // A restart resumes from the state in "state/".
 //
-// The smallest durable machine: for small states, since each batch writes all of the state, and an example of what
-// DurableMachine asks for. A file holds a state with its position and notes under one checksum, so it counts as a whole
-// or not at all. Each is written once, under the next number; the newest whole one is the state. Commit does not sync
-// its file, so what a loss of power leaves may be an older one, but none before the last that Sync has written.
+// It is a minimal example of a DurableMachine, and suits only small states, since each batch writes the whole state. A
+// file holds a state, its position and its notes under one checksum, so a partly written file is ignored. Files are
+// numbered and written once; the newest intact one is the current state. Commit does not sync its file, so a power loss
+// may leave an older state, but none older than the last Sync.
 #ifndef LOCKSTEP_RUNTIME_MACHINE_FILE_MACHINE_H_
 #define LOCKSTEP_RUNTIME_MACHINE_FILE_MACHINE_H_
 
@@ -28,11 +28,11 @@ namespace lockstep::runtime {
 
 class FileMachine final : public ForwardingMachine, private DurableMachine {
  public:
-  // `inner` is as new. Both outlive this object.
+  // `inner` must be freshly constructed. It and `files` must outlive this object.
   FileMachine(Files& files, std::string directory, StateMachine& inner)
       : ForwardingMachine(inner), files_(files), directory_(std::move(directory)) {}
 
-  // The position of the state that a start would find in `directory`. Errors: those of the disk.
+  // Returns the position of the state that a restart would find in `directory`, or an I/O error.
   static absl::StatusOr<LogPosition> Find(Files& files, const std::string& directory);
 
   void Apply(std::span<const Command> commands, std::vector<std::string>& replies) override {
@@ -61,8 +61,8 @@ class FileMachine final : public ForwardingMachine, private DurableMachine {
   const std::string directory_;
   LogPosition last_;
   std::map<std::string, std::string> notes_;
-  uint64_t number_ = 0;     // The last one given to a file.
-  uint64_t committed_ = 0;  // That of the last Commit; 0: none yet.
+  uint64_t number_ = 0;     // The last file number assigned.
+  uint64_t committed_ = 0;  // The file number of the last Commit, or 0.
 };
 
 }  // namespace lockstep::runtime

@@ -40,7 +40,7 @@ class FileMachineTest : public testing::Test {
     LogPosition last;
   };
   Process& Begin() { return process.emplace(disk, clock); }
-  // `keep`: whether what is not synced stays.
+  // Restarts after a power loss. If `keep` is true, unsynced data survives.
   Process& BeginWithoutPower(bool keep) {
     process.reset();
     disk.Crash([keep] { return keep; });
@@ -80,7 +80,7 @@ TEST_F(FileMachineTest, WhatIsSyncedSurvivesALossOfPower) {
   EXPECT_EQ(process->Read("a"), "1");
 }
 
-// Each sector and name may stay or go: what is found is a state as a whole, and none before the last sync.
+// Each unsynced sector and name may be lost. The recovered state must be complete, and no older than the last sync.
 TEST_F(FileMachineTest, ATornStateDoesNotCount) {
   for (uint32_t seed = 1; seed < 200; ++seed) {
     disk = MemoryDisk();
@@ -116,8 +116,8 @@ TEST_F(FileMachineTest, ARestoredStateReplacesALaterOne) {
   EXPECT_EQ(*ReadToEnd(*process->sessions.Freeze()), state);
 }
 
-// The reply that its session remembers is on disk with what the command did.
-TEST_F(FileMachineTest, ACommandThatComesAgainAfterAStartTakesEffectOnce) {
+// The session's cached reply is stored atomically with the command's effect.
+TEST_F(FileMachineTest, CommandRetriedAfterARestartTakesEffectOnce) {
   const SessionId session = std::stoull(Begin().Apply(1, EncodeRegisterSession(5, 1000)));
   const SessionId other = std::stoull(process->Apply(2, EncodeRegisterSession(5, 1000)));
   ASSERT_TRUE(process->Commit(2).ok());

@@ -1,4 +1,4 @@
-// The row by which a state on disk says which entry of the log it is after.
+// Encodes the row in which an on-disk state stores the position of its last applied entry.
 #ifndef LOCKSTEP_RUNTIME_MACHINE_POSITION_ROW_H_
 #define LOCKSTEP_RUNTIME_MACHINE_POSITION_ROW_H_
 
@@ -18,7 +18,7 @@ inline std::string EncodePosition(LogPosition last) {
   return row;
 }
 
-// Nothing for bytes that are no such row.
+// Returns nullopt if `row` is malformed.
 inline std::optional<LogPosition> DecodePosition(std::string_view row) {
   if (row.size() != sizeof(Index) + sizeof(Term)) return std::nullopt;
   return LogPosition{LoadLittle<Index>(row.data()), LoadLittle<Term>(row.data() + sizeof(Index))};

@@ -1,6 +1,6 @@
-// Retired: files of states whose place others have taken, as long as somebody reads them.
+// Retired keeps the files of replaced states open while they still have readers.
 //
-// To close them takes long. So it is done in the background, together with the next sync of those that serve.
+// Closing them is slow, so it happens in the background, together with the next sync of the current state.
 #ifndef LOCKSTEP_RUNTIME_MACHINE_RETIRED_H_
 #define LOCKSTEP_RUNTIME_MACHINE_RETIRED_H_
 
@@ -18,9 +18,9 @@ class Retired {
  public:
   void Add(std::shared_ptr<Files> files) { all_.push_back(std::move(files)); }
 
-  // Work for the background: closes those that nobody reads any more, and then does `sync`.
+  // Returns a background task that closes the files without readers, and then runs `sync`.
   std::function<absl::Status()> CloseWith(std::function<absl::Status()> sync) {
-    // Whoever copies the work must not keep them open.
+    // The list is shared, so that a copy of the task does not keep the files open.
     const auto free = std::make_shared<std::vector<std::shared_ptr<Files>>>();
     std::erase_if(all_, [&free](std::shared_ptr<Files>& files) {
       if (files.use_count() > 1) return false;

@@ -1,4 +1,4 @@
-// Whatever call to the kernel fails while a node opens its files: it says so and does not start, or it has everything.
+// Fails each system call in turn while a node opens its files. The node must report an error or recover all its data.
 #include <gtest/gtest.h>
 
 #include <array>
@@ -42,7 +42,7 @@ class FailingCallsTest : public testing::Test {
     return options;
   }
 
-  // A vote, entries in several segments, a snapshot.
+  // Writes a vote, entries in several segments, and a snapshot.
   void Fill() {
     EventLoop loop;
     const auto files = *PosixFiles::Make(loop, root_, SyncMethod::kThread);
@@ -65,7 +65,7 @@ class FailingCallsTest : public testing::Test {
     loop.Run();
   }
 
-  // Opens the files as a node does. What can be opened must be whole.
+  // Opens the files as a node does. If that succeeds, checks that the data is complete.
   absl::Status Open(const FaultyCalls::Decide& decide) {
     FaultyCalls calls(decide);
     EventLoop loop(calls);
@@ -107,7 +107,7 @@ TEST_F(FailingCallsTest, OneCallFails) {
     SCOPED_TRACE(which + " fails with " + std::to_string(error) + ": " + status.ToString());
     EXPECT_NE(status.code(), absl::StatusCode::kNotFound);
     refused += status.ok() ? 0 : 1;
-    // Nor has the attempt destroyed anything.
+    // The failed attempt must not have destroyed anything.
     ASSERT_EQ(Open([](std::string_view, const std::string&) { return Fault(); }), absl::OkStatus());
     if (HasFailure()) return;
   }

@@ -1,4 +1,4 @@
-// A state machine whose calls take long holds up nobody but those who ask it.
+// Tests that a slow state machine call delays only the requests that need the state machine.
 #include <gtest/gtest.h>
 
 #include <condition_variable>
@@ -17,7 +17,7 @@ namespace {
 
 constexpr int64_t kLong = 60'000'000;
 
-// One of its calls, the slow one, does not end until it is let go.
+// One of this machine's methods blocks until the test releases it.
 class SlowMachine final : public StateMachine {
  public:
   SlowMachine(std::string slow, bool takes_long) : slow_(std::move(slow)), takes_long_(takes_long) {}
@@ -54,7 +54,7 @@ class SlowMachine final : public StateMachine {
    public:
     Call(SlowMachine& machine, const std::string& name) : machine_(machine) {
       std::unique_lock lock(machine_.mutex_);
-      LOCKSTEP_CHECK(!machine_.is_called_);  // One at a time.
+      LOCKSTEP_CHECK(!machine_.is_called_);  // Calls must not overlap.
       if (name != machine_.slow_) return;
       machine_.is_called_ = true;
       machine_.changed_.notify_all();
@@ -77,7 +77,7 @@ class SlowMachine final : public StateMachine {
 
 struct Case {
   std::string slow;
-  bool takes_long = false;  // The machine says so; else the options give it a thread.
+  bool takes_long = false;  // If true the machine asks for a thread; otherwise the options give it one.
 };
 
 NodeOptions OptionsFor(const std::string& folder) {
@@ -122,7 +122,7 @@ TEST_P(LongCallTest, TheNodeGoesOnWhileItsMachineWorks) {
   ASSERT_TRUE(read(answer).ok());
   if (now.slow == "Lookup") machine.AwaitCall();
   ASSERT_TRUE(propose("b=2", second).ok());
-  // Its thread answers, again and again, and writes its log, whatever the machine does.
+  // The node's thread keeps responding and writing the log while the machine is blocked.
   const Index last = (*node)->status().commit_index + (now.slow == "Apply" ? 0 : 1);
   while ((*node)->status().commit_index < last) {
   }

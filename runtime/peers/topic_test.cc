@@ -51,7 +51,7 @@ struct RawPeer final : ConnectionHandler {
   void OnClosed(const absl::Status&) override {}
 
   FrameReader reader{FrameLimits{}};
-  std::vector<std::pair<std::string, std::string>> notes;  // These are the header and the payload.
+  std::vector<std::pair<std::string, std::string>> notes;  // The header and the payload of each note.
   std::unique_ptr<Connection> connection;
 };
 

@@ -1,7 +1,7 @@
-// Connecting: from the addresses of a host to a socket that is connected to one of them. [RFC 8305]
+// Connecting establishes a connection to one of a host's addresses (Happy Eyeballs, RFC 8305).
 //
-// They are tried in turn. One that refuses gives way to the next at once, one that says nothing after 250 ms: it goes
-// on trying beside it. The first to connect is taken, the others are closed.
+// The addresses are tried in order. The next attempt starts as soon as one fails, or in parallel after 250 ms without a
+// response. The first socket to connect is used, and the others are closed.
 #ifndef LOCKSTEP_RUNTIME_POSIX_CONNECTING_H_
 #define LOCKSTEP_RUNTIME_POSIX_CONNECTING_H_
 
@@ -21,13 +21,13 @@ namespace lockstep::runtime {
 class Connecting {
  public:
   struct Connected {
-    int fd = -1;  // The hearer's from now on.
+    int fd = -1;  // Owned by the callback's receiver.
     SocketAddress address;
   };
   using Done = std::function<void(const absl::StatusOr<Connected>&)>;
-  // `done` is called once, not within this call, and may be the end of this object.
+  // `done` is called once, after the constructor has returned. It may destroy this object.
   Connecting(EventLoop& loop, std::vector<SocketAddress> addresses, Done done);
-  // Gives up what is under way.
+  // Cancels the attempts in progress.
   ~Connecting();
   Connecting(const Connecting&) = delete;
   Connecting& operator=(const Connecting&) = delete;
@@ -43,7 +43,7 @@ class Connecting {
   const std::vector<SocketAddress> addresses_;
   Done done_;
   size_t next_ = 0;
-  std::map<int, SocketAddress> trying_;  // By their sockets.
+  std::map<int, SocketAddress> trying_;  // The attempts in progress, keyed by socket.
   std::string refusals_;
   Timer timer_;
 };

@@ -1,4 +1,4 @@
-// Denied calls: what a sandbox or an old kernel does, done to a real process.
+// Makes system calls fail in a real process, to emulate a sandbox or an old kernel.
 #ifndef LOCKSTEP_RUNTIME_POSIX_DENIED_CALLS_H_
 #define LOCKSTEP_RUNTIME_POSIX_DENIED_CALLS_H_
 
@@ -6,8 +6,8 @@
 
 namespace lockstep::runtime {
 
-// From now on these system calls (SYS_…) fail with `error` in this thread and in whatever it starts, for good.
-// Returns whether the kernel can do that. [seccomp(2)]
+// Makes these system calls (SYS_…) fail permanently with `error`, in this thread and in the threads and processes that
+// it starts. Returns false if the kernel does not support that. [seccomp(2)]
 bool DenyCalls(const std::vector<int>& calls, int error);
 
 }  // namespace lockstep::runtime

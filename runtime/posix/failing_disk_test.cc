@@ -1,5 +1,5 @@
-// Disks and kernels that fail, do less than asked or take long: what that comes to is told, and no load ends the
-// process.
+// Tests system calls that fail, transfer fewer bytes than requested or stall. Errors must be reported, and no load may
+// crash the process.
 #include <gtest/gtest.h>
 #include <signal.h>
 #include <sys/eventfd.h>
@@ -30,7 +30,7 @@ class FailingDiskTest : public testing::TestWithParam<SyncMethod> {
     if (!PosixFiles::Make(loop, root_, GetParam()).ok()) GTEST_SKIP() << "the kernel offers no io_uring";
   }
 
-  // What became of one write with sync of `parts`.
+  // Writes and syncs `parts`, and returns the result.
   static absl::Status Write(EventLoop& loop, File& file, std::vector<SharedBytes> parts) {
     absl::Status told = absl::UnknownError("not told");
     file.WriteAndSync(0, std::move(parts), [&](absl::Status status) {
@@ -44,12 +44,12 @@ class FailingDiskTest : public testing::TestWithParam<SyncMethod> {
   const std::string root_ = testing::TempDir() + "/failing_disk_test";
 };
 
-TEST_P(FailingDiskTest, FailuresAreTold) {
+TEST_P(FailingDiskTest, FailuresAreReported) {
   for (const auto& [error, code] :
        {std::pair(EIO, absl::StatusCode::kUnknown), std::pair(ENOSPC, absl::StatusCode::kResourceExhausted),
         std::pair(EDQUOT, absl::StatusCode::kResourceExhausted),
         std::pair(EFBIG, absl::StatusCode::kResourceExhausted)}) {
-    for (const size_t bytes : {size_t{4096}, size_t{100}}) {  // Past the page cache, and through it.
+    for (const size_t bytes : {size_t{4096}, size_t{100}}) {  // Direct I/O, and buffered I/O.
       std::atomic<bool> fails = true;
       FaultyCalls calls([&fails, failure = error](std::string_view call, const std::string&) {
         const bool is_write = call == "pwritev2" || call == "fdatasync" || call == "io_uring_result";
@@ -89,9 +89,9 @@ TEST_P(FailingDiskTest, ShortWritesAndInterruptionsAreOvercome) {
   EXPECT_EQ(*ReadWholeFile(*files, "a", 1 << 20), expected);
 }
 
-// A stalled disk lets work pile up: 70,000 pieces in one write, and thousands of writes behind it, while nothing ends.
+// During a disk stall, work piles up: one write of 70,000 buffers, and thousands of writes behind it.
 TEST_P(FailingDiskTest, AStallOfAnyLengthIsWaitedFor) {
-  std::atomic<int> refusals = 20;  // Of requests, then of news of them.
+  std::atomic<int> refusals = 20;  // Submissions fail first, and then reads of completions.
   FaultyCalls calls([&refusals](std::string_view call, const std::string&) -> Fault {
     const bool is_short_of_memory = call == "io_uring_enter" && refusals > 10;
     const bool is_late = call == "io_uring_peek" && refusals > 0;
@@ -140,8 +140,8 @@ TEST(FailingKernelTest, ALoopThatCannotBeMadeSaysSo) {
   }
 }
 
-// So many as a user may watch are watched already, or there is no memory: the next one is watched later.
-TEST(FailingKernelTest, WhatCannotBeWatchedNowIsLater) {
+// If epoll is out of watches or memory, the descriptor is registered later.
+TEST(FailingKernelTest, FailedEpollRegistrationIsRetried) {
   int refusals = 0;
   FaultyCalls calls([&refusals](std::string_view call, const std::string&) -> Fault {
     if (call != "epoll_ctl" || refusals == 0) return {};
@@ -162,7 +162,7 @@ TEST(FailingKernelTest, WhatCannotBeWatchedNowIsLater) {
   close(ready);
 }
 
-// What should be behind it is not "nothing": it is missing.
+// A dangling link means that data is missing, so it must not be treated as an absent file.
 TEST(FailingKernelTest, ALinkToNothingIsAnError) {
   const std::string root = testing::TempDir() + "/link_to_nothing";
   std::filesystem::create_directories(root);
@@ -172,7 +172,7 @@ TEST(FailingKernelTest, ALinkToNothingIsAnError) {
   std::filesystem::remove_all(root);
 }
 
-// The kernel ends a process that writes past `ulimit -f`, unless it looks after that.
+// The kernel kills a process that writes past `ulimit -f`, unless the process handles the signal.
 TEST(FailingKernelTest, TheLimitOfFileSizesIsAnError) {
   const std::string root = testing::TempDir() + "/file_size_limit";
   const auto in_a_child = [&root] {
@@ -188,7 +188,7 @@ TEST(FailingKernelTest, TheLimitOfFileSizesIsAnError) {
   std::filesystem::remove_all(root);
 }
 
-// ---- Whose the files are.
+// ---- File permissions.
 
 mode_t ModeOf(const std::string& path) {
   struct stat info {};
@@ -203,7 +203,7 @@ class PrivateFilesTest : public testing::Test {
   const std::string root_ = testing::TempDir() + "/private_files_test";
 };
 
-TEST_F(PrivateFilesTest, WhatIsMadeIsItsUsersAloneWhateverTheUmask) {
+TEST_F(PrivateFilesTest, NewFilesArePrivateWhateverTheUmask) {
   for (const mode_t mask : {mode_t{0}, mode_t{022}, mode_t{0777}}) {
     const mode_t before = umask(mask);
     EventLoop loop;
@@ -221,7 +221,7 @@ TEST_F(PrivateFilesTest, WhatIsMadeIsItsUsersAloneWhateverTheUmask) {
   }
 }
 
-// Earlier versions made them for everybody to read.
+// Earlier versions created world-readable files.
 TEST_F(PrivateFilesTest, OldFilesAndFoldersAreCorrected) {
   std::filesystem::create_directories(root_ + "/log");
   std::ofstream(root_ + "/log/a") << "content";
@@ -236,7 +236,7 @@ TEST_F(PrivateFilesTest, OldFilesAndFoldersAreCorrected) {
   EXPECT_TRUE(files->exposed().empty());
 }
 
-TEST_F(PrivateFilesTest, AFolderThatCannotBeCorrectedIsSaid) {
+TEST_F(PrivateFilesTest, UncorrectablePermissionsAreReported) {
   std::filesystem::create_directories(root_);
   chmod(root_.c_str(), 0755);
   FaultyCalls somebody_elses(
@@ -248,7 +248,7 @@ TEST_F(PrivateFilesTest, AFolderThatCannotBeCorrectedIsSaid) {
   EXPECT_NE(files->exposed().front().message().find(root_), std::string::npos);
   EXPECT_EQ(ReplaceFile(*files, "", "a", "content"), absl::OkStatus());
 
-  // What is everybody's stays so.
+  // A shared directory keeps its permissions.
   chmod(root_.c_str(), 01777);
   EXPECT_EQ(KeepPrivate(SystemCalls::Kernel(), root_).code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(KeepPrivate(SystemCalls::Kernel(), "/").code(), absl::StatusCode::kFailedPrecondition);

@@ -45,7 +45,7 @@ int FaultyCalls::Rename(const char* from, const char* to) {
 }
 int FaultyCalls::Unlink(const char* path) { return Fails("unlink", path) ? -1 : SystemCalls::Unlink(path); }
 DIR* FaultyCalls::OpenDir(const char* path) { return Fails("opendir", path) ? nullptr : SystemCalls::OpenDir(path); }
-// File systems need not say of what kind an entry is: here none does, which takes more calls.
+// File systems need not report an entry's type. This one never does, which forces additional calls.
 dirent* FaultyCalls::ReadDir(DIR* folder) {
   if (Fails("readdir")) return nullptr;
   dirent* entry = SystemCalls::ReadDir(folder);
@@ -60,7 +60,7 @@ int FaultyCalls::Close(int fd) {
     const std::lock_guard lock(mutex_);
     paths_.erase(fd);
   }
-  // The descriptor is gone however that ends.
+  // The descriptor is closed even if the call fails.
   const int result = SystemCalls::Close(fd);
   if (fails) errno = error;
   return fails ? -1 : result;
@@ -125,7 +125,7 @@ int FaultyCalls::UringPeek(io_uring* ring, io_uring_cqe** completion) {
 
 int FaultyCalls::EpollCreate(int flags) { return Fails("epoll_create1") ? -1 : SystemCalls::EpollCreate(flags); }
 int FaultyCalls::EpollCtl(int epoll_fd, int operation, int fd, epoll_event* event) {
-  // To take one away needs no memory.
+  // Removing a descriptor needs no memory, so it never fails.
   const bool fails = operation != EPOLL_CTL_DEL && Fails("epoll_ctl");
   return fails ? -1 : SystemCalls::EpollCtl(epoll_fd, operation, fd, event);
 }

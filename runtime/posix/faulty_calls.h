@@ -1,6 +1,6 @@
-// FaultyCalls: the kernel, but for what somebody decides: calls that fail, do less than asked, or take their time.
+// FaultyCalls injects errors, short reads and writes, and delays into system calls.
 //
-// One function decides about every call, so that a test states its fault in a line, and a search can try them all.
+// One function decides the fault of every call, so a test can state its fault in one line, or enumerate all faults.
 #ifndef LOCKSTEP_RUNTIME_POSIX_FAULTY_CALLS_H_
 #define LOCKSTEP_RUNTIME_POSIX_FAULTY_CALLS_H_
 
@@ -17,18 +17,18 @@
 namespace lockstep::runtime {
 
 struct Fault {
-  int error = 0;                // What the call fails with; 0: it is made.
-  size_t bytes_max = SIZE_MAX;  // It reads or writes no more than this.
+  int error = 0;                // The errno to fail with, or 0 to perform the call.
+  size_t bytes_max = SIZE_MAX;  // Maximum number of bytes to read or write.
 };
 
 class FaultyCalls : public SystemCalls {
  public:
-  // Decides about one call: its name as in the manual ("pwrite"), and the path it is about; "" if it is about none. A
-  // call that shall be late is made so by returning late. From any thread, several at once.
+  // Returns the fault for one call, given its name ("pwrite") and the path that it affects ("" if none). To delay the
+  // call, return late. The function may be called from several threads concurrently.
   using Decide = std::function<Fault(std::string_view call, const std::string& path)>;
   explicit FaultyCalls(Decide decide) : decide_(std::move(decide)) {}
 
-  // "open", or "open_direct" with O_DIRECT.
+  // Decide sees this call as "open", or as "open_direct" with O_DIRECT.
   int Open(const char* path, int flags, mode_t mode) override;
   int Stat(const char* path, struct stat* info) override;
   int LStat(const char* path, struct stat* info) override;
@@ -51,8 +51,8 @@ class FaultyCalls : public SystemCalls {
   int FDataSync(int fd) override;
   int FSync(int fd) override;
 
-  // "io_uring_setup", "io_uring_enter"; "io_uring_peek": EAGAIN says that nothing has ended; "io_uring_result": what
-  // the kernel says of a request that it has carried out.
+  // Decide sees these calls as "io_uring_setup", "io_uring_enter" and "io_uring_peek", for which EAGAIN means that
+  // nothing has completed. "io_uring_result" is the result of a request that the kernel has performed.
   int UringInit(unsigned entries, io_uring* ring) override;
   int UringSubmit(io_uring* ring) override;
   int UringPeek(io_uring* ring, io_uring_cqe** completion) override;
@@ -71,7 +71,7 @@ class FaultyCalls : public SystemCalls {
   ssize_t SendMsg(int fd, const msghdr* message, int flags) override;
 
  protected:
-  // Whether the call fails; then errno says why.
+  // Returns true and sets errno if the call is to fail.
   bool Fails(std::string_view call, const std::string& path = "") const;
   std::string PathOf(int fd);
 
@@ -80,7 +80,7 @@ class FaultyCalls : public SystemCalls {
 
   const Decide decide_;
   std::mutex mutex_;
-  std::map<int, std::string> paths_;  // Of open files. Guarded by mutex_.
+  std::map<int, std::string> paths_;  // The paths of open files. Guarded by mutex_.
 };
 
 }  // namespace lockstep::runtime

@@ -15,8 +15,8 @@ namespace {
 constexpr mode_t kFolderMode = 0700;
 constexpr mode_t kPermissions = 0777;
 
-// Whether the entry of a folder is a file. A link is what it leads to; one that leads nowhere is an error, since what
-// should be there is not.
+// Returns true if a directory entry is a file, following links. A dangling link is an error, because it means that data
+// is missing.
 absl::StatusOr<bool> IsFile(SystemCalls& calls, const std::string& path, unsigned char type) {
   if (type == DT_REG) return true;
   if (type != DT_UNKNOWN && type != DT_LNK) return false;
@@ -57,7 +57,7 @@ absl::Status MakeFolders(SystemCalls& calls, const std::string& path) {
   if (calls.MkDir(path.c_str(), kFolderMode) != 0 && errno != EEXIST) {
     return ErrnoStatus(errno, path, "make the folder");
   }
-  // The umask may have taken rights from the owner. There are file systems without rights, where this fails.
+  // The umask may have removed the owner's permissions. This call fails on file systems without permissions.
   calls.ChMod(path.c_str(), kFolderMode);
   return SyncFolder(calls, above);
 }
@@ -68,7 +68,7 @@ absl::StatusOr<std::vector<std::string>> ListFiles(SystemCalls& calls, const std
   if (folder == nullptr) return ErrnoStatus(errno, path, "list");
   std::vector<std::string> names;
   while (true) {
-    errno = 0;  // At the end nothing comes, without an error.
+    errno = 0;  // readdir returns null without setting errno at the end.
     const dirent* entry = calls.ReadDir(folder.get());
     if (entry == nullptr && errno != 0) return ErrnoStatus(errno, path, "list");
     if (entry == nullptr) break;
@@ -89,7 +89,7 @@ absl::Status KeepPrivate(SystemCalls& calls, const std::string& path) {
   struct stat top {};
   const bool is_top = calls.Stat("/", &top) == 0 && info.st_dev == top.st_dev && info.st_ino == top.st_ino;
   if ((info.st_mode & S_ISVTX) != 0 || is_top) {
-    return absl::FailedPreconditionError(absl::StrCat(path, " is everybody's: use a folder for this purpose alone"));
+    return absl::FailedPreconditionError(absl::StrCat(path, " is a shared directory: use a dedicated one"));
   }
   if (calls.ChMod(path.c_str(), (info.st_mode & ~kPermissions) | wanted) == 0) return absl::OkStatus();
   return ErrnoStatus(errno, path, "keep other users out");
@@ -102,7 +102,7 @@ absl::Status ReplaceFile(SystemCalls& calls, const std::string& folder, const st
   const std::string beside = absl::StrCat(path, ".new");
   const auto file = OpenDescriptor(calls, beside, O_RDWR | O_CREAT | O_TRUNC);
   if (!file.ok()) return file.status();
-  KeepPrivate(calls, beside).IgnoreError();  // The folder keeps it all the same.
+  KeepPrivate(calls, beside).IgnoreError();  // The directory's permissions protect the file anyway.
   absl::Status status = WriteAll(**file, beside, 0, content);
   if (status.ok()) status = SyncData(**file, beside);
   if (!status.ok()) return status;

@@ -1,7 +1,6 @@
-// Folders of the operating system's: made, listed, synced, and kept to this process.
+// Functions that create, list, sync and lock directories.
 //
-// What is in them is every client's data: folders and files belong to their user alone (0700, 0600), whatever the
-// umask.
+// The directories hold client data, so they and their files are private to the owner (0700, 0600), whatever the umask.
 #ifndef LOCKSTEP_RUNTIME_POSIX_FOLDERS_H_
 #define LOCKSTEP_RUNTIME_POSIX_FOLDERS_H_
 
@@ -17,25 +16,25 @@
 
 namespace lockstep::runtime {
 
-// Makes a folder and those above it, durably; one that exists is fine. Errors: FailedPrecondition if it is a file.
+// Durably creates a directory and its parents, unless they exist. Errors: FailedPrecondition if `path` is a file.
 absl::Status MakeFolders(SystemCalls& calls, const std::string& path);
 
-// All names made, changed and removed in the folder so far are on the disk when this returns OK.
+// Makes all earlier creations, renames and removals in the directory durable.
 absl::Status SyncFolder(SystemCalls& calls, const std::string& path);
 
-// The names of the files in a folder, ascending: all of them, or an error.
+// Returns the names of all files in a directory in ascending order, or an error, but never a partial list.
 absl::StatusOr<std::vector<std::string>> ListFiles(SystemCalls& calls, const std::string& path);
 
-// Leaves a file or folder to its user alone. Errors: PermissionDenied if it is another user's; FailedPrecondition for a
-// folder that is everybody's, as / and /tmp are.
+// Restricts a file or directory to its owner. Errors: PermissionDenied if another user owns it; FailedPrecondition for
+// a shared directory such as / or /tmp.
 absl::Status KeepPrivate(SystemCalls& calls, const std::string& path);
 
-// Puts `content` at `folder`/`name`, durably and atomically, in a folder that is made if need be.
+// Writes `content` to `folder`/`name` durably and atomically. Creates the directory if necessary.
 absl::Status ReplaceFile(SystemCalls& calls, const std::string& folder, const std::string& name,
                          std::string_view content);
 
-// Makes the folder `root`, if need be, for this process alone, until the descriptor ends.
-// Errors: Unavailable if another one has it.
+// Creates the directory `root` if necessary, and locks it until the returned descriptor is destroyed.
+// Errors: Unavailable if another process holds the lock.
 absl::StatusOr<std::unique_ptr<Descriptor>> LockFolder(const std::string& root,
                                                        SystemCalls& calls = SystemCalls::Kernel());
 

@@ -1,4 +1,4 @@
-// How much is gathered for one call to the kernel or one turn, and for how long.
+// Tests how much work is batched into one system call or one loop iteration, and for how long.
 #include <gtest/gtest.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -18,7 +18,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// The kernel, with a clock that only the test moves.
+// Uses the real kernel, but with a clock that only the test advances.
 struct CountedCalls final : SystemCalls {
   int ClockGetTime(clockid_t /*clock*/, timespec* time) override {
     *time = {micros / 1'000'000, micros % 1'000'000 * 1000};
@@ -47,7 +47,7 @@ class GatheringTest : public testing::Test {
   }
   void TearDown() override { close(sockets_[1]); }
 
-  // Writes a letter in each of so many turns, which take `micros` each. Then the loop stops.
+  // Writes one letter in each of `turns` loop iterations, which take `micros` each, and then stops the loop.
   void WriteInTurns(int turns, int64_t micros) {
     loop.RunAfter(0, [this, turns, micros] {
       calls.micros += micros;
@@ -73,7 +73,7 @@ class GatheringTest : public testing::Test {
   std::array<int, 2> sockets_{};
 };
 
-TEST_F(GatheringTest, WhatShortTurnsInARowWriteLeavesInOneCall) {
+TEST_F(GatheringTest, WritesOfShortIterationsAreBatched) {
   WriteInTurns(5, 10);
   loop.Run();
   EXPECT_EQ(Arrived(), "xxxxx");
@@ -100,7 +100,7 @@ TEST_F(GatheringTest, AnIdleLoopSendsBeforeAnyTimeHasPassed) {
   EXPECT_EQ(Arrived(), "now");
 }
 
-TEST_F(GatheringTest, LastWordsLeaveBeforeTheConnectionCloses) {
+TEST_F(GatheringTest, PendingWritesAreSentBeforeClose) {
   connection->Write({SharedBytes("bye")});
   loop.RunAfter(0, [this] {
     connection.reset();
@@ -137,7 +137,7 @@ TEST_F(GatheringTest, ManyBusyDescriptorsAndTasksMakeNoLongTurnAndNoneIsPassedOv
       if (served.size() == kBusy - 1) loop.Stop();
     });
   }
-  // It is ready, and still waits for its turn.
+  // This descriptor is ready, but has not been served yet.
   loop.Post([this, &fds] { loop.Unwatch(fds[kBusy / 2]); });
   loop.Run();
   EXPECT_EQ(loop.turns().long_count, 0U);

@@ -14,7 +14,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// Questions open at a time. There are two for each member that is looked for.
+// Maximum number of concurrent lookups. Each host name takes two, one for each address family.
 constexpr int kThreadsMax = 64;
 
 NameLookup::Found Ask(const std::string& host, int family) {
@@ -44,7 +44,7 @@ NameLookup::Found Ask(const std::string& host, int family) {
 
 struct SystemNames::Shared {
   std::mutex mutex;
-  EventLoop* loop = nullptr;  // Guarded by mutex, as is the rest. Null once nobody listens any more.
+  EventLoop* loop = nullptr;  // Guarded by mutex, like the other members. Null after SystemNames is destroyed.
   int threads = 0;
 
   void Tell(std::function<void(Found)> done, Found found) {
@@ -71,7 +71,7 @@ void SystemNames::Look(const std::string& host, int family, std::function<void(F
         std::thread([shared = shared_, host, family, done] { shared->Tell(done, Ask(host, family)); }).detach();
         return;
       } catch (const std::system_error&) {
-        // No thread to be had: as if there were too many.
+        // Treat a failure to start a thread like too many lookups.
       }
     }
   }

@@ -1,8 +1,8 @@
-// NameLookup: the seam to whoever knows the addresses of names; SystemNames: this machine.
+// NameLookup is the seam for host name resolution. SystemNames implements it with the system's resolver.
 //
-// SystemNames asks by getaddrinfo, each question on a thread of its own, so that none waits for another. A library that
-// speaks DNS itself (c-ares) would need no threads, but would not know what the machine knows: /etc/nsswitch.conf may
-// name more sources than DNS and /etc/hosts, and names shall mean here what they mean to every other program.
+// SystemNames calls getaddrinfo on a separate thread for each lookup, so that lookups do not block each other. A DNS
+// library such as c-ares would need no threads, but /etc/nsswitch.conf may list sources other than DNS and /etc/hosts,
+// and names must resolve as they do in every other program.
 #ifndef LOCKSTEP_RUNTIME_POSIX_NAME_LOOKUP_H_
 #define LOCKSTEP_RUNTIME_POSIX_NAME_LOOKUP_H_
 
@@ -20,10 +20,11 @@ namespace lockstep::runtime {
 class NameLookup {
  public:
   virtual ~NameLookup() = default;
-  // Addresses without ports; not empty. Errors: NotFound if the name has none; Unavailable if nobody could tell.
+  // A non-empty list of addresses without ports. Errors: NotFound if the name has none; Unavailable if the lookup
+  // failed.
   using Found = absl::StatusOr<std::vector<SocketAddress>>;
-  // Asks for addresses of one family (AF_INET or AF_INET6). `done` hears the answer on the loop's thread, not within
-  // this call, maybe minutes later, and never once this object has ended.
+  // Looks up the addresses of one family (AF_INET or AF_INET6). `done` runs later on the loop's thread, possibly after
+  // minutes, and never after this object has been destroyed.
   virtual void Look(const std::string& host, int family, std::function<void(Found)> done) = 0;
 };
 
@@ -36,7 +37,7 @@ class SystemNames final : public NameLookup {
 
  private:
   struct Shared;
-  const std::shared_ptr<Shared> shared_;  // With the threads, which end when the machine has answered.
+  const std::shared_ptr<Shared> shared_;  // Shared with the lookup threads, which may outlive this object.
 };
 
 }  // namespace lockstep::runtime

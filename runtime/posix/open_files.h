@@ -1,7 +1,7 @@
-// How many files and connections this process may have open, and what is kept for those that must not want for one.
+// The process's limit on file descriptors, and the share of it that is reserved for storage and other essential uses.
 //
-// The usual soft limit, 1,024, is there for programs that use select(2). RaiseFileLimit is for a program's main: a
-// library cannot know whether its program does, so a node never calls it.
+// The usual soft limit of 1,024 protects programs that use select(2). Only a program's main function should call
+// RaiseFileLimit: a library cannot know whether the program uses select, so a node never calls it.
 #ifndef LOCKSTEP_RUNTIME_POSIX_OPEN_FILES_H_
 #define LOCKSTEP_RUNTIME_POSIX_OPEN_FILES_H_
 
@@ -9,19 +9,18 @@
 
 namespace lockstep::runtime {
 
-// Raises the soft limit to the hard one. Returns the limit that holds now.
+// Raises the soft limit to the hard limit. Returns the limit now in effect.
 uint64_t RaiseFileLimit();
 
-// Descriptors from number `begin` on are in reserve: a quarter of the limit (at most 2,000) for the storage engine, and
-// `reserved` more, or fewer where the limit is so low that they would be most of it.
+// Descriptors numbered `begin` and above are reserved: a quarter of the limit (at most 2,000) for the storage engine,
+// plus `reserved` more. The reserve is smaller if it would otherwise take most of a low limit.
 struct FileReserve {
   uint64_t begin = 0;
   uint64_t limit = 0;
 };
 FileReserve ReserveOf(uint32_t reserved);
 
-// The number that the next descriptor will have, which is the lowest that is free; past all limits if there is none.
-// `fd` is any that is open.
+// Returns the lowest free descriptor number, or a number above any limit if none is free. `fd` is any open descriptor.
 uint64_t NextDescriptor(int fd);
 
 }  // namespace lockstep::runtime

@@ -7,13 +7,13 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr int kFamilies[] = {AF_INET6, AF_INET};
-// An answer is not asked for again within this time ...
+// A result is reused without a new lookup for this long.
 constexpr int64_t kFreshMicros = 1'000'000;
-// ... and will do, if there is no newer one, for so long.
+// A result serves as a fallback for this long if no newer one arrives.
 constexpr int64_t kKeptMicros = 24 * 3'600'000'000;
-// How long a newer answer is waited for where there is an old one.
+// The time to wait for a new result if a cached one exists.
 constexpr int64_t kNewerMicros = 100'000;
-// How long the other family's answer is waited for. [RFC 8305, 3: Resolution Delay]
+// The time to wait for the other address family's result. [RFC 8305, 3: Resolution Delay]
 constexpr int64_t kOtherFamilyMicros = 50'000;
 
 }  // namespace
@@ -22,25 +22,25 @@ void Resolver::Resolve(const std::string& host, Done done) {
   Name& name = names_[host];
   name.waiting.push_back(std::move(done));
   const int64_t now = clock_.ReadMonotonic().micros;
-  bool is_asked = false;
+  bool is_pending = false;
   for (size_t family = 0; family < name.answers.size(); ++family) {
     Answer& answer = name.answers[family];
     const bool is_fresh = answer.answered_at != 0 && now - answer.answered_at < kFreshMicros;
-    if (!answer.is_asked && !is_fresh) {
-      answer.is_asked = true;
+    if (!answer.is_pending && !is_fresh) {
+      answer.is_pending = true;
       lookup_.Look(host, kFamilies[family], lifetime_.Guard([this, host, family](NameLookup::Found found) {
-        Take(host, family, std::move(found));
+        OnLookupDone(host, family, std::move(found));
       }));
     }
-    is_asked = is_asked || answer.is_asked;
+    is_pending = is_pending || answer.is_pending;
   }
-  TellAfter(host, is_asked ? kNewerMicros : 0);
+  NotifyAfter(host, is_pending ? kNewerMicros : 0);
 }
 
-void Resolver::Take(const std::string& host, size_t family, NameLookup::Found found) {
+void Resolver::OnLookupDone(const std::string& host, size_t family, NameLookup::Found found) {
   Name& name = names_[host];
   Answer& answer = name.answers[family];
-  answer.is_asked = false;
+  answer.is_pending = false;
   answer.answered_at = clock_.ReadMonotonic().micros;
   if (found.ok() && found->empty()) found = absl::NotFoundError(host + " has no address");
   answer.error = found.status();
@@ -56,21 +56,21 @@ void Resolver::Take(const std::string& host, size_t family, NameLookup::Found fo
                          [&entry](const SocketAddress& address) { return ToText(address) == entry.first; });
     });
   });
-  const bool is_last = !name.answers[1 - family].is_asked;
-  if (is_last || answer.error.ok()) TellAfter(host, is_last ? 0 : kOtherFamilyMicros);
+  const bool is_last = !name.answers[1 - family].is_pending;
+  if (is_last || answer.error.ok()) NotifyAfter(host, is_last ? 0 : kOtherFamilyMicros);
 }
 
-void Resolver::TellAfter(const std::string& host, int64_t delay_micros) {
-  scheduler_.RunAfter(delay_micros, lifetime_.Guard([this, host] { Tell(host); }));
+void Resolver::NotifyAfter(const std::string& host, int64_t delay_micros) {
+  scheduler_.RunAfter(delay_micros, lifetime_.Guard([this, host] { NotifyWaiters(host); }));
 }
 
-// Tells what is known to everybody who waits for it. If that is nothing yet, they go on waiting.
-void Resolver::Tell(const std::string& host) {
+// Passes the known result to all waiting callbacks. If there is none yet, they keep waiting.
+void Resolver::NotifyWaiters(const std::string& host) {
   Name& name = names_[host];
   NameLookup::Found found = Order(name);
   if (found->empty()) {
-    if (name.answers[0].is_asked || name.answers[1].is_asked) return;
-    // That there is no IPv6 address says less than why the DNS does not tell.
+    if (name.answers[0].is_pending || name.answers[1].is_pending) return;
+    // A lookup failure is more informative than the absence of an address in one family.
     found = absl::IsNotFound(name.answers[1].error) ? name.answers[0].error : name.answers[1].error;
   }
   for (const Done& done : std::exchange(name.waiting, {})) done(found);

@@ -1,11 +1,12 @@
-// Resolver: the addresses of names, in the order in which to try them, remembered between connections.
+// Resolver caches the addresses of host names, and returns them in the order in which to try them.
 //
-// Names move, those of containers with every start, so each connection asks anew (but for those within a second). What
-// was known before is used where no answer comes soon, or nobody can answer: members that have found each other once do
-// not need the DNS to find each other again. Who answers that there is no such name is believed.
+// Addresses change, for containers at every start, so each connection triggers a new lookup unless the result is less
+// than a second old. The cached result is used if the lookup is slow or fails, so members that have connected once can
+// reconnect during a DNS outage. A response that the name does not exist is trusted.
 //
-// Order [RFC 8305]: IPv6 and IPv4 by turns. An address to which a connection was made goes behind the others until that
-// connection has lasted a while: a name may lead to somebody else, too, who accepts and is of no use.
+// IPv6 and IPv4 addresses alternate [RFC 8305]. After a connection is made, its address moves to the end of the list
+// until the connection has stayed up for a while, because the name may also resolve to an unrelated server that accepts
+// connections.
 #ifndef LOCKSTEP_RUNTIME_POSIX_RESOLVER_H_
 #define LOCKSTEP_RUNTIME_POSIX_RESOLVER_H_
 
@@ -27,26 +28,26 @@ namespace lockstep::runtime {
 
 class Resolver {
  public:
-  // Everything outlives this object.
+  // All arguments must outlive this object.
   Resolver(const Clock& clock, Scheduler& scheduler, NameLookup& lookup)
       : clock_(clock), scheduler_(scheduler), lookup_(lookup) {}
   ~Resolver() { lifetime_.End(); }
   Resolver(const Resolver&) = delete;
   Resolver& operator=(const Resolver&) = delete;
 
-  // Addresses without ports; not empty. `done` is not called within this call. It waits as long as there is nothing to
-  // tell: whoever is less patient forgets about it, and finds the answer next time.
+  // Calls `done` later with a non-empty list of addresses without ports, or with an error. There is no timeout: a
+  // caller that gives up ignores the callback, and its next call finds the result in the cache.
   using Done = std::function<void(const NameLookup::Found&)>;
   void Resolve(const std::string& host, Done done);
 
-  // A connection to this address of `host` was made, and has lasted.
+  // These report that a connection to `address` of `host` was established, and that it has stayed up.
   void Connected(const std::string& host, const SocketAddress& address);
   void Lasted(const std::string& host, const SocketAddress& address);
 
  private:
-  // What is known of one family.
+  // The cached result for one address family.
   struct Answer {
-    bool is_asked = false;  // And not answered yet.
+    bool is_pending = false;  // True while a lookup is in progress.
     int64_t answered_at = 0;
     int64_t found_at = 0;
     std::vector<SocketAddress> addresses;
@@ -55,12 +56,12 @@ class Resolver {
   struct Name {
     std::array<Answer, 2> answers;  // IPv6, IPv4.
     std::vector<Done> waiting;
-    std::map<std::string, uint64_t> used;  // Addresses that have yet to prove good: the later, the higher.
+    std::map<std::string, uint64_t> used;  // Addresses without a stable connection yet; higher means more recent.
   };
 
-  void Take(const std::string& host, size_t family, NameLookup::Found found);
-  void TellAfter(const std::string& host, int64_t delay_micros);
-  void Tell(const std::string& host);
+  void OnLookupDone(const std::string& host, size_t family, NameLookup::Found found);
+  void NotifyAfter(const std::string& host, int64_t delay_micros);
+  void NotifyWaiters(const std::string& host);
   std::vector<SocketAddress> Order(const Name& name) const;
 
   const Clock& clock_;

@@ -13,13 +13,13 @@
 namespace lockstep::runtime {
 namespace {
 
-// A machine whose DNS answers late, never, wrongly, or that there is no such name.
+// A fake DNS whose responses can be late, missing, wrong or negative.
 class FakeNames final : public NameLookup {
  public:
   struct Answer {
-    std::vector<std::string> addresses;          // Empty: there is no such name.
-    std::optional<int64_t> delay_micros = 1000;  // Nothing: never.
-    bool fails = false;                          // Nobody can tell.
+    std::vector<std::string> addresses;          // If empty, the name does not exist.
+    std::optional<int64_t> delay_micros = 1000;  // If unset, the lookup never completes.
+    bool fails = false;                          // If true, the lookup fails.
   };
   explicit FakeNames(MemoryClock& clock) : clock_(clock) {}
 
@@ -45,7 +45,7 @@ class FakeNames final : public NameLookup {
 
 class ResolverTest : public testing::Test {
  protected:
-  // What is told within `patience`: addresses, an error, or nothing yet.
+  // Returns the result that arrives within `patience`: addresses, an error, or "nothing yet".
   std::string Resolve(const std::string& host, int64_t patience = 500'000) {
     auto told = std::make_shared<std::string>("nothing yet");
     resolver.Resolve(host, [told](const NameLookup::Found& found) {
@@ -70,7 +70,7 @@ class ResolverTest : public testing::Test {
   Resolver resolver{clock, clock, names};
 };
 
-TEST_F(ResolverTest, FamiliesTakeTurns) {
+TEST_F(ResolverTest, AddressFamiliesAlternate) {
   Set("a", {{"::1", "::2", "::3"}}, {{"127.0.0.1"}});
   EXPECT_EQ(Resolve("a"), "[::1] 127.0.0.1 [::2] [::3]");
   Set("b", {}, {{"127.0.0.1", "127.0.0.2"}});
@@ -87,12 +87,12 @@ TEST_F(ResolverTest, NoNameWaitsForAnother) {
 TEST_F(ResolverTest, AFamilyThatIsNeverAnsweredIsNotWaitedFor) {
   Set("a", {{}, std::nullopt}, {{"127.0.0.1"}});
   EXPECT_EQ(Resolve("a", 60'000), "127.0.0.1");
-  // The better one has a moment to catch up.
+  // The resolver briefly waits for the preferred family.
   Set("b", {{"::1"}, 40'000}, {{"127.0.0.1"}});
   EXPECT_EQ(Resolve("b"), "[::1] 127.0.0.1");
 }
 
-// Whoever asked has long given up, as a connection does after two seconds.
+// The first caller has already timed out, as a connection does after two seconds.
 TEST_F(ResolverTest, ALateAnswerServesTheNextOne) {
   Set("slow", {{}, 5'000'000}, {{"127.0.0.1"}, 5'000'000});
   EXPECT_EQ(Resolve("slow", 2'000'000), "nothing yet");
@@ -100,7 +100,7 @@ TEST_F(ResolverTest, ALateAnswerServesTheNextOne) {
   EXPECT_EQ(Resolve("slow", 200'000), "127.0.0.1");
 }
 
-TEST_F(ResolverTest, WhatWasKnownWillDoWhileNobodyAnswers) {
+TEST_F(ResolverTest, CachedResultIsUsedDuringAnOutage) {
   Set("a", {}, {{"127.0.0.1"}});
   EXPECT_EQ(Resolve("a"), "127.0.0.1");
   clock.Advance(60'000'000);
@@ -129,7 +129,7 @@ TEST_F(ResolverTest, ANameThatMovesIsFoundAtItsNewAddress) {
   EXPECT_EQ(Resolve("a"), "a: no such name");
 }
 
-// The DNS may be wrong: then somebody accepts who is not the one that is looked for.
+// With a wrong DNS record, an unrelated server may accept the connection.
 TEST_F(ResolverTest, AnAddressWhereConnectionsDoNotLastGoesBehindTheOthers) {
   Set("a", {}, {{"127.0.0.1", "127.0.0.2", "127.0.0.3"}});
   EXPECT_EQ(Resolve("a"), "127.0.0.1 127.0.0.2 127.0.0.3");

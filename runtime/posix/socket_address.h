@@ -1,4 +1,4 @@
-// SocketAddress: where a socket connects to or listens, as the kernel takes it and as people write it.
+// SocketAddress is a socket address in the kernel's format, with conversions to and from text.
 #ifndef LOCKSTEP_RUNTIME_POSIX_SOCKET_ADDRESS_H_
 #define LOCKSTEP_RUNTIME_POSIX_SOCKET_ADDRESS_H_
 
@@ -21,7 +21,7 @@ struct SocketAddress {
   int family() const { return storage.ss_family; }
 };
 
-// "127.0.0.1:80", "[::1]:80".
+// Returns text such as "127.0.0.1:80" or "[::1]:80".
 std::string ToText(const SocketAddress& address);
 
 struct HostAndPort {
@@ -31,7 +31,7 @@ struct HostAndPort {
 // Errors: InvalidArgument unless `address` is HOST:PORT.
 absl::StatusOr<HostAndPort> SplitAddress(const std::string& address);
 
-// Nothing if `host` is a name rather than an address.
+// Returns nullopt if `host` is a name rather than a numeric address.
 std::optional<SocketAddress> ParseNumericHost(const std::string& host, uint16_t port);
 SocketAddress WithPort(SocketAddress address, uint16_t port);
 

@@ -20,7 +20,7 @@ DirectBuffer::DirectBuffer() : data_(static_cast<char*>(std::aligned_alloc(kBloc
 DirectBuffer::~DirectBuffer() { std::free(data_); }
 
 size_t DirectBuffer::Fill(const Descriptor& file, uint64_t offset, const std::vector<SharedBytes>& parts) {
-  if (!is_of_use_ || file.direct_fd() < 0 || offset % kBlockBytes != 0) return 0;
+  if (!is_supported_ || file.direct_fd() < 0 || offset % kBlockBytes != 0) return 0;
   size_t bytes = 0;
   for (const SharedBytes& part : parts) bytes += part.size();
   if (bytes % kBlockBytes != 0 || bytes > kBytesMax) return 0;
@@ -63,8 +63,8 @@ class ThreadQueue final : public SyncQueue {
   }
 
   EventLoop& loop_;
-  Lifetime lifetime_;    // Touched on the loop's thread alone.
-  DirectBuffer buffer_;  // Touched by the worker alone.
+  Lifetime lifetime_;    // Used only on the loop's thread.
+  DirectBuffer buffer_;  // Used only by the worker thread.
   Worker worker_;
 };
 

@@ -1,6 +1,6 @@
-// SyncQueue: writes with sync, one after the other, beside the loop's thread.
+// SyncQueue performs synced writes in order, without blocking the loop's thread.
 //
-// There are two: io_uring (io_uring_queue.h) and, where the kernel has none or forbids it, a thread.
+// One implementation uses io_uring (io_uring_queue.h). The other uses a thread, for when io_uring is unavailable.
 #ifndef LOCKSTEP_RUNTIME_POSIX_SYNC_QUEUE_H_
 #define LOCKSTEP_RUNTIME_POSIX_SYNC_QUEUE_H_
 
@@ -16,7 +16,7 @@
 
 namespace lockstep::runtime {
 
-// Carries out writes with sync in the order given, and tells each one's completion on the loop's thread.
+// Performs synced writes in submission order, and runs each completion callback on the loop's thread.
 class SyncQueue {
  public:
   virtual ~SyncQueue() = default;
@@ -26,8 +26,8 @@ class SyncQueue {
 
 std::unique_ptr<SyncQueue> MakeThreadQueue(EventLoop& loop);
 
-// The bytes of a write in whole blocks, where the disk can fetch them by itself: past the page cache, write and sync
-// are one request, and half the work.
+// A block-aligned buffer for direct I/O. Without the page cache, a write and its sync are one request, which halves the
+// work.
 class DirectBuffer {
  public:
   static constexpr size_t kBytesMax = 256 << 10;
@@ -38,15 +38,16 @@ class DirectBuffer {
   DirectBuffer(const DirectBuffer&) = delete;
   DirectBuffer& operator=(const DirectBuffer&) = delete;
 
-  // Takes `parts` in, if they are to be written at `offset` of `file` directly; 0 if not, else how many bytes they are.
+  // Copies `parts` into the buffer and returns their size if they can be written directly at `offset` of `file`.
+  // Otherwise returns 0.
   size_t Fill(const Descriptor& file, uint64_t offset, const std::vector<SharedBytes>& parts);
-  // The kernel or the file system does not support such writes: from now on nothing is written directly.
-  void GiveUp() { is_of_use_ = false; }
+  // Disables direct writes. Call it if the kernel or the file system does not support them.
+  void GiveUp() { is_supported_ = false; }
   const char* data() const { return data_; }
 
  private:
   char* const data_;
-  bool is_of_use_ = true;
+  bool is_supported_ = true;
 };
 
 }  // namespace lockstep::runtime

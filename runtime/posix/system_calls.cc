@@ -98,7 +98,7 @@ absl::Status ErrnoStatus(int error, const std::string& path, std::string_view wh
   if (error == EFBIG) text += " (the file system's limit, or this process's: ulimit -f)";
   if (error == EDQUOT || error == EFBIG) return absl::ResourceExhaustedError(text);
   const absl::StatusCode code = absl::ErrnoToStatusCode(error);
-  // A device that has gone is another matter than a name that is not there.
+  // Only ENOENT maps to NotFound, so that a missing device is not mistaken for a missing file.
   return absl::Status(code == absl::StatusCode::kNotFound && error != ENOENT ? absl::StatusCode::kUnavailable : code,
                       text);
 }

@@ -1,7 +1,7 @@
-// SystemCalls: everything that the host asks of the kernel goes through this seam.
+// SystemCalls is the seam through which the host makes all system calls.
 //
-// Each function is the call of its name: the same arguments, the same result, the error in errno. This class asks the
-// kernel. Tests derive from it and answer otherwise (faulty_calls.h). Whoever has an event loop takes its `calls()`.
+// Each method has the arguments, result and errno of the system call of the same name. This class calls the kernel, and
+// tests override it (faulty_calls.h). Code that has an event loop uses the loop's `calls()`.
 #ifndef LOCKSTEP_RUNTIME_POSIX_SYSTEM_CALLS_H_
 #define LOCKSTEP_RUNTIME_POSIX_SYSTEM_CALLS_H_
 
@@ -29,10 +29,10 @@ class SystemCalls {
  public:
   virtual ~SystemCalls() = default;
 
-  // The kernel's own.
+  // Returns the instance that calls the kernel.
   static SystemCalls& Kernel();
 
-  // ---- Names and folders.
+  // ---- Paths and directories.
   virtual int Open(const char* path, int flags, mode_t mode);
   virtual int Stat(const char* path, struct stat* info);
   virtual int LStat(const char* path, struct stat* info);
@@ -61,13 +61,13 @@ class SystemCalls {
   virtual int SyncFileRange(int fd, off_t offset, off_t bytes, unsigned flags);
   virtual int FSync(int fd);
 
-  // ---- io_uring, by liburing: these return the negative error.
+  // ---- io_uring, through liburing. These return a negated errno on failure.
   virtual int UringInit(unsigned entries, io_uring* ring);
   virtual int UringSubmit(io_uring* ring);
   virtual int UringPeek(io_uring* ring, io_uring_cqe** completion);
   virtual int UringWait(io_uring* ring, io_uring_cqe** completion);
 
-  // ---- Waiting, time, chance.
+  // ---- Polling, time and random numbers.
   virtual int EpollCreate(int flags);
   virtual int EpollCtl(int epoll_fd, int operation, int fd, epoll_event* event);
   virtual int EpollWait(int epoll_fd, epoll_event* events, int events_max, int timeout_millis);
@@ -88,12 +88,12 @@ class SystemCalls {
   virtual int SetSockOpt(int fd, int level, int name, const void* value, socklen_t size);
 };
 
-// Whether `error` can mean that this kernel does not have the call, this file system does not support it, or a sandbox
-// forbids it: what the call would do has to be done another way.
+// Returns true if `error` can mean that the kernel or the file system lacks the call, or that a sandbox forbids it. The
+// caller should then use a fallback.
 bool IsUnsupported(int error);
 
-// "PATH: cannot WHAT: No space left on device", of the kind that fits `error`: NotFound says that there is nothing of
-// that name, and no other failure does.
+// Returns a status such as "PATH: cannot WHAT: No space left on device", with the code that matches `error`. The code
+// is NotFound only for ENOENT.
 absl::Status ErrnoStatus(int error, const std::string& path, std::string_view what);
 
 }  // namespace lockstep::runtime

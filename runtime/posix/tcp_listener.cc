@@ -15,10 +15,10 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr int64_t kHandshakeMicros = 5'000'000;
-// Others have their turn after so many.
+// Maximum number of connections accepted in one loop iteration.
 constexpr int kAcceptsMax = 64;
 
-// Errors of the connection that was to be accepted, which is gone; the next one may be well. [accept(2)]
+// Returns true if `error` affects only the connection being accepted, so that the next may succeed. [accept(2)]
 bool IsOfOneConnection(int error) {
   switch (error) {
     case ECONNABORTED:
@@ -71,46 +71,46 @@ void TcpListener::AcceptAll() {
   for (int i = 0; i < kAcceptsMax; ++i) {
     const int fd = loop_.calls().Accept4(fd_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (fd >= 0) {
-      Take(fd);
-      // Its number is the lowest that was free.
+      StartHandshake(fd);
+      // The kernel assigns the lowest free descriptor number.
       if (static_cast<uint64_t>(fd) + 1 >= reserve.begin) return Pause(Text(reserve));
     } else if (errno == EAGAIN) {
       return;
     } else if (!IsOfOneConnection(errno)) {
-      // No descriptors, no memory: there will be some, but not by asking again at once.
+      // The process is out of descriptors or memory, so an immediate retry would fail too.
       return Pause(std::strerror(errno));
     }
   }
 }
 
-void TcpListener::Take(int fd) {
+void TcpListener::StartHandshake(int fd) {
   SetOptions(loop_.calls(), fd, options_);
   const uint64_t number = next_number_++;
   auto connection = std::make_unique<TcpConnection>(loop_, nullptr);
   TcpConnection& fresh = *connection;
-  shaking_[number] = std::move(connection);
+  handshaking_[number] = std::move(connection);
   fresh.Begin(
       fd, tls_ == nullptr ? nullptr : tls_->Server(fd),
-      [this, number](const absl::Status& status) { Shaken(number, status); },
+      [this, number](const absl::Status& status) { OnHandshakeDone(number, status); },
       tls_ != nullptr && tls_->policy().accepts_plain);
-  loop_.RunAfter(kHandshakeMicros, lifetime_.Guard([this, number] { shaking_.erase(number); }));
+  loop_.RunAfter(kHandshakeMicros, lifetime_.Guard([this, number] { handshaking_.erase(number); }));
 }
 
-void TcpListener::Shaken(uint64_t number, const absl::Status& status) {
-  auto node = shaking_.extract(number);
+void TcpListener::OnHandshakeDone(uint64_t number, const absl::Status& status) {
+  auto node = handshaking_.extract(number);
   if (node.empty()) return;
   if (status.ok()) return accept_(std::move(node.mapped()));
-  // This is a call of the connection itself: it ends when that has returned.
+  // This runs within a callback of the connection, so destroy the connection later.
   loop_.RunAfter(0, [ended = std::shared_ptr<TcpConnection>(std::move(node.mapped()))] {});
 }
 
 void TcpListener::Pause(const std::string& why) {
   if (!pause_.is_set()) loop_.ChangeWatch(fd_, 0);
-  pause_.Set(TcpOptions::kPauseMicros, [this] { GoOn(); });
+  pause_.Set(TcpOptions::kPauseMicros, [this] { Resume(); });
   if (options_.paused) options_.paused(absl::ResourceExhaustedError(absl::StrCat(address_, ": ", why)));
 }
 
-void TcpListener::GoOn() {
+void TcpListener::Resume() {
   const FileReserve reserve = ReserveOf(options_.reserved_files);
   if (NextDescriptor(fd_) >= reserve.begin) return Pause(Text(reserve));
   loop_.ChangeWatch(fd_, EPOLLIN);

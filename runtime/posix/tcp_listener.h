@@ -1,7 +1,7 @@
-// TcpListener: a socket that listens. Connections are handed on once hands are shaken.
+// TcpListener accepts connections, and passes each one on after its handshake.
 //
-// Where files run short, connections wait in the kernel's queue until some are closed: what is accepted must be served,
-// and whoever accepts the last descriptor leaves none to the log.
+// When file descriptors run low, connections wait in the kernel's backlog until some are closed. Otherwise clients
+// could take the last descriptor and leave none for the log.
 #ifndef LOCKSTEP_RUNTIME_POSIX_TCP_LISTENER_H_
 #define LOCKSTEP_RUNTIME_POSIX_TCP_LISTENER_H_
 
@@ -21,7 +21,7 @@ namespace lockstep::runtime {
 
 class TcpListener final : public Listener {
  public:
-  // `fd` listens, and is this object's from now on. `options` outlive it.
+  // Takes ownership of the listening socket `fd`. `options` must outlive this object.
   TcpListener(EventLoop& loop, int fd, std::string address, std::shared_ptr<TlsContext> tls, const TcpOptions& options,
               Network::Accept accept);
   ~TcpListener() override;
@@ -29,10 +29,10 @@ class TcpListener final : public Listener {
 
  private:
   void AcceptAll();
-  void Take(int fd);
-  void Shaken(uint64_t number, const absl::Status& status);
+  void StartHandshake(int fd);
+  void OnHandshakeDone(uint64_t number, const absl::Status& status);
   void Pause(const std::string& why);
-  void GoOn();
+  void Resume();
 
   EventLoop& loop_;
   const int fd_;
@@ -41,9 +41,9 @@ class TcpListener final : public Listener {
   const TcpOptions& options_;
   const Network::Accept accept_;
   Lifetime lifetime_;
-  std::map<uint64_t, std::unique_ptr<TcpConnection>> shaking_;
+  std::map<uint64_t, std::unique_ptr<TcpConnection>> handshaking_;
   uint64_t next_number_ = 1;
-  Timer pause_;  // Set while nothing is accepted.
+  Timer pause_;  // Set while accepting is paused.
 };
 
 }  // namespace lockstep::runtime

@@ -1,4 +1,4 @@
-// TcpOptions: how a network looks after its sockets. The defaults are for members of a cluster among themselves.
+// TcpOptions configures a network's sockets. The defaults suit connections between cluster members.
 #ifndef LOCKSTEP_RUNTIME_POSIX_TCP_OPTIONS_H_
 #define LOCKSTEP_RUNTIME_POSIX_TCP_OPTIONS_H_
 
@@ -10,19 +10,19 @@
 namespace lockstep::runtime {
 
 struct TcpOptions {
-  // After so long without a word the other machine is asked whether it is there, and given up if it never answers.
+  // Idle time before TCP keepalive probes start. The connection is closed if they go unanswered.
   int keepalive_seconds = 1;
-  // What has been sent and is not acknowledged for so long ends the connection; 0: TCP's own patience, which is a
-  // quarter of an hour.
+  // The connection is closed if sent data stays unacknowledged for this long. 0 selects TCP's default of about 15
+  // minutes.
   int unacknowledged_seconds = 5;
-  // Listening: no connection is accepted that would leave fewer descriptors than these (open_files.h) ...
+  // A listener accepts no connection that would leave fewer free descriptors than this (open_files.h).
   uint32_t reserved_files = 50;
-  // ... and this hears why they wait, every kPauseMicros while they do. May be null.
+  // While accepting is paused, `paused` is called with the reason every kPauseMicros. It may be null.
   static constexpr int64_t kPauseMicros = 100'000;
   std::function<void(const absl::Status&)> paused;
 };
 
-// Each may fail where a kernel does not know it, and is then done without.
+// SetOptions skips any option that the kernel does not support.
 class SystemCalls;
 void SetOptions(SystemCalls& calls, int fd, const TcpOptions& options);
 

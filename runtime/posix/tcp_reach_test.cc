@@ -1,5 +1,5 @@
-// Reaching others and being reached, where names, addresses and descriptors are not as they should be. Real sockets,
-// all on the loopback; names are a fake's.
+// Tests connecting and accepting with bad names, unreachable addresses and too few descriptors. The tests use real
+// loopback sockets and a fake name lookup.
 #include <gtest/gtest.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -41,7 +41,7 @@ class Collector final : public ConnectionHandler {
   std::array<char, 100> space_{};
 };
 
-// "host" has these addresses, and no other name is known.
+// Resolves "host" to fixed addresses, and knows no other name.
 class FixedNames final : public NameLookup {
  public:
   FixedNames(EventLoop& loop, std::vector<std::string> addresses) : loop_(loop), addresses_(std::move(addresses)) {}
@@ -72,7 +72,7 @@ class TcpReachTest : public testing::Test {
   ~TcpReachTest() override {
     for (const int fd : opened_) close(fd);
   }
-  // A machine at which every attempt to connect vanishes: its queue is full, and nobody accepts.
+  // Makes `host` drop all connection attempts, by filling the backlog of a listener that never accepts.
   void MakeSilent(const std::string& host) {
     const SocketAddress address = *ParseNumericHost(host, port);
     const int listening = Open(socket(AF_INET, SOCK_STREAM, 0));
@@ -123,14 +123,14 @@ TEST_F(TcpReachTest, AnAddressThatSaysNothingIsNotWaitedFor) {
   EXPECT_EQ(Reach(network, "host"), "connected");
 }
 
-TEST_F(TcpReachTest, WhatEachAddressSaidIsTold) {
+TEST_F(TcpReachTest, ErrorListsEveryAddress) {
   TcpNetwork network = Knowing({"127.0.0.3", "127.0.0.4"});
   const std::string refused = ":" + std::to_string(port) + ": cannot connect: Connection refused";
   EXPECT_EQ(Reach(network, "host"), "127.0.0.3" + refused + "; 127.0.0.4" + refused);
   EXPECT_EQ(Reach(network, "nobody"), "no such name");
 }
 
-// Somebody else has the first address, and accepts.
+// An unrelated server accepts connections at the first address.
 TEST_F(TcpReachTest, TheNextConnectionGoesToTheNextAddress) {
   TcpNetwork other(loop, nullptr);
   int strangers = 0;
@@ -145,7 +145,7 @@ TEST_F(TcpReachTest, TheNextConnectionGoesToTheNextAddress) {
   EXPECT_EQ(accepted.size(), 1u);
 }
 
-// A kernel that has no more descriptors, and tells what sockets are asked to do.
+// Simulates descriptor exhaustion, and records socket calls.
 class FewFiles final : public SystemCalls {
  public:
   int Accept4(int fd, sockaddr* address, socklen_t* size, int flags) override {

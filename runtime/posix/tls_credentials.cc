@@ -30,14 +30,14 @@ int VerifyMode(TlsVerify verify) {
   return SSL_VERIFY_NONE;
 }
 
-// A list of revocations says what it says, also if it is not renewed, comes from a clock that is ahead, or lacks one of
-// several authorities.
+// Returns true for errors about the revocation list itself, which are tolerated: the list has expired, is not valid
+// yet, or is missing for one of several authorities.
 bool IsAboutTheList(int error) {
   return error == X509_V_ERR_CRL_HAS_EXPIRED || error == X509_V_ERR_CRL_NOT_YET_VALID ||
          error == X509_V_ERR_UNABLE_TO_GET_CRL || error == X509_V_ERR_KEYUSAGE_NO_CRL_SIGN;
 }
 
-// OpenSSL asks about each certificate of a chain. What is wrong with one goes to the session, which can say it.
+// OpenSSL calls this for each certificate of a chain. It stores the error in the session, which reports it.
 int OnVerified(int ok, X509_STORE_CTX* context) {
   if (ok == 1) return 1;
   const int error = X509_STORE_CTX_get_error(context);
@@ -55,7 +55,7 @@ int OnVerified(int ok, X509_STORE_CTX* context) {
   return 0;
 }
 
-// HTTP/2, or else HTTP/1, of what the client offers; without either there is nothing to say to each other. [RFC 7301]
+// Selects HTTP/2, or else HTTP/1, from the client's offer. Fails if the client offers neither. [RFC 7301]
 int SelectProtocol(SSL*, const unsigned char** out, unsigned char* out_size, const unsigned char* offered,
                    unsigned int offered_size, void*) {
   static constexpr unsigned char kOurs[] = "\x02h2\x08http/1.1\x08http/1.0";
@@ -68,13 +68,12 @@ int SelectProtocol(SSL*, const unsigned char** out, unsigned char* out_size, con
 void SetProtocol(SSL_CTX* context, const TlsPolicy& policy) {
   SSL_CTX_set_min_proto_version(context, policy.allows_tls_1_2 ? TLS1_2_VERSION : TLS1_3_VERSION);
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);
-  // Buffers are given back between records: an idle connection holds none.
+  // Buffers are released between records, so an idle connection holds none.
   SSL_CTX_set_mode(context,
                    SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_RELEASE_BUFFERS);
   SSL_CTX_set_verify(context, VerifyMode(policy.verify), OnVerified);
-  // Sessions are kept by clients, in tickets that only this context can read: a changed authority or list of
-  // revocations makes a new context, and so ends them. A server that asks for certificates must name what its sessions
-  // are for.
+  // Clients store sessions in tickets that only this context can decrypt. A changed authority or revocation list
+  // creates a new context, which invalidates them. A server that requests certificates must set a session id context.
   static constexpr unsigned char kSessionsOf[] = "lockstep";
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_session_id_context(context, kSessionsOf, sizeof kSessionsOf - 1);
@@ -88,12 +87,12 @@ void SetProtocol(SSL_CTX* context, const TlsPolicy& policy) {
     static constexpr unsigned char kHttp2[] = "\x02h2";
     SSL_CTX_set_alpn_protos(context, kHttp2, sizeof kHttp2 - 1);
   }
-  // A key with a password cannot be used: nobody is there to be asked.
+  // Reject password-protected keys instead of prompting for a password.
   SSL_CTX_set_default_passwd_cb(context, [](char*, int, int, void*) { return -1; });
 }
 
 bool AddAuthority(SSL_CTX* context, const std::string& path) {
-  // Clients who have several certificates choose by the names that the server asks for.
+  // A client with several certificates chooses one by the authority names that the server sends.
   STACK_OF(X509_NAME)* names = SSL_load_client_CA_file(path.c_str());
   if (names == nullptr) return false;
   SSL_CTX_set_client_CA_list(context, names);
@@ -150,8 +149,8 @@ absl::StatusOr<std::shared_ptr<SSL_CTX>> LoadTlsCredentials(const TlsFiles& file
   LOCKSTEP_CHECK(context != nullptr);
   const auto refuse = [](const std::string& path) {
     const std::string reasons = TlsReasons();
-    return absl::InvalidArgumentError(
-        absl::StrCat(path, " is of no use for TLS: ", reasons.empty() ? "nothing of its kind is in it" : reasons));
+    return absl::InvalidArgumentError(absl::StrCat(
+        path, " cannot be used for TLS: ", reasons.empty() ? "it has no PEM data of the expected type" : reasons));
   };
   SetProtocol(context.get(), policy);
   ERR_clear_error();
@@ -219,8 +218,8 @@ absl::Status VerifyAnew(SSL_CTX* credentials, SSL* session) {
                    X509_verify_cert_error_string(X509_STORE_CTX_get_error(context.get()))));
 }
 
-// A file whose time is that of the last second may change again without a trace: until then the files are read each
-// time.
+// A recently modified file may change again without a new timestamp, so its contents are read on every call until the
+// timestamp is old enough.
 bool TlsFileWatch::HasChanged() {
   constexpr time_t kSettledSeconds = 2;
   const time_t now = time(nullptr);

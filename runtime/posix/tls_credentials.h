@@ -1,4 +1,4 @@
-// TlsCredentials: what the files of a TlsContext say, in OpenSSL's form, and whether they still say it.
+// Loads the files of a TlsContext into OpenSSL, and detects when they change.
 #ifndef LOCKSTEP_RUNTIME_POSIX_TLS_CREDENTIALS_H_
 #define LOCKSTEP_RUNTIME_POSIX_TLS_CREDENTIALS_H_
 
@@ -13,32 +13,32 @@
 
 namespace lockstep::runtime {
 
-// What OpenSSL has to say, and forgets by saying it; empty if that is nothing.
+// Returns the text of OpenSSL's error queue, which may be empty, and clears the queue.
 std::string TlsReasons();
 
-// Errors: InvalidArgument: a file cannot be read or used; says which.
+// Errors: InvalidArgument naming the file that is unreadable or invalid.
 absl::StatusOr<std::shared_ptr<SSL_CTX>> LoadTlsCredentials(const TlsFiles& files, const TlsPolicy& policy);
 
-// Whom a certificate is of: its common name, and the hosts that it is valid for.
+// Returns a certificate's common name and the hosts that it is valid for.
 std::string DescribeCertificate(const X509* certificate);
-// The host of `address` ("host:port") if that is a name, and no number; else nothing.
+// Returns the host of `address` ("host:port"), or an empty string if the host is a numeric address.
 std::string HostName(const std::string& address);
-// Whether `certificate` is valid for the host of `address`.
+// Returns true if `certificate` is valid for the host of `address`.
 bool IsValidForHost(X509* certificate, const std::string& address);
-// Whether the authority still vouches for the certificate that the other side of `session` has shown, as far as
-// `credentials` know. That it has expired since then does not matter. Errors: PermissionDenied.
+// Verifies the peer certificate of `session` again, against `credentials`. Expiry since the handshake is ignored.
+// Errors: PermissionDenied.
 absl::Status VerifyAnew(SSL_CTX* credentials, SSL* session);
 
-// Notices that files have changed.
+// Detects changes to the TLS files.
 class TlsFileWatch {
  public:
   explicit TlsFileWatch(const TlsFiles& files) : files_(files) {}
-  // Whether the files hold something else than at the last call; true at the first. Reads them only if need be.
+  // Returns true on the first call, and if the contents have changed since the last call. Reads them only if necessary.
   bool HasChanged();
 
  private:
   const TlsFiles files_;
-  std::string marks_;  // What the file system says of each: empty if a change could hide behind it.
+  std::string marks_;  // The files' stat data; empty if it is too recent to reveal a further change.
   std::string digest_;
 };
 

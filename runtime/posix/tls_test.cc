@@ -16,7 +16,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// Two sides of a connection within this process.
+// Both ends of a TLS connection within this process.
 struct Link {
   Link(const TlsContext& calling, const TlsContext& serving, const std::string& address = "127.0.0.1:1") {
     EXPECT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, sockets.data()), 0);
@@ -43,7 +43,7 @@ struct Link {
     is_up = done.ok() && *done;
   }
   bool is_up() const { return caller_is_up && server_is_up; }
-  // What the server reads of what the caller has written.
+  // Writes `bytes` on the client side, and returns the result of the server's read.
   absl::StatusOr<TlsProgress> Carry(const std::string& bytes) {
     const auto written = caller->Write(bytes);
     if (!written.ok()) return written.status();
@@ -119,8 +119,8 @@ TEST_F(TlsTest, WhoeverIsRevokedIsRefusedAndCutOff) {
   EXPECT_TRUE(of_friend.Carry("after").ok());
 }
 
-// Hands that were being shaken while the list changed.
-TEST_F(TlsTest, RevocationsReachWhoeverHasBegun) {
+// The revocation list changes during the handshake.
+TEST_F(TlsTest, RevocationAppliesToHandshakesInProgress) {
   TlsFiles files = certificates.Make("server");
   files.revoked = certificates.Revoke("");
   const auto server = Load(files);
@@ -190,8 +190,8 @@ TEST_F(TlsTest, NamesAndHostsMayBePrescribed) {
   EXPECT_TRUE(Link(*two, *by_host).is_up());
 }
 
-// The other side can tell a whole stream from one that was cut off.
-TEST_F(TlsTest, TheEndIsToldIfItIsClean) {
+// The peer can distinguish a clean shutdown from a truncated stream.
+TEST_F(TlsTest, CleanShutdownIsReported) {
   const auto server = Load(certificates.Make("server"));
   const auto caller = Load(certificates.Make("caller"));
   for (const bool is_clean : {true, false}) {
@@ -206,7 +206,7 @@ TEST_F(TlsTest, TheEndIsToldIfItIsClean) {
   EXPECT_TRUE(events.empty());
 }
 
-// Nobody sits at a server's terminal.
+// A server cannot prompt for a password.
 TEST_F(TlsTest, AKeyWithAPasswordIsRefused) {
   const TlsFiles files = certificates.Make("server");
   certificates.Run("openssl ec -in server.key -aes256 -passout pass:secret -out locked && mv locked server.key");

@@ -1,4 +1,4 @@
-// Kernels, sandboxes and file systems that do not have what newer ones have: the same is done another way.
+// Tests the fallbacks for kernels, sandboxes and file systems that lack newer system calls.
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <sys/eventfd.h>
@@ -19,7 +19,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// `call` fails with `error`, always.
+// Makes `call` always fail with `error`.
 FaultyCalls::Decide Without(const std::string& call, int error) {
   return
       [call, error](std::string_view asked, const std::string&) { return Fault{.error = asked == call ? error : 0}; };
@@ -30,7 +30,7 @@ class UnsupportedCallsTest : public testing::Test {
   UnsupportedCallsTest() { std::filesystem::remove_all(root_); }
   ~UnsupportedCallsTest() override { std::filesystem::remove_all(root_); }
 
-  // Writes with sync, of whole blocks and of others, and reads what came of it.
+  // Makes aligned and unaligned synced writes, and reads the data back.
   static void WriteAndRead(EventLoop& loop, const std::string& root, SyncMethod method) {
     const auto files = PosixFiles::Make(loop, root, method);
     ASSERT_EQ(files.status(), absl::OkStatus());
@@ -52,7 +52,7 @@ class UnsupportedCallsTest : public testing::Test {
   const std::string root_ = testing::TempDir() + "/unsupported_calls_test";
 };
 
-// Linux before 5.11 has no epoll_pwait2; a sandbox may say EPERM.
+// Linux before 5.11 has no epoll_pwait2, and a sandbox may return EPERM.
 TEST_F(UnsupportedCallsTest, TheLoopWaitsWithoutEpollPwait2) {
   for (const int error : {ENOSYS, EPERM}) {
     FaultyCalls calls(Without("epoll_pwait2", error));
@@ -69,7 +69,7 @@ TEST_F(UnsupportedCallsTest, TheLoopWaitsWithoutEpollPwait2) {
     loop.Run();
     EXPECT_EQ(order, "ab");
     EXPECT_GE(loop.ReadMonotonic().micros - before, 20'000);
-    // A task of another thread wakes it, though nothing is due.
+    // A task from another thread wakes the loop although no timer is due.
     std::thread other([&loop] { loop.Post([&loop] { loop.Stop(); }); });
     loop.Run();
     other.join();
@@ -77,7 +77,7 @@ TEST_F(UnsupportedCallsTest, TheLoopWaitsWithoutEpollPwait2) {
   }
 }
 
-TEST_F(UnsupportedCallsTest, TheClockAndChanceHaveOtherSources) {
+TEST_F(UnsupportedCallsTest, ClockAndEntropyHaveFallbacks) {
   FaultyCalls old([](std::string_view call, const std::string&) {
     return Fault{.error = call == "clock_gettime" ? EINVAL : call == "getrandom" ? ENOSYS : 0};
   });
@@ -87,7 +87,7 @@ TEST_F(UnsupportedCallsTest, TheClockAndChanceHaveOtherSources) {
   EXPECT_NE(entropy.Draw(), entropy.Draw());
 }
 
-// gVisor's pwritev2 knows no RWF_DSYNC; O_DIRECT is refused by some file systems.
+// gVisor's pwritev2 does not support RWF_DSYNC, and some file systems reject O_DIRECT.
 TEST_F(UnsupportedCallsTest, WritesOfAThreadAreSyncedAnotherWay) {
   for (const char* const call : {"pwritev2", "open_direct"}) {
     std::atomic<int> asked = 0;
@@ -148,7 +148,7 @@ TEST_F(UnsupportedCallsTest, AFileSystemWithoutLocksIsNamed) {
 }
 
 TEST_F(UnsupportedCallsTest, WithoutThreadsTheCallerWorks) {
-  // Real kernels refuse threads to a process that has as many as it may.
+  // The kernel refuses to create threads once a process has reached its limit.
   const auto in_a_child = [] {
     if (!DenyCalls({SYS_clone, SYS_clone3}, EAGAIN)) _exit(2);
     int done = 0;

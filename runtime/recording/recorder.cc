@@ -22,16 +22,16 @@ namespace {
 
 namespace proto = traces::proto;
 
-// What a crash can take of a recording is younger than this, and a second of the disk's.
+// Maximum age of a batch. A crash loses at most this much of a recording, plus one second of unsynced data.
 constexpr int64_t kBatchMicros = 250'000;
 constexpr int kBatchInputs = 4096;
-constexpr uint64_t kBatchBytes = 1 << 20;  // In memory.
+constexpr uint64_t kBatchBytes = 1 << 20;  // Maximum size of a batch in memory.
 constexpr int64_t kSyncMicros = 1'000'000;
-// More than this waits for the disk: it is too slow, and the rest is lost.
+// If more than this is waiting to be written, the disk is too slow and further records are dropped.
 constexpr uint64_t kWaitingBytesMax = 32 << 20;
-constexpr int64_t kPatienceMicros = 1'000'000;
-constexpr int64_t kPatienceMaxMicros = 60'000'000;
-// How long the end of a node waits for writes under way.
+constexpr int64_t kBackoffMinMicros = 1'000'000;
+constexpr int64_t kBackoffMaxMicros = 60'000'000;
+// The time for which shutdown waits for writes in progress.
 constexpr std::chrono::seconds kLastWrite(1);
 
 }  // namespace
@@ -40,23 +40,23 @@ constexpr std::chrono::seconds kLastWrite(1);
 struct Recorder::Batch {
   google::protobuf::Arena arena;
   std::vector<proto::Record*> records;
-  uint64_t begins_file = 0;  // Which one, counted by the recorder; 0: none.
+  uint64_t begins_file = 0;  // The recorder's number of the file that this batch starts, or 0.
   int64_t begun_micros = 0;
 };
 
-// Where the host's thread puts batches and the background's takes them.
-struct Recorder::Shelf {
-  Shelf(Files& files, const RecorderOptions& options) : ring(files, options.directory, options.bytes_max) {}
+// The queue through which the host's thread passes batches to the background thread.
+struct Recorder::WriteQueue {
+  WriteQueue(Files& files, const RecorderOptions& options) : ring(files, options.directory, options.bytes_max) {}
 
   std::mutex mutex;
   std::deque<std::unique_ptr<Batch>> batches;  // Guarded by `mutex`.
   std::atomic<uint64_t> files_begun{0};
-  std::atomic<uint64_t> file_bytes{0};  // Of the last one.
+  std::atomic<uint64_t> file_bytes{0};  // The size of the current file.
   std::timed_mutex writing;
-  Ring ring;                  // Guarded by `writing`, as is the next.
-  int64_t synced_micros = 0;  // By the clock of the batches.
+  Ring ring;                  // Guarded by `writing`, like the next member.
+  int64_t synced_micros = 0;  // The time of the last sync, by the batches' timestamps.
 
-  // Writes the batches that are there.
+  // Writes all queued batches.
   absl::Status WriteAll() {
     while (true) {
       std::unique_ptr<Batch> batch;
@@ -91,18 +91,18 @@ struct Recorder::Shelf {
 };
 
 Recorder::Recorder(Files& files, const Clock& clock, const RecorderOptions& options)
-    : files_(files), clock_(clock), options_(options), shelf_(std::make_shared<Shelf>(files, options)) {}
+    : files_(files), clock_(clock), options_(options), write_queue_(std::make_shared<WriteQueue>(files, options)) {}
 
 Recorder::~Recorder() {
   lifetime_.End();
   Note(proto::NOTE_KIND_STOPPED, kNoNode, "");
   if (batch_ == nullptr) return;
   {
-    const std::lock_guard lock(shelf_->mutex);
-    shelf_->batches.push_back(std::move(batch_));
+    const std::lock_guard lock(write_queue_->mutex);
+    write_queue_->batches.push_back(std::move(batch_));
   }
-  const std::unique_lock writing(shelf_->writing, kLastWrite);
-  if (writing.owns_lock()) shelf_->WriteAll().IgnoreError();
+  const std::unique_lock writing(write_queue_->writing, kLastWrite);
+  if (writing.owns_lock()) write_queue_->WriteAll().IgnoreError();
 }
 
 proto::Record& Recorder::AddRecord() {
@@ -134,7 +134,7 @@ void Recorder::OnStep(const Input& input, const State& state, const EffectSink& 
   if (!is_full && input.now.micros - batch_->begun_micros < kBatchMicros) return;
   EndInputs(&state);
   Write();
-  if (shelf_->files_begun == files_begun_ && shelf_->file_bytes >= options_.bytes_max / Ring::kFilesMin)
+  if (write_queue_->files_begun == files_begun_ && write_queue_->file_bytes >= options_.bytes_max / Ring::kFilesMin)
     BeginFile(state);
 }
 
@@ -174,33 +174,33 @@ void Recorder::Write() {
   if (batch_ == nullptr) return;
   const uint64_t bytes = batch_->arena.SpaceAllocated();
   if (waiting_bytes_ > 0 && waiting_bytes_ + bytes > kWaitingBytesMax) {
-    return Lose(absl::UnavailableError("the disk was too slow for the recording"));
+    return Suspend(absl::UnavailableError("the disk was too slow for the recording"));
   }
   waiting_bytes_ += bytes;
   {
-    const std::lock_guard lock(shelf_->mutex);
-    shelf_->batches.push_back(std::move(batch_));
+    const std::lock_guard lock(write_queue_->mutex);
+    write_queue_->batches.push_back(std::move(batch_));
   }
   files_.RunInBackground(
-      [shelf = shelf_] {
-        const std::lock_guard writing(shelf->writing);
-        return shelf->WriteAll();
+      [write_queue = write_queue_] {
+        const std::lock_guard writing(write_queue->writing);
+        return write_queue->WriteAll();
       },
       lifetime_.Guard([this, bytes](const absl::Status& status) {
         waiting_bytes_ -= bytes;
-        if (!status.ok()) Lose(status);
+        if (!status.ok()) Suspend(status);
       }));
 }
 
-void Recorder::Lose(const absl::Status& why) {
+void Recorder::Suspend(const absl::Status& why) {
   batch_ = nullptr;
   inputs_ = nullptr;
   answers_ = nullptr;
   checks_.clear();
   if (!status_.ok()) return;
   status_ = why;
-  patience_micros_ = std::clamp(2 * patience_micros_, kPatienceMicros, kPatienceMaxMicros);
-  next_try_micros_ = clock_.ReadMonotonic().micros + patience_micros_;
+  backoff_micros_ = std::clamp(2 * backoff_micros_, kBackoffMinMicros, kBackoffMaxMicros);
+  next_try_micros_ = clock_.ReadMonotonic().micros + backoff_micros_;
 }
 
 void Recorder::TryAgain(const State& state) {

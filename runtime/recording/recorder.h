@@ -1,10 +1,10 @@
-// Recorder: keeps what the core of a running node was told, so that it can be run again.
+// Recorder records the inputs of a running node's core, so that its steps can be replayed.
 //
 //     driver --- OnStep ---> batch of inputs --- in the background ---> ring of files
 //
-// It watches a driver and never stands in its way: it waits for no disk, and no error of its own reaches the node. What
-// cannot be written in time is lost to the recording, which goes on with the node's whole state in a new file.
-// Commands' bytes never come here: the core does not know them. (traces/trace.proto has the records.)
+// It observes a driver without affecting it: it never waits for the disk, and its errors do not reach the node. Inputs
+// that cannot be written in time are dropped, and the recording resumes in a new file with the node's full state.
+// Payloads are not recorded, because the core never sees them. traces/trace.proto defines the records.
 #ifndef LOCKSTEP_RUNTIME_RECORDING_RECORDER_H_
 #define LOCKSTEP_RUNTIME_RECORDING_RECORDER_H_
 
@@ -23,9 +23,9 @@
 namespace lockstep::runtime {
 
 struct RecorderOptions {
-  uint64_t bytes_max = 256 << 20;  // Of all files together.
+  uint64_t bytes_max = 256 << 20;  // Maximum total size of the files.
   std::string directory = "recording";
-  // What the recording says of the node.
+  // The node's parameters, which are stored in the recording.
   uint64_t cluster = 0;
   uint64_t group = 0;
   int64_t election_timeout_micros = 0;
@@ -34,9 +34,10 @@ struct RecorderOptions {
 
 class Recorder final : public DriverObserver {
  public:
-  // `files` are for this alone: nobody waits behind a recording. Both outlive it.
+  // `files` must be dedicated to the recorder, so that no other work queues behind it. It and `clock` must outlive this
+  // object.
   Recorder(Files& files, const Clock& clock, const RecorderOptions& options);
-  // Says that the node has stopped, and writes what is left, unless the disk hangs.
+  // Records that the node has stopped, and writes the remaining records unless the disk hangs.
   ~Recorder() override;
   Recorder(const Recorder&) = delete;
   Recorder& operator=(const Recorder&) = delete;
@@ -45,44 +46,44 @@ class Recorder final : public DriverObserver {
   void OnStep(const Input& input, const State& state, const EffectSink& effects) override;
   void OnStorage(const absl::Status& status) override;
   void OnStopped(const absl::Status& why) override;
-  // Something else that a reader will want to know.
+  // Records an event that is not an input of the core.
   void Note(traces::proto::NoteKind kind, NodeId peer, const std::string& words);
-  // What a client was told, with times of the clock.
+  // Records a response to a client. Its times must come from the recorder's clock.
   void Keep(const traces::proto::Told& told);
 
-  // Why nothing is recorded at the moment; OK while something is.
+  // Returns OK while recording, and otherwise the reason why it is suspended.
   const absl::Status& status() const { return status_; }
 
  private:
   struct Batch;
-  struct Shelf;
+  struct WriteQueue;
 
   traces::proto::Record& AddRecord();
-  // Hands on what there is. `state`: after the last input.
+  // Finishes the current record of inputs. `state` is the state after the last input.
   void EndInputs(const State* state);
   void Write();
   void BeginFile(const State& state);
-  void Lose(const absl::Status& why);
+  void Suspend(const absl::Status& why);
   void TryAgain(const State& state);
 
   Files& files_;
   const Clock& clock_;
   const RecorderOptions options_;
   Lifetime lifetime_;
-  const std::shared_ptr<Shelf> shelf_;
+  const std::shared_ptr<WriteQueue> write_queue_;
 
-  std::unique_ptr<Batch> batch_;               // What is collected.
-  traces::proto::Inputs* inputs_ = nullptr;    // In it, the last record; null: another record is.
-  std::string checks_;                         // Of those inputs.
-  traces::proto::Answers* answers_ = nullptr;  // In it, too; null: no client was told anything yet.
-  uint64_t steps_ = 0;                         // Since the node's start.
+  std::unique_ptr<Batch> batch_;               // The batch being filled.
+  traces::proto::Inputs* inputs_ = nullptr;    // The batch's last record, or null if that is of another kind.
+  std::string checks_;                         // The checksums for those inputs.
+  traces::proto::Answers* answers_ = nullptr;  // The batch's client responses, or null if it has none.
+  uint64_t steps_ = 0;                         // The number of steps since the node's start.
   uint64_t files_begun_ = 0;
-  uint64_t waiting_bytes_ = 0;  // Handed on and not written.
+  uint64_t waiting_bytes_ = 0;  // Bytes queued for the background thread and not yet written.
   bool started_ = false;
 
   absl::Status status_;
   int64_t next_try_micros_ = 0;
-  int64_t patience_micros_ = 0;
+  int64_t backoff_micros_ = 0;
 };
 
 }  // namespace lockstep::runtime

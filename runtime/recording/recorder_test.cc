@@ -19,7 +19,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// A disk that is full, or takes its time, when a test says so.
+// A disk that the test can make full or slow.
 class Troubles final : public DiskFaults {
  public:
   absl::Status OnWrite(const std::string&, uint64_t, size_t) override { return write; }
@@ -28,7 +28,7 @@ class Troubles final : public DiskFaults {
   int64_t delay_micros = 0;
 };
 
-// The only member of a cluster, recorded.
+// Records the only member of a cluster.
 class RecorderTest : public ::testing::Test {
  protected:
   void Begin(uint64_t bytes_max) {
@@ -55,7 +55,7 @@ class RecorderTest : public ::testing::Test {
     Step(state_, input, effects_);
     recorder_->OnStep(input, state_, effects_);
   }
-  // `count` steps, a millisecond apart.
+  // Runs `count` steps, a millisecond apart.
   void TakeMany(int count) {
     for (int i = 0; i < count; ++i) {
       Take(input::Read{static_cast<RequestId>(++requests_), input::ReadMode::kReadIndex});
@@ -63,7 +63,7 @@ class RecorderTest : public ::testing::Test {
     }
   }
 
-  // What a reader finds: "h", "s" for state, "n" and the kind of a note, the number of inputs.
+  // Summarizes the records: "h" for a header, "s" for a state, "n" and its kind for a note, or the number of inputs.
   std::vector<std::string> Read() {
     const std::string folder =
         ::testing::TempDir() + "/" + ::testing::UnitTest::GetInstance()->current_test_info()->name() + "/recording";
@@ -115,14 +115,14 @@ class RecorderTest : public ::testing::Test {
 
 using Found = std::vector<std::string>;
 
-TEST_F(RecorderTest, AllIsThereAfterAGoodEnd) {
+TEST_F(RecorderTest, CleanShutdownWritesEverything) {
   Begin(1 << 20);
   TakeMany(10);
   End();
   EXPECT_EQ(Read(), (Found{"h", "s", "n1", "10", "n2"}));
 }
 
-TEST_F(RecorderTest, WhatClientsWereToldIsThereToo) {
+TEST_F(RecorderTest, RecordsClientResponses) {
   Begin(1 << 20);
   traces::proto::Told told;
   told.set_revision(7);
@@ -136,7 +136,7 @@ TEST_F(RecorderTest, WhatClientsWereToldIsThereToo) {
   EXPECT_EQ(steps_, 1'000);
 }
 
-TEST_F(RecorderTest, AQuarterOfASecondIsLostWithoutOne) {
+TEST_F(RecorderTest, CrashLosesAtMostAQuarterOfASecond) {
   Begin(1 << 20);
   TakeMany(2'000);
   Read();
@@ -175,7 +175,7 @@ TEST_F(RecorderTest, AFullDiskCostsTheRecordingAndNothingElse) {
   EXPECT_GT(steps_, 8'000);
 }
 
-TEST_F(RecorderTest, ADiskThatHangsHoldsNobodyAndBoundedMemory) {
+TEST_F(RecorderTest, HangingDiskBlocksNothingAndUsesBoundedMemory) {
   Begin(64 << 20);
   troubles_.delay_micros = 3600'000'000;
   std::vector<input::Proposal> many(1'000);

@@ -28,7 +28,7 @@ absl::Status Ring::FindFiles() {
     if (!file.ok()) return file.status();
     const auto bytes = (*file)->Size();
     if (!bytes.ok()) return bytes.status();
-    files_there_.push_back({number, *bytes});
+    entries_.push_back({number, *bytes});
     bytes_ += *bytes;
   }
   found_ = true;
@@ -36,11 +36,11 @@ absl::Status Ring::FindFiles() {
 }
 
 absl::Status Ring::MakeRoom(uint64_t more) {
-  while (files_there_.size() > (file_ != nullptr ? 1 : 0) && bytes_ + more > bytes_max_) {
-    const Entry oldest = files_there_.front();
+  while (entries_.size() > (file_ != nullptr ? 1 : 0) && bytes_ + more > bytes_max_) {
+    const Entry oldest = entries_.front();
     absl::Status status = files_.Remove(PathOf(oldest.number));
     if (!status.ok() && !absl::IsNotFound(status)) return status;
-    files_there_.pop_front();
+    entries_.pop_front();
     bytes_ -= oldest.bytes;
   }
   if (bytes_ + more <= bytes_max_) return absl::OkStatus();
@@ -50,7 +50,7 @@ absl::Status Ring::MakeRoom(uint64_t more) {
 absl::Status Ring::BeginFile() {
   file_ = nullptr;
   if (!found_) {
-    files_there_.clear();
+    entries_.clear();
     bytes_ = 0;
     if (absl::Status status = FindFiles(); !status.ok()) return status;
   }
@@ -59,21 +59,21 @@ absl::Status Ring::BeginFile() {
   auto file = files_.Open(PathOf(number), OpenMode::kCreate);
   if (!file.ok()) return file.status();
   file_ = *std::move(file);
-  files_there_.push_back({number, 0});
+  entries_.push_back({number, 0});
   return absl::OkStatus();
 }
 
 absl::Status Ring::Append(std::string_view bytes) {
-  if (file_ == nullptr) return absl::FailedPreconditionError("the recording's file was given up");
+  if (file_ == nullptr) return absl::FailedPreconditionError("the recording's file was abandoned after an error");
   absl::Status status = MakeRoom(bytes.size());
   if (status.ok()) status = file_->Write(file_bytes(), bytes);
   if (!status.ok()) {
     file_ = nullptr;
-    // How much of it is there is not known.
+    // The write may have been partial, so the file sizes must be read again.
     found_ = false;
     return status;
   }
-  files_there_.back().bytes += bytes.size();
+  entries_.back().bytes += bytes.size();
   bytes_ += bytes.size();
   return absl::OkStatus();
 }

@@ -1,7 +1,7 @@
-// A ring of files: the newest of what is written to it, in bounded space.
+// Ring keeps the most recently written data in a set of files of bounded total size.
 //
-// Works on a thread of its own (Files::RunInBackground): nothing here may touch the host's. A file that could not be
-// written to is not gone on with: what follows belongs into the next one.
+// It runs in the background (Files::RunInBackground), and must not touch the state of the host's thread. After a write
+// error the current file is abandoned, and later data goes to the next one.
 #ifndef LOCKSTEP_RUNTIME_RECORDING_RING_H_
 #define LOCKSTEP_RUNTIME_RECORDING_RING_H_
 
@@ -18,22 +18,22 @@ namespace lockstep::runtime {
 
 class Ring {
  public:
-  // So many files a full ring has at least: when the oldest goes, most is still there.
+  // Minimum number of files in a full ring, so that removing the oldest keeps most of the data.
   static constexpr uint64_t kFilesMin = 8;
 
-  // Files of `directory`, together not more than `bytes_max` long.
+  // Keeps at most `bytes_max` bytes of files in `directory`.
   Ring(Files& files, std::string directory, uint64_t bytes_max)
       : files_(files), directory_(std::move(directory)), bytes_max_(bytes_max) {}
 
-  // Begins the next file, whose number is `file_number()` then. The oldest go, so that there is room for it.
+  // Starts the next file, whose number is then `file_number()`. Removes the oldest files to make room for it.
   absl::Status BeginFile();
-  // Appends to it. Errors: those of the disk; FailedPrecondition after one, until the next file is begun;
-  // ResourceExhausted if the file would fill the ring alone.
+  // Appends to the current file. Errors: I/O errors; FailedPrecondition after an I/O error, until the next BeginFile;
+  // ResourceExhausted if this file alone would fill the ring.
   absl::Status Append(std::string_view bytes);
   absl::Status Sync();
 
-  uint64_t file_number() const { return files_there_.empty() ? 0 : files_there_.back().number; }
-  uint64_t file_bytes() const { return files_there_.empty() ? 0 : files_there_.back().bytes; }
+  uint64_t file_number() const { return entries_.empty() ? 0 : entries_.back().number; }
+  uint64_t file_bytes() const { return entries_.empty() ? 0 : entries_.back().bytes; }
 
  private:
   struct Entry {
@@ -43,16 +43,16 @@ class Ring {
 
   std::string PathOf(uint64_t number) const;
   absl::Status FindFiles();
-  // Removes the oldest until `more` bytes have room.
+  // Removes the oldest files until there is room for `more` bytes.
   absl::Status MakeRoom(uint64_t more);
 
   Files& files_;
   const std::string directory_;
   const uint64_t bytes_max_;
   bool found_ = false;
-  std::deque<Entry> files_there_;  // Oldest first.
-  uint64_t bytes_ = 0;             // Of all.
-  std::unique_ptr<File> file_;     // Null: the next one is to be begun.
+  std::deque<Entry> entries_;   // Oldest first.
+  uint64_t bytes_ = 0;          // The total size of all files.
+  std::unique_ptr<File> file_;  // Null if BeginFile must be called next.
 };
 
 }  // namespace lockstep::runtime

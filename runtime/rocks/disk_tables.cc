@@ -18,23 +18,23 @@
 namespace lockstep::runtime {
 namespace {
 
-// Of the memory: for rows that are asked for often, and for what is not in a file yet.
+// The row cache and the memtables get these fractions of the memory budget.
 constexpr uint64_t kRowsPart = 8;
 constexpr uint64_t kUnwrittenPart = 4;
-// And, while a state is restored, for rows that are being sorted.
+// During a restore, the rows being sorted get this fraction.
 constexpr uint64_t kLoadedPart = 8;
 
-// Rows of no table: the entry that the state is after, and notes of others.
+// The keys of the metadata rows, which belong to no table: the log position and the notes.
 constexpr char kPositionRow = 'P';
 constexpr char kNoteRow = 'N';
 
 std::string_view View(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
 rocksdb::Slice SliceOf(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 
-// A row that has been changed: its key with the state's number, and its value, or none if it is gone.
+// A changed row: its key with the state's prefix, and its value, or nullopt if it was deleted.
 using ChangedRow = std::pair<std::string, std::optional<std::string>>;
 
-// Rows of a table that is being filled, in whatever order: so many at a time are sorted, and written as files.
+// Loads a table from rows in any order. It sorts them in batches, and writes each batch as table files.
 class LoadedTable final {
  public:
   LoadedTable(StateFiles& files, size_t family, uint64_t bytes_max) : files_(files, family), bytes_max_(bytes_max) {}
@@ -42,7 +42,7 @@ class LoadedTable final {
   void Put(std::string_view key, std::string_view value) {
     bytes_ += sizeof(Row) + key.size() + value.size();
     rows_.emplace_back(key, value);
-    if (bytes_ >= bytes_max_) Write().IgnoreError();  // The next call says the same.
+    if (bytes_ >= bytes_max_) Write().IgnoreError();  // The next call reports the error.
   }
   // Errors: ResourceExhausted if the disk is full.
   absl::Status Write() {
@@ -82,15 +82,15 @@ struct DiskTables::State {
   const std::shared_ptr<StateFiles> files;
   const StateNumber number;
   const std::string prefix;
-  bool serves = false;   // It is the one that the next start finds.
-  bool is_gone = false;  // Another one has taken its place, or it has never been whole.
+  bool serves = false;   // True if the next start opens this state.
+  bool is_gone = false;  // True if this state was replaced or never completed.
 };
 
 struct DiskTables::Changes {
   rocksdb::WriteBatch batch;
-  // The same for whoever asks for a row: its place in the cache (KeyOf), and its value, or none if it is gone.
+  // The same changes for lookups, by cache key (KeyOf). A deleted row has no value.
   std::unordered_map<std::string, std::optional<std::string>> newest;
-  // Of a state that is being restored, in which nobody asks for anything yet: its tables.
+  // The tables of a state that is being restored, and has no readers yet.
   std::deque<LoadedTable> loaded;
   // A crash may still leave any of these states, because the one that replaced them is not durable yet.
   std::vector<std::shared_ptr<State>> superseded;
@@ -98,27 +98,27 @@ struct DiskTables::Changes {
 
 // ---- Rows.
 
-// Two orders of rows as one: those in the files, and those that have been changed and not written.
+// Merges the rows in the database with the uncommitted changes, in key order.
 struct DiskRows::Walk {
   std::shared_ptr<DiskTables::State> state;
   rocksdb::ColumnFamilyHandle* family = nullptr;
-  std::string end;                                     // Behind all of them.
-  std::unique_ptr<rocksdb::ManagedSnapshot> snapshot;  // Of a frozen one.
+  std::string end;                                     // The exclusive upper bound of the keys.
+  std::unique_ptr<rocksdb::ManagedSnapshot> snapshot;  // Set only for FrozenRows.
 
   rocksdb::Slice bound;
   std::unique_ptr<rocksdb::Iterator> files;
   int steps = 0;
   int steps_max = 0;
-  std::vector<ChangedRow> changed;  // In their order.
+  std::vector<ChangedRow> changed;  // Sorted by key.
   size_t next_changed = 0;
-  bool is_changed = false;  // The row under way is that one.
+  bool is_changed = false;  // True if the current row comes from `changed`.
 
   void Seek(const std::string& key) {
     bound = end;
     rocksdb::ReadOptions options;
     options.iterate_upper_bound = &bound;
     options.total_order_seek = true;
-    // Ranges are deleted of which nobody asks any more.
+    // Range deletions only cover states that are no longer read.
     options.ignore_range_deletions = true;
     if (snapshot != nullptr) {
       options.snapshot = snapshot->snapshot();
@@ -129,7 +129,7 @@ struct DiskRows::Walk {
     files->Seek(key);
     steps = 0;
   }
-  // Finds the row that is next, of those that neither order has passed.
+  // Positions the iterator on the smallest remaining row of the two sources.
   void Settle() {
     for (;; ++next_changed) {
       if (!files->Valid()) state->files->Check(files->status());
@@ -175,7 +175,7 @@ DiskRows DiskTables::WalkOver(size_t table, std::string_view prefix, bool is_fro
   walk->family = files_->family(table + 1);
   const std::string place = KeyOf(table, prefix);
   const std::string begin = place.substr(1);
-  // The state's number is never the last one, so that something can be added.
+  // The state number is never the maximum, so the prefix can always be incremented.
   walk->end = begin;
   while (walk->end.back() == '\xff') walk->end.pop_back();
   ++walk->end.back();
@@ -193,11 +193,11 @@ DiskRows DiskTables::WalkOver(size_t table, std::string_view prefix, bool is_fro
 
 absl::StatusOr<std::unique_ptr<DiskTables>> DiskTables::Make(const DiskTablesOptions& options) {
   if (options.cache_bytes < DiskTablesOptions::kCacheBytesMin) {
-    return absl::InvalidArgumentError("tables on disk want at least " +
-                                      std::to_string(DiskTablesOptions::kCacheBytesMin) + " bytes of cache");
+    return absl::InvalidArgumentError("DiskTables needs at least " + std::to_string(DiskTablesOptions::kCacheBytesMin) +
+                                      " bytes of cache");
   }
   if (options.tables.empty() || !options.load) {
-    return absl::InvalidArgumentError("tables on disk want to know what they are called and how they are loaded");
+    return absl::InvalidArgumentError("DiskTablesOptions needs at least one table and a `load` function");
   }
   std::vector<StateFamily> families;
   for (const DiskTable& table : options.tables) {
@@ -230,8 +230,8 @@ DiskTables::DiskTables(const DiskTablesOptions& options, std::shared_ptr<StateFi
 
 DiskTables::~DiskTables() = default;
 
-// Where a row is in the cache: the table's number, the state's, and the key. Without the first byte it is the key in
-// the files.
+// Returns a row's cache key: the table number, the state number and the key. Without its first byte, it is the key in
+// the database.
 std::string DiskTables::KeyOf(size_t table, std::string_view key) const {
   std::string place;
   place.reserve(state_->prefix.size() + 1 + key.size());
@@ -271,7 +271,7 @@ bool DiskTables::Get(size_t table, std::string_view key, std::string& value) {
   files_->Check(status);
   auto* const row = new std::string(value);
   const auto end = [](const rocksdb::Slice&, void* old) { delete static_cast<std::string*>(old); };
-  // If there is no room for it, it is read again.
+  // If the cache has no room, the row is read from the database next time.
   rows_->Insert(place, row, place.size() + sizeof *row + row->capacity(), end).PermitUncheckedError();
   return true;
 }
@@ -288,14 +288,14 @@ void DiskTables::Change(size_t table, std::string_view key, std::optional<std::s
   files_->Check(value.has_value() ? batch.Put(family, in_files, SliceOf(*value)) : batch.Delete(family, in_files));
   rows_->Erase(place);
   changes_->newest.insert_or_assign(std::move(place), value);
-  // Nobody will look for it after a crash.
+  // A non-persistent state need not be crash-consistent, so it can be written before Commit.
   if (!options_.lasts && batch.GetDataSize() >= options_.batch_bytes) {
     files_->Write(batch, /*may_refuse=*/false).IgnoreError();
     changes_->newest.clear();
   }
 }
 
-// ---- A state that lasts.
+// ---- Persistence.
 
 absl::StatusOr<LogPosition> DiskTables::Open(std::vector<Note>& notes) {
   if (!state_->serves) return LogPosition{};
@@ -308,7 +308,7 @@ absl::StatusOr<LogPosition> DiskTables::Open(std::vector<Note>& notes) {
     if (name.starts_with(kPositionRow)) last = DecodePosition(value).value_or(last);
   }
   files_->Check(rows->status());
-  if (last.index == 0) return absl::DataLossError(options_.folder + " does not say which entry the state is after");
+  if (last.index == 0) return absl::DataLossError(options_.folder + " has no valid log position for its state");
   return last;
 }
 
@@ -324,7 +324,7 @@ absl::Status DiskTables::Commit(LogPosition last, std::span<const Note> notes) {
   put(kPositionRow, {}, EncodePosition(last));
   for (const Note& note : notes) put(kNoteRow, note.key, note.value);
   if (!state_->serves) files_->SetServing(state_->number, batch);
-  // Whoever has restored a state rather waits than do all of it again.
+  // After a restore, wait for a slow disk rather than fail and repeat the whole restore.
   absl::Status status = files_->Write(batch, /*may_refuse=*/changes_->loaded.empty());
   if (!status.ok()) return status;
   changes_->newest.clear();
@@ -349,7 +349,7 @@ std::function<absl::StatusOr<DurableMachine::Copied>()> DiskTables::Copy() {
     auto copy = files->Copy(form, std::string(1, kPositionRow), row);
     if (!copy.ok()) return copy.status();
     const auto last = DecodePosition(row);
-    if (!last.has_value()) return absl::DataLossError("the tables do not say which entry they are after");
+    if (!last.has_value()) return absl::DataLossError("the tables have no valid log position");
     return Copied{*last, *std::move(copy)};
   };
 }

@@ -1,14 +1,14 @@
-// DiskTables: the state of your own state machine as tables in RocksDB, so that it may be larger than memory.
+// DiskTables stores the state of your own state machine as RocksDB tables, so that it can be larger than memory.
 //
 //     tables.Put(kNumbers, name, number);                           // in Apply
 //     if (tables.Get(kNumbers, name, number)) return number;        // in Lookup
 //     for (auto row = tables.Rows(kNumbers, "A"); !row.is_over(); row.Next()) ...
 //
-//     DurableMachine* durable() override { return &tables; }        // all that it asks for is done here
+//     DurableMachine* durable() override { return &tables; }        // DiskTables implements the whole interface
 //
-// What commands change is seen at once, and written when the driver commits: rows, position and notes in one piece. A
-// snapshot is what the machine makes of FrozenRows, and fills the tables from: the same bytes as those of a machine in
-// memory, if members are to differ.
+// Changes are visible immediately. When the driver commits, they are written atomically with the log position and the
+// notes. The state machine defines the snapshot format: it produces a snapshot from FrozenRows, and reads one in
+// `load`. If some members keep their state in memory, both kinds of machine must produce the same bytes.
 #ifndef LOCKSTEP_RUNTIME_ROCKS_DISK_TABLES_H_
 #define LOCKSTEP_RUNTIME_ROCKS_DISK_TABLES_H_
 
@@ -32,38 +32,39 @@ namespace lockstep::runtime {
 
 struct DiskTable {
   std::string name;
-  // Often a key is asked for that is not there: a filter of 10 bits for each key answers without the disk.
+  // Set this if lookups of missing keys are common. A filter of 10 bits per key then answers most without a disk read.
   bool has_filter = false;
 };
 
 struct DiskTablesOptions {
   static constexpr uint64_t kCacheBytesMin = 16 << 20;
 
-  std::string folder;  // Its files alone; made if need be. Below the node's, so that they go together.
-  // All memory that the tables use: rows that are asked for often, blocks of files, and what is not in a file yet.
+  // A directory for the tables alone, which is created if necessary. Put it inside the node's data directory, so that
+  // both are moved and deleted together.
+  std::string folder;
+  // The total memory budget, for the row cache, the block cache and the memtables. It must be at least kCacheBytesMin.
   uint64_t cache_bytes = 512 << 20;
   std::vector<DiskTable> tables;
-  // Fills the tables, which are empty, from a snapshot, by calls of Put alone.
+  // Fills the empty tables from a snapshot. It may call only Put.
   std::function<absl::Status(SnapshotSource&)> load;
-  // If it is there, a whole state may also come as the files of another node (runtime/checkpoint.h), which takes far
-  // less time: then this is called instead of `load`, and what the machine keeps in memory of the tables is to be
-  // forgotten.
+  // If set, a state can also be restored from another node's checkpoint (runtime/checkpoint.h), which is much faster.
+  // This callback then runs instead of `load`, and must discard whatever the machine has cached from the tables.
   std::function<void()> replaced;
-  // The files cannot be read or written any more. Must not return; null: the process says why and ends.
+  // Called on an unrecoverable I/O error. It must not return. If null, the process prints the error and terminates.
   std::function<void(const absl::Status& why)> failed;
 
   // The options from here on are for tests and the simulator. Those without a comment are as in StateFilesOptions.
   bool lasts = true;
   std::shared_ptr<rocksdb::Env> memory;
   bool is_killed = false;
-  size_t batch_bytes = 256 << 10;  // Tables that do not last write their changes in batches of this size.
+  size_t batch_bytes = 256 << 10;  // Non-persistent tables write their changes in batches of this size.
   int iterator_steps = 100'000;    // FrozenRows renews its iterator, which pins files and memory, after this many rows.
   uint64_t loaded_bytes_max = UINT64_MAX;  // A restore sorts at most this many bytes of a table at a time.
   std::shared_ptr<StorageEnvironment> environment;
   StorageThresholds thresholds;
 };
 
-// Rows of a table, in the order of their keys, which are compared as bytes.
+// An iterator over a table's rows, in bytewise key order.
 class DiskRows final {
  public:
   DiskRows(DiskRows&& other) noexcept;
@@ -71,7 +72,7 @@ class DiskRows final {
   ~DiskRows();
 
   bool is_over() const;
-  // These last until Next.
+  // The returned views remain valid until the next call of Next.
   std::string_view key() const;
   std::string_view value() const;
   void Next();
@@ -84,26 +85,26 @@ class DiskRows final {
   std::unique_ptr<Walk> walk_;
 };
 
-// Called as a state machine is.
+// DiskTables is not thread-safe. Call it only from the state machine's methods.
 class DiskTables final : public DurableMachine {
  public:
   // Existing files are not changed until the node has accepted their state, so a start that fails leaves them intact.
-  // Errors: InvalidArgument for options that make no sense; DataLoss; those of the disk.
+  // Errors: InvalidArgument for invalid options; DataLoss; I/O errors.
   static absl::StatusOr<std::unique_ptr<DiskTables>> Make(const DiskTablesOptions& options);
   ~DiskTables() override;
 
-  // Get will be asked for these rows: those that only the disk has are read side by side.
+  // Prefetches rows for later calls of Get. Rows that are not in memory are read from disk in parallel.
   void Expect(size_t table, const std::vector<std::string>& keys) const;
-  // `table` is the number of one in the options. False: there is no such row.
+  // Reads a row into `value`, or returns false if it does not exist. `table` is an index into the options' `tables`.
   bool Get(size_t table, std::string_view key, std::string& value);
   void Put(size_t table, std::string_view key, std::string_view value) { Change(table, key, value); }
   void Delete(size_t table, std::string_view key) { Change(table, key, std::nullopt); }
-  // The rows whose keys begin with `prefix`, as they are now.
+  // Returns an iterator over the current rows whose keys begin with `prefix`.
   DiskRows Rows(size_t table, std::string_view prefix = {}) const { return WalkOver(table, prefix, false); }
-  // The same for whoever reads long, on any thread: they keep no memory and no files longer than need be.
+  // Like Rows, but for long scans on any thread. The iterator does not pin memory or files longer than necessary.
   DiskRows FrozenRows(size_t table, std::string_view prefix = {}) const { return WalkOver(table, prefix, true); }
 
-  // For StateMachine::Restore, which is called where states do not last.
+  // Implements StateMachine::Restore, which is called only if the tables are not persistent.
   absl::Status Load(SnapshotSource& source) { return Restore({}, {}, source); }
   bool lasts() const { return options_.lasts; }
   StateFigures figures() const { return files_->figures(); }
@@ -118,19 +119,19 @@ class DiskTables final : public DurableMachine {
 
  private:
   friend class DiskRows;
-  struct State;    // One of those in the files.
-  struct Changes;  // Since the last Commit.
+  struct State;    // One of the numbered states in the database.
+  struct Changes;  // The changes since the last Commit.
 
   DiskTables(const DiskTablesOptions& options, std::shared_ptr<StateFiles> files, std::shared_ptr<rocksdb::Cache> rows);
   std::string KeyOf(size_t table, std::string_view key) const;
-  // No value: there is no such row any more.
+  // Sets a row, or deletes it if `value` is nullopt.
   void Change(size_t table, std::string_view key, std::optional<std::string_view> value);
   DiskRows WalkOver(size_t table, std::string_view prefix, bool is_frozen) const;
 
   const DiskTablesOptions options_;
   std::shared_ptr<StateFiles> files_;
   Retired<StateFiles> retired_;
-  std::shared_ptr<rocksdb::Cache> rows_;  // Read before, and not changed since.
+  std::shared_ptr<rocksdb::Cache> rows_;  // Caches rows that were read and have not changed since.
   std::shared_ptr<State> state_;
   const std::unique_ptr<Changes> changes_;
 };

@@ -14,12 +14,12 @@ constexpr size_t kNames = 0;
 constexpr size_t kNumbers = 1;
 using Texts = std::vector<std::string>;
 
-// A machine's tables, with the names as their snapshot.
+// The tables of a state machine whose snapshot consists of the names table.
 class DiskTablesTest : public testing::Test {
  protected:
   void SetUp() override { Begin(/*is_killed=*/false); }
 
-  // Another process; `is_killed`: this one will be.
+  // Reopens the tables as a new process would. If `is_killed` is true, the new instance ends as in a crash.
   void Begin(bool is_killed) {
     tables_.reset();
     auto made = DiskTables::Make({.folder = "/tables",
@@ -130,8 +130,8 @@ TEST_F(DiskTablesTest, ARestoredStateTakesThePlaceOfTheOneBefore) {
   }
 }
 
-TEST_F(DiskTablesTest, ARestoredTableMayComeInAnyOrderAndSayARowTwice) {
-  // More than is sorted at a time.
+TEST_F(DiskTablesTest, RestoreAcceptsUnsortedAndDuplicateRows) {
+  // Yields more rows than are sorted in one batch.
   class Numbers final : public SnapshotSource {
     absl::StatusOr<std::string> Read(size_t) override {
       if (count_ == 30'000) return std::string();
@@ -146,7 +146,7 @@ TEST_F(DiskTablesTest, ARestoredTableMayComeInAnyOrderAndSayARowTwice) {
   EXPECT_EQ(Get(kNames, "10000"), "loaded");
 }
 
-// A process that ends while it restores goes on with the state before.
+// After a crash during a restore, the process resumes from the previous state.
 TEST_F(DiskTablesTest, AStateThatCannotBeRestoredLeavesTheOneBeforeOnDisk) {
   tables_->Put(kNames, "a", "1");
   ASSERT_TRUE(tables_->Commit({9, 1}, {}).ok());
@@ -169,8 +169,8 @@ TEST(DiskTablesOptionsTest, OptionsThatMakeNoSenseAreRefused) {
   EXPECT_FALSE(DiskTables::Make({.folder = "/t", .tables = {{"a"}}}).ok());
 }
 
-// The files of one node take the place of another's, with the position and the notes, at once and for good.
-TEST_F(DiskTablesTest, FilesOfAnotherNodeTakeThePlaceOfItsOwn) {
+// One node's checkpoint atomically and durably replaces another node's rows, position and notes.
+TEST_F(DiskTablesTest, CheckpointReplacesTheLocalState) {
   tables_->Put(kNames, "a", "1");
   ASSERT_TRUE(tables_->Commit({5, 2}, std::vector<Note>{{"x", "1"}}).ok());
   const std::function<absl::StatusOr<DurableMachine::Copied>()> copy = tables_->Copy();

@@ -13,11 +13,10 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr int kBackgroundJobs = 2;  // One compacts, one flushes.
+constexpr int kBackgroundJobs = 2;  // One thread compacts, and one flushes.
 constexpr int kNoLimit = 1'000'000;
 constexpr double kFilterBitsPerKey = 10;
-// A file in which so many of so many neighbours are deletions is written anew before its turn: whoever scans passes
-// them all.
+// Compact a file early if a window of consecutive rows has this many deletions, because every scan has to skip them.
 constexpr size_t kNeighbours = 4096;
 constexpr size_t kDeletedNeighbours = 2048;
 
@@ -60,12 +59,12 @@ std::vector<rocksdb::ColumnFamilyDescriptor> MakeColumnFamilies(const StateFiles
   table.block_cache = cache;
   table.block_size = thresholds.block_bytes;
   table.format_version = 5;
-  // Indexes and filters are in the cache as all else is, in parts.
+  // Indexes and filters are partitioned, and share the block cache with the data.
   table.cache_index_and_filter_blocks = true;
   table.cache_index_and_filter_blocks_with_high_priority = true;
   table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
   table.metadata_block_size = thresholds.block_bytes;
-  // Those of new files are asked for each key that is not there: they are small, and stay at hand.
+  // Those of newly flushed files are small, and every lookup of a missing key consults them, so they are pinned.
   table.metadata_cache_options.partition_pinning = rocksdb::PinningTier::kFlushedAndSimilar;
   table.metadata_cache_options.unpartitioned_pinning = rocksdb::PinningTier::kFlushedAndSimilar;
   table.metadata_cache_options.top_level_index_pinning = rocksdb::PinningTier::kAll;
@@ -93,7 +92,7 @@ std::vector<rocksdb::ColumnFamilyDescriptor> MakeColumnFamilies(const StateFiles
       ordered.block_size = thresholds.block_bytes / 2;  // Neighbours are unrelated, so a block is read for one row.
       mine.table_factory.reset(rocksdb::NewBlockBasedTableFactory(ordered));
       mine.compression = rocksdb::kZSTD;
-      mine.compression_opts.level = 1;  // Blocks are so small that more takes twice the time for a hundredth.
+      mine.compression_opts.level = 1;  // With such small blocks, a higher level takes twice the time to save 1 %.
     }
     if (family.is_kept) {
       mine.bottommost_compression = rocksdb::kZSTD;

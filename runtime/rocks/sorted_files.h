@@ -1,7 +1,6 @@
-// SortedFiles: rows in the order of their keys, written as files that the database takes as they are.
+// SortedFiles writes sorted rows as table files that RocksDB ingests directly.
 //
-// So a state that is loaded as a whole is written once: not to memory first, then to small files, and again whenever
-// these are joined.
+// A bulk load thus writes each row once, instead of passing it through a memtable, a flush and compactions.
 #ifndef LOCKSTEP_RUNTIME_ROCKS_SORTED_FILES_H_
 #define LOCKSTEP_RUNTIME_ROCKS_SORTED_FILES_H_
 
@@ -22,17 +21,17 @@ namespace lockstep::runtime {
 
 class SortedFiles final {
  public:
-  // For rows of a family: its number in `files`.
+  // `family` is the number of a column family in `files`.
   SortedFiles(StateFiles& files, size_t family);
-  // Removes what has not been ingested.
+  // Removes the files that have not been ingested.
   ~SortedFiles();
   SortedFiles(const SortedFiles&) = delete;
   SortedFiles& operator=(const SortedFiles&) = delete;
 
-  // Requires: the key comes after those of all other rows since the last Ingest.
+  // Requires: `key` is greater than all keys added since the last Ingest.
   void Put(std::string_view key, std::string_view value);
-  // All rows can be read from now on, instead of older ones with the same keys. Errors, also of earlier calls:
-  // ResourceExhausted if the disk is full; nothing is written any more.
+  // Makes all added rows readable, replacing older rows with the same keys. Also reports errors of earlier calls, such
+  // as ResourceExhausted if the disk is full. Nothing is written after an error.
   absl::Status Ingest();
 
  private:
@@ -41,8 +40,8 @@ class SortedFiles final {
   StateFiles& files_;
   const size_t family_;
   std::unique_ptr<rocksdb::SstFileWriter> writer_;
-  bool is_open_ = false;            // The last of `paths_` is being written.
-  std::vector<std::string> paths_;  // Of files that are not ingested.
+  bool is_open_ = false;            // True while the last of `paths_` is being written.
+  std::vector<std::string> paths_;  // The files that have not been ingested yet.
   absl::Status status_;
 };
 

@@ -13,7 +13,7 @@ class SortedFilesTest : public testing::Test {
  protected:
   void SetUp() override { Begin(); }
 
-  // Another process; this one is killed.
+  // Reopens the files as after a crash.
   void Begin() {
     files_.reset();
     auto opened = StateFiles::Open(
@@ -67,8 +67,8 @@ TEST_F(SortedFilesTest, ARowOutOfItsOrderIsAnErrorAndLeavesNoFile) {
   EXPECT_FALSE(HasUnfinished());
 }
 
-// Ingested rows last at once, all else of their state is lost.
-TEST_F(SortedFilesTest, OfAProcessThatIsKilledWhileItLoadsNothingIsFoundInAnotherState) {
+// Ingested rows are durable immediately, while the rest of their state is lost.
+TEST_F(SortedFilesTest, RowsOfAnInterruptedLoadDoNotLeakIntoAnotherState) {
   const StateNumber state = files_->MakeState();
   {
     SortedFiles rows(*files_, 1);

@@ -15,7 +15,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// What the database notes of a file while it writes it, its highest byte first; of older files there may be none.
+// RocksDB records this big-endian checksum while it writes a file. Older files may lack it.
 constexpr std::string_view kChecksum = "FileChecksumCrc32c";
 
 }  // namespace

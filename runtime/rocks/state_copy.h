@@ -1,5 +1,4 @@
-// StateCopy: the files of a database as a crash would leave them, under names of their own, while another node is sent
-// them.
+// StateCopy is a crash-consistent copy of a database's files, which is kept while they are sent to another node.
 #ifndef LOCKSTEP_RUNTIME_ROCKS_STATE_COPY_H_
 #define LOCKSTEP_RUNTIME_ROCKS_STATE_COPY_H_
 
@@ -23,7 +22,7 @@ namespace lockstep::runtime {
 
 class StateCopy final : public Checkpoint {
  public:
-  // The copy lies in `folder`, which it creates and removes. If `is_linkable` is false, it can only be read.
+  // Creates the copy in `folder`, and removes that on destruction. If `is_linkable` is false, only Read gives access.
   StateCopy(std::shared_ptr<StorageEnvironment> environment, bool is_linkable, std::string folder, std::string form);
   ~StateCopy() override;
   StateCopy(const StateCopy&) = delete;

@@ -22,7 +22,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// Rows of no state: the number of the one that serves, and the last number that any had.
+// The keys of the rows that belong to no state: the number of the active state, and the last number assigned.
 constexpr std::string_view kServes = "serves";
 constexpr std::string_view kLast = "last";
 // A parallel read uses one more thread for this many keys.
@@ -158,7 +158,7 @@ absl::Status StateFiles::OpenStates() {
   return absl::OkStatus();
 }
 
-// No number is used twice: what is left of a removed state is never looked at, and need not be looked for.
+// State numbers are never reused, so the leftovers of a removed state are never read and need not be searched for.
 StateNumber StateFiles::MakeState() {
   rocksdb::WriteBatch batch;
   Check(batch.Put(families_[0], RowOfNoState(kLast), std::to_string(++last_state_)));
@@ -184,7 +184,7 @@ void StateFiles::Check(const rocksdb::Status& status) const {
 
 void StateFiles::Fail(const absl::Status& why) const {
   if (options_.failed) options_.failed(why);
-  std::fprintf(stderr, "lockstep: the files of the state fail: %s\n", std::string(why.message()).c_str());
+  std::fprintf(stderr, "lockstep: storage engine error: %s\n", std::string(why.message()).c_str());
   std::abort();
 }
 
@@ -207,12 +207,12 @@ std::unique_ptr<rocksdb::Iterator> StateFiles::Iterate(rocksdb::ColumnFamilyHand
   options.total_order_seek = !is_point;
   options.prefix_same_as_start = is_point;
   options.fill_cache = snapshot == nullptr;
-  // Ranges are deleted of which nobody asks any more.
+  // Range deletions only cover states that are no longer read.
   options.ignore_range_deletions = true;
   return std::unique_ptr<rocksdb::Iterator>(db_->NewIterator(options, family));
 }
 
-// A disk answers several readers in the time of one.
+// A disk serves several parallel reads in about the time of one.
 void StateFiles::SideBySide(size_t count, absl::FunctionRef<void(Next next)> read) const {
   std::atomic<size_t> taken = 0;
   const auto next = [&](size_t& at) { return (at = taken++) < count; };
@@ -220,7 +220,7 @@ void StateFiles::SideBySide(size_t count, absl::FunctionRef<void(Next next)> rea
   options_.environment->RunInParallel(helpers, [&] { read(next); });
 }
 
-// Errors are for whoever asks for the keys.
+// Errors are ignored, because the later read of the key reports them.
 void StateFiles::Read(rocksdb::ColumnFamilyHandle* family, const std::vector<std::string>& keys, bool is_exact) const {
   SideBySide(keys.size(), [&](Next next) {
     const std::unique_ptr<rocksdb::Iterator> rows = is_exact ? nullptr : Iterate(family, /*is_point=*/true, nullptr);
@@ -248,7 +248,7 @@ void StateFiles::RemoveStates(StateNumber first, StateNumber last) {
   rocksdb::WriteBatch batch;
   for (rocksdb::ColumnFamilyHandle* const family : families_) {
     batch.DeleteRange(family, from, to).PermitUncheckedError();
-    // Files that hold nothing else need not be read again.
+    // Drop the files that hold only these states, so that compactions need not read them.
     rocksdb::DeleteFilesInRanges(db_.get(), family, &range, 1, /*include_end=*/false).PermitUncheckedError();
   }
   WriteToMemory(batch).PermitUncheckedError();
@@ -260,7 +260,7 @@ std::string StateFiles::MakePath() {
 }
 
 absl::Status StateFiles::Ingest(size_t family, const std::vector<std::string>& paths) {
-  // Ingested rows last at once. After a crash their state's number must not be given to another one.
+  // Ingested rows are durable immediately, so their state's number must not be reused after a crash.
   is_changed_ = true;
   if (!is_last_state_kept_) {
     if (absl::Status status = Flush(); !status.ok()) return status;
@@ -268,7 +268,7 @@ absl::Status StateFiles::Ingest(size_t family, const std::vector<std::string>& p
   }
   rocksdb::IngestExternalFileOptions options;
   options.move_files = true;
-  options.snapshot_consistency = false;  // Nobody has looked at that state yet.
+  options.snapshot_consistency = false;  // This state has no readers yet.
   options.write_global_seqno = false;
   // RocksDB's own flush would block all writes for as long as the disk is full.
   options.allow_blocking_flush = false;
@@ -304,7 +304,7 @@ absl::StatusOr<std::unique_ptr<StateFiles>> StateFiles::Replace(const Checkpoint
   Accept();
   std::unique_ptr<StateFiles> next(new StateFiles(options_, named_, folder_number_ + 1));
   if (const rocksdb::Status made = MakeStateFolder(env(), next->folder_, files); !made.ok()) return ToStatus(made);
-  // The next start finds those, whatever comes now. Here they want the memory.
+  // The next start opens the new database in any case. Free this one's cache for it.
   is_replaced_ = true;
   blocks_->SetCapacity(0);
   absl::Status status = next->OpenFiles(/*exists=*/true);

@@ -1,11 +1,10 @@
-// StateFiles: the files of states on disk: one RocksDB, its caches and its figures.
+// StateFiles is one RocksDB database that stores state machine states, with its caches and statistics.
 //
-// It holds whole states side by side, each under a number of its own, with which all its keys begin: one that is being
-// restored does not touch the one that serves. The log of the node that feeds it is its log: it writes none of its own.
-// What is found after a crash is what one of the writes had left, in all families.
+// The database can hold several complete states. Each has a number that prefixes all its keys, so a restore does not
+// affect the active state. RocksDB's write-ahead log is disabled, because the node's Raft log serves that purpose.
+// After a crash, all column families reflect the same write.
 //
-// The key-value store's engine on disk (kvsm/disk) and the tables of other state machines (disk_tables.h) are made of
-// it.
+// The key-value store's disk engine (kvsm/disk) and DiskTables (disk_tables.h) are built on it.
 #ifndef LOCKSTEP_RUNTIME_ROCKS_STATE_FILES_H_
 #define LOCKSTEP_RUNTIME_ROCKS_STATE_FILES_H_
 
@@ -46,10 +45,10 @@ class StorageEnvironment;
 struct BackgroundWork;
 
 using StateNumber = uint32_t;
-// What the keys of everything in a state begin with, in the order of the numbers.
+// Returns the prefix of all keys of a state. Prefixes sort in the order of the state numbers.
 std::string StatePrefix(StateNumber state);
 
-// For StateFilesOptions::memory.
+// Returns an in-memory file system for StateFilesOptions::memory.
 std::shared_ptr<rocksdb::Env> MakeFilesInMemory();
 
 // These sizes affect speed and memory use, never an answer. Tests and the simulator make them small.
@@ -66,42 +65,42 @@ struct StorageThresholds {
 };
 
 struct StateFilesOptions {
-  std::string folder;            // Its files alone; made if need be.
-  uint64_t cache_bytes = 0;      // For blocks of files, and what is not in a file yet.
-  uint64_t unwritten_bytes = 0;  // Of these, for the latter.
-  // False: it begins with nothing at each start, whatever the folder holds.
+  std::string folder;            // A directory for the database alone; created if necessary.
+  uint64_t cache_bytes = 0;      // The memory budget for the block cache and the memtables.
+  uint64_t unwritten_bytes = 0;  // The part of `cache_bytes` for the memtables.
+  // If false, the state is not persistent: each start is empty, whatever the directory holds.
   bool lasts = true;
-  // The files cannot be read or written any more. Must not return; null: the process says why and ends.
+  // Called on an unrecoverable I/O error. It must not return. If null, the process prints the error and terminates.
   std::function<void(const absl::Status& why)> failed;
 
-  // For tests: where the files lie instead of on the disk. Nothing is done in the background while there is little.
+  // For tests: an in-memory file system to use instead of the disk. Small amounts of data cause no background work.
   std::shared_ptr<rocksdb::Env> memory;
-  bool is_killed = false;  // At its end, without a chance to write what is not in a file yet.
-  // This provides files, threads and time. Null selects the operating system.
+  bool is_killed = false;  // For tests: the destructor skips the final flush, as in a crash.
+  // Provides files, threads and time. Null selects the operating system.
   std::shared_ptr<StorageEnvironment> environment;
   StorageThresholds thresholds;
 };
 
-// Rows that lie together, in the order of their keys.
+// Describes a column family.
 struct StateFamily {
   std::string name;
-  // Filters in memory tell of most keys that are not there that they are not.
+  // If true, in-memory filters answer most lookups of missing keys.
   bool has_filter = false;
-  // They tell so of this part of a key; null: of the whole.
+  // Selects the prefix of a key that the filters cover. If null, they cover the whole key.
   std::shared_ptr<const rocksdb::SliceTransform> filtered_part;
-  // Most rows stay for long: it is worth the time to make them small.
+  // Set this if most rows are long-lived, so that compressing them is worthwhile.
   bool is_kept = false;
-  // Rows are written in the order of their keys. Files are then moved down and not written again, so they are made
-  // small at once.
+  // Set this if rows are written in key order. Compaction then moves files without rewriting them, so they are
+  // compressed when first written.
   bool is_in_order = false;
 };
 
 struct StateFigures {
-  uint64_t file_bytes = 0;  // With what is not in a file yet.
+  uint64_t file_bytes = 0;  // Includes data that has not been flushed yet.
   uint64_t memory_bytes = 0;
-  uint64_t block_hits = 0;  // Blocks of files that were found in memory, and those that were read.
+  uint64_t block_hits = 0;  // Block cache hits.
   uint64_t block_misses = 0;
-  uint64_t debt_bytes = 0;  // To be written again before the files are in order.
+  uint64_t debt_bytes = 0;  // Bytes that pending compactions have to rewrite.
   uint64_t stalled_micros = 0;
 };
 
@@ -111,7 +110,7 @@ class StateFiles final {
   // accepts its state by writing, syncing, copying or replacing it. Errors: DataLoss; those of the disk.
   static absl::StatusOr<std::unique_ptr<StateFiles>> Open(const StateFilesOptions& options,
                                                           const std::vector<StateFamily>& families);
-  // Removes the files in a folder. Nothing, if there are none.
+  // Removes the files in a directory. Does nothing if there are none.
   static absl::Status Remove(const std::string& folder);
   static absl::Status Remove(const std::string& folder, const std::shared_ptr<StorageEnvironment>& environment);
   ~StateFiles();
@@ -119,23 +118,23 @@ class StateFiles final {
   StateFiles& operator=(const StateFiles&) = delete;
 
   rocksdb::DB& db() const { return *db_; }
-  // The family that is always there, for rows of no other; then those that were named, from 1 on.
+  // Returns a column family: 0 is the default family, and those passed to Open are numbered from 1.
   rocksdb::ColumnFamilyHandle* family(size_t number) const { return families_[number]; }
   const std::shared_ptr<rocksdb::Statistics>& statistics() const { return statistics_; }
 
   // Ends the process if `status` is an error.
   void Check(const rocksdb::Status& status) const;
-  // For whoever can do without: ResourceExhausted if the disk is full.
+  // Converts `status` for a caller that can handle errors. A full disk becomes ResourceExhausted.
   absl::Status ToStatus(const rocksdb::Status& status) const;
-  // Writes `batch`, and empties it. Errors: ResourceExhausted: the disk is full, or so far behind that this would take
-  // long. Without `may_refuse` it waits for a slow disk, and keeps the batch in memory if the disk is full.
+  // Writes `batch` and clears it. Errors: ResourceExhausted if the disk is full, or so far behind that the write would
+  // stall. Without `may_refuse` it waits for a slow disk, and keeps the batch in memory if the disk is full.
   absl::Status Write(rocksdb::WriteBatch& batch, bool may_refuse);
   // While this is set, writes only repair the state in a way that the next start would repeat. They do not accept it.
   void SetRecovering(bool is_recovering) { is_recovering_ = is_recovering; }
-  // Everything written so far lasts from then on. Any thread. Returns ResourceExhausted if the disk is full.
-  // Any other error ends the process.
+  // Makes all earlier writes durable. Thread-safe. Returns ResourceExhausted if the disk is full. Any other error ends
+  // the process.
   absl::Status Sync();
-  // The same in the background: whoever dies later has less to do again.
+  // Starts a flush in the background, so that less has to be reapplied after a crash.
   void BeginSync();
   // Returns ResourceExhausted while writes wait in memory because the disk is full. Write refuses only later, when
   // their memory budget is used up.
@@ -146,51 +145,51 @@ class StateFiles final {
   // function must not outlive this object, and all such functions must be called from one thread.
   using Poll = std::function<std::optional<absl::Status>()>;
   Poll Defragment();
-  // `is_point`: for one part of keys that filters know. Of the moment of `snapshot`, if there is one: for
-  // whoever reads all of it, once. Without `may_wait` its status is an error where it had to read a file. It is
-  // Incomplete where one step has passed `skipped_max` rows that are removed but still in the files; 0: never.
+  // Returns an iterator. Set `is_point` to read within one filtered key prefix. Pass a `snapshot` for a single full
+  // scan as of that snapshot. Without `may_wait`, the iterator reports an error instead of reading from disk. Its
+  // status is Incomplete if one step skips `skipped_max` deleted rows; 0 means no limit.
   std::unique_ptr<rocksdb::Iterator> Iterate(rocksdb::ColumnFamilyHandle* family, bool is_point,
                                              const rocksdb::Snapshot* snapshot, bool may_wait = true,
                                              uint64_t skipped_max = 0) const;
-  // Calls `read` on several threads at once, and ends when all have. Each takes what is next of `count` things, until
-  // `next` says that none is left.
+  // Calls `read` on several threads in parallel, and returns when all calls have. Each call obtains indexes below
+  // `count` from `next`, until that returns false.
   using Next = absl::FunctionRef<bool(size_t& next)>;
   void SideBySide(size_t count, absl::FunctionRef<void(Next next)> read) const;
-  // Reads what lies at, or first behind, each of these keys, side by side: it is in memory afterwards. `is_exact`: at
-  // them alone, which takes less. Any thread.
+  // Prefetches in parallel the first row at or after each key. With `is_exact` it reads only exact matches, which is
+  // cheaper. Thread-safe.
   void Read(rocksdb::ColumnFamilyHandle* family, const std::vector<std::string>& keys, bool is_exact) const;
 
   // Returns true if Open has created the database.
   bool is_new() const { return is_new_; }
-  // The state that the start has found; 0: none. All others are gone.
+  // Returns the active state that Open found, or 0 if there was none. All other states have been removed.
   StateNumber kept_state() const { return kept_state_; }
-  // A number for a state that begins with nothing.
+  // Returns the number of a new, empty state.
   StateNumber MakeState();
-  // The next start finds that state, from `batch` on.
+  // Adds a write to `batch` that makes `state` the one that the next start opens.
   void SetServing(StateNumber state, rocksdb::WriteBatch& batch) const;
   // Removes the states from `first` up to, but not including, `last`. Any thread. Destructors call this, so it ignores
   // errors: the next start removes what is left.
   void RemoveStates(StateNumber first, StateNumber last);
 
-  // ---- Files of rows that are written beside the database (sorted_files.h).
+  // ---- External table files for ingestion (sorted_files.h).
 
   static constexpr uint64_t kFileBytes = 64 << 20;
   uint64_t table_file_bytes() const { return options_.thresholds.table_file_bytes; }
-  // Where one may be written. The next start removes it, unless it has been ingested.
+  // Returns a path for a new external file. The next start removes the file unless it has been ingested.
   std::string MakePath();
-  // Makes such files a part of the family. Requires: each row of a file comes after those of the files before.
+  // Ingests external files into the column family. Requires: the files are in key order and do not overlap.
   absl::Status Ingest(size_t family, const std::vector<std::string>& paths);
 
-  // ---- The state that serves, as files for other nodes (runtime/checkpoint.h).
+  // ---- Checkpoints of the active state, for other nodes (runtime/checkpoint.h).
 
-  // The form of such files: `rows` names that of the rows.
+  // Returns the name of the checkpoint format. `rows` names the format of the rows.
   static std::string FormOf(const std::string& rows);
-  // What a crash would leave now, or a little later: that lasts from then on. `value` becomes that of the state's row
-  // `name` in the family of no name. Any thread.
+  // Returns a crash-consistent checkpoint of the current or a slightly later state, and makes that state durable.
+  // `value` receives the state's row `name` in the default column family. Thread-safe.
   absl::StatusOr<std::shared_ptr<const Checkpoint>> Copy(const std::string& form, const std::string& name,
                                                          std::string& value);
-  // Takes the files of another node: they are what the next start finds. These here can be read as before, and go when
-  // this object does. Requires: lasts; the form is the same.
+  // Installs another node's checkpoint as the database that the next start opens, and returns it. This object stays
+  // readable, and removes its files on destruction. Requires: the state is persistent, and the formats are equal.
   absl::StatusOr<std::unique_ptr<StateFiles>> Replace(const Checkpoint& files);
 
   StateFigures figures() const;
@@ -200,7 +199,7 @@ class StateFiles final {
   StateFiles(const StateFilesOptions& options, const std::vector<StateFamily>& families, uint64_t folder_number);
   rocksdb::Env& env() const;
   absl::Status OpenFiles(bool exists);
-  // Reads which state serves, and removes all others.
+  // Reads which state is active, and removes all others.
   absl::Status OpenStates();
   // Allows changes to the folder from now on, and removes what earlier processes have left there.
   void Accept();
@@ -217,7 +216,7 @@ class StateFiles final {
 
   const StateFilesOptions options_;
   const std::vector<StateFamily> named_;
-  const uint64_t folder_number_;  // state_folders.h
+  const uint64_t folder_number_;  // See state_folders.h.
   const std::string folder_;
   const std::shared_ptr<DeferringFileSystem> disk_;
   const std::unique_ptr<rocksdb::Env> disk_env_;
@@ -228,7 +227,7 @@ class StateFiles final {
   bool has_leftovers_ = false;  // Other databases in the folder belong to earlier processes, not to this one.
   std::atomic<bool> is_recovering_ = false;
   std::atomic<bool> is_changed_ = false;   // The state differs from the one that Open has found.
-  std::atomic<bool> is_replaced_ = false;  // Its files go with it.
+  std::atomic<bool> is_replaced_ = false;  // If true, the destructor removes the files.
   std::atomic<uint64_t> last_copy_ = 0;
   std::shared_ptr<rocksdb::Cache> blocks_;
   std::shared_ptr<rocksdb::Statistics> statistics_;
@@ -236,7 +235,7 @@ class StateFiles final {
   std::vector<rocksdb::ColumnFamilyHandle*> families_;
   StateNumber kept_state_ = 0;
   StateNumber last_state_ = 0;
-  bool is_last_state_kept_ = true;  // The next start knows that number, whenever the process ends.
+  bool is_last_state_kept_ = true;  // True if `last_state_` is durable.
   std::atomic<uint64_t> last_path_ = 0;
 };
 

@@ -25,7 +25,7 @@ uint64_t NumberOf(std::string_view name) {
   return std::from_chars(name.data() + kState.size(), end, number).ptr == end ? number : 0;
 }
 
-// The names in a folder; none if there is no such folder.
+// Lists the names in a directory. A missing directory counts as empty.
 rocksdb::Status List(rocksdb::Env& env, const std::string& folder, std::vector<std::string>& names) {
   const rocksdb::Status status = env.GetChildren(folder, &names);
   std::erase_if(names, [](const std::string& name) { return name == "." || name == ".."; });
@@ -64,7 +64,7 @@ rocksdb::Status DiscardStateFolder(rocksdb::Env& env, const std::string& folder)
   return status.ok() ? RemoveFolder(env, folder) : status;
 }
 
-// Reads the file of another node, and writes it.
+// Copies one file of another node's checkpoint to `to`.
 rocksdb::Status ReadInto(rocksdb::Env& env, const Checkpoint& files, size_t part, const std::string& to) {
   std::unique_ptr<rocksdb::WritableFile> file;
   rocksdb::Status status = env.NewWritableFile(to, &file, rocksdb::EnvOptions());

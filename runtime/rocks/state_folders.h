@@ -1,10 +1,10 @@
-// StateFolders: where StateFiles lie, as states of other nodes come to take their place.
+// The directory layout of StateFiles, which lets a checkpoint from another node replace the database.
 //
-//     keys/                the database, as long as this node makes its own states
-//     keys/state-1/        the one that came from another node, and serves instead; then state-2, and so on
-//     keys/copy-1/         links to the files of the one that serves, while another node is sent them
+//     keys/                the database, until this node first receives a checkpoint
+//     keys/state-1/        a database received from another node, which replaces it; then state-2, and so on
+//     keys/copy-1/         hard links to the active database's files, while they are sent to another node
 //
-// A database is there once it has its file CURRENT, which it gets last.
+// A database exists once it has its CURRENT file, which is written last.
 #ifndef LOCKSTEP_RUNTIME_ROCKS_STATE_FOLDERS_H_
 #define LOCKSTEP_RUNTIME_ROCKS_STATE_FOLDERS_H_
 
@@ -19,9 +19,9 @@
 
 namespace lockstep::runtime {
 
-// Below `root`: the folder of the database of this number; 0: `root` itself.
+// Returns the directory of database `number` below `root`. Database 0 is in `root` itself.
 std::string StateFolder(const std::string& root, uint64_t number);
-// Below a database's folder: where a copy of its files lies.
+// Returns the directory of a checkpoint below the database directory `state`.
 std::string CopyFolder(const std::string& state, uint64_t number);
 // Returns the path of a table that is written beside the database in `state`, before it is ingested.
 std::string UnfinishedPath(const std::string& state, uint64_t number);
@@ -38,17 +38,17 @@ rocksdb::Status MakeParentFolders(rocksdb::Env& env, const std::string& folder);
 rocksdb::Status RemoveLeftovers(rocksdb::Env& env, const std::string& root, uint64_t number);
 // Makes the folder, CURRENT and MANIFEST of a database durable as they are. This needs no free space.
 rocksdb::Status SyncManifest(rocksdb::Env& env, const std::string& folder);
-// Removes a folder of one of these kinds, with all that is there.
+// Removes a database or checkpoint directory with all its contents.
 rocksdb::Status RemoveFolder(rocksdb::Env& env, const std::string& folder);
-// The same, but for folders of these kinds in there.
+// Like RemoveFolder, but keeps nested database and checkpoint directories.
 rocksdb::Status RemoveFiles(rocksdb::Env& env, const std::string& folder);
 
-// Writes `size` bytes of a file as another one.
+// Copies the first `size` bytes of a file.
 rocksdb::Status CopyFile(rocksdb::Env& env, const std::string& from, const std::string& to, uint64_t size);
-// Gives it another name or, where the files know no second names, copies it.
+// Hard-links a file, or copies it if the file system has no hard links.
 rocksdb::Status LinkFile(rocksdb::Env& env, const std::string& from, const std::string& to, uint64_t size);
 
-// Makes a database of the files of another node: it is there whole, whenever the process ends, or not at all.
+// Creates a database from another node's checkpoint. A crash leaves either the complete database or none.
 rocksdb::Status MakeStateFolder(rocksdb::Env& env, const std::string& folder, const Checkpoint& files);
 
 }  // namespace lockstep::runtime

@@ -1,6 +1,6 @@
-// MemoryCluster: whole nodes in memory, for tests: drivers on real logs and snapshot stores on disks in memory.
+// MemoryCluster runs complete nodes for tests: real drivers, logs and snapshot stores on in-memory disks.
 //
-// Messages go through the codec. Nodes can be stopped, lose power, be cut off, and get a bad disk.
+// Messages go through the codec. A test can stop or partition nodes, cut their power, and inject disk faults.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_TESTING_MEMORY_CLUSTER_H_
 #define LOCKSTEP_RUNTIME_DRIVER_TESTING_MEMORY_CLUSTER_H_
 
@@ -35,22 +35,22 @@ class ClusterDisk final : public DiskFaults {
 
   uint64_t syncs = 0;
   bool sync_fails = false;
-  std::string sync_fails_in;  // Only paths that begin so.
+  std::string sync_fails_in;  // Only syncs of paths with this prefix fail.
   uint64_t capacity = UINT64_MAX;
   int64_t delay = 200;
 };
 
 class MemoryCluster {
  public:
-  // Nodes 1 to `founders` are founders; others may be started too, and be added.
+  // Nodes 1 to `founders` form the initial configuration. Others can be started and added later.
   explicit MemoryCluster(uint32_t founders);
   ~MemoryCluster();
 
-  // Starts node `number` on its disk. Errors: what its files or its start refuse.
+  // Starts node `number` on its disk. Errors: those of opening its files and of starting the driver.
   absl::Status Start(uint32_t number);
-  // Ends its process; what is on its disk stays, unsynced or not.
+  // Stops the node's process. Its disk keeps all data, including unsynced writes.
   void Stop(uint32_t number);
-  // Ends it and loses what is not synced.
+  // Stops the node and discards its unsynced writes.
   void LosePower(uint32_t number);
   void StartAll();
 
@@ -62,25 +62,25 @@ class MemoryCluster {
   WriteAheadLog& log(uint32_t number);
   MemoryClock& clock() { return clock_; }
 
-  // Runs until a node leads in the latest term and others follow it; its number, or 0 after a minute.
+  // Runs until a node leads in the latest term and others follow it. Returns its number, or 0 after a minute.
   uint32_t AwaitLeader();
   // Runs until the request has been answered.
   Answer Await(const std::function<absl::StatusOr<RequestId>(AnswerDone)>& ask);
   Answer Propose(uint32_t number, const std::string& command);
   Answer Read(uint32_t number, const std::string& key, ReadLevel level);
-  // Runs until every node that is up has applied as much as the leader; false after a minute.
+  // Runs until every running node has applied as much as the leader. Returns false after a minute.
   bool AwaitAllApplied();
 
-  DriverOptions options;  // For nodes started from now on; the id is filled in.
-  FrameLimits frames;     // That messages have to keep to.
-  // Whose files nodes started from now on have. Messages pass between all that run.
+  DriverOptions options;  // Used for nodes started later; the id is filled in.
+  FrameLimits frames;     // The size limits of messages.
+  // The cluster id in the files of nodes started later. Messages pass between all running nodes regardless.
   ClusterId id = 42;
   std::optional<FormerCluster> former;
-  // What nodes started from now on replicate, made on their files; a MapMachine, if nothing else is said.
+  // Creates the state machine of a node started later, on that node's files. The default is a MapMachine.
   std::function<std::unique_ptr<StateMachine>(Files&)> make_machine;
-  std::map<uint32_t, DriverObserver*> observers;  // Of nodes started from now on.
+  std::map<uint32_t, DriverObserver*> observers;  // Used for nodes started later.
   std::set<uint32_t> cut_off;                     // Nodes whose messages are lost.
-  std::map<std::string, int> messages;            // How many of each kind were sent.
+  std::map<std::string, int> messages;            // The number of messages sent, by kind.
 
  private:
   struct Node;

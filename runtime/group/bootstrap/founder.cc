@@ -8,7 +8,7 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr int64_t kAskMicros = 100'000;
-// The first byte of a note: whether an answer is wanted.
+// The first byte of a message says whether the sender wants a response.
 constexpr char kAsks = '?';
 constexpr char kTells = '!';
 
@@ -49,7 +49,7 @@ absl::Status Founder::status() const {
 
 void Founder::Ask() {
   if (founding_.record.formed) return;
-  TellAll(true);
+  BroadcastRecord(true);
   Report(status());
   ask_timer_.Set(kAskMicros, [this] { Ask(); });
 }
@@ -63,28 +63,28 @@ void Founder::Receive(NodeId source, std::string_view bytes) {
   const absl::Status objection = Hear(next, source, *told);
   objections_[source] = objection;
   const bool changed = next.record != founding_.record;
-  // What cannot be kept has not been heard.
+  // Ignore the message if the new record cannot be saved.
   if (changed && !callbacks_.save(next.record).ok()) return;
   const bool formed = next.record.formed && !founding_.record.formed;
   founding_ = std::move(next);
   if (changed) {
-    TellAll(false);
+    BroadcastRecord(false);
   } else if (asks) {
-    Tell(source, false);
+    SendRecord(source, false);
   }
   if (formed) formed_timer_.Set(0, [this] { callbacks_.formed(); });
   if (!founding_.record.formed) return Report(status());
   if (formed || !objection.ok()) Report(objection);
 }
 
-void Founder::Tell(NodeId dest, bool asks) {
+void Founder::SendRecord(NodeId dest, bool asks) {
   peers_.SendNote(group_, Topic::kBootstrap, dest,
                   absl::StrCat(std::string(1, asks ? kAsks : kTells), ToText(founding_.record)));
 }
 
-void Founder::TellAll(bool asks) {
+void Founder::BroadcastRecord(bool asks) {
   for (NodeId id : founding_.record.founders.Members()) {
-    if (id != founding_.self) Tell(id, asks);
+    if (id != founding_.self) SendRecord(id, asks);
   }
 }
 

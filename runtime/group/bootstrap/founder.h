@@ -1,7 +1,8 @@
-// Founder: asks the other founders whether this node may take part, and answers those that ask.
+// Founder runs the bootstrap protocol (founding.h): it asks the other founders whether this node may participate, and
+// answers their requests.
 //
-// What is said goes as notes between the nodes (peers.h). A node of a version that knows no such notes does not answer:
-// a cluster is founded by nodes that do, and members that have files never ask.
+// The messages are sent as peer notes (peers.h). Older versions ignore them, so all founders of a new cluster must
+// support the protocol. Members that already have data never ask.
 #ifndef LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_FOUNDER_H_
 #define LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_FOUNDER_H_
 
@@ -22,38 +23,39 @@ namespace lockstep::runtime {
 class Founder final {
  public:
   struct Callbacks {
-    // Puts the record on the disk, durably.
+    // Writes the record to disk durably.
     std::function<absl::Status(const FoundingRecord&)> save;
-    // The cluster is formed: the node takes part from now on. Once, and never within a call of this object or of peers.
+    // Called once when the cluster has formed and this node may participate. It is never called from within a method of
+    // this object or of Peers.
     std::function<void()> formed;
-    // status() says something else than before, or, of a node that takes part, another one was refused.
+    // Called when status() changes, or when this node already participates and has rejected another founder.
     std::function<void(const absl::Status&)> news;
   };
-  // `record` is what the disk holds. Everything outlives this object.
+  // `record` is the record stored on disk. `scheduler` and `peers` must outlive this object.
   Founder(Scheduler& scheduler, Peers& peers, uint64_t group, NodeId self, FoundingRecord record, Callbacks callbacks);
   ~Founder();
   Founder(const Founder&) = delete;
   Founder& operator=(const Founder&) = delete;
 
   const FoundingRecord& record() const { return founding_.record; }
-  // OK: this node may take part. Unavailable: for whom it waits, and why; FailedPrecondition: another founder has
-  // refused it, with what an operator can do.
+  // Returns OK if this node may participate. Unavailable names the founders that it waits for, and why.
+  // FailedPrecondition means that another founder has rejected it, and includes advice for the operator.
   absl::Status status() const;
   std::vector<NodeId> awaited() const { return Awaited(founding_); }
 
  private:
   void Ask();
   void Receive(NodeId source, std::string_view bytes);
-  void Tell(NodeId dest, bool asks);
-  void TellAll(bool asks);
+  void SendRecord(NodeId dest, bool asks);
+  void BroadcastRecord(bool asks);
   void Report(const absl::Status& news);
 
   Peers& peers_;
   const uint64_t group_;
   const Callbacks callbacks_;
   Founding founding_;
-  std::map<NodeId, absl::Status> objections_;  // Why this node and that one cannot found a cluster together.
-  std::string reported_;                       // The last news.
+  std::map<NodeId, absl::Status> objections_;  // Why each listed node cannot bootstrap together with this one.
+  std::string reported_;                       // The last status passed to the callback.
   Timer ask_timer_;
   Timer formed_timer_;
 };

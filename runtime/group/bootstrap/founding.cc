@@ -5,7 +5,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// What an operator does with a founder that may have forgotten what it promised.
+// Returns advice for the operator on a founder that may have lost its votes and acknowledgements.
 std::string Replace(const std::string& whom) {
   return absl::StrCat(". Remove ", whom,
                       " from the cluster and add it anew, as after the loss of a disk: it may have "
@@ -14,13 +14,13 @@ std::string Replace(const std::string& whom) {
 
 size_t OthersOf(const Founding& founding) { return founding.record.founders.Members().size() - 1; }
 
-// Whether `id` is known to have another disk than `disk`.
+// Returns true if `disks` records a disk other than `disk` for `id`.
 bool IsAnother(const std::map<NodeId, DiskId>& disks, NodeId id, DiskId disk) {
   const auto at = disks.find(id);
   return at != disks.end() && at->second != disk;
 }
 
-// Why the two cannot be founders of one cluster.
+// Returns an error if this node and `source` cannot be founders of the same cluster.
 absl::Status Compare(const Founding& founding, NodeId source, const FoundingRecord& told) {
   const FoundingRecord& mine = founding.record;
   const std::string other = absl::StrCat("node ", ToString(source));

@@ -1,23 +1,21 @@
-// Founding: when a founder whose disk is empty may take part.
+// The bootstrap protocol, which decides when a founder with an empty disk may participate.
 //
-// A vote and an acknowledgement are promises that live on a disk. A founder whose disk is empty is either new or has
-// forgotten what it promised, and its own disk cannot tell which. The other founders can:
+// Raft relies on votes and acknowledgements being durable. A founder with an empty disk is either new or has lost them,
+// and it cannot tell which. The other founders can:
 //
-//     each disk gets an id, drawn at random when it is first used
-//     all founders have heard each other      -> each records the ids of all disks: once, for good
-//     all founders have recorded the same ids -> the cluster is formed: each records that, and takes part
+//     each disk gets a random id when it is first used
+//     all founders have heard from each other -> each records the ids of all disks, once and permanently
+//     all founders have recorded the same ids -> the cluster is formed: each records that, and participates
 //
-// So whoever takes part has its disk's id in the record of every other founder. If it comes back with an empty disk,
-// and so with another id, no founder whose disk is intact ever records that one, and it never takes part again: one
-// intact disk among the other founders is enough. Nothing less than all will do. Of three members one may be down while
-// a write is acknowledged by two; if one of those loses its disk, it finds a majority with the one that was down, and
-// neither knows of the write.
+// So every other founder has recorded a participant's disk id. If the participant returns with an empty disk, and thus
+// a new id, no founder with an intact disk accepts that id, and it never participates again. One intact disk among the
+// other founders is enough. A majority cannot replace unanimity: with three members, two may acknowledge a write while
+// the third is down. If one of the two loses its disk, it forms a majority with the third, and neither has the write.
 //
-// Until the cluster is formed every founder is needed. From then on nobody is: a founder that recorded the ids and has
-// not heard of the end takes part as soon as one that does tells it, and a restart asks nobody.
+// All founders are needed only until the cluster is formed. After that, a founder that has recorded the ids but missed
+// the completion participates as soon as any participant tells it, and a restart needs no other node.
 //
-// Everything here is a function of its arguments. founder.h carries it out; /spec/Founding.tla is the same as a
-// specification.
+// These functions perform no I/O. founder.h drives them, and /spec/Founding.tla specifies the protocol.
 #ifndef LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_FOUNDING_H_
 #define LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_FOUNDING_H_
 
@@ -34,42 +32,41 @@
 
 namespace lockstep::runtime {
 
-// 0: of a disk that was first used before ids were drawn.
+// The id is 0 for a disk that was first used by a version without disk ids.
 using DiskId = uint64_t;
 
-// What a node keeps on its disk about the founding of its cluster, and what it tells the other founders.
+// The bootstrap state that a node stores on disk and sends to the other founders.
 struct FoundingRecord {
   DiskId disk = 0;
-  Configuration founders;          // The first configuration; empty: not a founder, or not known.
-  std::map<NodeId, DiskId> disks;  // Of all founders. Empty: nothing is recorded yet, or not known.
-  bool formed = false;             // This node takes part.
+  Configuration founders;          // The initial configuration; empty if unknown or if this node is not a founder.
+  std::map<NodeId, DiskId> disks;  // The disk ids of all founders; empty if unknown or not recorded yet.
+  bool formed = false;             // True once this node participates.
 
   friend bool operator==(const FoundingRecord&, const FoundingRecord&) = default;
 };
 
-// The record of a node that has just been given the empty disk `disk`. Whoever founds a cluster alone, or joins one,
-// takes part at once.
+// Returns the initial record of a node with the empty disk `disk`. A sole founder or a joining node participates
+// immediately.
 FoundingRecord FirstRecord(NodeId self, DiskId disk, const Configuration& founders);
 
 struct Founding {
   NodeId self;
   FoundingRecord record;
-  // Since the process began:
-  std::map<NodeId, DiskId> heard;  // The disks of those that have spoken,
-  std::set<NodeId> agreed;         // and who has recorded the same ids as this node.
+  // The following members are not persistent.
+  std::map<NodeId, DiskId> heard;  // The disk ids of the founders that have sent a record.
+  std::set<NodeId> agreed;         // The founders that have recorded the same ids as this node.
 };
 
-// Takes in the record that `source` has told. Afterwards `founding.record` must be durable before it is told to anybody
-// or acted upon. Errors: FailedPrecondition if the two cannot be founders of one cluster: what is wrong, and what an
-// operator can do.
+// Processes the record that `source` has sent. Afterwards `founding.record` must be made durable before it is sent or
+// acted upon. Errors: FailedPrecondition, with advice for the operator, if the two cannot be founders of one cluster.
 absl::Status Hear(Founding& founding, NodeId source, const FoundingRecord& told);
 
-// The founders without which this node cannot go on; none once it takes part.
+// Returns the founders that this node still waits for. The list is empty once it participates.
 std::vector<NodeId> Awaited(const Founding& founding);
 
-// A record as lines of text: in files and between nodes. Lines that are not known are passed over.
+// Encodes a record as lines of text, for files and messages. The parser skips unknown lines.
 std::string ToText(const FoundingRecord& record);
-// Errors: InvalidArgument: that is no record.
+// Errors: InvalidArgument if `text` is not a record.
 absl::StatusOr<FoundingRecord> ParseFoundingRecord(std::string_view text);
 
 }  // namespace lockstep::runtime

@@ -24,7 +24,7 @@ Founding Begin(uint32_t number, DiskId disk, uint32_t count = kNodes) {
   return {{number, 0}, FirstRecord({number, 0}, disk, Founders(count)), {}, {}};
 }
 
-TEST(FoundingTest, WhoeverIsAloneOrJoinsTakesPartAtOnce) {
+TEST(FoundingTest, SoleFounderAndJoinerParticipateImmediately) {
   EXPECT_TRUE(FirstRecord({1, 0}, 5, Founders(1)).formed);
   EXPECT_EQ(FirstRecord({1, 0}, 5, Founders(1)).disks, (std::map<NodeId, DiskId>{{{1, 0}, 5}}));
   EXPECT_TRUE(FirstRecord({4, 0}, 5, {}).formed);
@@ -59,7 +59,7 @@ TEST(FoundingTest, EachRefusalSaysWhatIsWrong) {
   const auto refusal = [](Founding node, NodeId source, const FoundingRecord& told) {
     return std::string(Hear(node, source, told).message());
   };
-  const FoundingRecord old{.formed = true};  // Of files from before records were kept.
+  const FoundingRecord old{.formed = true};  // The files predate bootstrap records.
   EXPECT_NE(refusal(Begin(1, 11), {2, 0}, old).find("cannot say whether this node ever did"), std::string::npos);
   EXPECT_NE(refusal({{2, 0}, old, {}, {}}, {1, 0}, Begin(1, 11).record).find("node 1 has an empty disk"),
             std::string::npos);
@@ -91,17 +91,17 @@ TEST(FoundingTest, ARecordIsReadAsItWasWritten) {
   }
 }
 
-// ---- Every order of everything -------------------------------------------------------------------------
+// ---- Exhaustive search ---------------------------------------------------------------------------------
 //
-// Three founders. Whatever a node has ever said may arrive at any time, often, late or never; a process may end and
-// start again at any time; one disk may be emptied at any time, and the node started again by the same command line.
+// There are three founders. Any message may be delayed, duplicated or lost, and a process may restart at any time. One
+// disk may be wiped at any time, after which its node restarts with the same command line.
 
 struct Cluster {
   Founding nodes[kNodes];
-  std::set<std::pair<uint32_t, std::string>> said;  // Who, and the record as text.
-  uint32_t emptied = 0;                             // Whose disk; 0: none yet.
-  DiskId took_part[kNodes] = {0, 0, 0};             // With which disk each first took part.
-  bool broken = false;                              // One took part again after it had forgotten that it did.
+  std::set<std::pair<uint32_t, std::string>> said;  // The sender and the encoded record of each message.
+  uint32_t emptied = 0;                             // The node whose disk was wiped, or 0.
+  DiskId took_part[kNodes] = {0, 0, 0};             // The disk with which each node first participated.
+  bool broken = false;                              // True if a node participated again after losing its disk.
 
   std::string Key() const {
     std::string key = std::to_string(emptied) + (broken ? "!" : "");
@@ -122,9 +122,9 @@ const FoundingRecord& RecordOf(const std::string& text) {
   return at != known.end() ? at->second : known[text] = *ParseFoundingRecord(text);
 }
 
-using Rule = std::function<bool(const Founding&)>;  // When a node takes part.
+using Rule = std::function<bool(const Founding&)>;  // Decides whether a node may participate.
 
-// Says what each node has recorded, and has those take part that may.
+// Sends each node's record, and lets the nodes participate that `rule` allows.
 void Settle(const Rule& rule, Cluster& cluster) {
   for (uint32_t n = 0; n < kNodes; ++n) {
     const Founding& node = cluster.nodes[n];
@@ -136,7 +136,7 @@ void Settle(const Rule& rule, Cluster& cluster) {
   }
 }
 
-// All that may happen next.
+// Returns all successor states.
 std::vector<Cluster> After(const Cluster& cluster, const Rule& rule) {
   std::vector<Cluster> all;
   const auto add = [&](Cluster next) {
@@ -163,7 +163,7 @@ std::vector<Cluster> After(const Cluster& cluster, const Rule& rule) {
   return all;
 }
 
-// Whether those with intact disks all take part in the end, if they hear each other from now on.
+// Returns true if all nodes with intact disks eventually participate, provided that messages now arrive.
 bool Forms(Cluster cluster) {
   for (int round = 0; round < 4; ++round) {
     for (uint32_t to = 1; to <= kNodes; ++to) {
@@ -181,9 +181,9 @@ bool Forms(Cluster cluster) {
 
 struct Explored {
   size_t states = 0;
-  size_t formed = 0;  // States in which all three take part.
+  size_t formed = 0;  // The number of states in which all three participate.
   bool broken = false;
-  bool stuck = false;  // Somebody takes part, and those with intact disks cannot follow.
+  bool stuck = false;  // True if a node participates but others with intact disks cannot.
 };
 
 Explored Explore(const Rule& rule) {
@@ -197,7 +197,7 @@ Explored Explore(const Rule& rule) {
     open.pop_front();
     ++result.states;
     size_t taking_part = 0;
-    bool is_intact = false;  // One that takes part, and whose disk is.
+    bool is_intact = false;  // True if a participating node has an intact disk.
     for (uint32_t n = 0; n < kNodes; ++n) {
       taking_part += cluster.nodes[n].record.formed ? 1 : 0;
       is_intact = is_intact || (cluster.nodes[n].record.formed && cluster.emptied != n + 1);
@@ -212,7 +212,7 @@ Explored Explore(const Rule& rule) {
   return result;
 }
 
-TEST(FoundingTest, NobodyTakesPartTwiceWhateverHappens) {
+TEST(FoundingTest, NoNodeParticipatesAgainAfterLosingItsDisk) {
   const Explored all = Explore([](const Founding& node) { return node.record.formed; });
   EXPECT_FALSE(all.broken);
   EXPECT_FALSE(all.stuck);
@@ -221,7 +221,7 @@ TEST(FoundingTest, NobodyTakesPartTwiceWhateverHappens) {
   RecordProperty("states", static_cast<int>(all.states));
 }
 
-// The rule that comes to mind first, a majority as for votes, is not enough: of three, this node and one other.
+// The obvious rule, a majority as in elections (this node and one other of three), is unsafe.
 TEST(FoundingTest, AMajorityOfAnswersIsNotEnough) {
   const Explored majority = Explore([](const Founding& node) { return node.record.formed || !node.agreed.empty(); });
   EXPECT_TRUE(majority.broken);

@@ -1,4 +1,4 @@
-// Records as text.
+// The text encoding of FoundingRecord.
 #include <charconv>
 #include <utility>
 

@@ -17,7 +17,7 @@ bool Learn(const State& state, Testimonies& testimonies) {
     const Index match = peer.progress.match_index;
     if (match == 0) continue;
     Testimony known = testimonies[peer.id];
-    // From there on all entries are of this term.
+    // All entries from `term_start_index` on belong to the current term.
     if (match >= state.leading.term_start_index) {
       known.index = known.term == state.current_term ? std::max(known.index, match) : match;
       known.term = state.current_term;

@@ -1,13 +1,13 @@
-// Testimony: what one node knows for certain that another has on its disk.
+// A Testimony is a log position that one node knows another to have acknowledged as durable.
 //
-// An older copy of a data folder looks like a good disk; only others can tell. Three things are certain:
+// A node cannot detect that its data directory was replaced by an older copy; only its peers can. Three facts hold:
 //
-//     a durable term never falls;
-//     while a disk stays in a term, the entries of that term on it stay: only a later leader takes any away, and its
-//     term is durable before;
-//     an entry that is committed is never taken away from a disk that has it.
+//     a durable term never decreases;
+//     while a node stays in a term, it keeps that term's entries: only a later leader truncates them, and that
+//     leader's term becomes durable first;
+//     a committed entry is never truncated from a log that has it.
 //
-// Nothing else is: an acknowledged entry that was never committed may rightly be gone in a later term.
+// Nothing else is guaranteed: an acknowledged entry that was never committed may be truncated in a later term.
 #ifndef LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_TESTIMONY_H_
 #define LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_TESTIMONY_H_
 
@@ -23,24 +23,24 @@
 namespace lockstep::runtime {
 
 struct Testimony {
-  Term term = 0;        // The disk has entries of this term, up to
-  Index index = 0;      // here.
-  Index committed = 0;  // The disk has every entry up to here, and they are committed.
+  Term term = 0;        // The term in which the node acknowledged `index`.
+  Index index = 0;      // The node has that term's entries up to this index.
+  Index committed = 0;  // The node has every entry up to this index, and they are committed.
 
   friend bool operator==(const Testimony&, const Testimony&) = default;
 };
 using Testimonies = std::map<NodeId, Testimony>;
 
-// Takes in what `state`, a leader's, knows of the other members. Returns whether that is anything new.
+// Updates `testimonies` from `state`, which is a leader's. Returns true if anything changed.
 bool Learn(const State& state, Testimonies& testimonies);
 
-// Whether the node of `state` may have what `witness` knows that its disk had.
-// Errors: DataLoss: it has less, so its disk is an older copy of what it was; and what an operator can do.
+// Checks the local `state` against the position that the peer `witness` knows this node to have acknowledged.
+// Errors: DataLoss, with advice for the operator, if the node has less, which means that its disk is an older copy.
 absl::Status Examine(const State& state, NodeId witness, const Testimony& testimony);
 
-// As lines of text.
+// Encodes the positions as lines of text.
 std::string ToText(const Testimonies& testimonies);
-// Errors: InvalidArgument: that is something else.
+// Errors: InvalidArgument if `text` is malformed.
 absl::StatusOr<Testimonies> ParseTestimonies(std::string_view text);
 
 }  // namespace lockstep::runtime

@@ -31,7 +31,7 @@ TEST(TestimonyTest, ALeaderKnowsWhatWasAcknowledged) {
   EXPECT_TRUE(Learn(Leader(3, 5, 9, 7), known));
   EXPECT_EQ(known.at({2, 0}), (Testimony{3, 9, 7}));
   EXPECT_FALSE(Learn(Leader(3, 5, 9, 7), known));
-  // Of entries of earlier terms alone nothing is certain but that what is committed stays.
+  // If a node has only acknowledged entries of earlier terms, only the committed ones are guaranteed to remain.
   EXPECT_TRUE(Learn(Leader(4, 12, 10, 8), known));
   EXPECT_EQ(known.at({2, 0}), (Testimony{3, 9, 8}));
   EXPECT_TRUE(Learn(Leader(4, 12, 12, 8), known));

@@ -10,27 +10,27 @@ namespace {
 
 constexpr const char* kName = "testimonies";
 constexpr uint64_t kBytesMax = 64 << 10;
-constexpr int64_t kLookMicros = 1'000'000;
+constexpr int64_t kPollMicros = 1'000'000;
 constexpr int kLooksPerSave = 5;
-// At first more often: an older copy should be noticed before it votes.
-constexpr int64_t kFirstLookMicros = 50'000;
-constexpr int kFirstLooks = 40;
+// Poll more often after a start, to detect an older copy before it votes.
+constexpr int64_t kFirstPollMicros = 50'000;
+constexpr int kFirstPolls = 40;
 
-// The first byte of a note.
-constexpr char kAsks = '?';     // What this node knows, and a question for the same.
-constexpr char kTells = '!';    // What this node knows.
-constexpr char kRefused = '-';  // This node ends: the other one has shown that its disk is an older copy.
+// The first byte of a message is its kind.
+constexpr char kAsks = '?';     // Carries the sender's known positions, and requests the receiver's.
+constexpr char kTells = '!';    // Carries the sender's known positions.
+constexpr char kRefused = '-';  // The sender stops, because the receiver has shown its disk to be an older copy.
 
 }  // namespace
 
 Witness::Witness(const Host& host, Callbacks callbacks)
-    : host_(host), callbacks_(std::move(callbacks)), look_timer_(host.scheduler), refuse_timer_(host.scheduler) {
-  // What is not there, or not readable, is not known: no more is lost than a witness.
+    : host_(host), callbacks_(std::move(callbacks)), poll_timer_(host.scheduler), refuse_timer_(host.scheduler) {
+  // A missing or unreadable file is ignored, since that only weakens the detection.
   const auto text = ReadWholeFile(host_.files, kName, kBytesMax);
   if (text.ok()) testimonies_ = ParseTestimonies(*text).value_or(Testimonies{});
   host_.peers.SetNoteReceiver(host_.group, Topic::kWitness,
                               [this](NodeId source, std::string_view bytes) { Receive(source, bytes); });
-  look_timer_.Set(0, [this] { Look(); });
+  poll_timer_.Set(0, [this] { Poll(); });
 }
 
 Witness::~Witness() {
@@ -38,13 +38,13 @@ Witness::~Witness() {
   host_.peers.SetNoteReceiver(host_.group, Topic::kWitness, nullptr);
 }
 
-void Witness::Look() {
-  look_timer_.Set(looks_ < kFirstLooks ? kFirstLookMicros : kLookMicros, [this] { Look(); });
+void Witness::Poll() {
+  poll_timer_.Set(polls_ < kFirstPolls ? kFirstPollMicros : kPollMicros, [this] { Poll(); });
   const State& state = host_.state();
   unsaved_ = Learn(state, testimonies_) || unsaved_;
-  if (++looks_ > kFirstLooks && looks_ % kLooksPerSave == 0) Save();
+  if (++polls_ > kFirstPolls && polls_ % kLooksPerSave == 0) Save();
   for (NodeId member : state.configuration().Members()) {
-    if (member != state.id && !answered_.contains(member)) Tell(member, kAsks);
+    if (member != state.id && !answered_.contains(member)) SendPositions(member, kAsks);
   }
 }
 
@@ -65,7 +65,7 @@ void Witness::Rest() {
   if (unsaved_) (void)ReplaceFile(host_.files, "", kName, ToText(testimonies_));
 }
 
-void Witness::Tell(NodeId dest, char kind) {
+void Witness::SendPositions(NodeId dest, char kind) {
   const auto known = testimonies_.find(dest);
   const std::string text = known == testimonies_.end() ? "" : ToText(Testimonies{*known});
   host_.peers.SendNote(host_.group, Topic::kWitness, dest, absl::StrCat(std::string(1, kind), text));
@@ -78,7 +78,7 @@ void Witness::Receive(NodeId source, std::string_view bytes) {
         absl::StrCat("node ", ToString(source), " was started with an older copy of its files, and has ended")));
   }
   answered_.insert(source);
-  if (bytes[0] == kAsks) Tell(source, kTells);
+  if (bytes[0] == kAsks) SendPositions(source, kTells);
   const auto told = ParseTestimonies(bytes.substr(1));
   const State& state = host_.state();
   // The source need not be a member here: an older copy does not know who has joined since.
@@ -86,7 +86,7 @@ void Witness::Receive(NodeId source, std::string_view bytes) {
   const absl::Status examined = Examine(state, source, told->at(state.id));
   if (examined.ok()) return;
   refused_ = true;
-  Tell(source, kRefused);
+  SendPositions(source, kRefused);
   refuse_timer_.Set(0, [this, examined] { callbacks_.refused(examined); });
 }
 

@@ -1,9 +1,8 @@
-// Witness: tells the other members what this node knows of their disks, and hears what they know of its own.
+// Witness detects a data directory that was rolled back to an older copy. It is unrelated to witness voters in Raft.
 //
-// A leader takes note of what the others have acknowledged and keeps it in a small file, written in the background
-// every few seconds: the log never waits for it. Each node, when it has started, asks the others what they know, and
-// tells them what it knows. So an older copy of a data folder is noticed when one that remembers is there, also if all
-// members were started anew.
+// A leader records the positions that the other members have acknowledged, and saves them to a small file every few
+// seconds in the background, so the log never waits for it. After a start, each node exchanges these positions with its
+// peers. A rollback is thus detected whenever a peer that remembers is reachable, even if all members were restarted.
 #ifndef LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_WITNESS_H_
 #define LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_WITNESS_H_
 
@@ -29,11 +28,11 @@ class Witness final {
     Files& files;
     Peers& peers;
     uint64_t group = 0;
-    // The core's state: as of now, each time.
+    // Returns the core's current state.
     std::function<const State&()> state;
   };
-  // `refused` hears, once and never within a call of peers, that this node's disk is an older copy: it must end.
-  // `news` hears that another one's is.
+  // `refused` is called if this node's disk is an older copy; the node must then stop. It is called at most once, and
+  // never from within a method of Peers. `news` is called if another node's disk is an older copy.
   struct Callbacks {
     std::function<void(const absl::Status&)> refused;
     std::function<void(const absl::Status&)> news;
@@ -43,25 +42,25 @@ class Witness final {
   Witness(const Witness&) = delete;
   Witness& operator=(const Witness&) = delete;
 
-  // The node ends in good order: what was not kept yet is, now.
+  // Writes unsaved positions to disk. Call on clean shutdown.
   void Rest();
 
  private:
-  void Look();
+  void Poll();
   void Save();
-  void Tell(NodeId dest, char kind);
+  void SendPositions(NodeId dest, char kind);
   void Receive(NodeId source, std::string_view bytes);
 
   const Host host_;
   const Callbacks callbacks_;
   Lifetime lifetime_;
   Testimonies testimonies_;
-  std::set<NodeId> answered_;  // Who has said what it knows, since this node began.
-  int looks_ = 0;
+  std::set<NodeId> answered_;  // The peers that have sent their positions since this node started.
+  int polls_ = 0;
   bool unsaved_ = false;
   bool saving_ = false;
   bool refused_ = false;
-  Timer look_timer_;
+  Timer poll_timer_;
   Timer refuse_timer_;
 };
 

@@ -12,7 +12,7 @@ constexpr uint64_t kPollsPerRefresh = 10;
 constexpr size_t kAddressBytesMax = 1024;
 
 // The first byte of a note; the sender's address follows.
-constexpr char kAsks = '?';  // And wants the other's.
+constexpr char kAsks = '?';  // Also requests the receiver's address.
 constexpr char kTells = '!';
 
 }  // namespace
@@ -21,7 +21,7 @@ ClientAddresses::ClientAddresses(const Host& host, std::function<void(std::vecto
     : host_(host), changed_(std::move(changed)), timer_(host.scheduler) {
   host_.peers.SetNoteReceiver(host_.group, Topic::kClientAddresses,
                               [this](NodeId source, std::string_view bytes) { Receive(source, bytes); });
-  timer_.Set(0, [this] { Look(); });
+  timer_.Set(0, [this] { Poll(); });
 }
 
 ClientAddresses::~ClientAddresses() { host_.peers.SetNoteReceiver(host_.group, Topic::kClientAddresses, nullptr); }
@@ -34,13 +34,13 @@ void ClientAddresses::SetOwn(std::string address) {
   SayChanged();
 }
 
-void ClientAddresses::Look() {
-  timer_.Set(host_.poll_micros, [this] { Look(); });
+void ClientAddresses::Poll() {
+  timer_.Set(host_.poll_micros, [this] { Poll(); });
   const bool refreshes = ++polls_ % kPollsPerRefresh == 0;
   for (NodeId member : host_.state().configuration().Members()) {
     if (member != host_.state().id && (refreshes || !known_.contains(member))) Tell(member, kAsks);
   }
-  SayChanged();  // The configuration may be another.
+  SayChanged();  // The configuration may have changed.
 }
 
 void ClientAddresses::Tell(NodeId dest, char kind) {
@@ -61,8 +61,8 @@ void ClientAddresses::SayChanged() {
     const std::string& address = member == host_.state().id ? own_ : known == known_.end() ? "" : known->second;
     if (!address.empty()) addresses.push_back(address);
   }
-  if (addresses == said_) return;
-  said_ = addresses;
+  if (addresses == reported_) return;
+  reported_ = addresses;
   changed_(std::move(addresses));
 }
 

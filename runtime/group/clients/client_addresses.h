@@ -1,8 +1,7 @@
-// ClientAddresses: members tell each other where clients reach them, so that each can tell clients where the others
-// are.
+// ClientAddresses exchanges the members' client addresses, so that each member can direct clients to the others.
 //
-// By notes beside the log, which may get lost: a member that has not said it is asked again at every poll, and every
-// member at every tenth. Members that serve no clients say so by an empty address.
+// The addresses travel as peer notes outside the log, and may be lost. A missing address is requested at every poll,
+// and all addresses at every tenth poll. A member that serves no clients reports an empty address.
 #ifndef LOCKSTEP_RUNTIME_GROUP_CLIENTS_CLIENT_ADDRESSES_H_
 #define LOCKSTEP_RUNTIME_GROUP_CLIENTS_CLIENT_ADDRESSES_H_
 
@@ -28,15 +27,16 @@ class ClientAddresses {
     std::function<const State&()> state;
     int64_t poll_micros = 500'000;
   };
-  // `changed` hears all that are known of the present members, this one included. Everything outlives this object.
+  // `changed` receives all known addresses of current members, including this one. The objects in `host` must outlive
+  // this object.
   ClientAddresses(const Host& host, std::function<void(std::vector<std::string>)> changed);
   ~ClientAddresses();
 
-  // Where clients reach this member; empty: nowhere.
+  // Sets this member's client address. An empty address means that it serves no clients.
   void SetOwn(std::string address);
 
  private:
-  void Look();
+  void Poll();
   void Tell(NodeId dest, char kind);
   void Receive(NodeId source, std::string_view bytes);
   void SayChanged();
@@ -46,7 +46,7 @@ class ClientAddresses {
   uint64_t polls_ = 0;
   std::string own_;
   std::map<NodeId, std::string> known_;
-  std::vector<std::string> said_;
+  std::vector<std::string> reported_;
   Timer timer_;
 };
 

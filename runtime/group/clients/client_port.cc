@@ -10,8 +10,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// What was written last has so long to leave.
-constexpr int64_t kFarewellMicros = 100'000;
+// The time for which a closing connection may still send its queued messages.
+constexpr int64_t kLingerMicros = 100'000;
 // The port stops reading calls from a client that has this many bytes of unread replies.
 constexpr size_t kPauseBytes = 1 << 20;
 // The memory that a queued message takes in addition to its bytes.
@@ -23,7 +23,7 @@ ClientVerdict VerdictOn(const absl::Status& status) {
       return ClientVerdict::kDone;
     case absl::StatusCode::kUnknown:
       return ClientVerdict::kMayHaveHappened;
-    // For now; or here, where another member may do it.
+    // These errors are temporary, or another member may accept the call.
     case absl::StatusCode::kUnavailable:
     case absl::StatusCode::kResourceExhausted:
     case absl::StatusCode::kDeadlineExceeded:
@@ -36,7 +36,7 @@ ClientVerdict VerdictOn(const absl::Status& status) {
   }
 }
 
-// An answer with a reason is the node's. One without is the state machine's own, and final.
+// An error with a reason comes from the node. An error without one comes from the state machine, and is final.
 ClientVerdict VerdictOn(const Answer& answer, bool is_read) {
   const bool is_machines = is_read && answer.reason == effect::Reason::kNone && answer.index != 0;
   return is_machines && !answer.status.ok() ? ClientVerdict::kRefused : VerdictOn(answer.status);
@@ -49,10 +49,10 @@ ReadLevel LevelOf(ClientCallKind kind) {
 
 }  // namespace
 
-// A connection that a client made.
-class ClientPort::Guest final : public ConnectionHandler {
+// One client connection.
+class ClientPort::ClientConnection final : public ConnectionHandler {
  public:
-  Guest(ClientPort& port, uint64_t number, std::unique_ptr<Connection> connection)
+  ClientConnection(ClientPort& port, uint64_t number, std::unique_ptr<Connection> connection)
       : port_(port),
         number_(number),
         connection_(std::move(connection)),
@@ -65,7 +65,7 @@ class ClientPort::Guest final : public ConnectionHandler {
     timer_.Set(port_.options_.hello_timeout_micros, [this] { port_.Retire(*this); });
   }
 
-  ~Guest() override { account_->Close(); }
+  ~ClientConnection() override { account_->Close(); }
 
   uint64_t number() const { return number_; }
   bool is_welcome() const { return is_welcome_ && !is_retired_; }
@@ -76,9 +76,9 @@ class ClientPort::Guest final : public ConnectionHandler {
   }
   void Write(const ClientMessage& message) { Send(EncodeClientMessage(message)); }
   // Stops reading, and closes the connection after `delay_micros`, in which queued messages can still leave.
-  void Retire(int64_t delay_micros = kFarewellMicros) {
+  void Retire(int64_t delay_micros = kLingerMicros) {
     if (std::exchange(is_retired_, true) && delay_micros > 0) return;
-    timer_.Set(delay_micros, [this] { port_.guests_.erase(number_); });
+    timer_.Set(delay_micros, [this] { port_.clients_.erase(number_); });
   }
 
   void OnConnected() override {}
@@ -91,7 +91,7 @@ class ClientPort::Guest final : public ConnectionHandler {
     while (!is_retired_) {
       const auto frame = reader_.Next();
       if (frame.ok() && frame->has_value()) {
-        Take(**frame);
+        HandleCall(**frame);
       } else if (frame.ok() && frame_charge_.TrySet(reader_.needed_bytes())) {
         return;
       } else {
@@ -128,16 +128,16 @@ class ClientPort::Guest final : public ConnectionHandler {
     connection_->SetReadPaused(held >= kPauseBytes);
   }
 
-  void Take(const Frame& frame) {
+  void HandleCall(const Frame& frame) {
     if (is_welcome_ && frame.kind == FrameKind::kPing) {
       return Send({EncodeFrameHead(FrameKind::kPing, "", 0)});
     }
     const auto message = DecodeClientMessage(frame);
     if (message.ok() && !is_welcome_) {
-      if (const auto* hello = std::get_if<ClientHello>(&*message)) return port_.Greet(*this, *hello);
+      if (const auto* hello = std::get_if<ClientHello>(&*message)) return port_.HandleHello(*this, *hello);
     }
     if (message.ok() && is_welcome_) {
-      if (const auto* call = std::get_if<ClientCall>(&*message)) return port_.Take(*this, *call);
+      if (const auto* call = std::get_if<ClientCall>(&*message)) return port_.HandleCall(*this, *call);
     }
     port_.Retire(*this);
   }
@@ -162,7 +162,7 @@ ClientPort::ClientPort(Scheduler& scheduler, Network& network, Member member, Cl
       member_(std::move(member)),
       options_(std::move(options)),
       budget_(std::make_unique<BufferBudget>(scheduler, options_.buffer_bytes_max, options_.unsent_bytes_max)),
-      news_timer_(scheduler) {}
+      announce_timer_(scheduler) {}
 
 ClientPort::~ClientPort() { lifetime_.End(); }
 
@@ -175,13 +175,13 @@ absl::Status ClientPort::Listen() {
 }
 
 void ClientPort::Accept(std::unique_ptr<Connection> connection) {
-  const uint64_t number = next_guest_++;
-  guests_[number] = std::make_unique<Guest>(*this, number, std::move(connection));
+  const uint64_t number = next_client_++;
+  clients_[number] = std::make_unique<ClientConnection>(*this, number, std::move(connection));
 }
 
-void ClientPort::Retire(Guest& guest) { guest.Retire(); }
+void ClientPort::Retire(ClientConnection& client) { client.Retire(); }
 
-void ClientPort::Greet(Guest& guest, const ClientHello& hello) {
+void ClientPort::HandleHello(ClientConnection& client, const ClientHello& hello) {
   ClientWelcome welcome{
       .cluster = options_.cluster, .node = options_.self, .command_bytes_max = options_.command_bytes_max};
   const uint32_t version = std::min(hello.version_max, kClientVersionMax);
@@ -190,30 +190,30 @@ void ClientPort::Greet(Guest& guest, const ClientHello& hello) {
         absl::StrFormat("this member belongs to cluster %016x, not to %016x", options_.cluster, hello.cluster);
   } else if (version < std::max(hello.version_min, kClientVersionMin)) {
     welcome.reason = absl::StrCat("versions ", kClientVersionMin, "..", kClientVersionMax,
-                                  " are spoken here: upgrade the client or the member");
+                                  " are supported here: upgrade the client or the member");
   } else {
     welcome.version = version;
   }
-  guest.Write(welcome);
-  if (welcome.version == 0) return guest.Retire();
-  guest.Welcome();
-  guest.Write(News());
+  client.Write(welcome);
+  if (welcome.version == 0) return client.Retire();
+  client.Welcome();
+  client.Write(News());
 }
 
-void ClientPort::Take(Guest& guest, const ClientCall& call) {
+void ClientPort::HandleCall(ClientConnection& client, const ClientCall& call) {
   const bool is_read = call.kind != ClientCallKind::kPropose;
-  const auto done = lifetime_.Guard([this, guest = guest.number(), id = call.id, is_read](Answer answer) {
+  const auto done = lifetime_.Guard([this, client = client.number(), id = call.id, is_read](Answer answer) {
     const ClientVerdict verdict = VerdictOn(answer, is_read);
-    Reply(guest, {id, verdict, std::move(answer.status), SharedBytes(std::move(answer.reply))});
+    Reply(client, {id, verdict, std::move(answer.status), SharedBytes(std::move(answer.reply))});
   });
   const auto asked = is_read ? member_.read(std::string(call.bytes.view()), LevelOf(call.kind), done)
                              : member_.propose(call.bytes, done);
-  if (!asked.ok()) Reply(guest.number(), {call.id, VerdictOn(asked.status()), asked.status(), {}});
+  if (!asked.ok()) Reply(client.number(), {call.id, VerdictOn(asked.status()), asked.status(), {}});
 }
 
-void ClientPort::Reply(uint64_t guest, ClientReply reply) {
-  const auto at = guests_.find(guest);
-  if (at == guests_.end()) return;
+void ClientPort::Reply(uint64_t client, ClientReply reply) {
+  const auto at = clients_.find(client);
+  if (at == clients_.end()) return;
   if (reply.bytes.size() > options_.frames.payload_bytes_max) {
     reply.why = absl::OutOfRangeError(absl::StrCat("the reply has ", reply.bytes.size(), " bytes, at most ",
                                                    options_.frames.payload_bytes_max, " can be sent"));
@@ -223,7 +223,7 @@ void ClientPort::Reply(uint64_t guest, ClientReply reply) {
   at->second->Write(reply);
 }
 
-// ---- News ----------------------------------------------------------------------------------------------
+// ---- Status announcements ------------------------------------------------------------------------------
 
 ClientNews ClientPort::News() const {
   const State& state = member_.state();
@@ -231,7 +231,7 @@ ClientNews ClientPort::News() const {
 }
 
 void ClientPort::OnRoleChanged() {
-  if (!news_timer_.is_set()) news_timer_.Set(0, [this] { TellNews(); });
+  if (!announce_timer_.is_set()) announce_timer_.Set(0, [this] { AnnounceStatus(); });
 }
 
 void ClientPort::SetMembers(std::vector<std::string> members) {
@@ -239,12 +239,12 @@ void ClientPort::SetMembers(std::vector<std::string> members) {
   OnRoleChanged();
 }
 
-void ClientPort::TellNews() {
+void ClientPort::AnnounceStatus() {
   ClientNews news = News();
-  if (news == told_) return;
-  told_ = std::move(news);
-  for (const auto& [number, guest] : guests_) {
-    if (guest->is_welcome()) guest->Write(told_);
+  if (news == announced_) return;
+  announced_ = std::move(news);
+  for (const auto& [number, client] : clients_) {
+    if (client->is_welcome()) client->Write(announced_);
   }
 }
 

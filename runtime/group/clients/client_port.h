@@ -1,12 +1,12 @@
-// ClientPort: where a member serves clients of other processes (/client).
+// ClientPort serves clients in other processes (/client).
 //
 //     client --- calls ---> ClientPort ---> the node
 //            <-- replies, and who leads --'
 //
-// It decides nothing: what a client asks goes to the node, and what the node answers goes back, with a verdict on
-// whether asking again makes sense. A client that violates the protocol is disconnected. Buffered calls and replies
-// count against a BufferBudget: the port stops reading from a client that does not read its replies, and disconnects a
-// client whose next call or reply does not fit.
+// The port forwards each call to the node, and returns the node's answer with a verdict on whether a retry can succeed.
+// A client that violates the protocol is disconnected. Buffered calls and replies count against a BufferBudget: the
+// port stops reading from a client that does not read its replies, and disconnects a client whose next call or reply
+// does not fit.
 #ifndef LOCKSTEP_RUNTIME_GROUP_CLIENTS_CLIENT_PORT_H_
 #define LOCKSTEP_RUNTIME_GROUP_CLIENTS_CLIENT_PORT_H_
 
@@ -34,46 +34,46 @@ class BufferBudget;
 struct ClientPortOptions {
   ClusterId cluster = 0;
   NodeId self;
-  std::string listen_address;  // "host:port"; port 0: any.
+  std::string listen_address;  // "host:port". Port 0 selects a free port.
   uint64_t command_bytes_max = 0;
   FrameLimits frames;
-  uint64_t unsent_bytes_max = 256 << 20;  // Replies that a client may leave untaken.
+  uint64_t unsent_bytes_max = 256 << 20;  // Maximum bytes of replies that one client may leave unread.
   int64_t hello_timeout_micros = 2'000'000;
   uint64_t buffer_bytes_max = 256 << 20;  // The BufferBudget of all clients together.
 };
 
 class ClientPort {
  public:
-  // The node, as Driver has it: each request is answered once, never within the call.
+  // The node's interface. As with Driver, each request is answered exactly once, and never within the call.
   struct Member {
     std::function<absl::StatusOr<RequestId>(SharedBytes command, AnswerDone done)> propose;
     std::function<absl::StatusOr<RequestId>(std::string query, ReadLevel level, AnswerDone done)> read;
     std::function<const State&()> state;
   };
-  // Everything outlives this object.
+  // `scheduler`, `network` and the node must outlive this object.
   ClientPort(Scheduler& scheduler, Network& network, Member member, ClientPortOptions options);
   ~ClientPort();
 
-  // Errors: those of the address.
+  // Returns an error if the address is invalid or cannot be bound.
   absl::Status Listen();
   std::string address() const { return listener_ == nullptr ? "" : listener_->address(); }
 
-  // A role, a term or a leader may have changed. May come from an observer of the driver.
+  // Call when the role, the term or the leader may have changed. It is safe to call from a driver observer.
   void OnRoleChanged();
-  // Where clients reach the members.
+  // Sets the members' client addresses, which the port announces to its clients.
   void SetMembers(std::vector<std::string> members);
   const std::vector<std::string>& members() const { return members_; }
 
  private:
-  class Guest;
+  class ClientConnection;
 
   void Accept(std::unique_ptr<Connection> connection);
-  void Greet(Guest& guest, const ClientHello& hello);
-  void Take(Guest& guest, const ClientCall& call);
-  void Reply(uint64_t guest, ClientReply reply);
-  void Retire(Guest& guest);
+  void HandleHello(ClientConnection& client, const ClientHello& hello);
+  void HandleCall(ClientConnection& client, const ClientCall& call);
+  void Reply(uint64_t client, ClientReply reply);
+  void Retire(ClientConnection& client);
   ClientNews News() const;
-  void TellNews();
+  void AnnounceStatus();
 
   Scheduler& scheduler_;
   Network& network_;
@@ -82,11 +82,11 @@ class ClientPort {
   Lifetime lifetime_;
   const std::unique_ptr<BufferBudget> budget_;
   std::vector<std::string> members_;
-  ClientNews told_;
+  ClientNews announced_;
   std::unique_ptr<Listener> listener_;
-  std::map<uint64_t, std::unique_ptr<Guest>> guests_;  // By a number of their own.
-  uint64_t next_guest_ = 1;
-  Timer news_timer_;
+  std::map<uint64_t, std::unique_ptr<ClientConnection>> clients_;  // Keyed by connection number.
+  uint64_t next_client_ = 1;
+  Timer announce_timer_;
 };
 
 }  // namespace lockstep::runtime

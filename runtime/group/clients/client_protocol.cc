@@ -31,7 +31,7 @@ class Writer {
   std::string& to_;
 };
 
-// Reads them. What is missing is zero, and said by `complete`.
+// Reads the fields of a message. A missing field reads as zero, and `complete` reports it.
 class Reader {
  public:
   explicit Reader(std::string_view from) : from_(from) {}
@@ -62,7 +62,7 @@ class Reader {
 
 enum class Type : uint8_t { kHello = 1, kWelcome, kNews, kCall, kReply };
 
-absl::Status Malformed() { return absl::InvalidArgumentError("the other side does not speak as a client's does"); }
+absl::Status Malformed() { return absl::InvalidArgumentError("malformed client protocol message"); }
 
 template <typename Enum>
 bool IsAmong(Enum value, Enum first, Enum last) {

@@ -1,10 +1,10 @@
-// What a client and a member say to each other, each in a frame (codec/frame.h) of its own.
+// The protocol between a client and a member. Each message is one frame (codec/frame.h).
 //
 //     client   Hello                    Call Call          Call
 //     member          Welcome  News          Reply   News       Reply
 //
-// The member says by itself whether it leads and where clients reach the others, at first and whenever that changes, so
-// that nobody has to ask around. Numbers are little-endian; what a later version appends to a message is skipped.
+// The member announces whether it leads, and the members' client addresses, after the handshake and on every change, so
+// clients need not poll. Integers are little-endian. Fields that a later version appends to a message are skipped.
 #ifndef LOCKSTEP_RUNTIME_GROUP_CLIENTS_CLIENT_PROTOCOL_H_
 #define LOCKSTEP_RUNTIME_GROUP_CLIENTS_CLIENT_PROTOCOL_H_
 
@@ -27,14 +27,14 @@ inline constexpr uint32_t kClientVersionMax = 1;
 struct ClientHello {
   uint32_t version_min = kClientVersionMin;
   uint32_t version_max = kClientVersionMax;
-  uint64_t cluster = 0;  // That it looks for; 0: any.
+  uint64_t cluster = 0;  // The cluster that the client expects; 0 accepts any.
 
   friend bool operator==(const ClientHello&, const ClientHello&) = default;
 };
 
 struct ClientWelcome {
-  uint32_t version = 0;  // 0: refused,
-  std::string reason;    // and why.
+  uint32_t version = 0;  // The negotiated version, or 0 if the client is rejected.
+  std::string reason;    // The reason for a rejection.
   uint64_t cluster = 0;
   NodeId node;
   uint64_t command_bytes_max = 0;
@@ -45,7 +45,7 @@ struct ClientWelcome {
 struct ClientNews {
   Term term = 0;
   bool leads = false;
-  std::vector<std::string> members;  // Where clients reach them, as far as this one knows.
+  std::vector<std::string> members;  // The members' client addresses, as far as the sender knows them.
 
   friend bool operator==(const ClientNews&, const ClientNews&) = default;
 };
@@ -53,7 +53,7 @@ struct ClientNews {
 enum class ClientCallKind : uint8_t { kPropose = 1, kReadLinearizable, kReadLease, kReadStale };
 
 struct ClientCall {
-  uint64_t id = 0;  // The client's, never used twice on a connection.
+  uint64_t id = 0;  // Chosen by the client, and unique within a connection.
   ClientCallKind kind = ClientCallKind::kPropose;
   SharedBytes bytes;
 
@@ -62,16 +62,16 @@ struct ClientCall {
 
 enum class ClientVerdict : uint8_t {
   kDone = 1,
-  kTryAgain,          // It has not happened: here or elsewhere it may, soon.
-  kRefused,           // It has not happened, and will not.
-  kMayHaveHappened,   // Or may yet.
-  kReplyCannotBeHad,  // It has happened.
+  kTryAgain,          // The call had no effect. A retry here or on another member may succeed.
+  kRefused,           // The call had no effect, and a retry would fail too.
+  kMayHaveHappened,   // The call may have taken effect, or may still do so.
+  kReplyCannotBeHad,  // The call took effect, but its reply is unavailable.
 };
 
 struct ClientReply {
   uint64_t id = 0;
   ClientVerdict verdict = ClientVerdict::kDone;
-  absl::Status why;  // OK if done.
+  absl::Status why;  // OK if the verdict is kDone.
   SharedBytes bytes;
 
   friend bool operator==(const ClientReply&, const ClientReply&) = default;
@@ -79,9 +79,9 @@ struct ClientReply {
 
 using ClientMessage = std::variant<ClientHello, ClientWelcome, ClientNews, ClientCall, ClientReply>;
 
-// The frame, in parts that are written one after the other.
+// Returns the message's frame as buffers to be written in order.
 std::vector<SharedBytes> EncodeClientMessage(const ClientMessage& message);
-// Errors: InvalidArgument for a frame of another kind, or bytes that say something else.
+// Errors: InvalidArgument if the frame is of another kind or malformed.
 absl::StatusOr<ClientMessage> DecodeClientMessage(const Frame& frame);
 
 }  // namespace lockstep::runtime

@@ -1,4 +1,4 @@
-// What is said arrives as it was said, and nothing that arrives does more than be refused.
+// Tests that messages survive encoding and decoding, and that malformed input is rejected.
 #include "runtime/group/clients/client_protocol.h"
 
 #include <gtest/gtest.h>
@@ -10,7 +10,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// The frame that these parts are, read as it would be from a connection.
+// Parses `parts` into a frame, as a connection would.
 Frame Read(const std::vector<SharedBytes>& parts) {
   FrameReader reader(FrameLimits{});
   for (const SharedBytes& part : parts) {
@@ -34,7 +34,7 @@ void ArrivesAsSaid(const ClientMessage& message) {
   EXPECT_TRUE(*arrived == message);
 }
 
-TEST(ClientProtocolTest, WhatIsSaidArrives) {
+TEST(ClientProtocolTest, MessagesRoundTrip) {
   ArrivesAsSaid(ClientHello{1, 3, 42});
   ArrivesAsSaid(ClientWelcome{0, "upgrade", 42, {3, 1}, 1 << 20});
   ArrivesAsSaid(ClientNews{7, true, {"127.0.0.1:1", "[::1]:2"}});

@@ -1,4 +1,4 @@
-// For tests: an authority and certificates for names, made with OpenSSL's program.
+// Creates a certificate authority and certificates for tests, with the openssl command.
 #ifndef LOCKSTEP_RUNTIME_POSIX_TESTING_TEST_CERTIFICATES_H_
 #define LOCKSTEP_RUNTIME_POSIX_TESTING_TEST_CERTIFICATES_H_
 
@@ -25,7 +25,7 @@ class Certificates {
         " -keyout authority.key -out authority.pem");
   }
 
-  // `extensions` as OpenSSL's files have them: lines of "subjectAltName=IP:127.0.0.1", "extendedKeyUsage=clientAuth".
+  // `extensions` has lines in OpenSSL's syntax, such as "subjectAltName=IP:127.0.0.1" or "extendedKeyUsage=clientAuth".
   TlsFiles Make(const std::string& name, const std::string& extensions = "") {
     std::ofstream(folder_ + "/" + name + ".ext") << extensions << "\n";
     Run("openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=" + name + " -keyout " + name +
@@ -35,7 +35,7 @@ class Certificates {
     return {folder_ + "/" + name + ".pem", folder_ + "/" + name + ".key", folder_ + "/authority.pem", ""};
   }
 
-  // The list of what has been taken back, `name` from now on among it; empty: nobody more.
+  // Revokes the certificate `name`, unless that is empty. Returns the path of the updated revocation list.
   std::string Revoke(const std::string& name) {
     const std::string ca = "openssl ca -config ca.conf -keyfile authority.key -cert authority.pem ";
     if (!name.empty()) Run(ca + "-revoke " + name + ".pem");
@@ -43,7 +43,7 @@ class Certificates {
     return folder_ + "/revoked.pem";
   }
 
-  // In the folder of the certificates.
+  // Runs a shell command in the certificates' directory.
   void Run(const std::string& command) {
     ASSERT_EQ(std::system(("cd " + folder_ + " && (" + command + ") >log 2>&1").c_str()), 0) << command;
   }

@@ -15,7 +15,7 @@ namespace {
 constexpr uint32_t kListBytesMax = 256 << 20;
 constexpr size_t kReadBytes = 1 << 20;
 
-// Whoever takes the files gives them these names.
+// The receiver creates files with these names, so they must not be paths.
 bool IsFileName(std::string_view name) {
   return !name.empty() && name != "." && name != ".." && name.find_first_of(std::string_view("/\0", 2)) == name.npos;
 }
@@ -99,7 +99,7 @@ CheckpointImage::CheckpointImage(const ImageHeader& header, std::shared_ptr<cons
 
 absl::StatusOr<size_t> CheckpointImage::Read(uint64_t offset, std::span<char> out) const {
   size_t done = 0;
-  // The first that does not end before that.
+  // Find the first part that ends after `offset`.
   auto end = std::upper_bound(ends_.begin(), ends_.end(), offset);
   for (; done < out.size() && end != ends_.end(); ++end) {
     const size_t count = std::min<uint64_t>(out.size() - done, *end - offset);

@@ -1,4 +1,4 @@
-// A checkpoint as an image: FORMAT.md, version 2, in C++: a head, which lists the files, and then the files.
+// Serializes a checkpoint as an image (FORMAT.md, version 2): a head that lists the files, followed by their contents.
 #ifndef LOCKSTEP_RUNTIME_STORAGE_SNAPSHOTS_CHECKPOINT_IMAGE_H_
 #define LOCKSTEP_RUNTIME_STORAGE_SNAPSHOTS_CHECKPOINT_IMAGE_H_
 
@@ -22,20 +22,20 @@ struct CheckpointHead {
   ImageHeader header;
   std::string form;
   std::vector<Checkpoint::Part> parts;
-  std::string bytes;  // The head itself.
+  std::string bytes;  // The encoded head.
 };
 
 CheckpointHead MakeCheckpointHead(const ImageHeader& header, const Checkpoint& checkpoint);
-// Reads it from the front of an image. Nothing: it is not all there yet. Errors: DataLoss naming `path`.
+// Decodes the head at the start of `image`. Returns nullopt if it is incomplete. Errors: DataLoss naming `path`.
 absl::StatusOr<std::optional<CheckpointHead>> DecodeCheckpointHead(std::string_view image, const std::string& path);
 
 // Returns true if `front`, the first bytes of an image, shows a checkpoint whose form is not `form`.
 bool IsCheckpointOfOtherForm(std::string_view front, const std::string& form);
 
-// Reads all files. Errors: DataLoss naming the one that is not as it should be; those of the disk.
+// Reads and verifies all files. Errors: DataLoss naming the damaged file; I/O errors.
 absl::Status Verify(const Checkpoint& checkpoint);
 
-// The image as one file to be read.
+// Presents a checkpoint as a single read-only image file.
 class CheckpointImage final : public File {
  public:
   CheckpointImage(const ImageHeader& header, std::shared_ptr<const Checkpoint> checkpoint);
@@ -45,7 +45,7 @@ class CheckpointImage final : public File {
 
   absl::StatusOr<size_t> Read(uint64_t offset, std::span<char> out) const override;
   absl::StatusOr<uint64_t> Size() const override { return bytes(); }
-  // It is never written.
+  // All writes fail.
   absl::Status Write(uint64_t, std::string_view) override { return ReadOnly(); }
   absl::Status Preallocate(uint64_t) override { return ReadOnly(); }
   absl::Status Sync() override { return ReadOnly(); }
@@ -56,7 +56,7 @@ class CheckpointImage final : public File {
 
   const std::shared_ptr<const Checkpoint> checkpoint_;
   const std::string head_;
-  std::vector<uint64_t> ends_;  // Of the head, and of each file, in the image.
+  std::vector<uint64_t> ends_;  // The end offsets of the head and of each file within the image.
 };
 
 }  // namespace lockstep::runtime

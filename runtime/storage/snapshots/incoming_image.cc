@@ -10,7 +10,7 @@ namespace lockstep::runtime {
 
 std::string IncomingImage::PartPath(size_t part) const { return absl::StrCat(path_, ".", part, ".part"); }
 
-// What an earlier one has left may be large.
+// Removes the leftovers of an earlier transfer, which may be large.
 absl::Status IncomingImage::Begin() {
   has_begun_ = true;
   const auto names = files_.List(directory_);
@@ -67,15 +67,16 @@ absl::Status IncomingImage::AppendParts(std::string_view bytes) {
     if (mine.size() < missing) return absl::OkStatus();
     const Checkpoint::Part& part = head_->parts[part_];
     if (std::exchange(crc_, 0) != part.crc32c) {
-      return absl::DataLossError(absl::StrCat(path_, ": the file ", part.name, " has not come as it should be"));
+      return absl::DataLossError(absl::StrCat(path_, ": the file ", part.name, " arrived damaged"));
     }
-    // It is synced once the next one has come, too: by then most of it is on the disk, and nobody waits. Whoever opened
-    // it again to sync it might not hear that a write has failed.
+    // Sync this part only after the next one has arrived, when most of it is already on disk. Keep it open until then,
+    // because a new descriptor might not report an earlier write error.
     if (absl::Status status = SyncPart(std::exchange(file_, nullptr)); !status.ok()) return status;
     written_ = 0;
     ++part_;
   }
-  return bytes.empty() ? absl::OkStatus() : absl::DataLossError(absl::StrCat(path_, ": more has come than it lists"));
+  return bytes.empty() ? absl::OkStatus()
+                       : absl::DataLossError(absl::StrCat(path_, ": more bytes arrived than its head lists"));
 }
 
 absl::Status IncomingImage::SyncPart(std::unique_ptr<File> next) {
@@ -96,7 +97,7 @@ absl::StatusOr<std::shared_ptr<const StoredCheckpoint>> IncomingImage::Keep(cons
   if (head_->header != expected) {
     return absl::DataLossError(absl::StrCat(path_, " is of another snapshot than was announced"));
   }
-  if (part_ != head_->parts.size()) return absl::DataLossError(absl::StrCat(path_, " has not come whole"));
+  if (part_ != head_->parts.size()) return absl::DataLossError(absl::StrCat(path_, " arrived incomplete"));
   if (absl::Status status = SyncPart(nullptr); !status.ok()) return status;
   const std::string prefix = StoredCheckpoint::PartsPrefix(path, head_->bytes);
   for (size_t i = 0; i < head_->parts.size(); ++i) {
@@ -109,7 +110,7 @@ absl::StatusOr<std::shared_ptr<const StoredCheckpoint>> IncomingImage::Keep(cons
   if (status.ok()) status = (*file)->Sync();
   if (status.ok()) status = files_.SyncDirectory(directory_);
   if (!status.ok()) return status;
-  // Opened before it has its name: an older snapshot of that name is good.
+  // Open it before the rename, so that a failure leaves an older snapshot of that name intact.
   const auto stored = StoredCheckpoint::Open(files_, head_path, path);
   if (!stored.ok()) return stored.status();
   status = files_.Rename(head_path, path);

@@ -1,6 +1,6 @@
-// IncomingImage: a snapshot that another node sends, as it comes: one file, or those of a checkpoint.
+// IncomingImage stores a snapshot while it arrives from another node, as one image file or as a checkpoint's files.
 //
-// All calls may block: they are for the background, one after the other.
+// All methods may block. Call them in the background, one at a time.
 #ifndef LOCKSTEP_RUNTIME_STORAGE_SNAPSHOTS_INCOMING_IMAGE_H_
 #define LOCKSTEP_RUNTIME_STORAGE_SNAPSHOTS_INCOMING_IMAGE_H_
 
@@ -20,24 +20,24 @@ namespace lockstep::runtime {
 
 class IncomingImage final {
  public:
-  // Its files lie in `directory`, and their names begin so and end in ".part", until it is kept.
+  // Until Keep, the files in `directory` have names that begin with `name` and end in ".part".
   IncomingImage(Files& files, std::string directory, const std::string& name)
       : files_(files), directory_(std::move(directory)), path_(directory_ + "/" + name) {}
 
-  // Stores what comes next. After an error all that follows fails with it.
+  // Stores the next bytes. After an error, all later calls return that error.
   absl::Status Append(std::string_view bytes) {
     if (status_.ok()) status_ = Store(bytes);
     return status_;
   }
-  // All has come. If it is whole and undamaged, and begins with `expected`, it has the name `path` for good. Returns
-  // null for an image, or else the checkpoint that it is. Errors: DataLoss if it is not.
+  // Call after the last Append. Checks that the snapshot is complete, undamaged and has the header `expected`, and
+  // durably renames it to `path`. Returns the checkpoint, or null for an image. Errors: DataLoss if the check fails.
   absl::StatusOr<std::shared_ptr<const StoredCheckpoint>> Keep(const ImageHeader& expected, const std::string& path);
 
  private:
   absl::Status Begin();
   absl::Status Store(std::string_view bytes);
   absl::Status AppendParts(std::string_view bytes);
-  // Syncs the part that is not yet, if there is one: from now on that is `next`.
+  // Syncs the unsynced part, if there is one, and makes `next` the unsynced part.
   absl::Status SyncPart(std::unique_ptr<File> next);
   absl::Status KeepImage(const ImageHeader& expected, const std::string& path);
   std::string PartPath(size_t part) const;
@@ -47,14 +47,14 @@ class IncomingImage final {
   const std::string path_;
   absl::Status status_;
   bool has_begun_ = false;
-  std::string front_;  // As long as it is not known what comes.
+  std::string front_;  // Buffers the first bytes until the kind of snapshot is known.
   bool is_image_ = false;
   std::optional<CheckpointHead> head_;
-  size_t part_ = 0;                 // Of the checkpoint: the one that comes next.
-  std::unique_ptr<File> file_;      // The image, or that part.
-  std::unique_ptr<File> unsynced_;  // The part before.
-  uint64_t written_ = 0;            // To it.
-  uint32_t crc_ = 0;                // Of what has been written to that part.
+  size_t part_ = 0;                 // The index of the checkpoint part being received.
+  std::unique_ptr<File> file_;      // The file of the image or of that part.
+  std::unique_ptr<File> unsynced_;  // The file of the previous part.
+  uint64_t written_ = 0;            // The number of bytes written to `file_`.
+  uint32_t crc_ = 0;                // The checksum of the current part so far.
 };
 
 }  // namespace lockstep::runtime

@@ -15,7 +15,7 @@ void ReadAhead::Read(LogPosition last_included, uint64_t offset, uint32_t bytes,
   const auto at = chunks_.find(place);
   if (at != chunks_.end() && at->second.bytes == bytes && !at->second.done) {
     at->second.done = std::move(done);
-    return MaybeTell(place);
+    return MaybeDeliver(place);
   }
   source_.read(last_included, offset, bytes, std::move(done));
   Begin(last_included, offset + bytes, bytes);
@@ -34,11 +34,11 @@ void ReadAhead::Begin(LogPosition last_included, uint64_t offset, uint32_t bytes
     const auto at = chunks_.find(place);
     if (at == chunks_.end()) return;
     at->second.content = std::move(content);
-    MaybeTell(place);
+    MaybeDeliver(place);
   });
 }
 
-void ReadAhead::MaybeTell(const Place& place) {
+void ReadAhead::MaybeDeliver(const Place& place) {
   const auto at = chunks_.find(place);
   if (!at->second.done || !at->second.content.has_value()) return;
   Chunk chunk = std::move(at->second);

@@ -1,4 +1,4 @@
-// ReadAhead: reads the chunk of a snapshot that will be asked for next, while the one before is on its way.
+// ReadAhead prefetches the next chunk of a snapshot while the previous one is being sent.
 #ifndef LOCKSTEP_RUNTIME_STORAGE_SNAPSHOTS_READ_AHEAD_H_
 #define LOCKSTEP_RUNTIME_STORAGE_SNAPSHOTS_READ_AHEAD_H_
 
@@ -19,28 +19,28 @@ class ReadAhead {
   using Done = SnapshotStore::ChunkRead;
   struct Source {
     std::function<void(LogPosition last_included, uint64_t offset, uint32_t bytes, Done done)> read;
-    std::function<uint64_t(LogPosition last_included)> image_bytes;  // 0: it is not kept.
+    std::function<uint64_t(LogPosition last_included)> image_bytes;  // Returns 0 if the snapshot is gone.
   };
   explicit ReadAhead(Source source) : source_(std::move(source)) {}
 
-  // As SnapshotStore::ReadChunk.
+  // Behaves like SnapshotStore::ReadChunk.
   void Read(LogPosition last_included, uint64_t offset, uint32_t bytes, Done done);
-  // Nobody is sent others than these.
+  // Discards the chunks of all snapshots except those in `in_use`.
   void Retain(const std::vector<LogPosition>& in_use);
 
  private:
-  using Place = std::tuple<Index, Term, uint64_t>;  // Of the snapshot, and within it.
+  using Place = std::tuple<Index, Term, uint64_t>;  // The snapshot's position, and the chunk's offset.
   struct Chunk {
     uint32_t bytes = 0;
     std::optional<absl::StatusOr<Payload>> content;
-    Done done;  // Somebody has asked for it.
+    Done done;  // Set once the chunk has been requested.
   };
 
   void Begin(LogPosition last_included, uint64_t offset, uint32_t bytes_max);
-  void MaybeTell(const Place& place);
+  void MaybeDeliver(const Place& place);
 
   const Source source_;
-  std::map<Place, Chunk> chunks_;  // One for each node that is sent a snapshot.
+  std::map<Place, Chunk> chunks_;  // One chunk for each node that is receiving a snapshot.
 };
 
 }  // namespace lockstep::runtime

@@ -24,7 +24,7 @@ absl::StatusOr<std::shared_ptr<const StoredCheckpoint>> StoredCheckpoint::Open(F
   auto head = DecodeCheckpointHead(*bytes, path);
   if (!head.ok()) return head.status();
   if (!head->has_value() || (*head)->bytes.size() != bytes->size()) {
-    return absl::DataLossError(absl::StrCat(path, ": the list of its files is not whole"));
+    return absl::DataLossError(absl::StrCat(path, ": its file list is incomplete"));
   }
   std::shared_ptr<const StoredCheckpoint> opened(
       new StoredCheckpoint(files, **std::move(head), PartsPrefix(name, *bytes)));
@@ -33,7 +33,7 @@ absl::StatusOr<std::shared_ptr<const StoredCheckpoint>> StoredCheckpoint::Open(F
     const auto size = file.ok() ? (*file)->Size() : absl::StatusOr<uint64_t>(file.status());
     if (!size.ok() && !absl::IsNotFound(size.status())) return size.status();
     if (size.ok() && *size == opened->parts()[i].bytes) continue;
-    return absl::DataLossError(absl::StrCat(opened->PathOf(i), " is not there, or not whole, and ", path, " needs it"));
+    return absl::DataLossError(absl::StrCat(opened->PathOf(i), " is missing or incomplete, and ", path, " needs it"));
   }
   return opened;
 }

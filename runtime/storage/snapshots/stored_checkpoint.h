@@ -1,7 +1,7 @@
-// StoredCheckpoint: a checkpoint of another node in the files of a store.
+// StoredCheckpoint is a checkpoint that was received from another node and is kept in the snapshot store.
 //
-//     snapshots/snapshot-…              its head (checkpoint_image.h), which is there once all else is
-//     snapshots/snapshot-….CRC32C.0     its files, by their numbers, with the checksum of the head
+//     snapshots/snapshot-…              its head (checkpoint_image.h), which is created last
+//     snapshots/snapshot-….CRC32C.0     its numbered files, whose names contain the head's checksum
 #ifndef LOCKSTEP_RUNTIME_STORAGE_SNAPSHOTS_STORED_CHECKPOINT_H_
 #define LOCKSTEP_RUNTIME_STORAGE_SNAPSHOTS_STORED_CHECKPOINT_H_
 
@@ -20,11 +20,11 @@ namespace lockstep::runtime {
 
 class StoredCheckpoint final : public Checkpoint {
  public:
-  // The one whose head is at `path`, and whose files are called after `name`. Errors: DataLoss if a file is not there,
-  // or of another size; those of the disk.
+  // Opens the checkpoint whose head is at `path` and whose file names derive from `name`. Errors: DataLoss if a file is
+  // missing or has the wrong size; I/O errors.
   static absl::StatusOr<std::shared_ptr<const StoredCheckpoint>> Open(Files& files, const std::string& path,
                                                                       const std::string& name);
-  // What the names of these files begin with.
+  // Returns the common prefix of the checkpoint's file names.
   static std::string PartsPrefix(const std::string& name, std::string_view head);
 
   const ImageHeader& header() const { return head_.header; }
