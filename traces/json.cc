@@ -22,7 +22,7 @@ using google::protobuf::Reflection;
 // names the type is dropped.
 std::string EnumWord(const EnumValueDescriptor& value) {
   const size_t type_letters = value.type()->name().size();
-  const std::string& name = value.name();
+  const std::string name(value.name());
   size_t at = 0;
   for (size_t letters = 0; letters < type_letters && at < name.size(); ++at) letters += name[at] != '_' ? 1 : 0;
   if (at < name.size() && name[at] == '_') ++at;

@@ -1,6 +1,5 @@
 #include "kvsm/disk/database.h"
 
-#include <rocksdb/cache.h>
 #include <rocksdb/db.h>
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/statistics.h>
@@ -11,6 +10,7 @@
 
 #include "core/check.h"
 #include "kvsm/disk/disk_engine.h"
+#include "runtime/rocks/rocksdb_versions.h"
 
 namespace lockstep::kvsm {
 namespace {

@@ -5,6 +5,7 @@
 
 #include "core/check.h"
 #include "kvsm/disk/disk_engine.h"
+#include "runtime/rocks/rocksdb_versions.h"
 
 namespace lockstep::kvsm {
 namespace {

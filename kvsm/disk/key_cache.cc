@@ -22,10 +22,9 @@ HeldVersion::HeldVersion(rocksdb::Cache& cache, const std::string& prefix)
 HeldVersion::HeldVersion(rocksdb::Cache& cache, const std::string& prefix, std::unique_ptr<OwnVersion> version)
     : cache_(&cache) {
   auto* const own = version.release();
-  const auto end = [](const rocksdb::Slice&, void* value) { delete static_cast<OwnVersion*>(value); };
   constexpr size_t kHandleBytes = 80;
   const size_t charge = kHandleBytes + prefix.size() + sizeof(OwnVersion) + own->bytes.capacity();
-  const rocksdb::Status status = cache.Insert(prefix, own, charge, end, &handle_);
+  const rocksdb::Status status = runtime::InsertOwned(cache, prefix, own, charge, &handle_);
   LOCKSTEP_CHECK(status.ok());  // It may take more than its share.
 }
 

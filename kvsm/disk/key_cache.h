@@ -2,8 +2,6 @@
 #ifndef LOCKSTEP_KVSM_DISK_KEY_CACHE_H_
 #define LOCKSTEP_KVSM_DISK_KEY_CACHE_H_
 
-#include <rocksdb/cache.h>
-
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -11,6 +9,7 @@
 #include <utility>
 
 #include "kvsm/engine.h"
+#include "runtime/rocks/rocksdb_versions.h"
 
 namespace lockstep::kvsm {
 

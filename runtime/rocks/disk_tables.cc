@@ -1,6 +1,5 @@
 #include "runtime/rocks/disk_tables.h"
 
-#include <rocksdb/cache.h>
 #include <rocksdb/db.h>
 #include <rocksdb/snapshot.h>
 #include <rocksdb/write_batch.h>
@@ -13,6 +12,7 @@
 
 #include "core/check.h"
 #include "runtime/machine/position_row.h"
+#include "runtime/rocks/rocksdb_versions.h"
 #include "runtime/rocks/sorted_files.h"
 
 namespace lockstep::runtime {
@@ -270,9 +270,8 @@ bool DiskTables::Get(size_t table, std::string_view key, std::string& value) {
   if (status.IsNotFound()) return false;
   files_->Check(status);
   auto* const row = new std::string(value);
-  const auto end = [](const rocksdb::Slice&, void* old) { delete static_cast<std::string*>(old); };
   // If the cache has no room, the row is read from the database next time.
-  rows_->Insert(place, row, place.size() + sizeof *row + row->capacity(), end).PermitUncheckedError();
+  InsertOwned(*rows_, place, row, place.size() + sizeof *row + row->capacity()).PermitUncheckedError();
   return true;
 }
 

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "runtime/crc32c.h"
+#include "runtime/rocks/rocksdb_versions.h"
 #include "runtime/rocks/state_folders.h"
 
 namespace lockstep::runtime {
@@ -42,7 +43,7 @@ rocksdb::Status StateCopy::Take(rocksdb::DB& db) {
   for (const rocksdb::LiveFileStorageInfo& file : files) {
     if (status.ok() && file.file_type != rocksdb::kOptionsFile) status = Add(file);
   }
-  const rocksdb::Status enabled = db.EnableFileDeletions(/*force=*/false);
+  const rocksdb::Status enabled = ResumeFileDeletions(db);
   return status.ok() ? enabled : status;
 }
 

@@ -1,6 +1,5 @@
 #include "runtime/rocks/state_files.h"
 
-#include <rocksdb/cache.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
@@ -16,6 +15,7 @@
 #include "runtime/rocks/background_work.h"
 #include "runtime/rocks/deferring_file_system.h"
 #include "runtime/rocks/rocksdb_options.h"
+#include "runtime/rocks/rocksdb_versions.h"
 #include "runtime/rocks/state_copy.h"
 #include "runtime/rocks/state_folders.h"
 
@@ -131,11 +131,10 @@ absl::Status StateFiles::OpenFiles(bool exists) {
     options.write_buffer_manager = memtables_;
   }
   if (exists) disk_->Hold();
-  rocksdb::DB* db = nullptr;
-  rocksdb::Status status =
-      rocksdb::DB::Open(options, folder_, MakeColumnFamilies(options_, named_, blocks_), &families_, &db);
+  rocksdb::Status status = OpenOwned(db_, [&](auto* db) {
+    return rocksdb::DB::Open(options, folder_, MakeColumnFamilies(options_, named_, blocks_), &families_, db);
+  });
   if (!status.ok()) return ToStatus(status);
-  db_.reset(db);
   if (!exists) Accept();
   // A process that was killed may have written the end of the MANIFEST without syncing it.
   if (status = SyncManifest(env(), folder_); !status.ok()) return ToStatus(status);
@@ -288,10 +287,9 @@ absl::StatusOr<std::shared_ptr<const Checkpoint>> StateFiles::Copy(const std::st
   rocksdb::Status status = copy->Take(*db_);
   if (!status.ok()) return ToStatus(status);
   const rocksdb::Options options(MakeDatabaseOptions(*options_.environment), {});
-  rocksdb::DB* opened = nullptr;
-  status = rocksdb::DB::OpenForReadOnly(options, folder, &opened);
+  std::unique_ptr<rocksdb::DB> db;
+  status = OpenOwned(db, [&](auto* opened) { return rocksdb::DB::OpenForReadOnly(options, folder, opened); });
   if (!status.ok()) return ToStatus(status);
-  const std::unique_ptr<rocksdb::DB> db(opened);
   std::string serving;
   status = db->Get({}, RowOfNoState(kServes), &serving);
   const auto state = static_cast<StateNumber>(std::strtoul(serving.c_str(), nullptr, 10));

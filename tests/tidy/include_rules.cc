@@ -32,7 +32,8 @@ const std::vector<IncludeRule>& IncludeRules() {
       {"core/", {"core/"}, {"absl/"}, {}, false},
       {"kvsm/kvsm_benchmark", {"kvsm/", "core/check.h"}, {"absl/", "google/protobuf/"}, {}, true},  // memory in use
       {"kvsm/disk/",
-       {"kvsm/", "runtime/checkpoint.h", "runtime/rocks/state_files.h", "runtime/rocks/sorted_files.h", "core/check.h"},
+       {"kvsm/", "runtime/checkpoint.h", "runtime/rocks/state_files.h", "runtime/rocks/sorted_files.h",
+        "runtime/rocks/rocksdb_versions.h", "core/check.h"},
        {"absl/", "rocksdb/"},
        {},
        false},
