@@ -1,6 +1,7 @@
 #include "cli/memory.h"
 
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <fstream>
@@ -50,7 +51,7 @@ uint64_t MemoryAllowed(uint64_t wanted) {
   rlimit space = {};
   if (getrlimit(RLIMIT_AS, &space) == 0 && space.rlim_cur != RLIM_INFINITY) {
     // The first number in statm is the size of the address space in pages.
-    const uint64_t used = NumberIn("/proc/self/statm").value_or(0) * 4096;
+    const uint64_t used = NumberIn("/proc/self/statm").value_or(0) * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
     left = std::min<uint64_t>(left, space.rlim_cur - std::min<uint64_t>(space.rlim_cur, used));
   }
   return std::min(wanted, left / 2);

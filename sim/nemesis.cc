@@ -195,8 +195,8 @@ void Nemesis::TakeSnapshot() {
   // At the boundary of what some follower needs next, if that can be.
   if (!state.leading.peers.empty() && world_.choices.Below(2) == 0) {
     const Progress& progress = state.leading.peers[world_.choices.Below(state.leading.peers.size())].progress;
-    const Index boundary =
-        (world_.choices.Below(2) == 0 ? progress.next_index : progress.match_index) - world_.choices.Below(2);
+    const Index needed = world_.choices.Below(2) == 0 ? progress.next_index : progress.match_index;
+    const Index boundary = needed - world_.choices.Below(2);
     if (low <= boundary && boundary <= high) index = boundary;
   }
   world_.Inject(Fault::kSnapshot, FaultPhase::kOnce, node->id(), kNoNode, static_cast<int64_t>(index));

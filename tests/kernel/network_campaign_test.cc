@@ -81,7 +81,8 @@ Result Talk(uint64_t seed, const std::vector<CallFault>& known) {
   const auto write = [&choices](Connection& to, Side& from) {
     std::vector<SharedBytes> parts;
     for (uint64_t i = choices.Below(80); i > 0; --i) {
-      parts.emplace_back(std::string(choices.Below(2000), static_cast<char>('a' + choices.Below(26))));
+      const auto letter = static_cast<char>('a' + choices.Below(26));
+      parts.emplace_back(std::string(choices.Below(2000), letter));
       from.sent += parts.back().view();
     }
     to.Write(std::move(parts));
