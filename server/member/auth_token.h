@@ -1,4 +1,4 @@
-// What --auth-token asks for, with the keys that it names.
+// Parses --auth-token and loads the keys that it names.
 #ifndef LOCKSTEP_SERVER_MEMBER_AUTH_TOKEN_H_
 #define LOCKSTEP_SERVER_MEMBER_AUTH_TOKEN_H_
 
@@ -11,8 +11,8 @@
 
 namespace lockstep::runtime {
 
-// "simple": null; or "jwt,sign-method=METHOD,priv-key=FILE,pub-key=FILE,ttl=10m". Errors: InvalidArgument, and those of
-// reading the files.
+// Returns null if `value` is "simple". The other form is "jwt,sign-method=METHOD,priv-key=FILE,pub-key=FILE,ttl=10m".
+// Errors: InvalidArgument, also if a key file cannot be read.
 absl::StatusOr<std::shared_ptr<const Jwt>> ReadAuthToken(MemberEnvironment& env, const std::string& value);
 
 }  // namespace lockstep::runtime

@@ -8,9 +8,9 @@
 namespace lockstep::runtime {
 namespace {
 
-// How often revisions are looked at: each time a tenth of what is kept has passed, within these bounds.
-constexpr int64_t kLookMicrosMax = 300'000'000;
-constexpr int64_t kLookMicrosMin = 100'000;
+// The revision is sampled every tenth of the retention period, clamped to these bounds.
+constexpr int64_t kSampleMicrosMax = 300'000'000;
+constexpr int64_t kSampleMicrosMin = 100'000;
 
 }  // namespace
 
@@ -18,7 +18,7 @@ void AutoCompaction::Begin() {
   if (settings_.compaction_micros == 0 && settings_.compaction_revisions == 0) return;
   const int64_t step =
       settings_.compaction_micros == 0 ? settings_.compaction_check_micros : settings_.compaction_micros / 10;
-  timer_.Set(std::clamp(step, kLookMicrosMin, kLookMicrosMax), [this] { Begin(); });
+  timer_.Set(std::clamp(step, kSampleMicrosMin, kSampleMicrosMax), [this] { Begin(); });
   const int64_t revision = machine_.state()->revision();
   if (settings_.compaction_revisions != 0) return LimitRevisions();
   const int64_t now = clock_.ReadMonotonic().micros;
@@ -35,7 +35,7 @@ void AutoCompaction::LimitRevisions() {
   int64_t limit = settings_.compaction_revisions;
   if (keys.bytes() > settings_.quota_bytes / 2) limit = std::min(limit, settings_.compaction_revisions_near_quota);
   // A compaction is a write, so frequent checks wait until it frees a tenth of the limit.
-  const bool checks_often = settings_.compaction_check_micros < kLookMicrosMax;
+  const bool checks_often = settings_.compaction_check_micros < kSampleMicrosMax;
   if (checks_often && keys.revision() - limit - keys.compact_revision() < limit / 10) return;
   CompactTo(keys.revision() - limit);
 }

@@ -1,4 +1,5 @@
-// AutoCompaction: whoever leads compacts what is older than --auto-compaction-retention says, in time or in revisions.
+// AutoCompaction makes the leader compact history that is older than --auto-compaction-retention, which is a duration
+// or a number of revisions.
 #ifndef LOCKSTEP_SERVER_MEMBER_AUTO_COMPACTION_H_
 #define LOCKSTEP_SERVER_MEMBER_AUTO_COMPACTION_H_
 
@@ -16,7 +17,8 @@ namespace lockstep::runtime {
 
 class AutoCompaction {
  public:
-  // `leads` says whether this member does; `compact` asks for a compaction. Everything outlives this object.
+  // `leads` returns true if this member is the leader, and `compact` proposes a compaction. All references must outlive
+  // this object.
   AutoCompaction(const Clock& clock, Scheduler& scheduler, const Settings& settings, const LogLines& log,
                  const KvMachine& machine, std::function<bool()> leads, std::function<void(int64_t revision)> compact)
       : clock_(clock),
@@ -40,7 +42,7 @@ class AutoCompaction {
   const KvMachine& machine_;
   const std::function<bool()> leads_;
   const std::function<void(int64_t revision)> compact_;
-  std::map<int64_t, int64_t> revisions_;  // By the time they were seen.
+  std::map<int64_t, int64_t> revisions_;  // Maps a sample time to the revision at that time.
   Timer timer_;
 };
 

@@ -21,7 +21,7 @@ class AutoCompactionTest : public testing::Test {
     std::vector<std::string> replies;
     machine_.Apply(std::vector<Command>{{.index = 1, .term = 1, .bytes = bytes}}, replies);
   }
-  // Each is a revision; the first is 2.
+  // Each put creates one revision, starting at 2.
   void Put(int times) {
     etcdserverpb::PutRequest put;
     put.set_key("key");
@@ -66,7 +66,7 @@ TEST_F(AutoCompactionTest, WhatIsYoungerThanTheRetentionStays) {
   EXPECT_EQ(compacted_, Revisions({2, 3})) << "nothing has been written since";
 }
 
-TEST_F(AutoCompactionTest, SoManyRevisionsStay) {
+TEST_F(AutoCompactionTest, TheConfiguredNumberOfRevisionsStays) {
   settings_.compaction_revisions = 2;
   Put(5);
   compaction_.Begin();
@@ -98,7 +98,7 @@ TEST_F(AutoCompactionTest, FewerRevisionsStayNearTheQuota) {
   EXPECT_EQ(compacted_, Revisions({4}));
 }
 
-TEST_F(AutoCompactionTest, OnlyWhoeverLeadsCompacts) {
+TEST_F(AutoCompactionTest, OnlyTheLeaderCompacts) {
   settings_.compaction_revisions = 2;
   leads_ = false;
   Put(5);

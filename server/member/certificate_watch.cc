@@ -21,7 +21,7 @@ void CertificateWatch::Begin() {
 }
 
 void CertificateWatch::AddMetrics(MetricsText& metrics) const {
-  metrics.Gauge("lockstep_certificate_expiry_timestamp_seconds", "When the certificate ends that others are shown.");
+  metrics.Gauge("lockstep_certificate_expiry_timestamp_seconds", "When this member's certificate expires.");
   for (const auto& [whom, expiry] : shown_) {
     if (expiry != nullptr) metrics.Value(static_cast<double>(expiry()), {{"to", whom}});
   }

@@ -1,5 +1,5 @@
-// CertificateWatch: when the certificates end that this member shows. One that has ended shuts everybody out at once,
-// so the log warns before.
+// CertificateWatch monitors the expiry of this member's certificates. An expired certificate locks out all clients or
+// peers at once, so it logs warnings in advance.
 #ifndef LOCKSTEP_SERVER_MEMBER_CERTIFICATE_WATCH_H_
 #define LOCKSTEP_SERVER_MEMBER_CERTIFICATE_WATCH_H_
 
@@ -16,14 +16,14 @@ namespace lockstep::runtime {
 
 class CertificateWatch {
  public:
-  // To whom certificates are shown, and when they expire; null: they are spoken to in the clear.
+  // Pairs each audience (clients or peers) with the expiry of its certificate, which is null if it uses no TLS.
   using Shown = std::vector<std::pair<std::string, CertificateExpiry>>;
 
-  // Everything outlives this object.
+  // All references must outlive this object.
   CertificateWatch(MemberEnvironment& env, const LogLines& log, Shown shown)
       : env_(env), log_(log), shown_(std::move(shown)), timer_(env.scheduler()) {}
 
-  // Warns from now on.
+  // Starts the daily check.
   void Begin();
   void AddMetrics(MetricsText& metrics) const;
 

@@ -8,13 +8,14 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr size_t kRequestOverheadBytes = 512 << 10;    // etcd's.
-constexpr int64_t kIdleWhereShortMicros = 10'000'000;  // Then a client's connection is closed if others wait.
+constexpr size_t kRequestOverheadBytes = 512 << 10;  // The same as in etcd.
+// While accepting new clients is paused, connections that have been idle for this long are closed.
+constexpr int64_t kIdleTimeoutWhenFullMicros = 10'000'000;
 
 HttpOptions MakeHttpOptions(const Settings& settings) {
   HttpOptions options;
   options.message_bytes_max = settings.request_bytes_max + kRequestOverheadBytes;
-  options.body_bytes_max = 2 * options.message_bytes_max;  // Bytes are longer in JSON.
+  options.body_bytes_max = 2 * options.message_bytes_max;  // JSON encoding enlarges a message.
   options.calls_max = settings.calls_max;
   options.buffer_bytes_max = settings.client_buffer_bytes_max;
   options.oversize_bytes_max = std::max(settings.client_buffer_bytes_max / 2, settings.response_bytes_max);
@@ -46,7 +47,7 @@ absl::Status ClientServers::Listen() {
   const auto paused = [this](const absl::Status& why, int64_t micros) {
     accept_paused_micros_ += micros;
     seldom_.Info("new clients wait until idle ones are gone", {{"why", std::string(why.message())}});
-    client_server_->LeaveIdle(kIdleWhereShortMicros);
+    client_server_->LeaveIdle(kIdleTimeoutWhenFullMicros);
   };
   auto networks = env_.OpenClientNetworks(settings_, seldom_, {.refused = [this] { ++refused_; }, .paused = paused});
   if (!networks.ok()) return networks.status();

@@ -1,4 +1,4 @@
-// ClientServers: where clients are served, and pages to whoever reads metrics: sockets, TLS and limits.
+// ClientServers runs the HTTP servers for the client and metrics addresses, with their sockets, TLS and limits.
 #ifndef LOCKSTEP_SERVER_MEMBER_CLIENT_SERVERS_H_
 #define LOCKSTEP_SERVER_MEMBER_CLIENT_SERVERS_H_
 
@@ -22,30 +22,30 @@ namespace lockstep::runtime {
 
 class ClientServers {
  public:
-  // Clients get `methods` and `pages`; at the metrics' addresses there is `page_service`. Everything outlives this
-  // object.
+  // The client addresses serve `methods` and `pages`, and the metrics addresses serve `page_service`. All references
+  // must outlive this object.
   ClientServers(MemberEnvironment& env, const Settings& settings, const LogLines& log, SeldomLines& seldom,
                 const RpcMethods& methods, HttpPages pages, HttpService& page_service);
 
   // Errors: those of the certificates and of the addresses.
   absl::Status Listen();
-  // Takes no more clients or calls, and tells the clients.
+  // Stops accepting connections and calls, and notifies the connected clients.
   void Shutdown() { client_server_->Shutdown(); }
-  // Ends all connections with their calls.
+  // Closes all connections and ends their calls.
   void Close();
 
   // Returns where the server listens for an `address` of the settings. The two differ if its port is 0.
   const std::string& BoundAddress(const std::string& address) const { return bound_addresses_.at(address); }
-  // Of clients, open now.
+  // Returns the number of open client connections.
   size_t connections() const { return client_server_->connections(); }
   // Returns the use of the client port's BufferBudget.
   BufferStatistics buffer_statistics() const { return client_server_->buffer_statistics(); }
-  // What clients can call, and what they have called.
+  // Returns the client service, with its methods and call counters.
   const HttpService& service() const { return client_service_; }
   const CertificateExpiry& certificate_expiry() const { return networks_.certificate_expiry; }
-  // Those of whom no certificate was accepted.
+  // Returns the number of clients whose certificate was refused.
   uint64_t refused() const { return refused_; }
-  // How long no new client was accepted.
+  // Returns the total time for which accepting new clients was paused.
   int64_t accept_paused_micros() const { return accept_paused_micros_; }
 
  private:

@@ -65,7 +65,7 @@ struct PeerNetwork {
 struct ClientNetworks {
   struct Port {
     std::unique_ptr<Network> network;
-    bool is_encrypted = false;  // It is true if the port serves nobody without TLS.
+    bool is_encrypted = false;  // True if the port serves only TLS clients.
   };
 
   std::map<std::string, Port> ports;  // There is one for each client and metrics address of the settings.
@@ -79,7 +79,7 @@ struct ClientPortEvents {
   std::function<void(const absl::Status& why, int64_t micros)> paused;
 };
 
-// What a member's node runs with. All of it outlives the node.
+// The objects that a member's node uses. All of them must outlive the node.
 struct NodeParts {
   StateMachine& machine;
   NodeObserver& observer;

@@ -84,7 +84,7 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ReplayEtcdWal(EtcdState& databas
   }
 
   const uint64_t last_index = database.log_index() + wal->entries().size();
-  log.Info("read the files of an etcd member: its database, and what its log has besides",
+  log.Info("read the database of an etcd member and replayed its WAL",
            {{"last-index", absl::StrCat(last_index)}, {"entries-from-log", absl::StrCat(wal->entries().size())}});
   if (last_index > wal->commit_index()) {
     log.Warn(

@@ -17,11 +17,11 @@ namespace lockstep::runtime {
 
 struct EtcdReplay {
   std::string wal_directory;
-  std::vector<std::string> file_names;  // These are all names in that directory, in any order.
+  std::vector<std::string> file_names;  // All file names in that directory, in any order.
   std::function<absl::StatusOr<std::string>(const std::string& path)> read_file;
   // The state is built here. Null selects the memory engine.
   std::shared_ptr<kvsm::Storage> scratch;
-  // It waits for about 100 ms, and is called while `scratch` applies backpressure.
+  // Waits for about 100 ms. It is called while `scratch` applies backpressure.
   std::function<void()> back_off;
 };
 

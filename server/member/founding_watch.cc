@@ -15,10 +15,10 @@ void FoundingWatch::OnFounding(const absl::Status& status) {
     apart_.clear();
     return log_.Info("all founders have met: this member takes part");
   }
-  env_.scheduler().RunAfter(0, lifetime_.Guard([this, status] { TellWhatIsMissing(status); }));
+  env_.scheduler().RunAfter(0, lifetime_.Guard([this, status] { ReportMissingFounders(status); }));
 }
 
-void FoundingWatch::TellWhatIsMissing(const absl::Status& why) {
+void FoundingWatch::ReportMissingFounders(const absl::Status& why) {
   const NodeStatus node = status_();
   const bool takes_part = node.founding.ok();
   if (!takes_part) apart_ = std::string(why.message());
@@ -37,7 +37,7 @@ void FoundingWatch::TellWhatIsMissing(const absl::Status& why) {
 }
 
 std::string FoundingWatch::apart() const {
-  return env_.clock().ReadMonotonic().micros > patient_until_micros_ ? apart_ : "";
+  return env_.clock().ReadMonotonic().micros > wait_deadline_micros_ ? apart_ : "";
 }
 
 }  // namespace lockstep::runtime

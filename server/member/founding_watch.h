@@ -1,4 +1,4 @@
-// FoundingWatch: whether the founders of this member's cluster have met, for the log and for clients.
+// FoundingWatch tracks whether the cluster's bootstrap has completed, and reports that in the log and to clients.
 #ifndef LOCKSTEP_SERVER_MEMBER_FOUNDING_WATCH_H_
 #define LOCKSTEP_SERVER_MEMBER_FOUNDING_WATCH_H_
 
@@ -19,34 +19,36 @@ namespace lockstep::runtime {
 
 class FoundingWatch {
  public:
-  // Calls wait for `patience_micros` from now on, as they do for a leader, before they are told that this member is
-  // apart. `status` is the node's, asked for once it has started. Everything outlives this object.
+  // For the first `wait_micros`, calls wait as they would for a leader; after that they are refused with the reason
+  // from apart(). `status` returns the node's status, and is called only after the node has started. All references
+  // must outlive this object.
   FoundingWatch(MemberEnvironment& env, const Settings& settings, const LogLines& log, const MemberBook& book,
-                int64_t patience_micros, std::function<NodeStatus()> status)
+                int64_t wait_micros, std::function<NodeStatus()> status)
       : env_(env),
         settings_(settings),
         log_(log),
         book_(book),
         status_(std::move(status)),
-        patient_until_micros_(env.clock().ReadMonotonic().micros + patience_micros) {}
+        wait_deadline_micros_(env.clock().ReadMonotonic().micros + wait_micros) {}
 
-  // As NodeObserver::OnFounding is called.
+  // Handles NodeObserver::OnFounding.
   void OnFounding(const absl::Status& status);
 
-  // What clients are told: why this member takes no part in its cluster yet. Empty: it does, or they are to wait.
+  // Returns the message that tells clients why this member does not participate in its cluster yet. It is empty if the
+  // member participates, or if calls should still wait.
   std::string apart() const;
 
  private:
-  void TellWhatIsMissing(const absl::Status& why);
+  void ReportMissingFounders(const absl::Status& why);
 
   MemberEnvironment& env_;
   const Settings& settings_;
   const LogLines& log_;
   const MemberBook& book_;
   const std::function<NodeStatus()> status_;
-  const int64_t patient_until_micros_;
+  const int64_t wait_deadline_micros_;
   Lifetime lifetime_;
-  std::string apart_;  // Empty: it takes part, or has not said.
+  std::string apart_;  // Empty if the node participates or has not reported yet.
 };
 
 }  // namespace lockstep::runtime

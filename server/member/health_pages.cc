@@ -14,13 +14,13 @@ namespace {
 constexpr int64_t kCheckMicros = 1'000'000;
 constexpr std::string_view kReading = "linearizable_read";
 
-// Whether the query has `name`, with `value` if that is not empty.
-bool Says(const HttpRequest& request, std::string_view name, std::string_view value = "") {
+// Returns true if the query has the parameter `name`, and its value is `value` unless that is empty.
+bool HasQueryParameter(const HttpRequest& request, std::string_view name, std::string_view value = "") {
   for (const absl::string_view part : absl::StrSplit(request.query, '&')) {
-    const std::string_view said(part.data(), part.size());
-    const size_t equals = std::min(said.find('='), said.size());
-    if (said.substr(0, equals) != name) continue;
-    if (value.empty() || (equals < said.size() && said.substr(equals + 1) == value)) return true;
+    const std::string_view parameter(part.data(), part.size());
+    const size_t equals = std::min(parameter.find('='), parameter.size());
+    if (parameter.substr(0, equals) != name) continue;
+    if (value.empty() || (equals < parameter.size() && parameter.substr(equals + 1) == value)) return true;
   }
   return false;
 }
@@ -41,8 +41,8 @@ void Respond(const std::map<std::string, std::string, std::less<>>& checks, bool
 void HealthPages::CheckRead(std::function<void(bool fresh)> done) {
   auto once = std::make_shared<std::function<void(bool)>>(std::move(done));
   const auto end = [once](bool fresh) {
-    const auto told = std::exchange(*once, nullptr);
-    if (told) told(fresh);
+    const auto callback = std::exchange(*once, nullptr);
+    if (callback) callback(fresh);
   };
   scheduler_.RunAfter(kCheckMicros, lifetime_.Guard([end] { end(false); }));
   const auto asked = node_.Read("", ReadLevel::kLinearizable,
@@ -60,12 +60,12 @@ void HealthPages::ServeHealth(const HttpRequest& request, const std::shared_ptr<
   };
   for (const auto& [member, type] : machine_.state()->alarms()) {
     const std::string& name = etcdserverpb::AlarmType_Name(type);
-    if (!Says(request, "exclude", name)) return answer("ALARM " + name);
+    if (!HasQueryParameter(request, "exclude", name)) return answer("ALARM " + name);
   }
-  if (!Says(request, "exclude", "NOSPACE") && !CheckSpace(node_, machine_).ok()) {
+  if (!HasQueryParameter(request, "exclude", "NOSPACE") && !CheckSpace(node_, machine_).ok()) {
     return answer("NOSPACE: the disk is full");
   }
-  if (Says(request, "serializable", "true")) return answer("");
+  if (HasQueryParameter(request, "serializable", "true")) return answer("");
   if (!services_.figures().has_leader) return answer("RAFT NO LEADER");
   CheckRead([answer](bool fresh) { answer(fresh ? "" : "RANGE ERROR: no fresh read within a second"); });
 }
@@ -75,14 +75,14 @@ HealthPages::Checks HealthPages::RunChecks(bool is_live) const {
   Checks checks;
   checks["serializable_read"] = std::string(node.stopped.message());
   if (is_live) return checks;
-  checks[std::string(kReading)] = "";  // That takes its time.
+  checks[std::string(kReading)] = "";  // Serve runs this check asynchronously.
   checks["data_corruption"] = "";
   for (const auto& [member, type] : machine_.state()->alarms()) {
     if (type == etcdserverpb::AlarmType::CORRUPT) checks["data_corruption"] = "alarm activated: CORRUPT";
   }
   checks["non_learner"] =
       node.configuration.configuration.learners.contains(node.id) ? "not supported for learner" : "";
-  checks["published"] = publication_.is_done() ? "" : "the cluster does not know yet where this member is reached";
+  checks["published"] = publication_.is_done() ? "" : "this member's URLs are not published yet";
   return checks;
 }
 
@@ -101,8 +101,8 @@ bool HealthPages::Serve(const HttpRequest& request, const std::shared_ptr<HttpRe
     if (!checks.contains(wanted)) return false;
     std::erase_if(checks, [wanted](const auto& check) { return check.first != wanted; });
   }
-  std::erase_if(checks, [&request](const auto& check) { return Says(request, "exclude", check.first); });
-  const bool is_verbose = Says(request, "verbose");
+  std::erase_if(checks, [&request](const auto& check) { return HasQueryParameter(request, "exclude", check.first); });
+  const bool is_verbose = HasQueryParameter(request, "verbose");
   if (!checks.contains(kReading)) {
     Respond(checks, is_verbose, *reply);
     return true;

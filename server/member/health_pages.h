@@ -1,8 +1,8 @@
-// HealthPages: whether this process shall live, whether clients shall come, and why not; in etcd's words.
+// HealthPages serves the liveness and readiness endpoints, in etcd's format.
 //
-//     /livez    this process works: a probe that fails restarts it, which helps nobody who waits for a quorum
-//     /readyz   clients are served here
-//     /health   both, as it was before there were the two others
+//     /livez    the process works. It ignores the quorum, because a failed probe causes a restart, which cannot help.
+//     /readyz   this member can serve clients
+//     /health   the older endpoint, which combines both
 #ifndef LOCKSTEP_SERVER_MEMBER_HEALTH_PAGES_H_
 #define LOCKSTEP_SERVER_MEMBER_HEALTH_PAGES_H_
 
@@ -24,24 +24,25 @@ namespace lockstep::runtime {
 
 class HealthPages {
  public:
-  // Everything outlives this object.
+  // All references must outlive this object.
   HealthPages(Scheduler& scheduler, const KvMachine& machine, const Services& services, const Publication& publication,
               Group& node)
       : scheduler_(scheduler), machine_(machine), services_(services), publication_(publication), node_(node) {}
 
-  // Answers, now or later, if the path is one of these; returns whether it is.
+  // Returns false if the path is not a health endpoint. Otherwise responds, possibly later, and returns true.
   bool Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply);
 
-  // Of /health.
+  // Return the numbers of successful and failed /health requests.
   uint64_t successes() const { return successes_; }
   uint64_t failures() const { return failures_; }
 
  private:
-  using Checks = std::map<std::string, std::string, std::less<>>;  // Why each fails; empty: it does not.
+  // Maps the name of each check to the reason for its failure, which is empty if the check passes.
+  using Checks = std::map<std::string, std::string, std::less<>>;
 
   void ServeHealth(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply);
   Checks RunChecks(bool is_live) const;
-  // Whether the state can be read, fresh, within a second.
+  // Calls `done` with true if a linearizable read succeeds within a second, and with false otherwise.
   void CheckRead(std::function<void(bool fresh)> done);
 
   Scheduler& scheduler_;

@@ -75,7 +75,7 @@ void Introduction::DecideAsJoiner() {
   if (attempts_ < kJoinAttempts) return timer_.Set(kRetryMicros, [this] { Ask(); });
   if (!last_refusal_.ok()) return Finish(last_refusal_);
   Finish(absl::UnavailableError(absl::StrCat(
-      "no member of --initial-cluster says who the members are; one that runs is needed to join (", errors_, ")")));
+      "no member of --initial-cluster returned the member list; joining needs a running member (", errors_, ")")));
 }
 
 void Introduction::Finish(const absl::StatusOr<MemberRecord>& record) { std::exchange(done_, nullptr)(record); }

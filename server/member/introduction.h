@@ -51,8 +51,8 @@ class Introduction {
   int attempts_ = 0;
   std::vector<std::unique_ptr<HttpGet>> requests_;
   size_t open_requests_ = 0;
-  std::vector<MembersPage> pages_;  // These are the responses of the current attempt.
-  std::string errors_;              // It says why the others did not respond.
+  std::vector<MembersPage> pages_;  // The responses of the current attempt.
+  std::string errors_;              // The errors of the current attempt's failed requests.
   absl::Status last_refusal_;
   Timer timer_;
 };

@@ -11,7 +11,7 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr const char* kFolder = "/keys";
-// Under this name nobody takes them for a state any more, whatever is gone of them already.
+// `keys/` is renamed to this before its removal, so that a partly removed database is never opened.
 constexpr const char* kGone = "/keys.gone";
 
 kvsm::DiskOptions MakeOptions(MemberEnvironment& env, const Settings& settings, const LogLines& log) {
@@ -19,7 +19,7 @@ kvsm::DiskOptions MakeOptions(MemberEnvironment& env, const Settings& settings, 
   options.folder = settings.data_dir + kFolder;
   if (settings.keeps_on_disk) options.cache_bytes = settings.cache_bytes;
   options.failed = [&env, &log](const absl::Status& why) {
-    log.Error("the files of the keys fail: this member stops", {{"why", std::string(why.message())}});
+    log.Error("storage engine error; shutting down", {{"why", std::string(why.message())}});
     env.Exit();
   };
   return options;
@@ -62,7 +62,7 @@ absl::StatusOr<bool> HasKeys(MemberEnvironment& env, const Settings& settings, c
 
 absl::Status SaveKeysAsSnapshot(MemberEnvironment& env, const Settings& settings, const MemberRecord& record,
                                 const LogLines& log) {
-  log.Info("keys and values leave the disk: they are written as a snapshot first");
+  log.Info("saving the disk engine's state as a snapshot before removing it");
   const absl::Status status = SaveKeys(env, settings, record, log);
   if (status.ok()) return status;
   return absl::Status(status.code(), absl::StrCat(KeysFolder(settings), ": ", std::string(status.message())));

@@ -1,7 +1,7 @@
-// Keys on disk: what --storage-engine=disk keeps in `keys/` below the data folder, from one start to the next.
+// Manages `keys/` in the data directory, where --storage-engine=disk persists the state.
 //
-// The state there is the member's snapshot: it has no other. So before its files are used without it, by a member in
-// memory or as those of a new cluster, it is written as a snapshot like any other, and only then removed.
+// That state is the member's only snapshot. So before a switch to the memory engine or to a new cluster, the state is
+// written as an ordinary snapshot, and only then removed.
 #ifndef LOCKSTEP_SERVER_MEMBER_KEYS_ON_DISK_H_
 #define LOCKSTEP_SERVER_MEMBER_KEYS_ON_DISK_H_
 
@@ -18,7 +18,8 @@
 
 namespace lockstep::runtime {
 
-// Null: `settings` have them in memory. `env` and `log` outlive them.
+// Opens the disk engine, or returns null if `settings` select the memory engine. `env` and `log` must outlive the
+// result.
 absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> OpenKeys(MemberEnvironment& env, const Settings& settings,
                                                              const LogLines& log);
 

@@ -1,7 +1,7 @@
-// MemberBook: who the members are and where they are reached, as this member knows it.
+// MemberBook holds this member's view of the cluster's members and their addresses.
 //
-// Two sources: the table of members, which is replicated, and the member's own file (member_file.h), which counts while
-// the table is empty or old.
+// It has two sources: the replicated member table, and the local member file (member_file.h), which is used while the
+// table is empty or stale.
 #ifndef LOCKSTEP_SERVER_MEMBER_MEMBER_BOOK_H_
 #define LOCKSTEP_SERVER_MEMBER_MEMBER_BOOK_H_
 
@@ -26,32 +26,33 @@ namespace lockstep::runtime {
 
 class MemberBook {
  public:
-  // Everything outlives this object.
+  // All references must outlive this object.
   MemberBook(MemberEnvironment& env, const Settings& settings, const KvMachine& machine, MemberRecord record)
       : env_(env), settings_(settings), machine_(machine), record_(std::move(record)) {}
 
-  // The member's file.
+  // Returns the content of the member file.
   const MemberRecord& record() const { return record_; }
-  // Replaces the addresses in it. Errors: those of the disk.
+  // Replaces the addresses in the member file. Errors: those of the disk.
   absl::Status KeepAddresses(std::map<NodeId, std::string> addresses);
   // Records durably that the cluster has users. Errors: those of the disk.
   absl::Status KeepHasUsers();
-  // Records durably that the node takes part. Errors: those of the disk.
+  // Records durably that the node participates in the cluster. Errors: those of the disk.
   absl::Status KeepHasLog();
 
-  // The table of members, by id.
+  // Returns the member table, keyed by member id.
   const std::map<uint64_t, etcdserverpb::Member>& table() const { return machine_.state()->members().all(); }
-  // Whether this member is in the table,
+  // Returns true if this member is in the table.
   bool IsListed() const { return table().contains(MemberOf(record_.self)); }
-  // and with the name and the clients' URLs that its settings say.
+  // Returns true if the table lists this member with the name and client URLs of its settings.
   bool IsPublished() const;
-  // Whether the table can be shown: whoever saw it before this member's URLs are there would take it for unreachable.
+  // Returns true if the table may be sent to clients. Until it has this member's URLs, a client would conclude that the
+  // member is unreachable.
   bool CanBeShown() const;
   MembersPage ListMembers() const;
 
-  // What operators call a member: its name, and where it is reached.
+  // Returns a member's name and address, for use in messages.
   std::string NameOf(NodeId member) const;
-  // Whether whoever has called is a member, or about to be one: its certificate is valid for a member's host.
+  // Returns OK if the certificate of `connection` is valid for the host of a current or joining member.
   absl::Status CheckMember(const Connection& connection) const;
 
  private:

@@ -41,7 +41,7 @@ absl::Status MemberServer::OpenData() {
   if (!jwt.ok()) return jwt.status();
   resources.jwt = *std::move(jwt);
   if (settings_.listen_peers.front().is_secure && !AuthenticatesPeers(settings_)) {
-    log_.Warn("whoever reaches the peer URL is taken for a member: say --peer-trusted-ca-file");
+    log_.Warn("peers are not authenticated, so anyone can connect as a member: set --peer-trusted-ca-file");
   }
   auto peers = env_.OpenPeerNetwork(settings_, seldom_);
   if (!peers.ok()) return peers.status();

@@ -62,7 +62,7 @@ class MemberServer {
   const LogLines& log_;
   const Callbacks callbacks_;
   SeldomLines seldom_;
-  std::unique_ptr<Startup> startup_;  // It is null before and after the start.
+  std::unique_ptr<Startup> startup_;  // Null before and after the start.
   std::unique_ptr<Daemon> daemon_;
 };
 

@@ -16,7 +16,7 @@ constexpr int64_t kLeavePollMicros = 100'000;
 constexpr int kLeavePolls = 20;
 constexpr int64_t kForgetMicros = 10'000'000;
 
-// Where a member is reached that has `urls`.
+// Returns the first of a member's `urls`, which is the one used to reach it.
 template <typename Urls>
 absl::StatusOr<Url> FirstUrl(const Urls& urls) {
   return urls.empty() ? absl::InvalidArgumentError("none") : ParseUrl(*urls.begin());
@@ -42,7 +42,7 @@ void MemberWatch::OnMembersChanged() {
   const auto& members = book_.table();
   was_listed_ = was_listed_ || book_.IsListed();
   if (was_listed_ && ShowsRemoval(book_.ListMembers(), MemberOf(book_.record().self))) return Leave(kLeavePolls);
-  // Numbers are given in order: a member that the table lacks has left if there is a later one.
+  // Member numbers increase, so a member that is missing from the table has left if the table has a higher one.
   const auto has_left = [&](NodeId id) {
     return !members.contains(MemberOf(id)) && !members.empty() && members.rbegin()->first > MemberOf(id);
   };
@@ -61,18 +61,19 @@ void MemberWatch::OnMembersChanged() {
     if (id != MemberOf(book_.record().self)) node_.SetAddress(NodeOf(id), url->address);
   }
   const absl::Status status = book_.KeepAddresses(std::move(addresses));
-  if (!status.ok()) log_.Error("the members' addresses cannot be kept", {{"why", std::string(status.message())}});
+  if (!status.ok()) log_.Error("cannot save the members' addresses", {{"why", std::string(status.message())}});
 }
 
-// Not at once: a leader that is removed waits for the others' answers until the configuration is changed.
+// The delay is needed because a leader that is being removed waits for the others' responses until the configuration
+// change commits.
 void MemberWatch::ForgetLater(NodeId member) {
   env_.scheduler().RunAfter(kForgetMicros, lifetime_.Guard([this, member] {
     if (!node_.state().log.configuration().configuration.IsMember(member)) node_.Forget(member);
   }));
 }
 
-// The table has been told first: a leader that is removed still has to see the configuration changed, and whoever asked
-// for it to be answered.
+// Reports the removal after a delay. The table changes before the configuration does, and a leader that is being
+// removed must still complete the configuration change and respond to the client that requested it.
 void MemberWatch::Leave(int polls) {
   const State& state = node_.state();
   const bool is_done =
@@ -83,13 +84,13 @@ void MemberWatch::Leave(int polls) {
   removed_(absl::CancelledError("this member has been removed from the cluster"));
 }
 
-// Nobody tells a member that it has been removed: the others no longer speak to it. One that hears of no leader for
-// long asks.
+// A removed member gets no notification, because the others just stop contacting it. So a member that knows no leader
+// asks them periodically.
 void MemberWatch::Begin() {
   ask_timer_.Set(kAskEveryMicros, [this] { Begin(); });
   if (services_.figures().has_leader) return;
   peers_.TellWhatIsMissing(node_.state().log.configuration().configuration, book_.record().self);
-  if (question_ == nullptr) AskWhetherMember();
+  if (members_request_ == nullptr) AskWhetherMember();
 }
 
 void MemberWatch::AskWhetherMember() {
@@ -99,22 +100,23 @@ void MemberWatch::AskWhetherMember() {
   }
   if (others.empty()) return;
   const auto turn = static_cast<size_t>(env_.clock().ReadMonotonic().micros / kAskEveryMicros) % others.size();
-  question_ = std::make_unique<HttpGet>(env_.scheduler(), network_, others[turn], "/members", kAnswerMicros,
-                                        [this](const absl::StatusOr<std::string>& text) {
-                                          env_.scheduler().RunAfter(0, lifetime_.Guard([this] { question_.reset(); }));
-                                          if (text.ok()) OnPage(DecodeMembersPage(*text));
-                                        });
+  members_request_ =
+      std::make_unique<HttpGet>(env_.scheduler(), network_, others[turn], "/members", kAnswerMicros,
+                                [this](const absl::StatusOr<std::string>& text) {
+                                  env_.scheduler().RunAfter(0, lifetime_.Guard([this] { members_request_.reset(); }));
+                                  if (text.ok()) OnPage(DecodeMembersPage(*text));
+                                });
 }
 
 void MemberWatch::OnPage(const absl::StatusOr<MembersPage>& page) {
   if (!page.ok() || page->cluster_id != book_.record().cluster_id) return;
-  MeetNewcomers(*page);
+  AddNewMemberAddresses(*page);
   if (was_listed_ && ShowsRemoval(*page, MemberOf(book_.record().self))) Leave(0);
 }
 
-// Those that joined while this member was away may lead by now. It must know them to let them in. Until a leader is
-// heard of, its own table may even be empty.
-void MemberWatch::MeetNewcomers(const MembersPage& page) {
+// A member that joined while this one was down may now be the leader, and this member needs its address to accept its
+// connections. Until a leader makes contact, the local table may even be empty.
+void MemberWatch::AddNewMemberAddresses(const MembersPage& page) {
   for (const ListedMember& member : page.members) {
     if (member.id == MemberOf(book_.record().self) || book_.table().contains(member.id)) continue;
     const auto url = FirstUrl(member.peer_urls);

@@ -1,5 +1,5 @@
-// MemberWatch: who joins and who leaves. The node is told where newcomers are reached and whom to forget, and the
-// program when this member itself has been removed.
+// MemberWatch follows membership changes. It gives the node the addresses of new members, makes it forget removed ones,
+// and reports the removal of this member.
 #ifndef LOCKSTEP_SERVER_MEMBER_MEMBER_WATCH_H_
 #define LOCKSTEP_SERVER_MEMBER_MEMBER_WATCH_H_
 
@@ -24,12 +24,12 @@ namespace lockstep::runtime {
 
 class MemberWatch {
  public:
-  // `network` is for asking the others; `removed` hears, as Cancelled, that this member has been removed. Everything
-  // outlives this object.
+  // `network` is used to query other members. `removed` is called with Cancelled when this member has been removed. All
+  // references must outlive this object.
   MemberWatch(MemberEnvironment& env, const LogLines& log, Network& network, MemberBook& book, const Services& services,
               PeerWatch& peers, Group& node, std::function<void(const absl::Status&)> removed);
 
-  // From now on this member asks whether it is one still, whenever it hears of no leader.
+  // Starts a periodic check: while no leader is known, this member asks the others whether it has been removed.
   void Begin();
   void Stop() { ask_timer_.Stop(); }
   void OnMembersChanged();
@@ -39,7 +39,7 @@ class MemberWatch {
   void Leave(int polls);
   void AskWhetherMember();
   void OnPage(const absl::StatusOr<MembersPage>& page);
-  void MeetNewcomers(const MembersPage& page);
+  void AddNewMemberAddresses(const MembersPage& page);
 
   MemberEnvironment& env_;
   const LogLines& log_;
@@ -50,8 +50,8 @@ class MemberWatch {
   Group& node_;
   const std::function<void(const absl::Status&)> removed_;
   Lifetime lifetime_;
-  bool was_listed_ = false;  // In the table of members.
-  std::unique_ptr<HttpGet> question_;
+  bool was_listed_ = false;  // True once this member has appeared in the member table.
+  std::unique_ptr<HttpGet> members_request_;
   Timer ask_timer_;
   Timer leave_timer_;
 };

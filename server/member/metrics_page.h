@@ -1,4 +1,4 @@
-// MetricsPage: /metrics, what Prometheus reads of this member.
+// MetricsPage renders /metrics, this member's Prometheus metrics.
 #ifndef LOCKSTEP_SERVER_MEMBER_METRICS_PAGE_H_
 #define LOCKSTEP_SERVER_MEMBER_METRICS_PAGE_H_
 
@@ -21,7 +21,7 @@ namespace lockstep::runtime {
 
 class MetricsPage {
  public:
-  // Of what it tells.
+  // The objects from which the metrics are read.
   struct Sources {
     const MemberEnvironment& env;
     const Settings& settings;
@@ -35,7 +35,7 @@ class MetricsPage {
     const HealthPages& health;
   };
 
-  // Everything outlives this object.
+  // All sources must outlive this object.
   explicit MetricsPage(const Sources& sources) : from_(sources) {}
 
   std::string Write() const;

@@ -59,7 +59,7 @@ void NodeWatch::OnDisconnected(NodeId peer, Channel channel, const absl::Status&
 
 void NodeWatch::OnTrouble(const std::string& whom, const absl::Status& why) {
   if (!absl::IsPermissionDenied(why)) {
-    return log_.Debug("a member's connection", {{"member", whom}, {"why", std::string(why.message())}});
+    return log_.Debug("peer connection error", {{"member", whom}, {"why", std::string(why.message())}});
   }
   ++refused_;
   LogRefusal(seldom_, "member", whom, why);

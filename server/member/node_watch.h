@@ -1,4 +1,5 @@
-// NodeWatch: what the node tells of itself, for the log and the metrics. Whoever must act on it is told, too.
+// NodeWatch observes the node. It logs the node's events, collects metrics from them, and forwards them to the
+// components that must react.
 #ifndef LOCKSTEP_SERVER_MEMBER_NODE_WATCH_H_
 #define LOCKSTEP_SERVER_MEMBER_NODE_WATCH_H_
 
@@ -23,7 +24,8 @@ namespace lockstep::runtime {
 
 class NodeWatch final : public NodeObserver {
  public:
-  // `stopped` hears, later, why the node has stopped for good. Everything outlives this object.
+  // `stopped` is called from a later task with the reason why the node has stopped permanently. All references must
+  // outlive this object.
   NodeWatch(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom, const MemberBook& book,
             Services& services, FoundingWatch& founding, std::function<void(const absl::Status&)> stopped);
 
@@ -43,7 +45,7 @@ class NodeWatch final : public NodeObserver {
   const WriteTimes& write_times() const { return write_times_; }
   const RoundTrips& round_trips() const { return round_trips_; }
   uint64_t leader_changes() const { return leader_changes_; }
-  // Calls at the members' port of whom no certificate was accepted.
+  // Returns the number of peer connections whose certificate was refused.
   uint64_t refused() const { return refused_; }
 
  private:
@@ -58,7 +60,7 @@ class NodeWatch final : public NodeObserver {
   WriteTimes write_times_;
   RoundTrips round_trips_;
   SnapshotWatch snapshots_;
-  NodeId leader_;  // The last that was known.
+  NodeId leader_;  // The last known leader.
   uint64_t leader_changes_ = 0;
   uint64_t refused_ = 0;
 };

@@ -1,4 +1,4 @@
-// Pages: what is served beside the calls, at the paths and in the words that etcd has for it.
+// Pages serves the plain HTTP endpoints, with etcd's paths and formats.
 //
 //     /health, /livez, /readyz   health_pages.h
 //     /metrics                   metrics_page.h
@@ -22,7 +22,7 @@ namespace lockstep::runtime {
 
 class Pages {
  public:
-  // Everything outlives this object.
+  // All references must outlive this object.
   Pages(MemberEnvironment& env, const Settings& settings, const MemberBook& book, const Group& node,
         HealthPages& health, const MetricsPage& metrics)
       : env_(env), settings_(settings), book_(book), node_(node), health_(health), metrics_(metrics) {}

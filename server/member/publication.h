@@ -1,7 +1,7 @@
-// Publication: who waits until this member is in the table of members with its URLs, where the services write it.
+// Publication waits until the services have written this member and its URLs to the member table.
 //
-// The member reports that it is ready once it is there and has caught up with the leader. Calls for the table of
-// members that come before it is there wait for it.
+// The member reports that it is ready once it is in the table and has caught up with the leader. Requests for the
+// member list wait until it is in the table.
 #ifndef LOCKSTEP_SERVER_MEMBER_PUBLICATION_H_
 #define LOCKSTEP_SERVER_MEMBER_PUBLICATION_H_
 
@@ -21,21 +21,21 @@ namespace lockstep::runtime {
 
 class Publication {
  public:
-  // `published` is called once, when clients can be served. Everything outlives this object.
+  // `published` is called once, when clients can be served. All references must outlive this object.
   Publication(Scheduler& scheduler, const MemberBook& book, const Services& services, std::function<void()> published)
       : scheduler_(scheduler), book_(book), services_(services), published_(std::move(published)), timer_(scheduler) {}
 
   // Starts to wait. `node` must outlive the wait.
   void Begin(Consensus& node);
-  // `published` is called no more.
+  // Stops waiting. `published` is not called afterwards.
   void Stop() {
     is_stopped_ = true;
     timer_.Stop();
   }
   bool is_done() const { return is_done_; }
 
-  // If the table cannot be shown yet, keeps `again`, to call it once it can and unless `call` has ended, and returns
-  // true.
+  // Returns false if the table can be sent to clients. Otherwise returns true, and calls `again` once it can, unless
+  // `call` has ended.
   bool Await(const std::shared_ptr<RpcCall>& call, std::function<void()> again);
   void OnMembersChanged();
 

@@ -1,8 +1,8 @@
-// Refusals: what a member answers in place of its services.
+// Refuses or delays the calls that a member cannot serve in its current state.
 //
-// A learner, as etcd's, refuses all but its own status, snapshots and reads that may be stale. One that waits for the
-// other founders refuses all but its status. And until there is a table of members, whoever asks for it waits: an empty
-// one would look like a cluster of nobody.
+// As in etcd, a learner serves only status requests, snapshots and serializable reads. A member that waits for the
+// other founders serves only status requests. Requests for the member list wait until the member table exists, because
+// an empty list would look like a cluster without members.
 #ifndef LOCKSTEP_SERVER_MEMBER_REFUSALS_H_
 #define LOCKSTEP_SERVER_MEMBER_REFUSALS_H_
 
@@ -15,15 +15,16 @@
 namespace lockstep::runtime {
 
 struct Refusals {
-  // Asked at each call.
+  // The callbacks are evaluated for each call.
   std::function<bool()> is_learner;
-  std::function<std::string()> apart;  // Why this member takes no part in a cluster yet; empty: it does.
-  // If there is no table of members yet, keeps `again`, to call it once there is one and unless the call has ended, and
-  // returns true.
+  // Returns why this member does not participate in a cluster yet, or an empty string if it does.
+  std::function<std::string()> apart;
+  // Returns false if the member table exists. Otherwise returns true, and calls `again` once it exists, unless the call
+  // has ended.
   std::function<bool(const std::shared_ptr<RpcCall>& call, std::function<void()> again)> awaits_members;
 };
 
-// Adds to `guarded` each method of `methods`, which refuses its calls while they say so.
+// Adds each method of `methods` to `guarded`, wrapped in the checks of `refusals`.
 void GuardMethods(const RpcMethods& methods, const Refusals& refusals, RpcMethods& guarded);
 
 }  // namespace lockstep::runtime

@@ -18,7 +18,7 @@ namespace {
 
 std::string Hexadecimal(uint64_t number) { return absl::StrFormat("%x", number); }
 
-// The node's files, while no node has them.
+// Gives locked access to the node's directory while no node is running.
 class NodeFolder {
  public:
   NodeFolder(MemberEnvironment& env, const Settings& settings)
@@ -57,7 +57,7 @@ class NodeFolder {
   std::unique_ptr<Files> files_;
 };
 
-// The files are the new cluster's: so is the member.
+// Updates the member file after the node's files have been converted to the new cluster.
 absl::Status Adopt(MemberEnvironment& env, const Settings& settings, MemberRecord& record) {
   record.cluster_id = record.next_cluster_id;
   record.next_cluster_id = 0;
@@ -97,7 +97,7 @@ absl::Status ForceNewCluster(MemberEnvironment& env, const Settings& settings, c
                      " holds no member's files: start the member that still has its data, with its --data-dir"));
   }
   if (!is_asked && record.next_cluster_id == 0) {
-    // The next time the flag is there, it is meant anew.
+    // The flag is absent, so its next use takes effect again.
     return std::exchange(record.was_forced, false) ? WriteMemberFile(env, settings.data_dir, record) : absl::OkStatus();
   }
   if (record.was_forced) {

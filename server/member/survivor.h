@@ -1,7 +1,7 @@
-// Survivor: what --force-new-cluster does: a majority is lost for good, and this member goes on alone with its data.
+// Implements --force-new-cluster: after a majority is permanently lost, this member continues alone with its data.
 //
-// It is done once. member.json remembers what was begun, so that a start that ends anywhere is taken up by the next
-// one, and that it has been done, so that a flag that stays in the command line does nothing.
+// The operation runs once. member.json records that it has begun, so that the next start resumes it after a crash, and
+// that it has finished, so that a flag left on the command line has no effect.
 #ifndef LOCKSTEP_SERVER_MEMBER_SURVIVOR_H_
 #define LOCKSTEP_SERVER_MEMBER_SURVIVOR_H_
 
@@ -16,13 +16,14 @@
 
 namespace lockstep::runtime {
 
-// To be called before a member's node is opened: does what the flag asks for, or what an earlier start has left of it.
-// Afterwards `record` says, as does its file, whose files the node has. `has_started`: there was such a file.
-// Errors: FailedPrecondition if there is nothing to go on with; what the node's files refuse; those of the disk.
+// Carries out the flag, or finishes what an earlier start began. Call it before the node is opened. Afterwards,
+// `record` and the member file name the cluster to which the node's files belong. `has_started` is true if the member
+// file existed. Errors: FailedPrecondition if there is no data to continue with; those of opening the node's files;
+// those of the disk.
 absl::Status ForceNewCluster(MemberEnvironment& env, const Settings& settings, const LogLines& log, bool has_started,
                              MemberRecord& record);
 
-// The command by which the table of members names this one and nobody else.
+// Returns the command that makes `self` the only entry of the member table.
 std::string OnlyMemberCommand(const Settings& settings, NodeId self);
 
 }  // namespace lockstep::runtime

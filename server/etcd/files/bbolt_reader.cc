@@ -18,13 +18,13 @@ Number At(std::string_view bytes, size_t offset) {
   return LoadLittle<Number>(bytes.data() + offset);
 }
 
-// Of the header behind `at`; 0: there is none that is valid.
+// Returns the page size from the header page at offset `at`, or 0 if there is no valid header.
 size_t PageBytesAt(std::string_view bytes, size_t at) {
   using namespace bbolt;  // NOLINT(google-build-using-namespace)
-  if (bytes.size() < at + kPageHeadBytes + kSummedBytes + sizeof(uint64_t)) return 0;
-  const std::string_view header = bytes.substr(at + kPageHeadBytes, kSummedBytes);
+  if (bytes.size() < at + kPageHeadBytes + kChecksummedBytes + sizeof(uint64_t)) return 0;
+  const std::string_view header = bytes.substr(at + kPageHeadBytes, kChecksummedBytes);
   const bool is_valid = At<uint32_t>(header, 0) == kMagic && At<uint32_t>(header, 4) == kVersion &&
-                        SumOf(header) == At<uint64_t>(bytes, at + kPageHeadBytes + kSummedBytes);
+                        SumOf(header) == At<uint64_t>(bytes, at + kPageHeadBytes + kChecksummedBytes);
   const size_t size = At<uint32_t>(header, 8);
   const bool is_size = size >= kPageBytesMin && size <= kPageBytesMax && (size & (size - 1)) == 0;
   return is_valid && is_size ? size : 0;
@@ -72,7 +72,7 @@ absl::StatusOr<BboltReader> BboltReader::Open(BboltInput input) {
 void BboltReader::TakeHeader(std::string_view front, uint64_t page) {
   const size_t at = page * page_bytes_;
   if (PageBytesAt(front, at) != page_bytes_) return;
-  const std::string_view header = front.substr(at + bbolt::kPageHeadBytes, bbolt::kSummedBytes);
+  const std::string_view header = front.substr(at + bbolt::kPageHeadBytes, bbolt::kChecksummedBytes);
   const auto transaction = At<uint64_t>(header, 48);
   if (has_header_ && transaction < transaction_) return;
   has_header_ = true;
@@ -103,7 +103,7 @@ BboltReader::Cursor BboltReader::Bucket(std::string_view name) const {
     }
     return cursor;
   }
-  return buckets;  // It has ended, or found damage.
+  return buckets;  // This cursor is at its end, or holds an error.
 }
 
 // ---- One tree.
@@ -115,14 +115,14 @@ void BboltReader::Cursor::Fail(uint64_t page, const std::string& what) {
 
 void BboltReader::Cursor::Enter(uint64_t page) {
   const uint64_t pages = file_->pages_;
-  if (page < 2 || page >= pages) return Fail(page, "there is no such page, and yet it is referred to");
-  if (++entered_ > pages || path_.size() >= kDepthMax) return Fail(page, "it lies below itself");
+  if (page < 2 || page >= pages) return Fail(page, "the page is referenced but does not exist");
+  if (++entered_ > pages || path_.size() >= kDepthMax) return Fail(page, "the tree has a cycle");
   const size_t page_bytes = file_->page_bytes_;
   std::string bytes(page_bytes, '\0');
   if (!Read(page * page_bytes, bytes)) return;
-  if (At<uint64_t>(bytes, 0) != page) return Fail(page, "another page lies in its place");
+  if (At<uint64_t>(bytes, 0) != page) return Fail(page, "the page header has the wrong page number");
   const uint64_t further = At<uint32_t>(bytes, 12);
-  if (further >= pages - page) return Fail(page, "it goes on behind the end of the file");
+  if (further >= pages - page) return Fail(page, "the node extends past the end of the file");
   // The limit covers the whole path, so that a damaged file cannot make a cursor hold many large nodes.
   uint64_t held = (further + 1) * page_bytes;
   for (const Place& place : path_) held += place.bytes.size();
@@ -175,7 +175,7 @@ bool BboltReader::Cursor::Next() {
     const uint64_t value_bytes = At<uint32_t>(place.bytes, at + 12);
     std::string_view key;
     if (!Take(place, entry, offset, key_bytes, key) || !Take(place, entry, offset + key_bytes, value_bytes, value_)) {
-      Fail(place.page, absl::StrCat("entry ", entry, " lies outside of it"));
+      Fail(place.page, absl::StrCat("entry ", entry, " extends past the end of the page"));
       return false;
     }
     if (has_key_ && key <= key_) {

@@ -1,7 +1,7 @@
-// BboltReader: what the buckets of a bbolt file hold, in the order of their keys.
+// BboltReader reads the entries of the buckets in a bbolt file, in key order.
 //
-// It believes nothing: whatever the bytes are, it ends, stays within them, and says at which page they make no sense.
-// Only headers have checksums, so that damage to keys and values themselves is for others to find.
+// The input is untrusted. For any input, the reader terminates, stays within bounds, and reports the page at which the
+// structure is invalid. Only the headers have checksums, so the reader cannot detect damage within keys and values.
 //
 // The reader loads pages on demand. A cursor keeps only the pages between the root and its current leaf in memory.
 #ifndef LOCKSTEP_SERVER_ETCD_FILES_BBOLT_READER_H_
@@ -39,7 +39,7 @@ class BboltReader {
   // Iterates over one tree. The views that key() and value() return are valid until the next call of Next().
   class Cursor {
    public:
-    // Goes to the next entry; false: there is none, or the file is damaged (`status`).
+    // Advances to the next entry. Returns false at the end, or on an error (see status()).
     bool Next();
     std::string_view key() const { return key_; }
     std::string_view value() const { return value_; }
@@ -61,13 +61,14 @@ class BboltReader {
     void Enter(uint64_t page);
     void EnterBytes(uint64_t page, std::string bytes);
     bool Read(uint64_t offset, std::span<char> out);
-    // The bytes that an entry names; false: they are not within its page.
+    // Sets `taken` to the `size` bytes at `offset` from an entry. Returns false if they are not within the page.
     bool Take(const Place& place, size_t entry, uint64_t offset, uint64_t size, std::string_view& taken);
     void Fail(uint64_t page, const std::string& what);
 
     const BboltReader* file_;
     std::vector<Place> path_;
-    uint64_t entered_ = 0;  // Pages: more than the file has are a circle.
+    // The number of pages entered. Entering more pages than the file has proves a cycle.
+    uint64_t entered_ = 0;
     bool has_key_ = false;
     std::string key_;
     std::string_view value_;
@@ -77,20 +78,20 @@ class BboltReader {
 
   // IsOne needs at most this many bytes from the beginning of a file.
   static constexpr size_t kProbeBytes = (1 << 20) + 512;
-  // Whether `bytes` begin as such a file does.
+  // Returns true if `bytes` begin like a bbolt file.
   static bool IsOne(std::string_view bytes);
-  // `bytes` outlive it. Errors: DataLoss.
+  // Opens a file that is in memory. `bytes` must outlive the reader. Errors: DataLoss.
   static absl::StatusOr<BboltReader> Open(std::string_view bytes) { return Open(BboltInput::Of(bytes)); }
   // Errors: DataLoss; those of the input.
   static absl::StatusOr<BboltReader> Open(BboltInput input);
 
-  // The entries of a bucket; none, if there is no such bucket.
+  // Returns a cursor over the entries of a bucket. The cursor is empty if the bucket does not exist.
   Cursor Bucket(std::string_view name) const;
   Cursor Buckets() const;
 
  private:
   BboltReader(BboltInput input, size_t page_bytes) : input_(std::move(input)), page_bytes_(page_bytes) {}
-  // Takes the header at page `page`, if it is valid and later than what is known.
+  // Adopts the header at `page` if it is valid and not older than the current one.
   void TakeHeader(std::string_view front, uint64_t page);
 
   BboltInput input_;

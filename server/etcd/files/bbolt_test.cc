@@ -45,7 +45,7 @@ absl::Status Read(BboltReader::Cursor cursor, Entries& entries) {
   return cursor.status();
 }
 
-// The message of whatever is wrong with it; empty: nothing.
+// Returns the error message from reading the file, or an empty string if there is no error.
 std::string DamageOf(const std::string& file) {
   const auto reader = BboltReader::Open(file);
   if (!reader.ok()) return std::string(reader.status().message());
@@ -63,7 +63,7 @@ Buckets DrawBuckets() {
   const int count = *rc::gen::inRange(1, 4);
   for (int i = 0; i < count; ++i) {
     Entries& entries = buckets["bucket" + std::to_string(i)];
-    // Enough for branches over branches, and now and then more than a page.
+    // There are enough entries for several levels of branches, and some entries are larger than a page.
     const int size = *rc::gen::element(0, 1, 3, 100, 2000);
     const size_t key_bytes = *rc::gen::element<size_t>(1, 20, 900);
     const size_t value_bytes = size > 100 ? 50 : *rc::gen::element<size_t>(0, 30, 5000);
@@ -90,12 +90,12 @@ RC_GTEST_PROP(Bbolt, WhatIsWrittenIsRead, ()) {
   RC_ASSERT(Read(reader->Bucket("another"), none).ok() && none.empty());
 }
 
-// Whatever the bytes are, reading them ends within them; what is wrong is said with its page.
-RC_GTEST_PROP(Bbolt, DamageIsSaidWithItsPlace, ()) {
+// For any input, the reader terminates, stays within bounds, and names the page in its error.
+RC_GTEST_PROP(Bbolt, DamageIsReportedWithItsPage, ()) {
   std::string file = WriteFile(DrawBuckets());
   const int hits = *rc::gen::inRange(1, 8);
   for (int i = 0; i < hits; ++i) {
-    // Where most of the structure is: the beginnings of pages.
+    // Most of the structure is at the beginnings of pages.
     const size_t page = *rc::gen::inRange<size_t>(0, file.size() / kBboltPageBytes);
     const size_t at = page * kBboltPageBytes + *rc::gen::inRange<size_t>(0, 64);
     file[at] = *rc::gen::arbitrary<char>();
@@ -105,7 +105,7 @@ RC_GTEST_PROP(Bbolt, DamageIsSaidWithItsPlace, ()) {
   RC_ASSERT(damage.empty() || damage.starts_with("page"));
 }
 
-TEST(BboltTest, EachDamageIsTold) {
+TEST(BboltTest, EachKindOfDamageIsReported) {
   Entries entries;
   for (int i = 1000; i < 3000; ++i) entries[std::to_string(i)] = std::string(20, 'v');
   const std::string whole = WriteFile({{"a", entries}});
@@ -122,7 +122,7 @@ TEST(BboltTest, EachDamageIsTold) {
             "page 8: the file ends here, of " + std::to_string(whole.size() / kBboltPageBytes) + " pages");
   file = whole;
   StoreLittle<uint64_t>(&file[page(leaf)], leaf + 1);
-  EXPECT_EQ(DamageOf(file), "page 4: another page lies in its place");
+  EXPECT_EQ(DamageOf(file), "page 4: the page header has the wrong page number");
   file = whole;
   StoreLittle<uint16_t>(&file[page(leaf) + 8], 16);
   EXPECT_EQ(DamageOf(file), "page 4: neither a leaf nor a branch");
@@ -131,21 +131,21 @@ TEST(BboltTest, EachDamageIsTold) {
   EXPECT_EQ(DamageOf(file), "page 4: more entries than there is room for");
   file = whole;
   StoreLittle<uint32_t>(&file[page(leaf) + 12], 9999);
-  EXPECT_EQ(DamageOf(file), "page 4: it goes on behind the end of the file");
+  EXPECT_EQ(DamageOf(file), "page 4: the node extends past the end of the file");
   file = whole;
   StoreLittle<uint32_t>(&file[page(leaf) + 16 + 12], 9999);
-  EXPECT_EQ(DamageOf(file), "page 4: entry 0 lies outside of it");
+  EXPECT_EQ(DamageOf(file), "page 4: entry 0 extends past the end of the page");
   file = whole;
   file[page(leaf) + 16 + LoadLittle<uint32_t>(&whole[page(leaf) + 16 + 4])] = '9';
   EXPECT_EQ(DamageOf(file), "page 4: entry 1 is out of order");
 
-  // The root of the tree is its last page, a branch. It refers to itself.
+  // The root of the tree is its last page, a branch. Make it refer to itself.
   const uint64_t branch = whole.size() / kBboltPageBytes - 1;
   file = whole;
   StoreLittle<uint64_t>(&file[page(branch) + 16 + 8], branch);
-  EXPECT_EQ(DamageOf(file), "page " + std::to_string(branch) + ": it lies below itself");
+  EXPECT_EQ(DamageOf(file), "page " + std::to_string(branch) + ": the tree has a cycle");
   StoreLittle<uint64_t>(&file[page(branch) + 16 + 8], 1 << 20);
-  EXPECT_EQ(DamageOf(file), "page 1048576: there is no such page, and yet it is referred to");
+  EXPECT_EQ(DamageOf(file), "page 1048576: the page is referenced but does not exist");
 }
 
 }  // namespace

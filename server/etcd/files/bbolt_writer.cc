@@ -21,7 +21,7 @@ void AppendPageHead(std::string& to, uint64_t page, uint16_t kind, size_t entrie
   AppendLittle(to, static_cast<uint32_t>(pages - 1));
 }
 
-// Ends the page that begins at `begin`.
+// Pads the node that starts at `begin` to a whole number of pages.
 void Pad(std::string& to, size_t begin) {
   to.resize(begin + (to.size() - begin + kBboltPageBytes - 1) / kBboltPageBytes * kBboltPageBytes);
 }
@@ -42,7 +42,7 @@ std::string BboltHeaders(uint64_t root, uint64_t pages) {
     AppendLittle(header, uint64_t{0});
     AppendLittle(header, kBboltFirstPage - 1);
     AppendLittle(header, pages);
-    AppendLittle(header, page);  // The transaction that wrote it.
+    AppendLittle(header, page);  // The transaction id.
     front += header;
     AppendLittle(front, bbolt::SumOf(header));
     Pad(front, begin);
@@ -61,7 +61,7 @@ std::string BboltBucket(uint64_t root) {
   return bucket;
 }
 
-// ---- Which pages there are.
+// ---- Planning the layout.
 
 bool BboltTree::IsFull(size_t entries, size_t bytes, size_t more) {
   return entries > 0 && PagesOf(entries + 1, bytes + more) > 1;
@@ -80,7 +80,7 @@ void BboltTree::Plan(std::string_view key, size_t value_bytes) {
   bytes_ += more;
 }
 
-// At least two children, or there would be no end of levels.
+// A branch takes at least two children, so that each level is smaller than the one below it.
 size_t BboltTree::BranchEnd(const Level& children, size_t begin, size_t& key_bytes) {
   key_bytes = 0;
   size_t end = begin;
@@ -120,7 +120,7 @@ uint64_t BboltTree::Place(uint64_t first) {
   return next;
 }
 
-// ---- What is in them.
+// ---- Writing the pages.
 
 void BboltTree::Write(std::string_view key, std::string_view value, std::string& file) {
   if (IsFull(sizes_.size(), data_.size(), key.size() + value.size())) EndLeaf(file);

@@ -1,7 +1,8 @@
-// BboltTree: writes a bucket of a bbolt file from front to back, without having it in memory.
+// BboltTree writes one bucket of a bbolt file sequentially, without holding the bucket in memory.
 //
-// Whatever refers to a page comes before it in the file, and a page's number is its place. So all entries are said
-// twice: first how long they are, which determines every page, then what they are.
+// The headers and the root tree come first in the file and refer to later pages by position, so the layout must be
+// known before writing starts. The caller therefore passes all entries twice: first their sizes, which determine every
+// page, and then their contents.
 //
 //     tree.Plan(key, value.size()) ...    next = tree.Place(first)    tree.Write(key, value, file) ...
 //     tree.Finish(file) ...               a file: BboltHeaders, then the pages of the root's tree and of each bucket
@@ -18,28 +19,28 @@
 namespace lockstep::runtime {
 
 inline constexpr size_t kBboltPageBytes = 4096;
-inline constexpr uint64_t kBboltFirstPage = 3;  // Behind the headers and the empty list of free pages.
+inline constexpr uint64_t kBboltFirstPage = 3;  // This page follows the two headers and the empty free list.
 
-// The pages before kBboltFirstPage of a file with so many pages, whose buckets are in the tree with this root.
+// Returns the pages before kBboltFirstPage, for a file of `pages` pages whose root tree starts at page `root`.
 std::string BboltHeaders(uint64_t root, uint64_t pages);
-// What the root's tree says of a bucket: the root of its tree; 0: it is empty.
+// Returns the value of a bucket's entry in the root tree. `root` is the bucket's root page, or 0 if it is empty.
 std::string BboltBucket(uint64_t root);
 
 class BboltTree {
  public:
-  // `of_buckets`: it is the root's.
+  // `of_buckets` is true for the root tree, whose entries are buckets.
   explicit BboltTree(bool of_buckets = false) : of_buckets_(of_buckets) {}
 
-  // The next entry. Requires: keys ascend.
+  // Adds the next entry to the layout. Requires: keys ascend.
   void Plan(std::string_view key, size_t value_bytes);
-  // All are planned: they get the pages from `first` on. Returns the first page behind them.
+  // Assigns page numbers from `first` on, after all entries are planned. Returns the first unused page number.
   uint64_t Place(uint64_t first);
-  // 0: it has no entries, and no pages.
+  // Returns the root page, or 0 if the tree has no entries and therefore no pages.
   uint64_t root() const { return root_; }
 
-  // The next entry, as it was planned. Appends to `file` what is complete.
+  // Writes the next entry, which must match its plan. Appends completed pages to `file`.
   void Write(std::string_view key, std::string_view value, std::string& file);
-  // All are written: appends some of what is left. False: that was all.
+  // Appends one remaining node to `file`, after all entries are written. Call it until it returns false.
   bool Finish(std::string& file);
 
  private:
@@ -51,28 +52,29 @@ class BboltTree {
     uint32_t key = 0;
     uint32_t value = 0;
   };
-  using Level = std::deque<Child>;  // Its pages, with what each begins with.
+  using Level = std::deque<Child>;  // The nodes of one level, each with its first key.
 
-  // Whether a leaf with `entries` of `bytes` together is full before another of `more`.
+  // Returns true if a leaf that holds `entries` entries of `bytes` bytes in total has no room for `more` bytes.
   static bool IsFull(size_t entries, size_t bytes, size_t more);
-  // Where the branch ends whose first child is `begin`; adds up what its keys take.
+  // Returns the end of the children of the branch that starts at child `begin`. Sets `key_bytes` to their total key
+  // size.
   static size_t BranchEnd(const Level& children, size_t begin, size_t& key_bytes);
   void EndLeaf(std::string& file);
   void AppendBranch(const Level& children, uint64_t page, size_t begin, size_t end, std::string& file) const;
 
   const bool of_buckets_;
-  std::vector<Level> levels_;        // The leaves first, the root last.
-  std::deque<uint32_t> leaf_pages_;  // How many each takes, until they are placed.
-  size_t entries_ = 0;               // Of the leaf under way,
-  size_t bytes_ = 0;                 // and their keys and values.
+  std::vector<Level> levels_;        // The leaves come first, and the root last.
+  std::deque<uint32_t> leaf_pages_;  // The page count of each leaf, until Place is called.
+  size_t entries_ = 0;               // The number of entries in the leaf being planned.
+  size_t bytes_ = 0;                 // The total size of their keys and values.
   uint64_t root_ = 0;
 
-  size_t leaf_ = 0;  // The next one that is written.
+  size_t leaf_ = 0;  // The index of the next leaf to write.
   std::vector<Sizes> sizes_;
   std::string data_;
-  size_t level_ = 1;  // The next branch that is written,
+  size_t level_ = 1;  // The level of the next branch to write.
   size_t branch_ = 0;
-  size_t child_ = 0;  // and its first child.
+  size_t child_ = 0;  // The first child of the next branch to write.
 };
 
 }  // namespace lockstep::runtime

@@ -74,7 +74,7 @@ Entries RolesOf(const kvsm::Auth& auth) {
   return roles;
 }
 
-// As etcd keeps it: of a deletion only the key.
+// Returns the version as etcd stores it. For a deletion, that is only the key.
 kvsm::VersionView RecordOf(const kvsm::VersionView& version) {
   return version.is_deletion() ? kvsm::VersionView{.key = version.key} : version;
 }
@@ -171,7 +171,7 @@ void EtcdBackup::Step() {
   }
 }
 
-// In the order of their bytes, where negative ids come last.
+// Leases are visited in the byte order of their keys, in which negative ids come last.
 bool EtcdBackup::ForLeases(const kvsm::Slice& slice,
                            absl::FunctionRef<void(std::string_view, std::string_view)> visit) {
   for (; !slice.is_over(); machine_->work().Spend(1)) {
@@ -281,7 +281,7 @@ void EtcdBackup::WriteBase(const kvsm::Slice& slice) {
   part_ = Part::kWriteChanges;
 }
 
-// ---- The changes since.
+// ---- The changes since the compaction.
 
 template <typename Visit>
 bool EtcdBackup::ForChanges(const kvsm::Slice& slice, Visit visit) {
@@ -292,7 +292,7 @@ bool EtcdBackup::ForChanges(const kvsm::Slice& slice, Visit visit) {
     more = slice.is_over();
     return !more;
   });
-  if (!more) next_change_ = {compacted_, 0};  // For the second time.
+  if (!more) next_change_ = {compacted_, 0};  // Rewind for the second pass.
   return more;
 }
 
@@ -304,7 +304,7 @@ void EtcdBackup::WriteFront() {
     trees.emplace_back(bucket.name, &bucket.tree);
   }
   std::sort(trees.begin(), trees.end());
-  // How long it is does not depend on where they are, but for those that are empty.
+  // The root tree fits into one page, so the buckets can be placed before it is planned.
   uint64_t next = kBboltFirstPage + 1;
   for (Bucket& bucket : buckets_) next = bucket.tree.Place(next);
   next = keys_.Place(leases_.Place(next));

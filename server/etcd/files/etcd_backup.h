@@ -1,10 +1,10 @@
-// EtcdBackup: the state of our machine as a database file of etcd, read while later commands are applied.
+// EtcdBackup streams the key-value state as an etcd database file, while later commands continue to be applied.
 //
-// What is in which page is known before the first page is written (bbolt_writer.h), so every version is looked at
-// twice. etcd has them in the order of revisions, the base too, which our machine has in the order of keys: an index
-// in memory maps revisions to keys. If the whole base does not fit into that index, it is handled in windows of
-// consecutive revisions, and each window costs two scans of the base. Leases tell what is left of them; members are not
-// in it, nor are tokens.
+// The page layout must be known before the first page is written (bbolt_writer.h), so every version is visited twice.
+// etcd orders all versions by revision, but the state machine orders the base (the versions that survive compaction) by
+// key, so an index in memory maps revisions to keys. If the whole base does not fit into that index, it is handled in
+// windows of consecutive revisions, and each window costs two scans of the base. Leases are stored with their remaining
+// time. Members and auth tokens are not included.
 #ifndef LOCKSTEP_SERVER_ETCD_FILES_ETCD_BACKUP_H_
 #define LOCKSTEP_SERVER_ETCD_FILES_ETCD_BACKUP_H_
 
@@ -36,7 +36,7 @@ class EtcdBackup final : public SnapshotSource {
   EtcdBackup& operator=(const EtcdBackup&) = delete;
 
   bool Seek() override;
-  // At least what one turn yields.
+  // Returns at least the output of one slice of work.
   absl::StatusOr<std::string> Read(size_t bytes_wanted) override;
 
  private:
@@ -67,14 +67,14 @@ class EtcdBackup final : public SnapshotSource {
     size_t key_bytes = 0;
     std::unique_ptr<char[]> key_data;
   };
-  // What is noted at once.
+  // A small bucket, whose entries the constructor copies.
   struct Bucket {
     std::string_view name;
-    std::vector<std::pair<std::string, std::string>> entries;  // By key.
+    std::vector<std::pair<std::string, std::string>> entries;  // Sorted by key.
     BboltTree tree;
   };
 
-  // Goes on for one turn.
+  // Does one slice of work.
   void Step();
   // Starts to index the versions of the base from `first` on, as many as fit. The backup continues with `then`.
   void BeginWindow(Place first, Part then);
@@ -85,16 +85,16 @@ class EtcdBackup final : public SnapshotSource {
   void ForgetFirst();
   void PlanBase(const kvsm::Slice& slice);
   void WriteBase(const kvsm::Slice& slice);
-  // Visits changes from next_change_ on; true: there are more.
+  // Visits the changes from next_change_ on, until the slice is over. Returns true if more remain.
   template <typename Visit>
   bool ForChanges(const kvsm::Slice& slice, Visit visit);
-  // The same for the entries of the leases.
+  // Like ForChanges, but visits the entries of the lease bucket.
   bool ForLeases(const kvsm::Slice& slice, absl::FunctionRef<void(std::string_view key, std::string_view value)> visit);
-  // All pages are known: writes those that come first.
+  // Writes the headers, the root tree and the small buckets. Requires: all entries are planned.
   void WriteFront();
 
   const std::shared_ptr<kvsm::Machine> machine_;
-  const kvsm::Revision compacted_;  // 0: nothing is.
+  const kvsm::Revision compacted_;  // 0 if nothing has been compacted.
   const kvsm::Revision last_;
   const int64_t log_millis_;
   const size_t index_bytes_max_;
@@ -116,7 +116,7 @@ class EtcdBackup final : public SnapshotSource {
   Part after_window_ = Part::kPlanBase;
   size_t next_base_ = 0;
   kvsm::ChangePosition next_change_;
-  std::string record_;  // Kept for its space.
+  std::string record_;  // A buffer that is reused to avoid allocations.
   std::string next_;
 };
 

@@ -14,9 +14,10 @@ namespace {
 
 using kvsm::CommandKind;
 
-constexpr uint64_t kChangesNoMembers = 0;  // The type of an entry.
+constexpr uint64_t kNormalEntryType = 0;  // etcd's EntryNormal.
 
-// As our machine wants passwords. Whoever has none is not to get one.
+// Converts the password in `request` to the raw hash that the state machine expects. A user without a password gets an
+// empty hash.
 template <typename Request>
 void SetHash(const HashPasswordOf& hash, Request& request) {
   std::string text;
@@ -29,7 +30,7 @@ void SetHash(const HashPasswordOf& hash, Request& request) {
   request.set_hashedpassword(text);
 }
 
-// Nothing is set: it is no change of users or roles.
+// Returns an empty message if `command` does not change users or roles.
 kvsm::proto::ChangeAuth ChangeOf(const proto::EtcdCommand& command, const HashPasswordOf& hash) {
   kvsm::proto::ChangeAuth change;
   if (command.has_auth_enable()) {
@@ -64,7 +65,7 @@ kvsm::proto::ChangeAuth ChangeOf(const proto::EtcdCommand& command, const HashPa
 
 void ApplyEtcdEntry(const proto::EtcdEntry& entry, const HashPasswordOf& hash, kvsm::Machine& machine) {
   proto::EtcdCommand command;
-  if (entry.type() != kChangesNoMembers || !command.ParseFromString(entry.data())) return;
+  if (entry.type() != kNormalEntryType || !command.ParseFromString(entry.data())) return;
   const proto::EtcdCommand::Header& header = command.header();
   const kvsm::Asker user = header.username().empty() ? kvsm::Asker()
                                                      : kvsm::Asker{kvsm::Asker::Kind::kUser, header.username(),
@@ -75,14 +76,14 @@ void ApplyEtcdEntry(const proto::EtcdEntry& entry, const HashPasswordOf& hash, k
     machine.Apply(kvsm::EncodeCommand(kind, 0, body), reply);
   };
   const auto change_keys = [&](CommandKind kind, const std::string& body) {
-    // etcd refuses what was asked for before the last change of users.
+    // etcd refuses a request that was authorized before the latest auth change.
     if (!machine.auth().enabled() || header.auth_revision() >= machine.auth().revision()) apply(user, kind, body);
   };
   if (command.has_put()) return change_keys(CommandKind::kPut, command.put());
   if (command.has_delete_range()) return change_keys(CommandKind::kDeleteRange, command.delete_range());
   if (command.has_txn()) return change_keys(CommandKind::kTxn, command.txn());
   if (command.has_lease_revoke()) return change_keys(CommandKind::kLeaseRevoke, command.lease_revoke());
-  // Who may do this has been judged before it came to the log.
+  // etcd authorized the following commands before it logged them.
   const kvsm::Asker anybody = machine.auth().enabled() ? kvsm::Asker::Member() : kvsm::Asker();
   if (command.has_compaction()) return apply(anybody, CommandKind::kCompact, command.compaction());
   if (command.has_lease_grant()) return apply(anybody, CommandKind::kLeaseGrant, command.lease_grant());

@@ -1,4 +1,4 @@
-// Carries out an entry of an etcd member's log on our machine: what the member would have done with it.
+// Applies an entry of an etcd member's log to the key-value state machine, with the effect that it has in etcd.
 #ifndef LOCKSTEP_SERVER_ETCD_FILES_ETCD_ENTRY_H_
 #define LOCKSTEP_SERVER_ETCD_FILES_ETCD_ENTRY_H_
 
@@ -10,10 +10,10 @@
 
 namespace lockstep::runtime {
 
-// Makes the hash of a password, which etcd before 3.5 writes to its log as it is.
+// Hashes a password. etcd before 3.5 writes passwords to its log in plain text.
 using HashPasswordOf = std::function<std::string(const std::string& password)>;
 
-// What changes neither keys nor leases, users or alarms has no effect: members, versions, requests of etcd 2.
+// Ignores entries that change no keys, leases, users or alarms: membership changes, versions and etcd v2 requests.
 void ApplyEtcdEntry(const proto::EtcdEntry& entry, const HashPasswordOf& hash, kvsm::Machine& machine);
 
 }  // namespace lockstep::runtime

@@ -71,7 +71,7 @@ std::string Backup(const std::shared_ptr<kvsm::Machine>& machine) {
   return database;
 }
 
-// All that a backup is to keep, as text.
+// Returns, as text, everything that a backup must preserve.
 std::string Described(const std::shared_ptr<kvsm::Machine>& machine) {
   kvsm::VersionHash versions;
   kvsm::VersionReader reader(machine, machine->revision());
@@ -128,7 +128,7 @@ TEST(EtcdFiles, VeryManyLeasesComeInPiecesAsTheyWereAtTheBeginning) {
   EXPECT_TRUE(Described(reader.Finish().value()) == expected);
 }
 
-RC_GTEST_PROP(EtcdFiles, AStateGoesThroughThemWhole, ()) {
+RC_GTEST_PROP(EtcdFiles, AStateSurvivesARoundTrip, ()) {
   const auto tape = rc::gen::container<std::vector<uint8_t>>(40, rc::gen::arbitrary<uint8_t>());
   const Tapes tapes = *rc::gen::container<Tapes>(*rc::gen::inRange<size_t>(0, 80), tape);
   const std::shared_ptr<kvsm::Machine> machine = NewMachine();
@@ -144,7 +144,7 @@ RC_GTEST_PROP(EtcdFiles, AStateGoesThroughThemWhole, ()) {
   const size_t half = tapes.size() / 2;
   apply(0, half);
   const std::string expected = Described(machine);
-  // What comes later is not in it.
+  // Later changes are not in the backup.
   EtcdBackup backup(machine, *rc::gen::element<size_t>(0, 300, EtcdBackup::kIndexBytesDefault));
   std::string database;
   size_t next = half;
@@ -204,7 +204,7 @@ TEST(EtcdFilesTest, AFailedReadNeverYieldsAShorterImage) {
   }
 }
 
-TEST(EtcdFilesTest, LeasesTellWhatIsLeftOfThem) {
+TEST(EtcdFilesTest, LeasesKeepTheirRemainingTime) {
   const std::shared_ptr<kvsm::Machine> machine = NewMachine();
   etcdserverpb::LeaseGrantRequest grant;
   grant.set_id(7);
@@ -251,7 +251,7 @@ std::string Taken(const EtcdLog& log) {
   return text;
 }
 
-TEST(EtcdFilesTest, TheLogYieldsWhatComesBehindAnIndex) {
+TEST(EtcdFilesTest, TheLogYieldsTheEntriesAfterAnIndex) {
   uint32_t crc = 0;
   std::string first = Record(4, "", crc);
   first += Record(1, "metadata", crc);
@@ -271,7 +271,7 @@ TEST(EtcdFilesTest, TheLogYieldsWhatComesBehindAnIndex) {
   EXPECT_EQ(std::string(later.Take("two", second, true).message()),
             "two, offset 16: entry 5 comes after entry 3: those between them are missing");
 
-  // A crash has left half of the last record, or none of a sector of it.
+  // A crash has truncated the last record, or left one of its sectors unwritten.
   const std::string long_record = EntryRecord(7, std::string(3000, 'c'), crc);
   for (const std::string& end : {long_record.substr(0, 1500), long_record.substr(0, 1500) + std::string(2000, '\0')}) {
     EtcdLog torn(3);
@@ -285,7 +285,7 @@ TEST(EtcdFilesTest, TheLogYieldsWhatComesBehindAnIndex) {
   std::string flipped = first;
   flipped[first.size() - 12] ^= 1;
   EtcdLog damaged(0);
-  EXPECT_NE(damaged.Take("one", flipped, true).message().find("a record is not as it was written"), std::string::npos);
+  EXPECT_NE(damaged.Take("one", flipped, true).message().find("a record is corrupt"), std::string::npos);
   EXPECT_EQ(EtcdLog::FirstIndexOf("0000000000000001-0000000000001034.wal"), 0x1034);
   EXPECT_EQ(EtcdLog::FirstIndexOf("0.tmp"), std::nullopt);
 }

@@ -1,4 +1,4 @@
-// How etcd names and numbers what is in its database.
+// The bucket names, keys and number encodings of etcd's database.
 #ifndef LOCKSTEP_SERVER_ETCD_FILES_ETCD_FORM_H_
 #define LOCKSTEP_SERVER_ETCD_FILES_ETCD_FORM_H_
 
@@ -25,16 +25,16 @@ inline constexpr std::string_view kLogIndex = "consistent_index";
 inline constexpr std::string_view kCompactionBegun = "scheduledCompactRev";
 inline constexpr std::string_view kCompactionEnded = "finishedCompactRev";
 
-// Where a version is among the keys: | revision 8 | '_' | its place among the changes of that revision 8 |, and 't'
-// behind a deletion's.
+// The key of a version in the "key" bucket is | revision 8 | '_' | sub-revision 8 |, followed by 't' for a deletion (a
+// tombstone).
 inline constexpr size_t kVersionPlaceBytes = 17;
 inline constexpr char kDeletionMark = 't';
 
-// Numbers in keys, so that their bytes are in the same order: the highest byte comes first.
+// Appends `number` in big-endian order, so that keys sort in numeric order.
 inline void AppendBig(std::string& to, uint64_t number) {
   for (int shift = 56; shift >= 0; shift -= 8) to.push_back(static_cast<char>(number >> shift));
 }
-// Requires: there are 8 bytes.
+// Decodes a big-endian number. Requires: `bytes` has at least 8 bytes.
 inline uint64_t LoadBig(std::string_view bytes) {
   uint64_t number = 0;
   for (int i = 0; i < 8; ++i) number = number << 8 | static_cast<unsigned char>(bytes[i]);

@@ -19,8 +19,8 @@ constexpr size_t kSectorBytes = 512;
 constexpr size_t kLengthBytes = 8;
 constexpr uint64_t kRecordBytesMax = 1 << 30;
 
-// Whether a crash may have left these bytes, which lie at `offset`: a disk writes whole sectors, and one that is all
-// zeros was never written.
+// Returns true if `bytes`, at file offset `offset`, look like a torn write. A disk writes whole sectors, and a sector
+// that is all zeros was never written.
 bool IsTorn(std::string_view bytes, size_t offset) {
   while (!bytes.empty()) {
     const std::string_view sector = bytes.substr(0, kSectorBytes - offset % kSectorBytes);
@@ -44,7 +44,7 @@ std::optional<uint64_t> EtcdLog::FirstIndexOf(std::string_view name) {
 absl::Status EtcdLog::Take(std::string_view name, std::string_view bytes, bool is_last) {
   for (size_t at = 0; bytes.size() - at >= kLengthBytes;) {
     const auto length = LoadLittle<uint64_t>(bytes.data() + at);
-    if (length == 0) break;  // Space for later records.
+    if (length == 0) break;  // The rest of the file is preallocated space.
     const uint64_t size = length & 0xffffffffffffff;
     const uint64_t padding = length >> 63 == 0 ? 0 : length >> 56 & 7;
     const std::string_view rest = bytes.substr(at + kLengthBytes);
@@ -53,16 +53,18 @@ absl::Status EtcdLog::Take(std::string_view name, std::string_view bytes, bool i
     };
     if (size > rest.size() || padding > rest.size() - size) {
       if (is_last) break;
-      return damaged("a record goes on behind the end of the file");
+      return damaged("a record extends past the end of the file");
     }
     proto::EtcdLogRecord record;
     const bool is_one = size <= kRecordBytesMax && record.ParseFromArray(rest.data(), static_cast<int>(size));
     const uint32_t crc = record.type() == kCrcType ? record.crc() : ExtendCrc32c(crc_, record.data());
     if (!is_one || crc != record.crc()) {
       if (is_last && IsTorn(rest.substr(0, size + padding), at + kLengthBytes)) break;
-      return damaged("a record is not as it was written");
+      return damaged("a record is corrupt");
     }
-    if (record.type() == kCrcType && crc_ != 0 && crc != crc_) return damaged("the file before it is another one");
+    if (record.type() == kCrcType && crc_ != 0 && crc != crc_) {
+      return damaged("the checksum does not continue the previous file");
+    }
     crc_ = crc;
     if (absl::Status status = TakeRecord(record); !status.ok()) return damaged(std::string(status.message()));
     at += kLengthBytes + size + padding;
@@ -98,7 +100,7 @@ absl::Status EtcdLog::TakeSnapshot(const proto::EtcdLogRecord& record) {
 
 absl::Status EtcdLog::TakeEntry(const proto::EtcdLogRecord& record) {
   proto::EtcdEntry entry;
-  if (!entry.ParseFromString(record.data())) return absl::DataLossError("no entry, where there should be one");
+  if (!entry.ParseFromString(record.data())) return absl::DataLossError("the entry cannot be parsed");
   if (entry.index() <= after_) {
     // The entry is not wanted, but it still truncates the entries that were written before it.
     entries_.clear();

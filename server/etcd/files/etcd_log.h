@@ -1,9 +1,10 @@
-// EtcdLog: the entries in the files of an etcd member's log, the folder `wal`.
+// EtcdLog reads the entries in an etcd member's write-ahead log, the directory `wal`.
 //
-//     file      | record | ... | zeros |     named SEQUENCE-INDEX.wal: 16 hexadecimal digits each, of its first entry
-//     record    | its bytes 7, and how many zeros follow 1 | an EtcdLogRecord | zeros |
+//     file      | record | ... | zeros |     named SEQUENCE-INDEX.wal, 16 hex digits each; INDEX is its first entry
+//     record    | length 7 | padding length 1 | an EtcdLogRecord | padding |
 //
-// Each record's checksum goes on from the one before; a file's first record says with what it begins.
+// Each record's checksum continues from that of the previous record. The first record of a file holds the initial
+// value.
 //
 // The files are append-only, so they still contain entries that Raft has truncated. An entry is dead if a later record
 // is an entry at the same or a lower index, or a snapshot that does not match the log.
@@ -26,11 +27,11 @@ class EtcdLog {
   // Collects the entries after index `after`, which the database has applied.
   explicit EtcdLog(uint64_t after) : after_(after) {}
 
-  // The index that a file's name has; nothing: it is no file of the log.
+  // Returns the index in a WAL file's name, or nothing if `name` is not the name of a WAL file.
   static std::optional<uint64_t> FirstIndexOf(std::string_view name);
 
-  // The next file. The last one may end within a record, which a crash has cut short. Errors: DataLoss, with the place;
-  // also if entries are missing.
+  // Reads the next file. The last file may end in a record that a crash has truncated. Errors: DataLoss, with the file
+  // and offset, if a record is damaged or entries are missing.
   absl::Status Take(std::string_view name, std::string_view bytes, bool is_last);
   // Returns the entries after `after` that the member's Raft log holds at the end of the files read so far.
   const std::vector<proto::EtcdEntry>& entries() const { return entries_; }

@@ -19,7 +19,7 @@ using kvsm::VersionView;
 
 absl::Status Damaged(std::string_view bucket, std::string_view key) {
   return absl::DataLossError(absl::StrCat("bucket \"", std::string(bucket), "\": the entry ",
-                                          absl::BytesToHexString(std::string(key)), " is none that etcd writes"));
+                                          absl::BytesToHexString(std::string(key)), " is malformed"));
 }
 
 // Calls `take` for each entry of a bucket until it returns false.
@@ -37,7 +37,7 @@ bool Parse(std::string_view bytes, Message& message) {
   return message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
 }
 
-// An mvccpb.KeyValue, without copying what is in it.
+// Parses an mvccpb.KeyValue without copying. The views in `version` point into `bytes`.
 bool ParseKeyValue(std::string_view bytes, VersionView& version) {
   while (!bytes.empty()) {
     kvsm::Field field;
@@ -80,7 +80,7 @@ absl::Status EtcdState::Load(BboltInput database) {
   return absl::OkStatus();
 }
 
-// ---- What is little.
+// ---- Small buckets.
 
 absl::Status EtcdState::ReadMeta() {
   return ForEach(*file_, etcd::kMeta, [this](std::string_view key, std::string_view value) {
@@ -88,7 +88,7 @@ absl::Status EtcdState::ReadMeta() {
       if (value.size() != 8) return false;
       log_index_ = etcd::LoadBig(value);
     }
-    // What a compaction has not removed yet nobody can see any more.
+    // A scheduled compaction counts as finished, because its versions are already unreadable.
     if (key == etcd::kCompactionBegun || key == etcd::kCompactionEnded) {
       if (value.size() < 8) return false;
       const auto revision = static_cast<int64_t>(etcd::LoadBig(value));
@@ -131,7 +131,7 @@ absl::Status EtcdState::ReadAuth() {
     if (!user.options().no_password()) added.set_password_hash(user.password());
     *added.mutable_roles() = user.roles();
     std::sort(added.mutable_roles()->begin(), added.mutable_roles()->end());
-    // Whoever shows an older token has it from the old cluster.
+    // Tokens with an older auth revision were issued by the old cluster.
     added.set_since(auth.revision());
     return true;
   });
@@ -157,7 +157,7 @@ absl::Status EtcdState::ParseVersion(std::string_view place, std::string_view re
   const uint64_t sub = etcd::LoadBig(place.substr(9));
   version = {};
   const bool is_one = revision > 0 && sub <= std::numeric_limits<uint32_t>::max() && ParseKeyValue(record, version);
-  // Without a key: `etcdutl snapshot restore --bump-revision` marks a revision so.
+  // `etcdutl snapshot restore --bump-revision` marks a revision with an entry that has no key.
   if (is_one && version.key.empty()) {
     version.mod_revision = revision;
     return absl::OkStatus();

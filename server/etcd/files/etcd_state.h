@@ -1,13 +1,13 @@
-// EtcdState: the state in a database file of etcd, read as an image of our machine's (kvsm/image.h).
+// EtcdState reads an etcd database file as an image of the key-value state machine (kvsm/image.h).
 //
 //     bucket    holds                                   becomes
 //     key       every version: an mvccpb.KeyValue       the base, by key, and the changes since the compaction
-//     lease     etcd's leases                           leases, whose time begins anew but for what had passed
-//     auth...   users and roles                         the same; tokens are not in it
+//     lease     etcd's leases                           leases, which restart with their recorded remaining time
+//     auth...   users and roles                         the same, without tokens
 //     alarm     alarms                                  the same
-//     meta      what is compacted, the last entry
+//     meta      compacted revision, applied index
 //
-// Members are not taken over: whoever restores a state says who they are.
+// Members are not imported, because the caller of a restore specifies them.
 //
 // The database is streamed. etcd orders versions by revision and an image orders its base by key, so Open reads the
 // versions once to sort the base, and Read reads them again for the changes. Leases and users are kept in memory.
@@ -33,12 +33,13 @@ namespace lockstep::runtime {
 
 class EtcdState final : public SnapshotSource {
  public:
-  // `database`: the whole file, without a digest behind it. Errors: DataLoss, with the place.
+  // Opens a database in memory. `database` is the whole file, without a trailing digest. Errors: DataLoss, with the
+  // location of the damage.
   static absl::StatusOr<std::unique_ptr<EtcdState>> Open(std::string database);
   // Opens a database of any size, and sorts its base as `spill` says. Errors: also those of the input and of the disk.
   static absl::StatusOr<std::unique_ptr<EtcdState>> Open(BboltInput database, SpillOptions spill);
 
-  // The last entry of the member's log whose effects are in it.
+  // Returns the index of the last log entry that was applied to the database.
   uint64_t log_index() const { return log_index_; }
 
   absl::StatusOr<std::string> Read(size_t bytes_wanted) override;
@@ -53,7 +54,7 @@ class EtcdState final : public SnapshotSource {
   absl::Status ReadAuth();
   absl::Status ReadAlarms();
   absl::Status ReadKeys();
-  // An entry of the bucket of keys.
+  // Parses an entry of the "key" bucket.
   absl::Status ParseVersion(std::string_view place, std::string_view record, kvsm::VersionView& version) const;
   void Append(kvsm::VersionView version, bool is_base, std::string& image) const;
 
@@ -62,9 +63,10 @@ class EtcdState final : public SnapshotSource {
   uint64_t log_index_ = 0;
   kvsm::proto::SnapshotHead head_;
   absl::btree_map<int64_t, std::pair<int64_t, int64_t>>
-      leases_;           // By id: the time to live, and what is left, in seconds.
+      leases_;           // Maps an id to the TTL and the remaining time, in seconds.
   LatestVersions base_;  // The versions up to the compacted revision.
-  // Keys whose lease is gone, and which of their versions has it: etcd keeps them for ever, and so does the image.
+  // The keys whose lease no longer exists, each with the version that names the lease. etcd never expires such keys, so
+  // the image stores them without a lease.
   absl::btree_map<std::string, std::pair<kvsm::Revision, uint32_t>, std::less<>> leaseless_;
 
   Part part_ = Part::kHead;

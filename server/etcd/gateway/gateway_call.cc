@@ -36,7 +36,8 @@ GatewayCall::GatewayCall(Scheduler& scheduler, const RpcMethods& methods, const 
       charge_(reply_->account(), [this] { AdvanceSoon(); }) {}
 
 void GatewayCall::Begin(const HttpRequest& request) {
-  // A certificate names nobody here, as in etcd: a browser shows it on behalf of any page.
+  // As in etcd, a client certificate does not identify a user here, because a browser presents it on behalf of any
+  // page.
   metadata_.token = request.token;
   is_websocket_ = expects_input_ = request.is_websocket;
   reply_->Listen([self = shared_from_this()] { self->Advance(); },

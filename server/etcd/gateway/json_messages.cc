@@ -118,7 +118,7 @@ struct HttpCode {
   std::string_view text;
 };
 
-// By gRPC's numbers, as in etcd's gateway.
+// The table is indexed by gRPC code, and matches etcd's gateway.
 HttpCode HttpCodeOf(RpcCode code) {
   static constexpr HttpCode kCodes[] = {{200, "OK"},
                                         {408, "Request Timeout"},

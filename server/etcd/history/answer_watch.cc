@@ -18,12 +18,12 @@ constexpr std::pair<std::string_view, RequestKind> kWatched[] = {
     {"/etcdserverpb.KV/Txn", traces::proto::REQUEST_KIND_TRANSACTION},
 };
 
-// Reading a longer answer again would hold up the member.
+// Larger responses are not recorded, because parsing them would stall the member.
 constexpr size_t kAnswerBytesMax = 4 << 20;
 
 }  // namespace
 
-// Passes everything on, and keeps the answer.
+// Wraps a call and records its response.
 class AnswerWatch::Call final : public RpcCall {
  public:
   Call(const AnswerWatch& watch, RequestKind kind, std::string_view request, std::shared_ptr<RpcCall> call)

@@ -1,10 +1,10 @@
-// AnswerWatch: what clients of the key-value store are told, on its way to the member's recording.
+// AnswerWatch intercepts the responses of the key-value service and passes them to the member's recording.
 //
-//     transport --> watched method --> the service's own --> answer --> `keep`
-//                                                              `------> transport
+//     transport --> wrapped method --> service's method --> response --> `keep`
+//                                                                 `------> transport
 //
-// The times are those of the member: the client had asked before, and was told later. What ends without an answer is
-// not kept: nobody knows what came of it, and lockstep check needs not.
+// The timestamps are the member's, so the client sent the request earlier and received the response later. Calls that
+// end without a response are not recorded: their outcome is unknown, and `lockstep check` does not need them.
 #ifndef LOCKSTEP_SERVER_ETCD_HISTORY_ANSWER_WATCH_H_
 #define LOCKSTEP_SERVER_ETCD_HISTORY_ANSWER_WATCH_H_
 
@@ -22,11 +22,11 @@ class AnswerWatch {
  public:
   using Keep = std::function<void(const traces::proto::Told& told)>;
 
-  // `clock` outlives it, and this the calls.
+  // `clock` must outlive this object, and this object must outlive the calls.
   AnswerWatch(const Clock& clock, std::string_view salt, Keep keep)
       : clock_(clock), hash_(salt), keep_(std::move(keep)) {}
 
-  // All of `methods`, those of the key-value store watched.
+  // Returns a copy of `methods` in which the key-value methods record their responses.
   RpcMethods Watch(const RpcMethods& methods) const;
 
  private:

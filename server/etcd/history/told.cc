@@ -24,7 +24,7 @@ using etcdserverpb::TxnResponse;
 using traces::proto::KeyFact;
 using traces::proto::Told;
 
-// Of one answer: enough to notice what is wrong, and little to keep.
+// These limits per response keep the recording small, but leave enough to detect violations.
 constexpr int kFactsMax = 64;
 
 constexpr int kRangesMax = 4;
@@ -49,13 +49,13 @@ std::string RangeName(const RangeRequest& request) {
                                                             : request.key() + zero + "to" + zero + request.range_end();
 }
 
-// Collects what an answer says, first as if it had changed nothing.
-class Teller {
+// Collects the facts in a response. It treats the request as read-only until Finish corrects for its writes.
+class FactCollector {
  public:
-  Teller(const SaltedHash& hash, Told& told) : hash_(hash), told_(told) {}
+  FactCollector(const SaltedHash& hash, Told& told) : hash_(hash), told_(told) {}
 
-  void Tell(const RangeRequest& request, const RangeResponse& response) {
-    // A state of the past may be compacted, and says nothing of the one that the answer names.
+  void Collect(const RangeRequest& request, const RangeResponse& response) {
+    // A read at a past revision says nothing about the revision in the response header, and may have been compacted.
     if (request.revision() > 0) return;
     for (const auto& pair : response.kvs()) {
       Add(pair.key(), pair.mod_revision(), request.keys_only() ? 0 : hash_.OfValue(pair.value()));
@@ -72,11 +72,11 @@ class Teller {
       range.add_keys(hash_.OfKey(response.kvs(i).key()));
   }
 
-  void Tell(const PutRequest& request, int64_t revision) {
+  void Collect(const PutRequest& request, int64_t revision) {
     Change(request.key(), revision, request.ignore_value() ? 0 : hash_.OfValue(request.value()));
   }
 
-  void Tell(const DeleteRangeRequest& request, const DeleteRangeResponse& response) {
+  void Collect(const DeleteRangeRequest& request, const DeleteRangeResponse& response) {
     if (!request.range_end().empty()) {
       if (response.deleted() == 0) return;
       told_.set_changes(true);
@@ -88,40 +88,41 @@ class Teller {
     }
   }
 
-  void Tell(const TxnRequest& request, const TxnResponse& response, int64_t revision) {
+  void Collect(const TxnRequest& request, const TxnResponse& response, int64_t revision) {
     if (response.succeeded()) {
-      for (const Compare& compare : request.compare()) Tell(compare);
+      for (const Compare& compare : request.compare()) Collect(compare);
     }
     const auto& operations = response.succeeded() ? request.success() : request.failure();
     for (int i = 0; i < operations.size() && i < response.responses_size(); ++i) {
       const auto& asked = operations[i];
       const auto& answered = response.responses(i);
-      if (asked.has_request_range()) Tell(asked.request_range(), answered.response_range());
-      if (asked.has_request_put()) Tell(asked.request_put(), revision);
-      if (asked.has_request_delete_range()) Tell(asked.request_delete_range(), answered.response_delete_range());
-      if (asked.has_request_txn()) Tell(asked.request_txn(), answered.response_txn(), revision);
+      if (asked.has_request_range()) Collect(asked.request_range(), answered.response_range());
+      if (asked.has_request_put()) Collect(asked.request_put(), revision);
+      if (asked.has_request_delete_range()) Collect(asked.request_delete_range(), answered.response_delete_range());
+      if (asked.has_request_txn()) Collect(asked.request_txn(), answered.response_txn(), revision);
     }
   }
 
-  // What was read within a request that changed something may have been its own change.
+  // If the request wrote anything, drops the reads that may have observed its own writes.
   void Finish(int64_t revision) {
     if (!told_.changes()) return;
     told_.clear_ranges();
     auto& facts = *told_.mutable_facts();
     for (int i = facts.size(); i-- > 0;) {
       const KeyFact& fact = facts[i];
-      const bool is_from_before = fact.mod_revision() != 0 ? fact.mod_revision() < revision : is_certain_.contains(i);
+      const bool is_from_before =
+          fact.mod_revision() != 0 ? fact.mod_revision() < revision : absent_before_.contains(i);
       if (!fact.changed() && !is_from_before) facts.DeleteSubrange(i, 1);
     }
   }
 
  private:
-  void Tell(const Compare& compare) {
+  void Collect(const Compare& compare) {
     if (compare.result() != Compare::EQUAL || !compare.range_end().empty()) return;
     const bool is_gone = (compare.target() == Compare::VERSION && compare.version() == 0) ||
                          (compare.target() == Compare::CREATE && compare.create_revision() == 0) ||
                          (compare.target() == Compare::MOD && compare.mod_revision() == 0);
-    if (is_gone) is_certain_.insert(told_.facts_size());
+    if (is_gone) absent_before_.insert(told_.facts_size());
     if (is_gone || compare.target() == Compare::MOD) Add(compare.key(), is_gone ? 0 : compare.mod_revision(), 0);
   }
 
@@ -149,7 +150,7 @@ class Teller {
 
   const SaltedHash& hash_;
   Told& told_;
-  std::set<int> is_certain_;  // Of the facts that a key is not there: those of before the request.
+  std::set<int> absent_before_;  // The indexes of the facts about keys that were absent before the request.
 };
 
 bool IsSerializable(const TxnRequest& request) {
@@ -168,9 +169,9 @@ bool ReadAs(std::string_view request, std::string_view response, const SaltedHas
   }
   const int64_t revision = answered.header().revision();
   told.set_revision(revision);
-  Teller teller(hash, told);
-  read(teller, asked, answered, revision);
-  teller.Finish(revision);
+  FactCollector collector(hash, told);
+  read(collector, asked, answered, revision);
+  collector.Finish(revision);
   return revision > 0;
 }
 
@@ -208,24 +209,27 @@ bool ReadAnswer(traces::proto::RequestKind kind, std::string_view request, std::
   switch (kind) {
     case traces::proto::REQUEST_KIND_GET:
       return ReadAs<RangeRequest, RangeResponse>(
-          request, response, hash, told, [&told](Teller& teller, const auto& asked, const auto& answered, int64_t) {
+          request, response, hash, told,
+          [&told](FactCollector& collector, const auto& asked, const auto& answered, int64_t) {
             told.set_may_be_old(asked.serializable());
-            teller.Tell(asked, answered);
+            collector.Collect(asked, answered);
           });
     case traces::proto::REQUEST_KIND_PUT:
-      return ReadAs<PutRequest, PutResponse>(
-          request, response, hash, told,
-          [](Teller& teller, const auto& asked, const auto&, int64_t revision) { teller.Tell(asked, revision); });
+      return ReadAs<PutRequest, PutResponse>(request, response, hash, told,
+                                             [](FactCollector& collector, const auto& asked, const auto&,
+                                                int64_t revision) { collector.Collect(asked, revision); });
     case traces::proto::REQUEST_KIND_DELETE:
       return ReadAs<DeleteRangeRequest, DeleteRangeResponse>(
           request, response, hash, told,
-          [](Teller& teller, const auto& asked, const auto& answered, int64_t) { teller.Tell(asked, answered); });
+          [](FactCollector& collector, const auto& asked, const auto& answered, int64_t) {
+            collector.Collect(asked, answered);
+          });
     case traces::proto::REQUEST_KIND_TRANSACTION:
       return ReadAs<TxnRequest, TxnResponse>(
           request, response, hash, told,
-          [&told](Teller& teller, const auto& asked, const auto& answered, int64_t revision) {
+          [&told](FactCollector& collector, const auto& asked, const auto& answered, int64_t revision) {
             told.set_may_be_old(IsSerializable(asked));
-            teller.Tell(asked, answered, revision);
+            collector.Collect(asked, answered, revision);
           });
     default:
       return false;

@@ -1,4 +1,5 @@
-// What an answer of the key-value store tells, less what is private: revisions, and salted hashes of keys and values.
+// Summarizes a key-value response for a recording. The summary holds no private data, only revisions and salted hashes
+// of keys and values.
 #ifndef LOCKSTEP_SERVER_ETCD_HISTORY_TOLD_H_
 #define LOCKSTEP_SERVER_ETCD_HISTORY_TOLD_H_
 
@@ -11,15 +12,15 @@
 
 namespace lockstep::runtime {
 
-// The salt of a cluster's recordings; `word`: of --record-answers-salt.
+// Returns the salt for a cluster's recordings. `word` is the value of --record-answers-salt.
 std::string AnswersSalt(uint64_t cluster, std::string_view word);
 
-// A hash that tells nobody the text who does not know the salt: a part of SHA-256.
+// A truncated, salted SHA-256, which does not reveal the text to anyone who lacks the salt.
 class SaltedHash {
  public:
   explicit SaltedHash(std::string_view salt);
   uint64_t OfKey(std::string_view key) const;
-  // Never 0.
+  // Never returns 0.
   uint32_t OfValue(std::string_view value) const;
 
  private:
@@ -28,8 +29,9 @@ class SaltedHash {
   std::array<unsigned char, 32> salt_;
 };
 
-// Of one call of etcdserverpb.KV: `request` and `response` are its messages. `told` gets all but the times. Of a range
-// of keys, some are told. False: the answer says nothing about the state, or cannot be read.
+// Summarizes one call of etcdserverpb.KV, given its serialized `request` and `response`. Sets all fields of `told`
+// except the timestamps. Only the first keys of a long range are included. Returns false if the response cannot be
+// parsed or says nothing about the state.
 bool ReadAnswer(traces::proto::RequestKind kind, std::string_view request, std::string_view response,
                 const SaltedHash& hash, traces::proto::Told& told);
 

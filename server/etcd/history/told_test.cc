@@ -1,4 +1,4 @@
-// What each kind of answer says of its keys.
+// Tests the facts that are recorded for each kind of response.
 #include "server/etcd/history/told.h"
 
 #include <gtest/gtest.h>
@@ -22,7 +22,7 @@ std::string NameOf(uint64_t key) {
   return "?";
 }
 
-// "4 changes: a=4 changed v, b=0": the revision, then each key with its revision.
+// Formats a summary as "4 changes: a=4 changed v, b=0": the revision, then each key with its revision.
 template <typename Request, typename Response>
 std::string Tell(traces::proto::RequestKind kind, const Request& request, Response response, int64_t revision) {
   response.mutable_header()->set_revision(revision);
@@ -58,14 +58,14 @@ TEST(ToldTest, Reads) {
   EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_GET, request, response, 7), "7 old a=5v");
   request.set_revision(6);
   EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_GET, request, response, 7), "7 old");
-  // That nothing was found between two keys says nothing of any.
+  // An empty range yields no fact about any single key.
   request = {};
   request.set_key("a");
   request.set_range_end("c");
   EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_GET, request, RangeResponse(), 7), "7");
   Add(response, "b", 6);
   EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_GET, request, response, 7), "7 a=5v b=6v");
-  // Nor what was left out.
+  // Neither does a key that a filter excluded.
   request.clear_range_end();
   request.set_min_mod_revision(6);
   EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_GET, request, RangeResponse(), 7), "7");
@@ -133,20 +133,20 @@ TEST(ToldTest, Transactions) {
   response.set_succeeded(true);
   response.add_responses()->mutable_response_put();
   Add(*response.add_responses()->mutable_response_range(), "a", 9);
-  // What it read is what it wrote.
+  // The transaction read its own write.
   EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_TRANSACTION, request, response, 9), "9 changes a=5 b=0 a=9v!");
   response = {};
   Add(*response.add_responses()->mutable_response_range(), "a", 6);
   EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_TRANSACTION, request, response, 9), "9 a=6v");
 }
 
-TEST(ToldTest, WhatCannotBeReadIsNotTold) {
+TEST(ToldTest, UnparsableMessagesAreNotRecorded) {
   traces::proto::Told told;
   EXPECT_FALSE(ReadAnswer(traces::proto::REQUEST_KIND_GET, "\xff", "", kHash, told));
   EXPECT_FALSE(ReadAnswer(traces::proto::REQUEST_KIND_GET, "", "", kHash, told));
 }
 
-TEST(SaltedHashTest, TheSaltMakesTheHash) {
+TEST(SaltedHashTest, TheHashDependsOnTheSalt) {
   EXPECT_EQ(kHash.OfKey("a"), SaltedHash("salt").OfKey("a"));
   EXPECT_NE(kHash.OfKey("a"), SaltedHash("pepper").OfKey("a"));
   EXPECT_NE(kHash.OfKey("a"), kHash.OfKey("b"));

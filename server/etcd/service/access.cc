@@ -21,7 +21,7 @@ using kvsm::Asker;
 using kvsm::Error;
 
 enum class Access::Wants : uint8_t {
-  kNothing,  // The service finds out who calls, or it does not matter.
+  kNothing,  // The service identifies the caller itself, or needs no identity.
   kUser,
   kRoot,  // A user with the role "root".
 };
@@ -50,7 +50,7 @@ constexpr int64_t kKeepAliveDivisor = 25;
 
 }  // namespace
 
-// As etcd since 3.5.32 has it.
+// The requirements match those of etcd 3.5.32 and later.
 const Access::Row& Access::RowOf(std::string_view name) {
   static constexpr Row kRows[] = {
       {"/etcdserverpb.KV/Range", Wants::kUser, kReadsKeys},
@@ -64,7 +64,7 @@ const Access::Row& Access::RowOf(std::string_view name) {
       {"/etcdserverpb.Lease/LeaseKeepAlive", Wants::kUser},
       {"/etcdserverpb.Lease/LeaseTimeToLive", Wants::kUser, kReadsKeys},
       {"/etcdserverpb.Lease/LeaseLeases", Wants::kUser, kReadsKeys},
-      // Each watch of a stream is refused by itself.
+      // Each watch on a stream is authorized separately.
       {kWatchMethod, Wants::kNothing, kReadsKeys},
       {"/v3lockpb.Lock/Lock", Wants::kUser, kReadsKeys},
       {"/v3lockpb.Lock/Unlock", Wants::kUser},
@@ -74,13 +74,13 @@ const Access::Row& Access::RowOf(std::string_view name) {
       {"/v3electionpb.Election/Observe", Wants::kUser, kReadsKeys},
       {"/v3electionpb.Election/Resign", Wants::kUser},
       {"/etcdserverpb.Cluster/MemberList", Wants::kUser},
-      // And the leader looks again.
+      // The leader checks membership changes again.
       {"/etcdserverpb.Cluster/MemberAdd", Wants::kRoot},
       {"/etcdserverpb.Cluster/MemberRemove", Wants::kRoot},
       {"/etcdserverpb.Cluster/MemberUpdate", Wants::kRoot},
       {"/etcdserverpb.Cluster/MemberPromote", Wants::kRoot},
       {"/etcdserverpb.Maintenance/Status", Wants::kUser},
-      // To ask for alarms; to raise and to end them takes root.
+      // Any user may list alarms. Raising or clearing one requires root.
       {"/etcdserverpb.Maintenance/Alarm", Wants::kUser},
       {"/etcdserverpb.Maintenance/Defragment", Wants::kRoot},
       {"/etcdserverpb.Maintenance/Hash", Wants::kRoot},
@@ -93,7 +93,7 @@ const Access::Row& Access::RowOf(std::string_view name) {
       {"/etcdserverpb.Auth/AuthDisable", Wants::kRoot},
       {"/etcdserverpb.Auth/AuthStatus", Wants::kRoot},
       {"/etcdserverpb.Auth/UserAdd", Wants::kRoot},
-      // Somebody's own roles, and their permissions, are no secret.
+      // Users may read their own roles and the permissions of those roles.
       {"/etcdserverpb.Auth/UserGet", Wants::kUser},
       {"/etcdserverpb.Auth/RoleGet", Wants::kUser},
       {"/etcdserverpb.Auth/UserList", Wants::kRoot},
@@ -109,11 +109,11 @@ const Access::Row& Access::RowOf(std::string_view name) {
   };
   const auto* const row = std::find_if(std::begin(kRows), std::end(kRows),
                                        [name](const Row& candidate) { return candidate.method == name; });
-  LOCKSTEP_CHECK(row != std::end(kRows));  // Nobody has decided who may call it.
+  LOCKSTEP_CHECK(row != std::end(kRows));  // Every method needs a row in the table.
   return *row;
 }
 
-// ---- Who it is.
+// ---- Authentication.
 
 std::string Access::HashOf(std::string_view token) {
   std::array<unsigned char, EVP_MAX_MD_SIZE> sum;
@@ -126,7 +126,7 @@ Error Access::Identify(const RpcCall& call, Asker& asker) {
   asker = {};
   const RpcMetadata& metadata = call.metadata();
   if (metadata.token.empty()) {
-    // Once there are users it may be enabled by the time that a command is applied.
+    // Once users exist, authentication may be enabled by the time the command is applied.
     if (auth().was_used() && options_.certificates_name_users && !metadata.peer_name.empty()) {
       asker = {Asker::Kind::kUser, metadata.peer_name, std::numeric_limits<uint64_t>::max()};
     }
@@ -157,7 +157,7 @@ Asker Access::Of(const RpcCall& call) {
   return asker;
 }
 
-// Members that know nothing of users are told nothing of them.
+// While authentication is disabled, commands carry no principal, because members of older releases do not support one.
 Asker Access::Own() const { return auth().enabled() ? Asker::Member() : Asker(); }
 
 // ---- Tokens in use.
@@ -186,7 +186,7 @@ void Access::Flush() {
   std::erase_if(kept_, [this](const auto& entry) { return auth().FindToken(entry.first) == nullptr; });
 }
 
-// ---- Whether they may call.
+// ---- Authorization.
 
 Error Access::Judge(const RpcCall& call, const Row& row) {
   // The users of a corrupt member cannot be trusted either.
@@ -202,7 +202,7 @@ Error Access::Judge(const RpcCall& call, const Row& row) {
 bool Access::AdmitsNow(const RpcCall& call, const Row& row) {
   if (IsHeldBack(row)) return false;
   const bool has_token = !call.metadata().token.empty();
-  if (has_token && !auth().enabled()) return false;  // Whoever has one has heard that it is enabled.
+  if (has_token && !auth().enabled()) return false;  // The token suggests that this member's state is stale.
   Asker asker;
   return (!has_token || Identify(call, asker) == Error::kNone) && Judge(call, row) == Error::kNone;
 }
@@ -215,7 +215,7 @@ void Access::AdmitLater(std::shared_ptr<RpcCall> call, const Row& row, std::func
     return;
   }
   reads_.Await([this, call = std::move(call), &row, done = std::move(done)](const RpcStatus&) {
-    // If it did not get fresh, the state that there is decides.
+    // If the wait for an up-to-date state failed, the current state decides.
     if (!call->ended()) done(Judge(*call, row));
   });
 }
@@ -251,7 +251,7 @@ void Access::ReleaseParked() {
   if (!parked_.empty()) release_.Set(options_.election_timeout_micros, [this] { ReleaseParked(); });
 }
 
-// A stream whose caller is not known yet: what is said on it waits.
+// Buffers the messages of a stream until its caller is admitted.
 class Access::Held final : public RpcStream {
  public:
   // `total_bytes` counts the messages of all held streams, and outlives this object.
@@ -289,8 +289,8 @@ class Access::Held final : public RpcStream {
   }
 
  private:
-  // Whoever finishes the call may end this object, as the transport does not know that the stream is being told: the
-  // stream itself lasts until it has been.
+  // Starts the real stream and replays the buffered messages. The transport is unaware of the replay, so finishing the
+  // call may destroy this object. Local references keep the stream alive until the replay ends.
   void GoOn() {
     const std::shared_ptr<RpcCall> call = call_;
     const std::shared_ptr<const bool> alive = lifetime_.alive();

@@ -1,13 +1,12 @@
-// Access: who calls, and whether they may call at all.
+// Access authenticates the caller of each RPC, and checks that the caller may use the method.
 //
-//     a call's token, or certificate --> Access --> kvsm::Asker --> kvsm::Auth, where a command or a read finds it
+//     token or certificate --> Access --> kvsm::Asker (the principal) --> kvsm::Auth, checked by each command or read
 //
-// Every method has a row in the table of access.cc, which says what it wants of its caller before anything is done for
-// it; a method without one keeps the node from starting. Which keys a caller may touch is decided where they are
-// touched.
+// Every method has a row in the table in access.cc that states what it requires of its caller. A method without a row
+// aborts the start of the node. Permissions on keys are checked later, where the keys are accessed.
 //
-// A member that lags behind refuses nobody for that: before it does, it waits until its state is fresh. A token that is
-// in use is kept alive by whichever members see it.
+// A lagging member does not refuse a caller because of stale state: it first waits until its state is up to date. Any
+// member that sees a token in use extends the token's lifetime.
 //
 // After a restart the state may be older than it was before, so calls are held back until the member has caught up.
 // Calls that return keys also wait for Open. On a member that has never had users, the other calls need not wait.
@@ -44,7 +43,7 @@ class Access {
         keep_(scheduler),
         release_(scheduler) {}
 
-  // The same method, for those who may call it. Requires: it has a row.
+  // Returns `method` wrapped in the access check. Requires: the table has a row for `name`.
   RpcMethod Guard(const std::string& name, const RpcMethod& method);
 
   // Called when the member has caught up after its start.
@@ -52,18 +51,18 @@ class Access {
   // Lets calls read keys from now on. Requires: the member has caught up.
   void Open();
 
-  // Who calls. Errors: kInvalidAuthToken.
+  // Sets `asker` to the principal of `call`. Errors: kInvalidAuthToken.
   kvsm::Error Identify(const RpcCall& call, kvsm::Asker& asker);
-  // The same, for services behind Guard: somebody whose token has ended meanwhile is nobody.
+  // Returns the principal of a call that has passed Guard. It is anonymous if the token has expired since then.
   kvsm::Asker Of(const RpcCall& call);
-  // This member, of its own accord.
+  // Returns the principal for commands that this member proposes on its own behalf.
   kvsm::Asker Own() const;
 
-  // What is kept of a token.
+  // Returns the hash under which a token is stored.
   static std::string HashOf(std::string_view token);
   // Returns the time to live to store with a token. It has a margin, because not every use of a token is replicated.
   static int64_t StoredTtlMillis(int64_t ttl_millis);
-  // It was given here just now.
+  // Records that this member has just issued the token with this hash.
   void OnGiven(const std::string& hash);
 
  private:
@@ -83,11 +82,11 @@ class Access {
   bool IsHeldBack(const Row& row) const;
   // Resumes the parked calls that are no longer held back, and ends those whose time is over.
   void ReleaseParked();
-  // Whether the caller may, by the state that there is.
+  // Checks the caller against the current state. Returns kNone if the call is allowed.
   kvsm::Error Judge(const RpcCall& call, const Row& row);
-  // Whether it certainly may. A refusal may be wrong in a newer state.
+  // Returns true if the call can be admitted at once. False is not a refusal, because a newer state may allow it.
   bool AdmitsNow(const RpcCall& call, const Row& row);
-  // `done` hears why not once the state is fresh; kNone: it may.
+  // Waits until the state is up to date, and calls `done` with the reason for refusal, or kNone if the call is allowed.
   void AdmitLater(std::shared_ptr<RpcCall> call, const Row& row, std::function<void(kvsm::Error error)> done);
   void KeepAlive(const std::string& hash, int64_t ttl_millis);
   void Flush();
@@ -99,13 +98,13 @@ class Access {
   const ServiceOptions& options_;
   Submitter& submitter_;
   FreshReads& reads_;
-  std::map<std::string, int64_t> kept_;  // When this member has kept a token alive, by hash.
+  std::map<std::string, int64_t> kept_;  // When this member last extended each token, by hash.
   kvsm::proto::ChangeAuth to_keep_;
   Timer keep_;
   bool is_open_ = false;
   std::vector<Parked> parked_;
   Timer release_;
-  size_t held_bytes_ = 0;  // This counts the messages of all streams that wait for admission.
+  size_t held_bytes_ = 0;  // The size of the messages of all streams that wait for admission.
 };
 
 }  // namespace lockstep::runtime

@@ -1,4 +1,4 @@
-// Users and roles through the services of three nodes: who is let in, and what they are shown.
+// Tests authentication and authorization through the services of three nodes.
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -30,7 +30,8 @@ constexpr char kBadToken[] = "etcdserver: invalid auth token";
 
 class AuthServiceTest : public testing::Test {
  protected:
-  // "root" with the password "r"; "ann", with the password "a", who may read and write [k, l) and read "m".
+  // Creates the user "root" with password "r", and the user "ann" with password "a", who may read and write [k, l) and
+  // read "m".
   void SetUp() override {
     cluster.options.token_ttl_millis = 10'000;
     cluster.options.certificates_name_users = true;
@@ -64,12 +65,12 @@ class AuthServiceTest : public testing::Test {
     grant.mutable_perm()->set_range_end(end);
     EXPECT_EQ(Ask<etcdserverpb::AuthRoleGrantPermissionResponse>("Auth/RoleGrantPermission", grant), kOk);
   }
-  // And every node has heard of it.
+  // Wait until every node has applied the changes.
   void Enable() {
     EXPECT_EQ(Ask<etcdserverpb::AuthEnableResponse>("Auth/AuthEnable", etcdserverpb::AuthEnableRequest()), kOk);
     cluster.clock().Advance(1'000'000);
   }
-  // From now on calls are this user's.
+  // Makes later calls on behalf of this user.
   std::string LogIn(const std::string& name, const std::string& password) {
     cluster.metadata = {};
     etcdserverpb::AuthenticateRequest request;
@@ -80,7 +81,7 @@ class AuthServiceTest : public testing::Test {
     cluster.metadata.token = response.token();
     return status.text;
   }
-  // How a call of etcdserverpb's ended.
+  // Calls a method of etcdserverpb and returns its outcome.
   template <typename Response, typename Request>
   std::string Ask(const std::string& method, const Request& request, Response* response = nullptr) {
     Response unused;
@@ -114,7 +115,7 @@ class AuthServiceTest : public testing::Test {
     cluster.StartAll();
     cluster.clock().Advance(5'000'000);
   }
-  // Each call another node, so that most ask one that lags behind.
+  // Each call goes to another node, so that most calls reach a lagging one.
   uint32_t node() { return (++asked % 2 == 0) ? leader : follower; }
 
   ServiceCluster cluster{3};
@@ -123,7 +124,7 @@ class AuthServiceTest : public testing::Test {
   int asked = 0;
 };
 
-TEST_F(AuthServiceTest, WhoSaysItsPasswordMayWhatItsRolesAllow) {
+TEST_F(AuthServiceTest, ALoggedInUserMayDoWhatItsRolesAllow) {
   EXPECT_EQ(LogIn("root", "r"), "etcdserver: authentication is not enabled");
   Enable();
   cluster.metadata = {};
@@ -146,13 +147,13 @@ TEST_F(AuthServiceTest, WhoSaysItsPasswordMayWhatItsRolesAllow) {
   EXPECT_EQ(Get("", ""), "etcdserver: key is not provided");
   cluster.metadata.token = "made up";
   EXPECT_EQ(Get("k"), kBadToken);
-  // A certificate names its owner; a token counts more.
+  // A certificate identifies its owner, but a token takes precedence.
   cluster.metadata = {.peer_name = "ann"};
   EXPECT_EQ(Put("k1"), kOk);
   EXPECT_EQ(Put("z"), kDenied);
 }
 
-TEST_F(AuthServiceTest, EveryMethodIsForThoseWhomItIsFor) {
+TEST_F(AuthServiceTest, EveryMethodChecksItsCaller) {
   const auto call = [this](const std::string& method) {
     const auto rpc = cluster.Begin(node(), method, cluster.metadata);
     rpc->Write("");
@@ -218,7 +219,7 @@ TEST_F(AuthServiceTest, EveryMethodIsForThoseWhomItIsFor) {
   for (const std::string& method : for_root) EXPECT_EQ(call(method), kDenied) << method;
 }
 
-TEST_F(AuthServiceTest, ATokenLastsWhileItIsUsedAndEndsWithThePassword) {
+TEST_F(AuthServiceTest, ATokenStaysValidWhileUsedUntilThePasswordChanges) {
   Enable();
   ASSERT_EQ(LogIn("ann", "a"), kOk);
   for (int i = 0; i < 5; ++i) {
@@ -240,7 +241,7 @@ TEST_F(AuthServiceTest, ATokenLastsWhileItIsUsedAndEndsWithThePassword) {
   EXPECT_EQ(LogIn("ann", "new"), kOk);
 }
 
-TEST_F(AuthServiceTest, AWatchEndsWhenItsKeysAreClosed) {
+TEST_F(AuthServiceTest, AWatchEndsWhenItsPermissionIsRevoked) {
   const auto watch = [this](const std::string& key, const std::string& end) {
     auto stream = cluster.Begin(follower, "/etcdserverpb.Watch/Watch", cluster.metadata);
     etcdserverpb::WatchRequest request;
@@ -279,7 +280,7 @@ TEST_F(AuthServiceTest, AWatchEndsWhenItsKeysAreClosed) {
   EXPECT_TRUE(response.canceled());
 }
 
-TEST_F(AuthServiceTest, LeasesTellOfNoClosedKey) {
+TEST_F(AuthServiceTest, LeasesRevealNoForbiddenKey) {
   Enable();
   ASSERT_EQ(LogIn("root", "r"), kOk);
   etcdserverpb::LeaseGrantRequest grant;
@@ -300,7 +301,7 @@ TEST_F(AuthServiceTest, LeasesTellOfNoClosedKey) {
   EXPECT_EQ(Ask<etcdserverpb::LeaseRevokeResponse>("Lease/LeaseRevoke", revoke), kDenied);
 }
 
-TEST_F(AuthServiceTest, LinesAreForThoseWhoMayReadAndWriteThem) {
+TEST_F(AuthServiceTest, LockQueuesRequireReadAndWritePermission) {
   Enable();
   ASSERT_EQ(LogIn("ann", "a"), kOk);
   const auto lock = [this](const std::string& name) {
@@ -317,7 +318,7 @@ TEST_F(AuthServiceTest, LinesAreForThoseWhoMayReadAndWriteThem) {
   EXPECT_EQ(cluster.Call(leader, "/v3electionpb.Election/Leader", leads, &response).text, kDenied);
 }
 
-TEST_F(AuthServiceTest, SomebodysOwnRolesAreNoSecret) {
+TEST_F(AuthServiceTest, UsersMayReadTheirOwnRoles) {
   Enable();
   ASSERT_EQ(LogIn("ann", "a"), kOk);
   etcdserverpb::AuthUserGetRequest user;

@@ -7,10 +7,10 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr int64_t kFirstStepMicros = 1000;
-constexpr int64_t kRestMicrosMin = 400;
-constexpr int64_t kRestMicrosMax = 20'000;
-constexpr int64_t kRestPerStep = 5;
-constexpr int64_t kBusyMicros = 20'000;  // After a write.
+constexpr int64_t kPauseMicrosMin = 400;
+constexpr int64_t kPauseMicrosMax = 20'000;
+constexpr int64_t kPausePerStep = 5;
+constexpr int64_t kBusyMicros = 20'000;  // How long the member counts as busy after a write.
 
 }  // namespace
 
@@ -24,8 +24,8 @@ void Collection::Step() {
   const int64_t now = clock_.ReadMonotonic().micros;
   const kvsm::Revision revision = machine_.state()->revision();
   if (std::exchange(revision_, revision) != revision) busy_until_micros_ = now + kBusyMicros;
-  const int64_t rest = now < busy_until_micros_ ? kRestPerStep * (now - begun) : 0;
-  next_.Set(std::clamp(rest, kRestMicrosMin, kRestMicrosMax), [this] { Step(); });
+  const int64_t rest = now < busy_until_micros_ ? kPausePerStep * (now - begun) : 0;
+  next_.Set(std::clamp(rest, kPauseMicrosMin, kPauseMicrosMax), [this] { Step(); });
 }
 
 }  // namespace lockstep::runtime

@@ -1,6 +1,7 @@
-// Collection: has the state machine free what compactions have let go, step by step between other work.
+// Collection is the garbage collector: it makes the state machine free compacted versions incrementally, between other
+// work.
 //
-// It rests between its steps; while commands are applied, several times as long as a step takes.
+// It pauses between steps. While commands are being applied, each pause is several times as long as a step.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_COLLECTION_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_COLLECTION_H_
 
@@ -16,7 +17,7 @@ class Collection {
   Collection(Clock& clock, Scheduler& scheduler, KvMachine& machine)
       : clock_(clock), machine_(machine), next_(scheduler) {}
 
-  // There may be something to do. It goes on until there is not.
+  // Starts collecting, and continues until no garbage is left.
   void WakeUp();
 
  private:
@@ -24,7 +25,7 @@ class Collection {
 
   Clock& clock_;
   KvMachine& machine_;
-  kvsm::Revision revision_ = 0;  // At the last step.
+  kvsm::Revision revision_ = 0;  // The revision at the last step.
   int64_t busy_until_micros_ = 0;
   Timer next_;
 };

@@ -69,7 +69,7 @@ class CorruptionCheck {
   bool has_passed_ = false;
 
   std::map<NodeId, Report> reports_;  // Each member's latest report; it may precede this member's own check.
-  int64_t credit_micros_;             // This is the time that hashing may still take before it must pause.
+  int64_t credit_micros_;             // The time that hashing may still take before it must pause.
   int64_t credited_at_micros_;
   bool is_slice_queued_ = false;
   uint64_t passed_ = 0;

@@ -1,4 +1,4 @@
-// How a failed request ends for its client: the machine's errors, and the node's, as etcd's clients know them.
+// Maps the errors of the state machine and of the node to the gRPC statuses that etcd's clients expect.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_ERRORS_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_ERRORS_H_
 
@@ -9,9 +9,10 @@
 
 namespace lockstep::runtime {
 
-// The end of a call that ends with this error of the machine.
+// Returns the status for an error of the state machine.
 RpcStatus StatusOf(kvsm::Error error);
-// The same as a text, as Go's gRPC prints errors: etcd tells a watch so why it has ended, and its clients compare that.
+// Returns that status as text, in the format of Go's gRPC library. etcd sends this text as the reason for cancelling a
+// watch, and its clients compare it.
 std::string PrintedInGo(kvsm::Error error);
 
 // Returns the status with which etcd reports this failure.

@@ -22,7 +22,7 @@ namespace {
 const unsigned char* Bytes(std::string_view text) { return reinterpret_cast<const unsigned char*>(text.data()); }
 unsigned char* Bytes(std::string& text) { return reinterpret_cast<unsigned char*>(text.data()); }
 
-absl::Status Refuse(const std::string& why) { return absl::InvalidArgumentError("tokens of kind jwt: " + why); }
+absl::Status Refuse(const std::string& why) { return absl::InvalidArgumentError("invalid JWT options: " + why); }
 
 std::string Encode(std::string_view text) {
   return absl::WebSafeBase64Escape(absl::string_view(text.data(), text.size()));
@@ -36,7 +36,7 @@ std::optional<std::string> Decode(std::string_view text) {
 
 EVP_PKEY* ReadPem(const std::string& pem, bool is_private) {
   BIO* const text = BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size()));
-  // Without a way to ask: a key under a passphrase is refused.
+  // The passphrase callback always fails, so an encrypted key is refused instead of causing a prompt.
   const auto never = [](char*, int, int, void*) { return -1; };
   EVP_PKEY* key = is_private ? PEM_read_bio_PrivateKey(text, nullptr, never, nullptr)
                              : PEM_read_bio_PUBKEY(text, nullptr, never, nullptr);
@@ -49,7 +49,7 @@ EVP_PKEY* ReadPem(const std::string& pem, bool is_private) {
   return key;
 }
 
-// A JWT has an elliptic signature as two numbers of equal size, OpenSSL as DER.
+// Converts an ECDSA signature from OpenSSL's DER to the JWT format, which is two numbers of `bytes` bytes each.
 std::string FromDer(const std::string& der, size_t bytes) {
   const unsigned char* at = Bytes(std::string_view(der));
   ECDSA_SIG* const pair = d2i_ECDSA_SIG(nullptr, &at, static_cast<long>(der.size()));
@@ -122,8 +122,8 @@ absl::StatusOr<std::shared_ptr<const Jwt>> Jwt::Make(const Keys& keys) {
       family != std::end(kFamilies) &&
       (family->family == Family::kEd25519 ? size == "DSA" : size == "256" || size == "384" || size == "512");
   if (!is_known) {
-    return Refuse(absl::StrCat("there is no sign-method '", keys.method,
-                               "'; there are HS, RS, PS and ES with 256, 384 or 512, and EdDSA"));
+    return Refuse(
+        absl::StrCat("unknown sign-method '", keys.method, "'; use HS, RS, PS or ES with 256, 384 or 512, or EdDSA"));
   }
   std::shared_ptr<Jwt> jwt(new Jwt());
   jwt->method_ = keys.method;
@@ -134,7 +134,7 @@ absl::StatusOr<std::shared_ptr<const Jwt>> Jwt::Make(const Keys& keys) {
     jwt->digest_ = size == "256" ? EVP_sha256() : size == "384" ? EVP_sha384() : EVP_sha512();
   }
   if (family->family == Family::kHmac) {
-    if (!jwt->can_sign_) return Refuse("priv-key names no secret");
+    if (!jwt->can_sign_) return Refuse("priv-key must name a file that holds the secret");
     jwt->key_.reset(EVP_PKEY_new_raw_private_key(EVP_PKEY_HMAC, nullptr, Bytes(std::string_view(keys.private_key)),
                                                  keys.private_key.size()));
   } else {
@@ -204,9 +204,9 @@ std::optional<Jwt::Claims> Jwt::Verify(std::string_view token, int64_t now_secon
   const auto header = Decode(token.substr(0, first));
   const auto body = Decode(token.substr(first + 1, last - first - 1));
   if (!header.has_value() || !body.has_value()) return std::nullopt;
-  const auto said = nlohmann::json::parse(*header, nullptr, /*allow_exceptions=*/false);
-  // A key is for one method: another one's signature would be no proof.
-  if (!said.is_object() || !said.contains("alg") || said.at("alg") != method_) return std::nullopt;
+  const auto header_json = nlohmann::json::parse(*header, nullptr, /*allow_exceptions=*/false);
+  // The key is valid for one algorithm only, so a token that names another one is refused.
+  if (!header_json.is_object() || !header_json.contains("alg") || header_json.at("alg") != method_) return std::nullopt;
   return ReadClaims(nlohmann::json::parse(*body, nullptr, /*allow_exceptions=*/false), now_seconds);
 }
 

@@ -1,5 +1,5 @@
-// Jwt: JSON Web Tokens, by which a member knows a user without keeping anything: members that share a key believe each
-// other's.
+// Jwt signs and verifies JSON Web Tokens, which authenticate a user without any state on the server. Members that share
+// a key accept each other's tokens.
 //
 //     header {"alg":"RS256","typ":"JWT"} . claims {"exp":…,"lockstep_cluster":…,"revision":…,"username":…} . signature
 //
@@ -22,14 +22,15 @@ namespace lockstep::runtime {
 class Jwt {
  public:
   struct Keys {
-    std::string method;       // HS, RS, PS or ES with 256, 384 or 512; EdDSA.
-    std::string private_key;  // PEM; of HS the secret itself. Empty: tokens are believed, and none are given.
-    std::string public_key;   // A PEM public key or certificate. It must match the private key, if there is one.
+    std::string method;  // HS, RS, PS or ES with 256, 384 or 512; EdDSA.
+    // A PEM private key, or the secret for HS methods. If it is empty, tokens can be verified but not issued.
+    std::string private_key;
+    std::string public_key;  // A PEM public key or certificate. It must match the private key, if there is one.
     int64_t ttl_seconds = 300;
   };
   struct Claims {
     std::string user;
-    uint64_t revision = 0;  // kvsm::Auth's when the password was said.
+    uint64_t revision = 0;  // The revision of kvsm::Auth when the user logged in.
     // The id of the cluster that issued the token, or 0 if the token does not name one. A restored cluster has a new
     // id and refuses the old cluster's tokens, whose auth revisions would otherwise recur.
     uint64_t cluster_id = 0;
@@ -52,12 +53,12 @@ class Jwt {
   Jwt() = default;
   std::string SignatureOf(std::string_view text) const;
   bool IsSignature(std::string_view text, std::string_view signature) const;
-  // Sets what the family needs beside the key.
+  // Sets the padding parameters that the algorithm family needs.
   bool Prepare(EVP_PKEY_CTX* context) const;
 
   std::string method_;
   Family family_ = Family::kHmac;
-  const EVP_MD* digest_ = nullptr;  // Null: the key's own.
+  const EVP_MD* digest_ = nullptr;  // Null if the key type implies the digest.
   int64_t ttl_seconds_ = 0;
   bool can_sign_ = false;
   std::unique_ptr<EVP_PKEY, End> key_;

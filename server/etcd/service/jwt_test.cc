@@ -1,4 +1,4 @@
-// Tokens that a key proves: which are believed.
+// Tests which JSON Web Tokens are accepted.
 #include "server/etcd/service/jwt.h"
 
 #include <gtest/gtest.h>
@@ -44,7 +44,7 @@ std::shared_ptr<const Jwt> Make(const std::string& method, const std::string& se
   return jwt.ok() ? *jwt : nullptr;
 }
 
-TEST(JwtTest, IsBelievedWithTheKeyUntilItsTimeIsOver) {
+TEST(JwtTest, ATokenIsAcceptedWithItsKeyUntilItExpires) {
   const Pair rsa = MakePair(EVP_PKEY_Q_keygen(nullptr, nullptr, "RSA", size_t{2048}));
   const Pair curve = MakePair(EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"));
   const Pair wide = MakePair(EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-521"));
@@ -67,7 +67,7 @@ TEST(JwtTest, IsBelievedWithTheKeyUntilItsTimeIsOver) {
     EXPECT_EQ(claims->user, "ann");
     EXPECT_EQ(claims->revision, 7u);
     EXPECT_FALSE(reader->Verify(token, 1060).has_value()) << method;
-    // Whatever byte is changed. The last one of a text in base64 may have bits that mean nothing.
+    // Changing any byte invalidates the token, except that the last character of a base64 text may have unused bits.
     for (size_t i = 0; i + 1 < token.size(); i += 7) {
       std::string changed = token;
       changed[i] = changed[i] == 'A' ? 'B' : 'A';

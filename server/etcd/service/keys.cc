@@ -9,10 +9,10 @@
 namespace lockstep::kv {
 namespace {
 
-// A range from "\0" to "\0" is that of all keys.
+// The range from "\0" to "\0" covers all keys.
 const std::string kAll(1, '\0');
 
-// The range of the keys that begin with `prefix`, in a request.
+// Sets the range of `request` to the keys that begin with `prefix`.
 template <typename Request>
 void SetPrefix(std::string_view prefix, Request& request) {
   std::string end(prefix);
@@ -32,18 +32,18 @@ void AddPut(std::string_view key, std::string_view value, etcdserverpb::TxnReque
   put.set_value(std::string(value));
 }
 
-// The response in a reply, and the revision that the reply names.
+// Decodes a reply into its response and its revision.
 template <typename Response>
 absl::Status Decode(std::string_view bytes, Response& response, int64_t& revision) {
   const std::optional<kvsm::Reply> reply = kvsm::DecodeReply(bytes);
-  if (!reply.has_value()) return absl::InvalidArgumentError("this is no reply of the key-value store");
+  if (!reply.has_value()) return absl::InvalidArgumentError("not a reply of the key-value store");
   if (reply->error != kvsm::Error::kNone) {
     const kvsm::ErrorInfo& info = kvsm::InfoOf(reply->error);
     return absl::Status(static_cast<absl::StatusCode>(info.code), std::string(info.text));
   }
   revision = reply->revision;
   if (response.ParseFromArray(reply->body.data(), static_cast<int>(reply->body.size()))) return absl::OkStatus();
-  return absl::InvalidArgumentError("this is another reply of the key-value store");
+  return absl::InvalidArgumentError("the reply is for a different kind of request");
 }
 
 }  // namespace

@@ -1,11 +1,12 @@
-// The key-value store for a program that embeds it: a state machine, its commands and questions, and what they came to.
+// The key-value store as an embeddable state machine, with functions that build its commands and queries and decode its
+// replies.
 //
 //     const auto store = kv::MakeStore();                                   NodeThread::Start(options, *store, …)
-//     kv::ChangeOf(node->Propose(kv::Put("colour", "red"), patience).reply)
-//     kv::KeysOf(node->Read(kv::Get("colour"), ReadLevel::kLinearizable, patience).reply)
+//     kv::ChangeOf(node->Propose(kv::Put("colour", "red"), timeout).reply)
+//     kv::KeysOf(node->Read(kv::Get("colour"), ReadLevel::kLinearizable, timeout).reply)
 //
-// Every change of the store has a number, its revision. For transactions, watches, leases, a disk engine and writes on
-// any member, use lockstep/kv_server.h instead.
+// Every change to the store has a sequence number, its revision. For transactions, watches, leases, a disk engine and
+// writes on any member, use lockstep/kv_server.h instead.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_KEYS_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_KEYS_H_
 
@@ -20,8 +21,8 @@
 
 namespace lockstep::kv {
 
-// A store without keys. It answers the commands and questions below, and holds all keys in memory.
-// It compacts its history by itself, with the defaults of StoreOptions.
+// Returns an empty store that holds all keys in memory and handles the commands and queries below. It compacts its
+// history automatically, with the defaults of StoreOptions.
 std::unique_ptr<runtime::StateMachine> MakeStore();
 
 struct StoreOptions {
@@ -31,44 +32,44 @@ struct StoreOptions {
 };
 std::unique_ptr<runtime::StateMachine> MakeStore(const StoreOptions& options);
 
-// ---- Commands, for Propose. A key is not empty.
+// ---- Commands, for Propose. Keys must not be empty.
 
 std::string Put(std::string_view key, std::string_view value);
-// Changes the key only if nobody else has: `modified` is KeyValue::modified as last seen; 0: there is no such key.
+// Sets the key only if its KeyValue::modified still equals `modified`. Pass 0 to require that the key does not exist.
 std::string PutIfUnchanged(std::string_view key, int64_t modified, std::string_view value);
 std::string Delete(std::string_view key);
-// Deletes all keys that begin so; an empty prefix: all there are.
+// Deletes all keys that begin with `prefix`. An empty prefix deletes every key.
 std::string DeletePrefix(std::string_view prefix);
 // Frees the values that were overwritten or deleted before `revision`. Only the status of its ChangeOf is meaningful:
 // OutOfRange if that revision is compacted already or lies in the future.
 std::string Compact(int64_t revision);
 
 struct Change {
-  bool done = false;     // False: the key is not as PutIfUnchanged expects.
-  int64_t revision = 0;  // Of the store after the command.
-  int64_t deleted = 0;   // Keys.
+  bool done = false;     // False if the condition of PutIfUnchanged failed.
+  int64_t revision = 0;  // The store's revision after the command.
+  int64_t deleted = 0;   // The number of deleted keys.
 };
-// What a command came to. Errors: those of the store; InvalidArgument for what is no reply to a command.
+// Decodes the reply to a command. Errors: those of the store; InvalidArgument if `reply` is not such a reply.
 absl::StatusOr<Change> ChangeOf(std::string_view reply);
 
-// ---- Questions, for Read.
+// ---- Queries, for Read.
 
 std::string Get(std::string_view key);
-// The keys that begin so, in order; at most `limit` of them, 0: all.
+// Reads the keys that begin with `prefix`, in order. At most `limit` keys are returned; 0 means no limit.
 std::string GetPrefix(std::string_view prefix, int64_t limit = 0);
 
 struct KeyValue {
   std::string key;
   std::string value;
-  int64_t created = 0;   // The revision at which the key came into being,
-  int64_t modified = 0;  // and that of its latest change.
+  int64_t created = 0;   // The revision at which the key was created.
+  int64_t modified = 0;  // The revision of the key's latest change.
 };
 struct Keys {
-  int64_t revision = 0;  // Of the store that was asked.
+  int64_t revision = 0;  // The store's revision at the time of the read.
   std::vector<KeyValue> found;
-  int64_t count = 0;  // Of all that fit the question, whatever its limit.
+  int64_t count = 0;  // The number of matching keys, regardless of the limit.
 };
-// What a question was answered. Errors: as above.
+// Decodes the reply to a query. Errors: as for ChangeOf.
 absl::StatusOr<Keys> KeysOf(std::string_view reply);
 
 }  // namespace lockstep::kv

@@ -1,4 +1,4 @@
-// The embedded store's commands and questions, against the store itself.
+// Tests the embedded store's commands and queries against the store itself.
 #include "server/etcd/service/keys.h"
 
 #include "gmock/gmock.h"
@@ -15,7 +15,7 @@ class KeysTest : public testing::Test {
     store_->Apply(commands, replies);
     return ChangeOf(replies.at(0));
   }
-  // The keys found, each with its value.
+  // Returns the keys that a query finds, each with its value.
   std::vector<std::string> Ask(const std::string& question) {
     const absl::StatusOr<Keys> keys = KeysOf(*store_->Lookup(question));
     std::vector<std::string> found;
@@ -55,7 +55,7 @@ TEST_F(KeysTest, AKeyIsChangedOnlyAsItWasLastSeen) {
   EXPECT_THAT(Ask(Get("a")), testing::ElementsAre("a=3"));
 }
 
-TEST_F(KeysTest, APrefixHoldsWhatBeginsSoAndNothingElse) {
+TEST_F(KeysTest, APrefixMatchesOnlyKeysThatBeginWithIt) {
   const std::string last = "b\xff";
   for (const std::string& key : {std::string("a"), std::string("b"), last, last + "\xff", std::string("c")}) {
     ASSERT_TRUE(Do(Put(key, "")).ok());
@@ -88,7 +88,7 @@ TEST_F(KeysTest, WithoutAHistoryLimitOnlyCompactFreesOldValues) {
   EXPECT_THAT(Ask(Get("a")), testing::ElementsAre("a=" + value));
 }
 
-TEST_F(KeysTest, WhatIsNoReplyIsRefused) {
+TEST_F(KeysTest, AMalformedReplyIsRefused) {
   EXPECT_TRUE(absl::IsInvalidArgument(ChangeOf("").status()));
   EXPECT_TRUE(absl::IsInvalidArgument(KeysOf("nonsense").status()));
 }

@@ -1,4 +1,4 @@
-// KvMachine: the replicated key-value store (kvsm/) as the state machine of a node.
+// KvMachine adapts the key-value store (kvsm/) to the StateMachine interface of a node.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_KV_MACHINE_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_KV_MACHINE_H_
 
@@ -17,60 +17,61 @@ namespace lockstep::runtime {
 
 class KvMachine final : public StateMachine, private DurableMachine {
  public:
-  // Without a storage the state is in memory.
+  // If `storage` is null, the state is kept in memory.
   explicit KvMachine(std::shared_ptr<kvsm::Storage> storage = nullptr);
 
   // Commands and replies are those of kvsm/command.h.
   void Apply(std::span<const Command> commands, std::vector<std::string>& replies) override;
   size_t ApplySome(std::span<const Command> commands, std::vector<std::string>& replies) override;
   std::function<void()> Prefetch(std::span<const Command> commands) override;
-  // An etcdserverpb.RangeRequest; the reply is that of a command. Nothing, for whoever reads the state by itself once
-  // it is fresh.
+  // `query` is a serialized etcdserverpb.RangeRequest, and the reply has the format of a command's reply. An empty
+  // query reads nothing; it is for callers that read the state directly once it is up to date.
   absl::StatusOr<std::string> Lookup(std::string_view query) override;
   std::unique_ptr<SnapshotSource> Freeze() override;
   absl::Status Restore(SnapshotSource& source) override;
   void OnRestored() override;
-  // If the storage's states last.
+  // Returns null unless the storage is persistent.
   DurableMachine* durable() override { return storage_->lasts() ? this : nullptr; }
 
-  // The state; another one from OnRestored on. Host's thread.
+  // Returns the current state, which OnRestored replaces. Call it only on the host's thread.
   const std::shared_ptr<kvsm::Machine>& state() const { return state_; }
   const kvsm::Storage& storage() const { return *storage_; }
-  // Which state that is: counts calls of OnRestored.
+  // Returns the number of calls of OnRestored, which identifies the current state.
   uint64_t restores() const { return restores_; }
 
-  // What the state takes where it is kept.
+  // Returns the size of the state in its storage engine.
   int64_t stored_bytes() const {
     const int64_t bytes = storage_->stored_bytes();
     return bytes > 0 ? bytes : state_->bytes();
   }
 
-  // `applied` is called after commands have been applied or another state restored, on the host's thread, within the
-  // driver's turn: it must not call the driver.
+  // `applied` is called after commands have been applied or another state has been restored. It runs on the host's
+  // thread, within the driver's loop iteration, and must not call the driver. The same holds for the callbacks below.
   void SetApplied(std::function<void()> applied) { applied_ = std::move(applied); }
-  // `compacting` is called before a compaction, with all that comes before it applied: after it some of that cannot be
-  // told any more, unless it is pinned. As above.
+  // `compacting` is called before a compaction, once all earlier commands are applied. The compaction makes part of
+  // their history unreadable, unless it is pinned.
   void SetCompacting(std::function<void()> compacting) { compacting_ = std::move(compacting); }
-  // `reply_limit` is called before a command is applied, and returns the limit of its reply
-  // (kvsm::Machine::SetReplyLimit). Without it, replies have any size. As above.
+  // `reply_limit` is called before a command is applied, and returns the size limit of its reply
+  // (kvsm::Machine::SetReplyLimit). By default, replies have no limit.
   void SetReplyLimit(std::function<size_t(const Command&)> reply_limit) { reply_limit_ = std::move(reply_limit); }
-  // `check_applied` is called right after a command at which members compare their states, with its index. As above.
+  // `check_applied` is called right after a command at which members compare their states, with its index.
   void SetCheckApplied(std::function<void(Index)> check_applied) { check_applied_ = std::move(check_applied); }
   // `unsupported` is called once, instead of applying a command that this program does not know. ApplySome then applies
-  // nothing more, so the host must stop the node. Without it such a command is refused like a malformed one. As above.
+  // nothing more, so the host must stop the node. By default, such a command is refused like a malformed one.
   void SetUnsupported(std::function<void(const absl::Status&)> unsupported) { unsupported_ = std::move(unsupported); }
   // Makes the machine compact by itself, so that it keeps at least `revisions` revisions and at most a tenth more. The
   // result depends only on the commands, so all replicas need the same limit. Zero turns this off. Requires: the state
   // is in memory.
   void SetHistoryLimit(int64_t revisions) { history_limit_ = revisions; }
-  // What one turn does of long work, in kvsm::Work's units.
+  // Sets how much long-running work is done in one loop iteration, in the units of kvsm::Work.
   void SetSlice(uint64_t units);
 
-  // Frees what compaction and later states have let go, for one turn. False: there is nothing to do.
+  // Does one slice of garbage collection of compacted versions and replaced states. Returns false if there is no
+  // garbage.
   bool Collect();
 
  private:
-  // Of DurableMachine.
+  // DurableMachine implementation.
   absl::StatusOr<LogPosition> Open(std::vector<Note>& notes) override;
   absl::Status Commit(LogPosition last, std::span<const Note> notes) override;
   std::function<absl::Status()> Sync() override { return retired_.CloseWith(storage_->Sync()); }
@@ -78,7 +79,7 @@ class KvMachine final : public StateMachine, private DurableMachine {
   std::string checkpoint_form() const override { return storage_->checkpoint_form(); }
   std::function<absl::StatusOr<Copied>()> Copy() override;
   absl::Status RestoreFiles(LogPosition last, const Checkpoint& files, std::vector<Note>& notes) override;
-  // Finds the state that lasts in `storage`, for OnRestored. {0, 0}: there is none.
+  // Opens the persistent state in `storage`, for OnRestored to adopt. Returns {0, 0} if there is none.
   absl::StatusOr<LogPosition> Find(kvsm::Storage& storage, std::vector<Note>& notes);
   static absl::Status Keep(kvsm::Machine& machine, LogPosition last, std::span<const Note> notes);
 
@@ -87,7 +88,7 @@ class KvMachine final : public StateMachine, private DurableMachine {
 
   void EnforceHistoryLimit();
 
-  // Ends states whose place others have taken, once nobody reads them any more. False: there are none.
+  // Destroys replaced states once they have no readers. Returns false if there are none.
   bool EndOld();
 
   std::shared_ptr<kvsm::Storage> storage_;
@@ -100,8 +101,8 @@ class KvMachine final : public StateMachine, private DurableMachine {
   std::function<size_t(const Command&)> reply_limit_;
   std::shared_ptr<kvsm::Machine> state_;
   uint64_t restores_ = 0;
-  std::shared_ptr<kvsm::Machine> restored_;          // From Restore until OnRestored.
-  std::shared_ptr<kvsm::Storage> restored_storage_;  // The same, if it is another one.
+  std::shared_ptr<kvsm::Machine> restored_;          // Set from Restore until OnRestored.
+  std::shared_ptr<kvsm::Storage> restored_storage_;  // Likewise, if the restored state has its own storage.
   Retired<kvsm::Storage> retired_;
   std::vector<std::shared_ptr<kvsm::Machine>> old_;
 };

@@ -37,7 +37,7 @@ class KvMachineTest : public testing::Test {
   KvMachine machine_;
 };
 
-TEST_F(KvMachineTest, ARestoredStateCountsFromOnRestoredOnAndIsToldOf) {
+TEST_F(KvMachineTest, OnRestoredActivatesTheRestoredStateAndNotifies) {
   int told = 0;
   machine_.SetApplied([&told] { ++told; });
   ASSERT_TRUE(machine_.Restore(*source_).ok());
@@ -49,15 +49,15 @@ TEST_F(KvMachineTest, ARestoredStateCountsFromOnRestoredOnAndIsToldOf) {
   EXPECT_EQ(told, 1);
 }
 
-TEST_F(KvMachineTest, AMachineAroundItNeedNotPassOnRestoredOn) {
+TEST_F(KvMachineTest, AWrapperNeedNotForwardOnRestored) {
   ASSERT_TRUE(machine_.Restore(*source_).ok());
   Put(machine_, "c");
   EXPECT_EQ(machine_.state()->key_count(), 3);
 }
 
-class LastingKvMachineTest : public testing::Test {
+class PersistentKvMachineTest : public testing::Test {
  protected:
-  // As the next process finds the files.
+  // Reopens the files, as a restarted process would.
   void Start() {
     machine = nullptr;
     auto opened = DiskDatabase::Open(kvsm::DiskOptionsOfTests(memory_));
@@ -77,7 +77,7 @@ class LastingKvMachineTest : public testing::Test {
   std::shared_ptr<rocksdb::Env> memory_ = kvsm::MakeFilesInMemory();
 };
 
-TEST_F(LastingKvMachineTest, AStartGoesOnFromTheLastCommit) {
+TEST_F(PersistentKvMachineTest, ARestartResumesFromTheLastCommit) {
   Start();
   EXPECT_EQ(position, LogPosition());
   Put(*machine, "a");
@@ -91,7 +91,7 @@ TEST_F(LastingKvMachineTest, AStartGoesOnFromTheLastCommit) {
   EXPECT_EQ(machine->state()->revision(), 3);
 }
 
-TEST_F(LastingKvMachineTest, ARestoredStateTakesThePlaceOfTheOldOneWithItsNotes) {
+TEST_F(PersistentKvMachineTest, ARestoreReplacesTheStateAndItsMetadata) {
   KvMachine other;
   for (const char* const key : {"a", "b", "c"}) Put(other, key);
   Start();
@@ -111,7 +111,7 @@ TEST_F(LastingKvMachineTest, ARestoredStateTakesThePlaceOfTheOldOneWithItsNotes)
   EXPECT_EQ(machine->state()->key_count(), 4);
 }
 
-TEST_F(LastingKvMachineTest, ALoginWritesOneRowAndTokensSurviveEveryClusterVersion) {
+TEST_F(PersistentKvMachineTest, ALoginWritesOneRowAndTokensSurviveEveryClusterVersion) {
   Index index = 0;
   const auto apply = [&](kvsm::CommandKind kind, const google::protobuf::MessageLite& request) {
     std::string body = request.SerializeAsString();
@@ -169,7 +169,7 @@ TEST_F(LastingKvMachineTest, ALoginWritesOneRowAndTokensSurviveEveryClusterVersi
   EXPECT_EQ(tokens_after_restart(), 0u);
 }
 
-TEST_F(LastingKvMachineTest, WhatIsFrozenIsReadElsewhereWhileCommandsAreApplied) {
+TEST_F(PersistentKvMachineTest, WhatIsFrozenIsReadElsewhereWhileCommandsAreApplied) {
   Start();
   for (int i = 0; i < 300; ++i) Put(*machine, "a" + std::to_string(i));
   const std::unique_ptr<SnapshotSource> frozen = machine->Freeze();
@@ -184,7 +184,7 @@ TEST_F(LastingKvMachineTest, WhatIsFrozenIsReadElsewhereWhileCommandsAreApplied)
   EXPECT_EQ(machine->state()->key_count(), 600);
 }
 
-TEST_F(LastingKvMachineTest, FilesOfAnotherMemberTakeThePlaceOfItsOwn) {
+TEST_F(PersistentKvMachineTest, AnotherMembersCheckpointReplacesTheState) {
   Start();
   for (const char* const key : {"a", "b", "c"}) Put(*machine, key);
   EXPECT_TRUE(machine->durable()->Commit({4, 7}, {}).ok());

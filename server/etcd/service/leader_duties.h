@@ -1,8 +1,7 @@
-// LeaderDuties: what a leader does of its own accord: it starts the log's clock, and ends leases that nobody keeps
-// alive.
+// LeaderDuties runs the leader's background tasks: it starts the log clock, and expires leases that are not renewed.
 //
-// Each term begins with a command that ends leases. Its reply tells the log's time, and that everything before the term
-// has been applied.
+// Each term begins with a command that expires leases. Its reply contains the log time, and proves that all entries of
+// earlier terms have been applied.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_LEADER_DUTIES_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_LEADER_DUTIES_H_
 
@@ -24,12 +23,12 @@ class LeaderDuties {
       : machine_(machine), log_clock_(log_clock), submitter_(submitter), tick_(scheduler) {}
   void Attach(const Consensus& consensus) { consensus_ = &consensus; }
 
-  // Whether this node leads, and has applied everything before its term.
+  // Returns true if this node is the leader and has applied all entries of earlier terms.
   bool has_begun() const { return consensus_ != nullptr && log_clock_.is_running(consensus_->state()); }
-  // `begun` is called whenever that comes true.
+  // `begun` is called whenever has_begun() becomes true.
   void SetBegun(std::function<void()> begun) { begun_ = std::move(begun); }
 
-  // The node's role or term may have changed.
+  // Called when the node's role or term may have changed.
   void OnRoleChanged(const State& state);
 
  private:
@@ -41,8 +40,8 @@ class LeaderDuties {
   Submitter& submitter_;
   const Consensus* consensus_ = nullptr;
   std::function<void()> begun_;
-  Term term_ = 0;          // In which this node leads; 0: it does not.
-  bool expiring_ = false;  // Leases are being ended.
+  Term term_ = 0;          // The term in which this node leads, or 0 if it does not.
+  bool expiring_ = false;  // True while a command that expires leases is in flight.
   Timer tick_;
 };
 

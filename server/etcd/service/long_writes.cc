@@ -11,7 +11,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// What is kept until such a write has been answered.
+// The state of a long write until its response is sent.
 struct LongWrite {
   std::shared_ptr<RpcCall> call;
   std::shared_ptr<const etcdserverpb::TxnRequest> request;
@@ -30,8 +30,8 @@ void Respond(ServiceContext& context, const std::shared_ptr<LongWrite>& write) {
   const std::shared_ptr<kvsm::Machine>& keys = context.machine.state();
   const kvsm::Revision first = write->response->first_revision();
   if (first != kvsm::kNewest && write->pinned->machine() != keys) {
-    // A snapshot has taken the state's place. If it lacks that revision, the client hears what it would of any write
-    // that may have been done.
+    // A snapshot has replaced the state. If the new state lacks the revision, the client gets a timeout, as for any
+    // write whose outcome is unknown.
     if (first < keys->compact_revision()) return Refuse(*write->call, kvsm::Error::kTimeout);
     write->pinned.emplace(keys, first);
   }
@@ -81,7 +81,7 @@ bool WriteAndReadLater(ServiceContext& context, const std::shared_ptr<const etcd
   const auto write = std::make_shared<LongWrite>();
   write->call = call;
   write->request = request;
-  // The command comes later than that, and a compaction may follow it at once.
+  // Pin the current revision now, because a compaction may immediately follow the command.
   write->pinned.emplace(context.machine.state(), context.keys().revision());
   const auto written = [&context, write](const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes& kept) {
     if (!status.ok()) return write->call->Finish(status);

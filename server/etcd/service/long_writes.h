@@ -1,4 +1,4 @@
-// Long writes: how a write is answered whose response may hold a million keys.
+// Builds the responses to writes that may return a very large number of keys.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_LONG_WRITES_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_LONG_WRITES_H_
 
@@ -9,12 +9,12 @@
 
 namespace lockstep::runtime {
 
-// `kept` holds the body of `reply`.
+// Builds the response from `reply` over several loop iterations and sends it. `kept` owns the body of `reply`.
 void ReplyInSlices(ServiceContext& context, kvsm::CommandKind kind, const kvsm::Reply& reply, const SharedBytes& kept,
                    const std::shared_ptr<RpcCall>& call);
 
-// Submits a transaction without its long ranges, and reads those here afterwards (kvsm/deferred_ranges.h). False: it
-// has none that can be deferred, and nothing has been done.
+// Submits a transaction without its long ranges, and reads those on this member afterwards (kvsm/deferred_ranges.h).
+// Returns false, and does nothing, if no range can be deferred.
 bool WriteAndReadLater(ServiceContext& context, const std::shared_ptr<const etcdserverpb::TxnRequest>& request,
                        const std::shared_ptr<RpcCall>& call);
 

@@ -11,7 +11,7 @@ namespace {
 
 constexpr size_t kPasswordBytesMax = 72;
 
-// Empty: `setting` is none of bcrypt's.
+// Returns an empty string if `setting` is not a valid bcrypt setting.
 std::string Crypt(const std::string& password, const char* setting) {
   const auto space = std::make_unique<crypt_data>();
   const char* const hash = crypt_r(password.c_str(), setting, space.get());

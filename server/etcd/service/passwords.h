@@ -1,4 +1,4 @@
-// Passwords as bcrypt's hashes, which take long to make and to compare, on purpose: not for the node's thread.
+// Password hashing with bcrypt. Hashing and comparing are slow by design, so they must not run on the node's thread.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_PASSWORDS_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_PASSWORDS_H_
 
@@ -13,9 +13,10 @@ inline constexpr int kBcryptCostMax = 31;
 
 using Salt = std::array<uint64_t, 2>;
 
-// Whether bcrypt sees all of it: at most 72 bytes, none of them zero.
+// Returns true if bcrypt uses all of `password`: it has at most 72 bytes, and none of them is zero.
 bool CanBeHashed(const std::string& password);
-// Each step of `cost` doubles the time; 10 takes some 50 ms. Requires: CanBeHashed. Empty: this system has no bcrypt.
+// Returns the hash, or an empty string if this system has no bcrypt. Each increment of `cost` doubles the time, and 10
+// takes about 50 ms. Requires: CanBeHashed(password).
 std::string HashPassword(const std::string& password, int cost, const Salt& salt);
 // Returns true if `password` matches `hash`. Like bcrypt in etcd, it compares only the first 72 bytes, so users who got
 // a longer password from an older etcd can log in.

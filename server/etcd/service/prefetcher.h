@@ -1,7 +1,8 @@
-// Prefetcher: clients' reads of keys that lie on disk: another thread reads them, and then the node's answers.
+// Prefetcher loads the keys that clients' reads need from disk on another thread, so that the node's thread can serve
+// the reads without blocking.
 //
-//     reads   a b | c d e f | g ...      what comes while keys are read (a b) waits for the next time (c d e f);
-//     disk    [ a b ] [ c d e f ]        then all of them are read side by side
+//     reads   a b | c d e f | g ...      reads that arrive during one batch (a b) form the next batch (c d e f);
+//     disk    [ a b ] [ c d e f ]        the keys of a batch are loaded in parallel
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_PREFETCHER_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_PREFETCHER_H_
 
@@ -20,7 +21,8 @@ class Prefetcher {
  public:
   Prefetcher(const KvMachine& machine, const ServiceOptions& options) : machine_(machine), options_(options) {}
 
-  // True: `done` runs later, once the keys that `request` looks up are at hand. False: they are already.
+  // Returns false if the keys that `request` looks up are already in memory. Otherwise returns true, and runs `done`
+  // once they are loaded.
   template <typename Request>
   bool Await(const Request& request, const std::function<void()>& done) {
     if (options_.prefetch == nullptr || machine_.state()->is_in_memory()) return false;
@@ -35,7 +37,7 @@ class Prefetcher {
 
   const KvMachine& machine_;
   const ServiceOptions& options_;
-  std::vector<kvsm::WantedKey> keys_;  // To be read next, and for whom.
+  std::vector<kvsm::WantedKey> keys_;  // The keys of the next batch.
   std::vector<std::function<void()>> waiting_;
   bool is_reading_ = false;
   Lifetime lifetime_;

@@ -1,7 +1,7 @@
-// RangeIndex: ranges of keys, each with something of its own, and which of them hold a key.
+// RangeIndex maps key ranges to values, and finds the ranges that contain a key.
 //
-// A search tree by begin that knows the furthest end below each node; drawn priorities, the same in every run, keep it
-// shallow. So a key finds its ranges among any number of them: O(log ranges + those that hold it).
+// It is an interval tree: a treap ordered by range start, in which each node records the greatest range end in its
+// subtree. The priorities are pseudo-random and the same in every run. A lookup takes O(log(ranges) + matches).
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_RANGE_INDEX_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_RANGE_INDEX_H_
 
@@ -18,7 +18,8 @@ namespace lockstep::runtime {
 template <typename T>
 class RangeIndex {
  public:
-  // What a range has; made, if it is new. Requires: `end` is as requests say it, and not empty.
+  // Returns the value of a range, and inserts the range if it is new. Requires: `end` is not empty, and is encoded like
+  // a request's range_end.
   T& At(const std::string& begin, const std::string& end) {
     if (Node* const node = Find(begin, end)) return node->value;
     auto node = std::make_unique<Node>(begin, end, Draw());
@@ -26,21 +27,21 @@ class RangeIndex {
     Insert(root_, std::move(node));
     return value;
   }
-  // Null: there is no such range.
+  // Returns the value of a range, or null if the range is not in the index.
   T* Get(const std::string& begin, const std::string& end) {
     Node* const node = Find(begin, end);
     return node == nullptr ? nullptr : &node->value;
   }
-  // Requires: it is there.
+  // Requires: the range is in the index.
   void Erase(const std::string& begin, const std::string& end) { Erase(root_, begin, end); }
 
-  // What the ranges that hold `key` have, by begin.
+  // Visits the values of the ranges that contain `key`, ordered by range start.
   template <typename Visitor>
   void Visit(std::string_view key, const Visitor& visitor) {
     Visit(root_.get(), key, visitor);
   }
 
-  // What all have, by begin.
+  // Visits all values, ordered by range start.
   template <typename Visitor>
   void VisitAll(const Visitor& visitor) {
     VisitAll(root_.get(), visitor);
@@ -56,7 +57,7 @@ class RangeIndex {
     const std::string begin;
     const std::string end;
     const uint64_t priority;
-    const Node* furthest;  // Of those here and below, the one with the furthest end.
+    const Node* furthest;  // The node in this subtree with the greatest range end.
     std::unique_ptr<Node> left;
     std::unique_ptr<Node> right;
     T value{};
@@ -93,7 +94,7 @@ class RangeIndex {
     return nullptr;
   }
 
-  // What comes before `node` goes left of it, what comes after it right.
+  // Splits `from` into the ranges before `node` (`left`) and those after it (`right`).
   static void Split(Link from, Node& node, Link& left, Link& right) {
     if (from == nullptr) return;
     if (Order(from->begin, from->end, node) < 0) {

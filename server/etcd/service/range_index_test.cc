@@ -8,7 +8,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// Numbers that look drawn, the same in every run.
+// Generates pseudo-random numbers that are the same in every run.
 class Sequence {
  public:
   uint64_t Next(uint64_t below) {

@@ -13,8 +13,8 @@ using kvsm::Error;
 
 constexpr size_t kUnsentBytesMax = 1 << 20;
 
-// Null: it can be answered in the order of the keys, as they come.
-const char* WhyNotInParts(const RangeRequest& request) {
+// Returns the reason why `request` cannot be streamed in key order, or null if it can.
+const char* WhyNotStreamable(const RangeRequest& request) {
   const bool is_by_key = request.sort_order() == RangeRequest::NONE ||
                          (request.sort_order() == RangeRequest::ASCEND && request.sort_target() == RangeRequest::KEY);
   if (!is_by_key) return "RangeStream does not support custom sort orders";
@@ -26,10 +26,10 @@ const char* WhyNotInParts(const RangeRequest& request) {
 }  // namespace
 
 void RangeStream::OnMessage(std::string_view message) {
-  if (std::exchange(is_asked_, true) || !ParseRequest(message, request_, *call_)) return;
+  if (std::exchange(has_request_, true) || !ParseRequest(message, request_, *call_)) return;
   if (const Error error = Check(request_); error != Error::kNone) return Refuse(*call_, error);
-  if (const char* const why = WhyNotInParts(request_)) return call_->Finish({RpcCode::kUnimplemented, why});
-  // A sort by anything but the key is none without an order.
+  if (const char* const why = WhyNotStreamable(request_)) return call_->Finish({RpcCode::kUnimplemented, why});
+  // Without a sort order, the sort target has no effect.
   request_.clear_sort_target();
   const kvsm::Asker asker = context_.access.Of(*call_);
   if (request_.serializable() && context_.reads.caught_up()) return Begin(asker);
@@ -43,18 +43,18 @@ void RangeStream::Begin(const kvsm::Asker& asked) {
   if (call_->ended()) return;
   const kvsm::Asker asker = asked.kind == kvsm::Asker::Kind::kNobody ? context_.access.Of(*call_) : asked;
   query_ = std::make_unique<kvsm::Query>(context_.machine.state(), request_, asker, /*holds=*/true);
-  GoOn();
+  ScheduleStep();
 }
 
-void RangeStream::GoOn() {
-  if (query_ == nullptr || std::exchange(goes_on_, true)) return;
+void RangeStream::ScheduleStep() {
+  if (query_ == nullptr || std::exchange(is_step_scheduled_, true)) return;
   context_.turns.Later(query_->machine(),
                        [this, alive = lifetime_.alive()](const kvsm::Slice& slice) { return *alive && Step(slice); });
 }
 
 bool RangeStream::Step(const kvsm::Slice& slice) {
-  goes_on_ = false;
-  // OnProgress goes on once the client has taken some.
+  is_step_scheduled_ = false;
+  // Under backpressure, OnProgress resumes the stream once the client has received some data.
   if (query_ == nullptr || call_->unsent_bytes() >= context_.options.Threshold(kUnsentBytesMax)) return false;
   const bool more = query_->Step(slice);
   if (query_->error() != Error::kNone) {
@@ -68,7 +68,7 @@ bool RangeStream::Step(const kvsm::Slice& slice) {
     call_->Finish({});
     return false;
   }
-  goes_on_ = true;
+  is_step_scheduled_ = true;
   return true;
 }
 

@@ -1,4 +1,4 @@
-// RangeStream: a range answered in parts, as fast as its client takes them, from the state as it was when it began.
+// RangeStream streams a range in parts, with backpressure from the client. It reads the state as of the call's start.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_RANGE_STREAM_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_RANGE_STREAM_H_
 
@@ -12,8 +12,8 @@
 
 namespace lockstep::runtime {
 
-// Each message is an etcdserverpb.RangeStreamResponse. All of them together, one after the other, are the response that
-// KV.Range gives; what is not a pair of it comes with the last.
+// Each message is an etcdserverpb.RangeStreamResponse. Merged in order, the messages equal the response of KV.Range.
+// All fields other than the key-value pairs come with the last message.
 class RangeStream final : public RpcStream {
  public:
   RangeStream(ServiceContext& context, std::shared_ptr<RpcCall> call) : context_(context), call_(std::move(call)) {}
@@ -21,22 +21,22 @@ class RangeStream final : public RpcStream {
 
   void OnMessage(std::string_view message) override;
   void OnHalfClosed() override {}
-  void OnProgress() override { GoOn(); }
+  void OnProgress() override { ScheduleStep(); }
   void OnEnded() override { query_ = nullptr; }
 
  private:
   void Begin(const kvsm::Asker& asked);
-  void GoOn();
-  // True: there is more to do at once.
+  void ScheduleStep();
+  // Does one slice of work. Returns true if more can be done without waiting for the client.
   bool Step(const kvsm::Slice& slice);
   void Send(kvsm::Encoded pairs, bool is_last);
 
   ServiceContext& context_;
   const std::shared_ptr<RpcCall> call_;
   etcdserverpb::RangeRequest request_;
-  bool is_asked_ = false;
-  std::unique_ptr<kvsm::Query> query_;  // Until all is sent.
-  bool goes_on_ = false;                // A turn is coming.
+  bool has_request_ = false;
+  std::unique_ptr<kvsm::Query> query_;  // Null once everything is sent.
+  bool is_step_scheduled_ = false;      // True while a Step is scheduled.
   Lifetime lifetime_;
 };
 

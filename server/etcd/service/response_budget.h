@@ -1,4 +1,4 @@
-// ResponseBudget: bounds the memory that one member spends on responses to KV requests.
+// ResponseBudget bounds the memory that one member spends on responses to KV requests.
 //
 // One response takes at most limit() bytes. The budget also counts all responses that are being built, that wait to be
 // forwarded, or that clients have not received yet. While these exceed limit():
@@ -41,7 +41,7 @@ class ResponseBudget {
   // Returns the part of `slice` in which a new read may run without being registered with Build.
   kvsm::Slice FirstSlice(const kvsm::Slice& slice) const;
 
-  // A response that is built over several turns.
+  // A response that is built over several loop iterations.
   struct Response {
     std::shared_ptr<kvsm::Machine> keys;  // The state that it reads.
     std::shared_ptr<RpcCall> call;
@@ -49,7 +49,7 @@ class ResponseBudget {
     std::function<size_t()> bytes;  // Returns the memory that it takes so far.
     std::function<void()> give_up;  // Finishes the call with an error.
   };
-  // Runs `response.step` in later turns, whenever the budget allows it.
+  // Runs `response.step` in later loop iterations, whenever the budget allows it.
   void Build(Response response);
   // Counts the bytes that were just sent on `call` until its client has received them.
   void CountUnsent(const std::shared_ptr<RpcCall>& call);

@@ -53,7 +53,7 @@ class ResponseBudgetTest : public testing::Test {
     for (int i = 0; i < times; ++i) *txn.add_success()->mutable_request_range() = all;
     return txn;
   }
-  // Begins reads of all keys whose clients take nothing yet.
+  // Starts reads of all keys, for clients that do not receive their responses yet.
   std::vector<std::shared_ptr<MemoryRpc>> BeginReads(int count) {
     std::vector<std::shared_ptr<MemoryRpc>> calls;
     for (int i = 0; i < count; ++i) {

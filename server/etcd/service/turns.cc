@@ -6,13 +6,13 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr int kRestsAfterOthers = 8;
+constexpr int kPausesAfterOthers = 8;
 
 }  // namespace
 
 const kvsm::Slice& Turns::Now() {
   if (!now_.has_value()) {
-    rests_left_ = kRestsAfterOthers;
+    pauses_left_ = kPausesAfterOthers;
     counted_ = machine_.state();
     now_.emplace(counted_->work());
     next_turn_.Set(0, [this] {
@@ -24,12 +24,12 @@ const kvsm::Slice& Turns::Now() {
 }
 
 void Turns::Later(std::shared_ptr<kvsm::Machine> keys, Step step) {
-  const bool may_rest = waiting_.size() == long_;
+  const bool may_be_pausing = waiting_.size() == long_;
   waiting_.push_back({std::move(keys), std::move(step)});
-  if (may_rest || !go_on_.is_set()) go_on_.Set(0, [this] { GoOn(); });
+  if (may_be_pausing || !run_timer_.is_set()) run_timer_.Set(0, [this] { RunSlice(); });
 }
 
-void Turns::GoOn() {
+void Turns::RunSlice() {
   if (waiting_.empty()) return;
   const std::shared_ptr<kvsm::Machine> counted = waiting_.front().counted;
   const kvsm::Slice slice(counted->work());
@@ -37,7 +37,7 @@ void Turns::GoOn() {
     Waiting first = std::move(waiting_.front());
     waiting_.pop_front();
     if (first.slices == kLongSlices) --long_;
-    // Each in its turn: what is not done goes behind the others.
+    // Unfinished work goes to the back of the queue (round robin).
     if (first.step(slice)) {
       first.slices = std::min(first.slices + 1, kLongSlices);
       if (first.slices == kLongSlices) ++long_;
@@ -45,14 +45,14 @@ void Turns::GoOn() {
     }
     counted->work().Spend(1);
   }
-  if (!waiting_.empty()) go_on_.Set(RestMicros(), [this] { GoOn(); });
+  if (!waiting_.empty()) run_timer_.Set(PauseMicros(), [this] { RunSlice(); });
 }
 
-int64_t Turns::RestMicros() {
+int64_t Turns::PauseMicros() {
   const kvsm::Machine& keys = *machine_.state();
-  if (std::exchange(revision_, keys.revision()) != keys.revision()) rests_left_ = kRestsAfterOthers;
-  if (rests_left_ == 0 || waiting_.size() > long_) return 0;
-  --rests_left_;
+  if (std::exchange(revision_, keys.revision()) != keys.revision()) pauses_left_ = kPausesAfterOthers;
+  if (pauses_left_ == 0 || waiting_.size() > long_) return 0;
+  --pauses_left_;
   return RestOf(keys.work());
 }
 

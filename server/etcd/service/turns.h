@@ -1,11 +1,11 @@
-// Turns: clients' long work, a slice of it in each turn of the node's thread.
+// Turns schedules clients' long-running work, one slice in each turn (event loop iteration) of the node's thread.
 //
-//     turn 1   a b c.      a and b are short, and answered at once; c is long, or came when the turn's part was used up
-//     turn 2   c.          all that waits shares one slice a turn, so that votes, heartbeats and the log wait for that
-//     turn 3   .c d.       and not for whatever clients ask
+//     turn 1   a b c.      a and b are short and finish at once; c is long, or arrived after the slice was used up
+//     turn 2   c.          all queued work shares one slice per turn, so votes, heartbeats and the log are delayed
+//     turn 3   .c d.       by at most one slice, whatever clients request
 //
-// A write takes several turns, and would wait for a slice in each. So while other clients are served, work that has
-// proved long rests after each slice.
+// A write takes several turns, and would be delayed by a slice in each. So while other clients are being served, long
+// work pauses after each slice.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_TURNS_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_TURNS_H_
 
@@ -24,19 +24,20 @@ namespace lockstep::runtime {
 
 class Turns {
  public:
-  // Work is long once it has had so many slices.
+  // Work counts as long once it has used this many slices.
   static constexpr int kLongSlices = 8;
-  // In microseconds: about as long as a slice may take.
+  // Returns the length of a pause in microseconds, which is about the duration of a slice.
   static int64_t RestOf(const kvsm::Work& work) { return static_cast<int64_t>(work.slice() / 2); }
 
-  Turns(Scheduler& scheduler, const KvMachine& machine) : machine_(machine), next_turn_(scheduler), go_on_(scheduler) {}
+  Turns(Scheduler& scheduler, const KvMachine& machine)
+      : machine_(machine), next_turn_(scheduler), run_timer_(scheduler) {}
 
-  // What may still be done in this turn, by whoever asks. It lasts as long as the turn.
+  // Returns this turn's slice, which all callers share. The reference is valid until the turn ends.
   const kvsm::Slice& Now();
-  // Goes on until the slice is over; true: there is more to do.
+  // Works until the slice is over. Returns true if work remains.
   using Step = std::function<bool(const kvsm::Slice& slice)>;
-  // Runs `step` in later turns, as often as it takes. It works on `keys`, or else on the state that there is now. That
-  // outlives it and counts its slices, also when a snapshot has taken its place.
+  // Runs `step` in later turns until it returns false. `keys` is the state that it works on, by default the current
+  // one. That state is kept alive and is charged for the slices, even after a snapshot has replaced it.
   void Later(std::shared_ptr<kvsm::Machine> keys, Step step);
   void Later(Step step) { Later(machine_.state(), std::move(step)); }
 
@@ -46,21 +47,21 @@ class Turns {
   struct Waiting {
     std::shared_ptr<kvsm::Machine> counted;
     Step step;
-    int slices = 0;  // That it has had.
+    int slices = 0;  // The number of slices used so far, up to kLongSlices.
   };
 
-  void GoOn();
-  int64_t RestMicros();
+  void RunSlice();
+  int64_t PauseMicros();
 
   const KvMachine& machine_;
-  std::shared_ptr<kvsm::Machine> counted_;  // Whose work `now_` counts.
+  std::shared_ptr<kvsm::Machine> counted_;  // The state whose work `now_` measures.
   std::optional<kvsm::Slice> now_;
   std::deque<Waiting> waiting_;
-  size_t long_ = 0;              // Of those that wait.
-  kvsm::Revision revision_ = 0;  // After the last slice.
-  int rests_left_ = 0;           // Until nobody else counts as being served.
+  size_t long_ = 0;              // The number of long items in `waiting_`.
+  kvsm::Revision revision_ = 0;  // The revision after the last slice.
+  int pauses_left_ = 0;          // The pauses left until other clients are considered idle.
   Timer next_turn_;
-  Timer go_on_;
+  Timer run_timer_;
 };
 
 }  // namespace lockstep::runtime

@@ -11,7 +11,7 @@ namespace {
 
 class TurnsTest : public testing::Test {
  protected:
-  // Work on the present state that would go on for a thousand slices.
+  // Starts work on the current state that would take a thousand slices.
   void BeginLongWork() {
     turns.Later([this, &work = machine.state()->work(),
                  left = 1000 * kvsm::Work::kSliceDefault](const kvsm::Slice& slice) mutable {
@@ -20,8 +20,8 @@ class TurnsTest : public testing::Test {
       return left > 0;
     });
   }
-  // How long it rests before its next slice.
-  int64_t NextRest() {
+  // Returns the length of the pause before the next slice.
+  int64_t NextPause() {
     const int64_t begun = clock.now_micros();
     EXPECT_TRUE(clock.RunUntil([this, before = slices] { return slices > before; }));
     return clock.now_micros() - begun;
@@ -33,21 +33,21 @@ class TurnsTest : public testing::Test {
   int slices = 0;
 };
 
-TEST_F(TurnsTest, LongWorkRestsOnlyWhileOthersAreServed) {
+TEST_F(TurnsTest, LongWorkPausesOnlyWhileOthersAreServed) {
   BeginLongWork();
   for (int i = 0; i < 30; ++i) {
     turns.Now();
-    EXPECT_EQ(NextRest(), i < Turns::kLongSlices ? 0 : 1000) << i;
+    EXPECT_EQ(NextPause(), i < Turns::kLongSlices ? 0 : 1000) << i;
   }
-  for (int i = 0; i < 10; ++i) NextRest();
-  EXPECT_EQ(NextRest(), 0);
+  for (int i = 0; i < 10; ++i) NextPause();
+  EXPECT_EQ(NextPause(), 0);
 }
 
-TEST_F(TurnsTest, ShortWorkDoesNotWaitForARest) {
+TEST_F(TurnsTest, ShortWorkDoesNotWaitForAPause) {
   BeginLongWork();
-  for (int i = 0; i < Turns::kLongSlices; ++i) NextRest();
+  for (int i = 0; i < Turns::kLongSlices; ++i) NextPause();
   turns.Now();
-  ASSERT_GT(NextRest(), 0);
+  ASSERT_GT(NextPause(), 0);
   bool is_done = false;
   turns.Later([&is_done](const kvsm::Slice&) {
     is_done = true;

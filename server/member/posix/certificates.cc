@@ -16,7 +16,7 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr int kDaysOfYear = 365;
-constexpr auto kOwnersAlone = std::filesystem::perms::owner_read | std::filesystem::perms::owner_write;
+constexpr auto kOwnerOnly = std::filesystem::perms::owner_read | std::filesystem::perms::owner_write;
 
 template <auto Free>
 struct Freeing {
@@ -52,7 +52,7 @@ bool Fill(X509* certificate, EVP_PKEY* key, const std::string& host, int years_v
          X509_sign(certificate, key, EVP_sha256()) > 0;
 }
 
-// Nobody else may read it at any time.
+// Replaces a file atomically. The file is never readable by other users.
 template <typename Write>
 bool WriteWhole(const std::string& path, const Write& write) {
   const std::string fresh = path + ".new";
@@ -69,18 +69,18 @@ absl::StatusOr<TlsFiles> MakeCertificate(const std::string& folder, const std::s
   TlsFiles files{.certificate = folder + "/cert.pem", .key = folder + "/key.pem"};
   std::error_code error;
   const bool is_made = std::filesystem::exists(files.certificate, error) && std::filesystem::exists(files.key, error);
-  if (error) return absl::UnavailableError(absl::StrCat(folder, ": cannot be looked into: ", error.message()));
+  if (error) return absl::UnavailableError(absl::StrCat(folder, ": cannot be examined: ", error.message()));
   if (is_made) {
-    std::filesystem::permissions(files.key, kOwnersAlone, error);
+    std::filesystem::permissions(files.key, kOwnerOnly, error);
     return files;
   }
   std::filesystem::create_directories(folder, error);
   const Key key(EVP_EC_gen("P-256"));
   const Certificate certificate(X509_new());
   if (key == nullptr || certificate == nullptr || !Fill(certificate.get(), key.get(), host, years_valid)) {
-    return absl::InternalError(absl::StrCat("no certificate can be made for ", host));
+    return absl::InternalError(absl::StrCat("cannot generate a certificate for ", host));
   }
-  // The certificate comes last and whole: only with it both are used again.
+  // The certificate is written last and atomically, so an interrupted run leaves no pair that would be reused.
   const auto write_key = [&key](FILE* file) {
     return PEM_write_PrivateKey(file, key.get(), nullptr, nullptr, 0, nullptr, nullptr) == 1;
   };

@@ -1,4 +1,4 @@
-// Certificates that a member makes for itself: --auto-tls and --peer-auto-tls.
+// Generates self-signed certificates for --auto-tls and --peer-auto-tls.
 #ifndef LOCKSTEP_SERVER_MEMBER_POSIX_CERTIFICATES_H_
 #define LOCKSTEP_SERVER_MEMBER_POSIX_CERTIFICATES_H_
 
@@ -9,8 +9,8 @@
 
 namespace lockstep::runtime {
 
-// A key and a certificate for `host` that it has signed itself, in `folder`; those that are there already are used
-// again. They keep secrets and prove nothing.
+// Creates a key and a self-signed certificate for `host` in `folder`, or reuses the existing ones. They provide
+// encryption but no authentication.
 absl::StatusOr<TlsFiles> MakeCertificate(const std::string& folder, const std::string& host, int years_valid = 1);
 
 }  // namespace lockstep::runtime

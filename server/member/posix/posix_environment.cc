@@ -68,10 +68,11 @@ std::unique_ptr<Executor> PosixEnvironment::MakeExecutor() { return std::make_un
 
 void PosixEnvironment::AddProcessMetrics(MetricsText& metrics) const {
   const LoopTurns& turns = loop_.turns();
-  metrics.Counter("lockstep_turns_total", "Turns of the member's thread: while one lasts, heartbeats and clients wait.",
+  metrics.Counter("lockstep_turns_total", "Event loop iterations. Heartbeats and clients wait while one runs.",
                   static_cast<double>(turns.count));
-  metrics.Counter("lockstep_turns_long_total", "Turns of more than 20 ms.", static_cast<double>(turns.long_count));
-  metrics.Gauge("lockstep_turn_longest_seconds", "The longest turn since the start.",
+  metrics.Counter("lockstep_turns_long_total", "Event loop iterations longer than 20 ms.",
+                  static_cast<double>(turns.long_count));
+  metrics.Gauge("lockstep_turn_longest_seconds", "The longest event loop iteration since the start.",
                 static_cast<double>(turns.longest_micros) / 1e6);
   metrics.AddProcess();
 }

@@ -15,7 +15,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// Of such names are the files that a ring makes; nothing else is served.
+// Returns true for the names of recording files. No other files are served.
 bool IsRecordingName(std::string_view name) {
   const size_t dot = name.find('.');
   return dot != std::string_view::npos && dot > 0 && name.substr(dot) == traces::kRecordingSuffix &&

@@ -1,6 +1,5 @@
-// The pages from which a member's recording is fetched while it runs: /recording lists its files, a line for each with
-// name, bytes and the time of the last change; /recording/NAME?from=N has the bytes of one from N on, a piece at a
-// time.
+// The HTTP endpoints for downloading the recording of a running member. /recording lists the files, one per line, with
+// name, size and modification time. /recording/NAME?from=N returns one piece of a file, starting at offset N.
 #ifndef LOCKSTEP_SERVER_MEMBER_POSIX_RECORDING_PAGE_H_
 #define LOCKSTEP_SERVER_MEMBER_POSIX_RECORDING_PAGE_H_
 
@@ -19,16 +18,16 @@ inline constexpr size_t kRecordingPieceBytes = 256 << 10;
 struct RecordingFile {
   std::string name;
   uint64_t bytes = 0;
-  int64_t changed_seconds = 0;  // Since 1970.
+  int64_t changed_seconds = 0;  // Unix time.
 };
 
-// The files of a recording in `folder`, oldest first. Errors: NotFound.
+// Lists the files of the recording in `folder`, oldest first. Errors: NotFound.
 absl::StatusOr<std::vector<RecordingFile>> ListRecording(const std::string& folder);
 
 // Answers a request below kRecordingPath.
 HttpResponse ServeRecording(const std::string& folder, const HttpRequest& request);
 
-// What ServeRecording lists. Errors: InvalidArgument.
+// Parses the file list that ServeRecording returns. Errors: InvalidArgument.
 absl::StatusOr<std::vector<RecordingFile>> ParseRecordingList(const std::string& text);
 
 }  // namespace lockstep::runtime

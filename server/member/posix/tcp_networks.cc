@@ -15,13 +15,13 @@
 namespace lockstep::runtime {
 namespace {
 
-// Standard names, as flags have them, in OpenSSL's words. Those of TLS 1.3 are always allowed.
+// Converts the standard cipher suite names in the flag to OpenSSL's names. TLS 1.3 suites are always allowed.
 absl::StatusOr<std::string> OpenSslCiphers(const std::string& names) {
   std::string ciphers;
   for (const absl::string_view part : absl::StrSplit(names, ',', absl::SkipEmpty())) {
     const std::string name(part);
     std::string ours = OPENSSL_cipher_name(name.c_str());
-    // As Go called some of them.
+    // Go's older names for some suites lack the suffix.
     if (ours == "(NONE)") ours = OPENSSL_cipher_name((name + "_SHA256").c_str());
     if (ours == "(NONE)") {
       return absl::InvalidArgumentError(absl::StrCat("--cipher-suites: there is no cipher '", name, "'"));
@@ -88,7 +88,7 @@ absl::StatusOr<ClientTls> LoadClientTls(const Settings& settings, const TlsTold&
   }
   auto ciphers = OpenSslCiphers(settings.ciphers);
   if (!ciphers.ok()) return ciphers.status();
-  // As with etcd, an authority for clients is there to be asked: whoever shows no certificate of its is not served.
+  // As in etcd, setting a client CA requires every client to present a certificate that the CA has signed.
   TlsPolicy policy{.verify = files.authority.empty() ? TlsVerify::kNever : TlsVerify::kAlways,
                    .allows_tls_1_2 = settings.allows_tls_1_2,
                    .speaks_http = true,
@@ -120,7 +120,7 @@ absl::StatusOr<std::optional<PeerTls>> MakePeerTls(const Settings& settings) {
     if (!made.ok()) return made.status();
     peer.files = *std::move(made);
   }
-  // Without an authority nobody can be told from anybody: secrecy is all that is left.
+  // Without a CA, peers cannot be authenticated, and TLS provides only encryption.
   if (!AuthenticatesPeers(settings)) {
     peer.policy.verify = TlsVerify::kNever;
     return std::optional(peer);
@@ -160,7 +160,7 @@ absl::StatusOr<ClientNetworks> OpenTcpClientNetworks(EventLoop& loop, const Sett
           url.address, ClientNetworks::Port{std::make_unique<TcpNetwork>(loop, context, options), is_encrypted});
     }
   };
-  // A client may take its time to read.
+  // There is no timeout for unacknowledged data, because a client may read slowly.
   add(settings.listen_clients, {.keepalive_seconds = 30,
                                 .unacknowledged_seconds = 0,
                                 .reserved_files = kFilesReservedFromClients,
