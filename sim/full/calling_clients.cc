@@ -115,7 +115,15 @@ struct CallingClients::Process {
         entropy(world.choices),
         host(network, scheduler, StackWires::kClientHost),
         resolver(world, host),
-        caller({clock, scheduler, entropy, resolver}, AddressesOf(servers), OptionsOf(world.scenario)) {}
+        addresses(AddressesOf(servers)),
+        options(OptionsOf(world.scenario)) {
+    StartCaller();
+  }
+
+  void StartCaller() {
+    callers.push_back(std::make_unique<client::Caller>(client::Caller::Host{clock, scheduler, entropy, resolver},
+                                                       addresses, options));
+  }
 
   ClientClock clock;
   ClientScheduler scheduler;
@@ -123,7 +131,9 @@ struct CallingClients::Process {
   runtime::MemoryHost host;
   ClientNetwork resolver;
   size_t open_calls = 0;
-  client::Caller caller;
+  const std::vector<std::string> addresses;
+  const client::CallerOptions options;
+  std::vector<std::unique_ptr<client::Caller>> callers;  // The last one is in use, and the others are being closed.
 };
 
 CallingClients::CallingClients(World& world, Servers& servers, runtime::MemoryNetwork& network,
@@ -148,6 +158,30 @@ void CallingClients::SuspendAny(int64_t micros) {
   world_.Inject(Fault::kSuspend, FaultPhase::kOnce, kNoNode, kNoNode, micros);
 }
 
+void CallingClients::RestartAny() {
+  if (processes_.empty()) return;
+  Process& process = *processes_[world_.choices.Below(processes_.size())];
+  world_.Inject(Fault::kClientRestart, FaultPhase::kOnce, kNoNode);
+  client::Caller* const closing = process.callers.back().get();
+  process.StartCaller();
+  closing->Close(world_.scenario.request_timeout_micros, [&process, closing] {
+    process.scheduler.RunAfter(0, [&process, closing] {
+      std::erase_if(process.callers, [closing](const auto& caller) { return caller.get() == closing; });
+    });
+  });
+}
+
+// Its value is not checked. The nodes check that they may answer it, and this checks that it ends in time.
+void CallingClients::ReadStale(Process& process, uint32_t key) {
+  const int64_t timeout = world_.choices.Between(1, world_.scenario.request_timeout_micros);
+  const auto check = [this, deadline = world_.now + timeout](const lockstep::Answer&) {
+    const bool may_have_slept = world_.scenario.fault_ppm[Fault::kSuspend] != 0;
+    if (world_.over || may_have_slept || world_.now <= deadline) return;
+    world_.Fail("CallEndsInTimeProp", kNoNode, absl::StrCat("a call ended ", world_.now - deadline, " us late"));
+  };
+  process.callers.back()->Call(ClientCallKind::kReadStale, codec_.EncodeQuery(key), check, timeout);
+}
+
 void CallingClients::Try(uint32_t client, uint32_t) {
   const Asked asked = AskedBy(client);
   const ClientCallKind kind = !asked.reads  ? ClientCallKind::kPropose
@@ -155,26 +189,27 @@ void CallingClients::Try(uint32_t client, uint32_t) {
                                             : ClientCallKind::kReadLinearizable;
   Process& process = *processes_[client / clients_per_process_];
   if (++process.open_calls == kManyCalls) Reach(world_, NodeGoal::kManyCallsInFlight);
-  process.caller.Call(kind, asked.reads ? codec_.EncodeQuery(asked.key) : codec_.EncodePlain(asked.payload),
-                      [this, client, asked, &process](const lockstep::Answer& answer) {
-                        --process.open_calls;
-                        if (world_.over || world_.failed()) return;
-                        if (asked.reads) {
-                          // A key that is not there is an answer like any other.
-                          const bool told = answer.done() || absl::IsNotFound(answer.why);
-                          const uint64_t result = told ? codec_.DecodeLookup(answer.done(), answer.reply) : 0;
-                          return Complete(client, told ? Answer::kOk : Answer::kFailed, result, kNoNode);
-                        }
-                        if (answer.done()) {
-                          return Complete(client, Answer::kOk, codec_.DecodePlain(asked.payload, answer.reply),
-                                          kNoNode);
-                        }
-                        const bool refused = answer.outcome == Outcome::kRefused;
-                        if (refused) outcomes_.OnRefused(asked.payload);
-                        if (!refused && absl::IsNotFound(answer.why))
-                          Reach(world_, NodeGoal::kSessionExpiredBetweenRetries);
-                        Complete(client, refused ? Answer::kFailed : Answer::kUnknown, 0, kNoNode);
-                      });
+  if (asked.reads && world_.Strikes(Fault::kClientRestart)) ReadStale(process, asked.key);
+  process.callers.back()->Call(kind, asked.reads ? codec_.EncodeQuery(asked.key) : codec_.EncodePlain(asked.payload),
+                               [this, client, asked, &process](const lockstep::Answer& answer) {
+                                 --process.open_calls;
+                                 if (world_.over || world_.failed()) return;
+                                 if (asked.reads) {
+                                   // A key that is not there is an answer like any other.
+                                   const bool told = answer.done() || absl::IsNotFound(answer.why);
+                                   const uint64_t result = told ? codec_.DecodeLookup(answer.done(), answer.reply) : 0;
+                                   return Complete(client, told ? Answer::kOk : Answer::kFailed, result, kNoNode);
+                                 }
+                                 if (answer.done()) {
+                                   return Complete(client, Answer::kOk, codec_.DecodePlain(asked.payload, answer.reply),
+                                                   kNoNode);
+                                 }
+                                 const bool refused = answer.outcome == Outcome::kRefused;
+                                 if (refused) outcomes_.OnRefused(asked.payload);
+                                 if (!refused && absl::IsNotFound(answer.why))
+                                   Reach(world_, NodeGoal::kSessionExpiredBetweenRetries);
+                                 Complete(client, refused ? Answer::kFailed : Answer::kUnknown, 0, kNoNode);
+                               });
 }
 
 }  // namespace lockstep::sim

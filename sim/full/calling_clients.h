@@ -28,12 +28,16 @@ class CallingClients final : public Clients {
   void TimeOut(uint32_t process, uint64_t task) override;
   // Lets one process sleep for `micros`. Its session may expire meanwhile.
   void SuspendAny(int64_t micros);
+  // Closes the client of one process, which then continues with a new one.
+  void RestartAny();
 
  protected:
   void Try(uint32_t client, uint32_t server) override;
 
  private:
   struct Process;
+
+  void ReadStale(Process& process, uint32_t key);
 
   World& world_;
   OperationCodec& codec_;

@@ -27,6 +27,19 @@ enum class NodeGoal : uint8_t {
   kManyCallsInFlight,
   kSessionExpiredBetweenRetries,
   kAnnouncedAddressUsed,
+  kStalledLeaderHandedOver,
+  kBacklogFull,
+  kStoppedByException,
+  kLookupThrew,
+  kRemovalRefused,
+  kStaleReadRefused,
+  kVersionRaised,
+  kStatesCompared,
+  kDivergenceNoticed,
+  kBackupRestored,
+  kDurableTakeover,
+  kSessionsAdded,
+  kSessionClosed,
 };
 
 // The names are in the order of the enumeration.
@@ -47,8 +60,21 @@ inline constexpr auto kNodeGoalNames = std::to_array<const char*>({
     "four calls in flight",
     "session expired between retries",
     "announced address used",
+    "stalled leader handed over",
+    "apply backlog full",
+    "stopped by an exception",
+    "lookup threw",
+    "removal refused",
+    "stale read refused",
+    "cluster version raised",
+    "states compared",
+    "divergence noticed",
+    "backup restored",
+    "new cluster from a state on disk",
+    "sessions added by a restore",
+    "session closed",
 });
-static_assert(kNodeGoalNames.size() == static_cast<size_t>(NodeGoal::kAnnouncedAddressUsed) + 1);
+static_assert(kNodeGoalNames.size() == static_cast<size_t>(NodeGoal::kSessionClosed) + 1);
 
 // Counts `goal` in Counters::service. It does nothing on other stacks, which count their own goals there.
 void Reach(World& world, NodeGoal goal);

@@ -48,6 +48,11 @@ void MachineFaults::Fill(int64_t until) {
   full_bytes_ = disk_.used_bytes() + world_.choices.Below(8192);
 }
 
+absl::Status MachineFaults::DrawRestoreError() {
+  if (dying_ || !world_.Strikes(Fault::kSnapshotFailure)) return absl::OkStatus();
+  return Struck(Fault::kSnapshotFailure, absl::DataLossError("a read of the snapshot failed"));
+}
+
 absl::Status MachineFaults::OnWrite(const std::string& path, uint64_t, size_t) {
   if (!Goes(1)) return Ended();
   if (OfSnapshots(path) && world_.Strikes(Fault::kSnapshotFailure)) {

@@ -59,6 +59,9 @@ class MachineFaults final : public runtime::DiskFaults {
   void Fill(int64_t until);
   void Repair() { slow_until_ = stalled_until_ = syncs_fail_until_ = full_until_ = 0; }
 
+  // Returns the error, if any, with which reading the next snapshot that is restored shall fail.
+  absl::Status DrawRestoreError();
+
   absl::Status OnWrite(const std::string& path, uint64_t offset, size_t size) override;
   absl::Status OnSync(const std::string& path) override;
   absl::Status OnNames(const std::string& path) override;

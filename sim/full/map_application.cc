@@ -13,6 +13,7 @@
 #include "runtime/machine/forwarding_machine.h"
 #include "runtime/machine/map_machine.h"
 #include "runtime/machine/sessions.h"
+#include "runtime/memory/memory_files.h"
 #include "sim/full/session_codec.h"
 #include "sim/full/stored_state.h"
 
@@ -30,11 +31,14 @@ std::string KeyText(uint32_t key) { return absl::StrCat("k", key); }
 // The inner machine, which notes what reaches it.
 class NotingMachine final : public runtime::ForwardingMachine {
  public:
-  NotingMachine(runtime::StateMachine& map, bool takes_long) : ForwardingMachine(map), takes_long_(takes_long) {}
+  // In some lives it works in the background, as machines do whose commands take long.
+  NotingMachine(runtime::StateMachine& map, const ReplicaHost& host)
+      : ForwardingMachine(map), takes_long_((host.node.number + host.life) % 4 == 0), on_command_(host.on_command) {}
   bool takes_long() const override { return takes_long_; }
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     for (const runtime::Command& command : commands) {
       executed_.emplace_back(command.index, OperationOf(command.bytes));
+      on_command_(command);
     }
     inner_.Apply(commands, replies);
   }
@@ -56,17 +60,19 @@ class NotingMachine final : public runtime::ForwardingMachine {
   static uint64_t OperationOf(std::string_view bytes) { return LeadingNumber(bytes.substr(bytes.rfind('/') + 1)); }
 
   const bool takes_long_;
+  const std::function<void(const runtime::Command&)> on_command_;
   std::vector<std::pair<Index, uint64_t>> executed_;  // Not taken yet, ascending.
 };
 
 class MapReplica final : public Replica {
  public:
   // If `files` is not null, a FileMachine keeps the state of `map` there.
-  MapReplica(std::unique_ptr<runtime::StateMachine> map, bool takes_long, runtime::Files* files)
+  MapReplica(std::unique_ptr<runtime::StateMachine> map, const ReplicaHost& host, runtime::Files* files)
       : map_(std::move(map)),
-        inner_(*map_, takes_long),
+        inner_(*map_, host),
         on_disk_(files == nullptr ? nullptr : std::make_unique<runtime::FileMachine>(*files, kStateFolder, inner_)),
-        sessions_(on_disk_ == nullptr ? static_cast<runtime::StateMachine&>(inner_) : *on_disk_) {}
+        sessions_(on_disk_ == nullptr ? static_cast<runtime::StateMachine&>(inner_) : *on_disk_,
+                  static_cast<uint16_t>(host.supported_version)) {}
   runtime::StateMachine& machine() override { return sessions_; }
   uint64_t Executed(const runtime::Command& command, std::string_view) override {
     return inner_.TakeExecuted(command.index);
@@ -79,21 +85,40 @@ class MapReplica final : public Replica {
   runtime::SessionMachine sessions_;
 };
 
+struct FileMapParts {
+  explicit FileMapParts(const ServerDisk& disk) : files(disk.disk, disk.scheduler, disk.faults) {}
+  runtime::MemoryFiles files;
+  runtime::MapMachine map;
+  runtime::FileMachine on_disk{files, kStateFolder, map};
+};
+
+class FileMap final : private FileMapParts, public runtime::ForwardingMachine {
+ public:
+  explicit FileMap(const ServerDisk& disk) : FileMapParts(disk), ForwardingMachine(on_disk) {}
+  void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
+    inner_.Apply(commands, replies);
+  }
+  size_t ApplySome(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
+    return inner_.ApplySome(commands, replies);
+  }
+};
+
 class MapApplication final : public Application, private SessionCodec {
  public:
   MapApplication(const CommandTable& commands, int64_t ttl_millis, MapOpener open_map)
       : SessionCodec(ttl_millis), commands_(commands), open_map_(std::move(open_map)) {}
 
-  // In some lives it works in the background, as machines do whose commands take long.
   std::unique_ptr<Replica> MakeReplica(const ReplicaHost& host) override {
-    const bool takes_long = (host.node.number + host.life) % 4 == 0;
     if (open_map_ != nullptr && host.disk.has_value()) {
-      return std::make_unique<MapReplica>(open_map_(*host.disk), takes_long, nullptr);
+      return std::make_unique<MapReplica>(open_map_(*host.disk), host, nullptr);
     }
-    return std::make_unique<MapReplica>(std::make_unique<runtime::MapMachine>(), takes_long, host.files);
+    return std::make_unique<MapReplica>(std::make_unique<runtime::MapMachine>(), host, host.files);
   }
   std::unique_ptr<runtime::StateMachine> OpenStoredState(const ServerDisk& disk) override {
     return open_map_ == nullptr ? nullptr : WithSessions(open_map_(disk));
+  }
+  std::unique_ptr<runtime::StateMachine> MakePlainMachine(const ServerDisk* disk) override {
+    return open_map_ != nullptr && disk != nullptr ? open_map_(*disk) : MakePlainMap(disk);
   }
   bool ComparesStateAt(Index index) const override { return open_map_ == nullptr || IsSampled(index); }
   OperationCodec* codec() override { return this; }
@@ -137,6 +162,11 @@ class MapApplication final : public Application, private SessionCodec {
 };
 
 }  // namespace
+
+std::unique_ptr<runtime::StateMachine> MakePlainMap(const ServerDisk* disk) {
+  if (disk == nullptr) return std::make_unique<runtime::MapMachine>();
+  return std::make_unique<FileMap>(*disk);
+}
 
 uint64_t Replica::Hash() { return HashOf(machine()); }
 

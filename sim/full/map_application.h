@@ -17,6 +17,9 @@ using MapOpener = std::function<std::unique_ptr<runtime::StateMachine>(const Ser
 std::unique_ptr<Application> MakeMapApplication(const CommandTable& commands, int64_t session_ttl_millis,
                                                 MapOpener open_map);
 
+// Returns a MapMachine without sessions. If `disk` is not null, a FileMachine keeps its state there.
+std::unique_ptr<runtime::StateMachine> MakePlainMap(const ServerDisk* disk);
+
 }  // namespace lockstep::sim
 
 #endif  // LOCKSTEP_SIM_FULL_MAP_APPLICATION_H_

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "sim/full/goals.h"
@@ -86,14 +87,55 @@ void MemberOperator::Promote(NodeId node) {
 }
 
 void MemberOperator::Remove(NodeId node, std::optional<NodeId> replacement) {
-  const auto check = [this, node, replacement](const runtime::Answer&, const Configuration*,
+  const auto check = [this, node, replacement](const runtime::Answer& answer, const Configuration*,
                                                const Configuration* after) {
+    if (absl::IsUnavailable(answer.status) && answer.reason == effect::Reason::kNone) {
+      Reach(world_, NodeGoal::kRemovalRefused);
+    }
     if (after == nullptr) return;
     if (after->IsMember(node)) return Fail("MemberChangeDoneProp", node, "Remove led to " + ToString(*after));
     Reach(world_, NodeGoal::kRemoved);
     if (replacement.has_value() && world_.faults_on) Add(*replacement, StackWires::Address(replacement->number));
   };
-  group_.Remove(node, Expect(check));
+  const auto removal = removals_.emplace(node, stepped_micros_);
+  group_.Remove(node, [this, removal, done = Expect(check)](const runtime::Answer& answer) {
+    if (ended_()) return;
+    removals_.erase(removal);
+    done(answer);
+  });
+}
+
+void MemberOperator::OnStep(const Input& input, const State& state) {
+  if (!world_.scenario.by_members) return;
+  stepped_micros_ = input.now.micros;
+  if (const auto* receive = std::get_if<input::Receive>(&input.event)) {
+    heard_micros_[receive->message.source] = stepped_micros_;
+  }
+  const Index index = state.log.configuration().index;
+  const bool has_changed = std::exchange(configuration_index_, index) != index;
+  const auto* const proposal = std::get_if<input::ProposeConfiguration>(&input.event);
+  if (!has_changed || proposal == nullptr || proposal->change.members.size() != 1) return;
+  const MemberChange change = proposal->change.members.front();
+  const bool has_removed_voter = change.kind == ChangeKind::kRemove && index > state.commit_index &&
+                                 state.log.ConfigurationAt(index - 1).configuration.IsVoter(change.node);
+  const auto removal = removals_.lower_bound(change.node);
+  if (has_removed_voter && removal != removals_.end() && removal->first == change.node) {
+    CheckRemovalKeepsQuorum(state, removal->second);
+  }
+}
+
+// A voter counts as silent if none of its messages has reached the core for an election timeout before the request.
+void MemberOperator::CheckRemovalKeepsQuorum(const State& state, int64_t requested_micros) {
+  const NodeSet& voters = state.configuration().voters;
+  const auto is_heard = [&](NodeId voter) {
+    const auto heard = heard_micros_.find(voter);
+    return voter == state.id || (heard != heard_micros_.end() &&
+                                 heard->second >= requested_micros - world_.scenario.election_timeout_micros);
+  };
+  const auto heard = static_cast<size_t>(std::count_if(voters.begin(), voters.end(), is_heard));
+  if (heard > voters.size() / 2) return;
+  Fail("RemovalKeepsQuorumProp", kNoNode,
+       absl::StrCat("Remove led to ", ToString(state.configuration()), ", of whose voters only ", heard, " respond"));
 }
 
 runtime::AnswerDone MemberOperator::Expect(Check check) {

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -29,6 +30,8 @@ class MemberOperator {
   void Change(const ConfigurationChange& change);
   // Requests that `node` be reached at `address`, which may be wrong.
   void Add(NodeId node, const std::string& address);
+  // The node calls this after each step of its core.
+  void OnStep(const Input& input, const State& state);
   size_t open_requests() const { return open_.size(); }
 
  private:
@@ -38,6 +41,7 @@ class MemberOperator {
   void Promote(NodeId node);
   void Remove(NodeId node, std::optional<NodeId> replacement);
   bool KeepsQuorum(MemberChange step) const;
+  void CheckRemovalKeepsQuorum(const State& state, int64_t requested_micros);
   runtime::AnswerDone Expect(Check check);
   void Fail(const char* property, NodeId node, const std::string& evidence);
 
@@ -47,6 +51,11 @@ class MemberOperator {
   const std::function<bool()> ended_;
   std::set<uint64_t> open_;
   uint64_t last_request_ = 0;
+  Index configuration_index_ = 0;  // This is where the configuration of the latest step stands.
+  // These times are readings of the node's own clock.
+  int64_t stepped_micros_ = 0;
+  std::map<NodeId, int64_t> heard_micros_;
+  std::multimap<NodeId, int64_t> removals_;  // It holds the open calls of Remove, oldest first.
 };
 
 }  // namespace lockstep::sim

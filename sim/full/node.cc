@@ -38,6 +38,7 @@ StackNode::StackNode(World& world, StackWires& wires, Application& application, 
           },
           [this] { MayStandStill(); }),
       stall_(world, number),
+      machine_stall_(world, number),
       audit_(disk_, identity_) {
   // Until its files are made, a founder is what its operator said.
   if (founding_.has_value()) durable_log_ = Log({}, {0, *founding_});
@@ -48,9 +49,15 @@ StackNode::~StackNode() { EndProcess(); }
 // ---- Beginning -----------------------------------------------------------------------------------------
 
 void StackNode::Start() {
+  // An operator upgrades a server that the cluster has left behind, at the latest when the faults are over.
+  if (checks_.versions.IsOutdated(number_) && (!world_.faults_on || (!runs() && world_.choices.Below(2) == 0))) {
+    if (runs()) Crash();
+    checks_.versions.Upgrade(number_);
+  }
   if (runs()) return;  // It waits for the other founders.
   ++life_;
-  refused_ = stopped_ = begun_ = stands_still_ = false;
+  refused_ = stopped_ = begun_ = stands_still_ = has_known_leader_ = is_diverged_ = false;
+  thrown_at_ = 0;
   begun_late_ = absl::OkStatus();
   busy_until_ = 0;
   faults_.Begin();
@@ -125,6 +132,7 @@ runtime::GroupOptions StackNode::MakeOptions() const {
   options.driver.payload_cache_bytes = scenario.payload_cache_bytes;
   options.driver.apply_commands_max = scenario.apply_commands_max;
   options.driver.inputs_per_turn_max = scenario.inputs_per_turn_max;
+  AddEmbedderOptions(options);
   return options;
 }
 
@@ -133,17 +141,26 @@ void StackNode::MakeReplica() {
     data_store_ = std::make_unique<runtime::FileDataStore>(*files_, runtime::FileDataStoreOptions{"data", bytes_min});
   }
   ReplicaHost host{id_, life_, node_clock_, lanes_[static_cast<size_t>(Lane::kTimers)], [this] { return muted(); }};
+  host.spare_disk.emplace(ServerDisk{disk_, faults_, lanes_[static_cast<size_t>(Lane::kDisk)],
+                                     uint64_t{number_} << 48 | uint64_t{id_.incarnation} << 32 | life_, host.ended,
+                                     [this] { faults_.End(); }});
   if (const uint32_t every = world_.scenario.durable_every; every != 0 && number_ % every == 0) {
     host.files = files_.get();
-    host.disk.emplace(ServerDisk{disk_, faults_, lanes_[static_cast<size_t>(Lane::kDisk)],
-                                 uint64_t{number_} << 48 | uint64_t{id_.incarnation} << 32 | life_, host.ended,
-                                 [this] { faults_.End(); }});
+    host.disk.emplace(*host.spare_disk);
   }
+  host.restore_error = [this] { return faults_.DrawRestoreError(); };
+  host.on_command = [this](const runtime::Command& command) {
+    if (muted()) return;
+    checks_.log_time.OnApplied(id_, {command.index, command.term}, command.log_millis);
+    checks_.versions.OnCommand(id_, command);
+  };
+  host.supported_version = checks_.versions.ReleaseOf(number_);
   replica_ = application_.MakeReplica(host);
   if (runtime::DurableMachine* durable = replica_->machine().durable(); durable != nullptr) {
     // Until the driver has begun, the state is the one that was found on the disk.
     durable_ = std::make_unique<DurableWatch>(
-        *durable, [this](Index index) { begun_ ? CheckStateAfterBatch(index) : CheckState(index); },
+        *durable,
+        [this](Index index) { begun_ ? CheckStateAfterBatch(index) : CheckState(index, ", opened from its disk,"); },
         [this] { snapshots_->Restored(); });
   }
   machine_ = std::make_unique<Machine>(*this);
@@ -188,7 +205,7 @@ void StackNode::RefusedByWitness(const absl::Status& why) {
 }
 
 void StackNode::Refuse(const absl::Status& why) {
-  const bool fault = faults_.struck() || absl::IsResourceExhausted(why);
+  const bool fault = faults_.struck() || absl::IsResourceExhausted(why) || IsExpectedStop(why);
   EndProcess();
   if (!intact_) {
     must_refuse_ = false;
@@ -225,6 +242,10 @@ void StackNode::EndProcess() {
   data_store_.reset();
   machine_thread_.reset();
   files_.reset();
+  stall_check_.reset();
+  backups_.clear();
+  machine_stall_.Repair();
+  is_backing_up_ = is_machine_held_ = false;
   for (LaneScheduler& lane : lanes_) lane.Clear();
   open_.clear();
   for (const QueuedEvent& event : backlog_) {
@@ -300,6 +321,7 @@ void StackNode::Repair() {
   CorrectAddress();
   faults_.Repair();
   stall_.Repair();
+  machine_stall_.Repair();
   slow_apply_until_ = 0;
 }
 

@@ -17,11 +17,13 @@
 #include <vector>
 
 #include "runtime/group/group.h"
+#include "runtime/memory/memory_clock.h"
 #include "runtime/memory/memory_files.h"
 #include "runtime/memory/memory_network.h"
 #include "sim/disk_stall.h"
 #include "sim/full/application.h"
 #include "sim/full/disk_audit.h"
+#include "sim/full/divergence_check.h"
 #include "sim/full/durable_watch.h"
 #include "sim/full/log_time_check.h"
 #include "sim/full/machine_faults.h"
@@ -30,6 +32,8 @@
 #include "sim/full/removal_check.h"
 #include "sim/full/restore_watch.h"
 #include "sim/full/seams.h"
+#include "sim/full/stall_check.h"
+#include "sim/full/version_check.h"
 #include "sim/full/wires.h"
 #include "sim/server.h"
 #include "sim/world.h"
@@ -38,12 +42,15 @@ namespace lockstep::sim {
 
 // The checks that compare what several nodes do.
 struct ClusterChecks {
-  ClusterChecks(World& world, const Servers& all) : servers(all), log_time(world), removals(world), outcomes(world) {}
+  ClusterChecks(World& world, const Servers& all)
+      : servers(all), log_time(world), removals(world), outcomes(world), versions(world), divergence(world) {}
 
   const Servers& servers;
   LogTimeCheck log_time;
   RemovalCheck removals;
   OutcomeCheck outcomes;
+  VersionCheck versions;
+  DivergenceCheck divergence;
 };
 
 class StackNode final : public Server, private runtime::NodeObserver {
@@ -72,7 +79,9 @@ class StackNode final : public Server, private runtime::NodeObserver {
   const Log& durable_log() const override;
   Index applied() const override { return state().applied_index; }
   uint64_t machine_hash() const override;
-  bool is_outdated() const override { return replica_ != nullptr && replica_->is_outdated(); }
+  bool is_outdated() const override {
+    return checks_.versions.IsOutdated(number_) || (replica_ != nullptr && replica_->is_outdated());
+  }
   size_t open_requests() const override;
 
   void Handle(const QueuedEvent& event) override;
@@ -112,6 +121,20 @@ class StackNode final : public Server, private runtime::NodeObserver {
   void MistakeAddress(NodeId peer, const std::string& address);
   void CorrectAddress();
 
+  // ---- For the faults of embedding programs (embedder_faults.h).
+  // Returns true if nobody sees what the process does, because it has ended or the run has failed.
+  bool muted() const { return ended_ || faults_.dying() || world_.failed(); }
+  bool is_durable() const { return durable_ != nullptr; }
+  bool is_backing_up() const { return is_backing_up_; }
+  // Keeps the state machine's thread from running until then, or until the process ends.
+  void StallMachine(int64_t until) { machine_stall_.Begin(until); }
+  // Installs the new release, and restarts the process if it runs.
+  void Upgrade();
+  // The next two require running().
+  void WithGroup(const std::function<void(runtime::Group&)>& call);
+  // Takes a backup on a disk of its own. If that succeeds, `written` gets the state's index and that disk.
+  void BackUp(runtime::ReadLevel level, std::function<void(Index, const runtime::MemoryDisk&)> written);
+
  private:
   class ClientRequests;
   class Machine;
@@ -120,6 +143,13 @@ class StackNode final : public Server, private runtime::NodeObserver {
   struct Open {
     Request request;
     RequestId id = 0;  // The driver's.
+  };
+
+  struct BackupDisk {
+    explicit BackupDisk(runtime::DiskFaults& faults) : files(disk, clock, faults) {}
+    runtime::MemoryDisk disk;
+    runtime::MemoryClock clock;
+    runtime::MemoryFiles files;
   };
 
   // node.cc: life.
@@ -137,7 +167,6 @@ class StackNode final : public Server, private runtime::NodeObserver {
   void MaybeCrashSoon();
   // After the node's code has run: whether it has ended within, or must wait.
   void Settle();
-  bool muted() const { return ended_ || faults_.dying() || world_.failed(); }
 
   // node_disk.cc: faults of the disk.
   absl::Status TryWrongName();
@@ -163,6 +192,16 @@ class StackNode final : public Server, private runtime::NodeObserver {
   void Answered(uint64_t number, const runtime::Answer& answer);
   void Reply(const Request& request, Answer answer, uint64_t result, NodeId leader, bool session_lost);
 
+  // node_embedder.cc: the features that embedding programs use.
+  bool stalls_machines() const { return world_.scenario.fault_ppm[Fault::kApplyStall] != 0; }
+  void AddEmbedderOptions(runtime::GroupOptions& options) const;
+  // Returns a callback for a stale read that is requested now. It checks the answer before `done` has it.
+  runtime::AnswerDone CheckedStaleAnswer(runtime::AnswerDone done);
+  void OnMachineStalled(const absl::Status& status) override;
+  void OnDiverged(NodeId node, const absl::Status& why) override;
+  // Returns true if one of the faults of embedding programs explains that the node stops, or does not start.
+  bool IsExpectedStop(const absl::Status& why);
+
   // node_checks.cc: what the driver tells and asks.
   void OnStarted(const DurableState& durable, const State& state, const EffectSink& effects) override;
   void OnStep(const Input& input, const State& state, const EffectSink& effects) override;
@@ -177,7 +216,8 @@ class StackNode final : public Server, private runtime::NodeObserver {
   void OnFounding(const absl::Status& news) override;
   void OnRemoved(const absl::Status& why) override;
   void SetMemberAddresses(const Configuration& configuration);
-  void CheckState(Index index);
+  // `how` says how the state came about, if not by applying commands.
+  void CheckState(Index index, const char* how = "");
   void CheckStateAfterBatch(Index index);
   std::string CheckSnapshot(const Snapshot& snapshot, bool begins = false) const;
   void CheckRestart(const DurableState& durable, const State& state);
@@ -208,6 +248,10 @@ class StackNode final : public Server, private runtime::NodeObserver {
   absl::Status begun_late_;  // How its driver's start went, where the other founders were awaited.
   bool must_refuse_ = false;
   bool intact_ = true;
+  bool has_known_leader_ = false;  // These four are of one life.
+  bool is_diverged_ = false;
+  bool is_backing_up_ = false;
+  Index thrown_at_ = 0;  // Apply has thrown at this index, unless it is 0.
   int64_t slow_apply_until_ = 0;
   int64_t busy_until_ = 0;
   std::array<int64_t, 3> timers_set_at_{};  // By effect::Timer.
@@ -223,9 +267,13 @@ class StackNode final : public Server, private runtime::NodeObserver {
   NodeEntropy entropy_;
   MachineFaults faults_;
   DiskStall stall_;
+  DiskStall machine_stall_;       // It holds back the lane of the machine's thread.
+  bool is_machine_held_ = false;  // It has held back a task.
   LogAudit audit_;
 
   // Of one life, in the order in which they are made.
+  std::vector<std::unique_ptr<BackupDisk>> backups_;
+  std::optional<StallCheck> stall_check_;
   std::unique_ptr<runtime::MemoryFiles> files_;
   std::unique_ptr<runtime::MemoryFiles> machine_thread_;  // Its background is that, and no disk holds it up.
   std::unique_ptr<Replica> replica_;

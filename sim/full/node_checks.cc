@@ -17,6 +17,7 @@ void StackNode::OnStarted(const DurableState& durable, const State& state, const
   if (muted()) return;
   begun_ = true;
   checks_.removals.OnState(state);
+  if (stalls_machines()) stall_check_.emplace(world_, group_->options().driver, state);
   ++world_.counters.transitions[static_cast<size_t>(Transition::kRestarted)];
   counted_role_ = state.role;
   counted_configuration_ = state.log.configuration();
@@ -76,7 +77,9 @@ void StackNode::CheckRestart(const DurableState& durable, const State& state) {
 
 void StackNode::OnStep(const Input& input, const State& state, const EffectSink& effects) {
   if (muted()) return;
-  if (std::exchange(stands_still_, false)) CheckActsAlone();
+  const bool was_paused = std::exchange(stands_still_, false);
+  if (was_paused) CheckActsAlone();
+  has_known_leader_ = has_known_leader_ || state.leader != kNoNode;
   ++world_.step;
   ++world_.events;
   // A read whose lease ran out is asked again under the same number.
@@ -94,6 +97,10 @@ void StackNode::OnStep(const Input& input, const State& state, const EffectSink&
   world_.monitor.Stepped(world_.step, input, state, effects);
   world_.Refined(id_, world_.refinement.Stepped(input, effects, state));
   checks_.removals.OnState(state);
+  operator_->OnStep(input, state);
+  if (stall_check_.has_value()) {
+    stall_check_->OnStep(input, state, {is_machine_held_ && machine_stall_.active(), stall_.active(), was_paused});
+  }
   Book(input, state, effects);
   if (world_.observer != nullptr) {
     world_.observer->OnStep({world_.step, world_.now, id_, input, effects, effects.size(), state});
@@ -241,18 +248,20 @@ void StackNode::OnStopped(const absl::Status& why) {
     return;
   }
   stopped_ = true;
-  if (faults_.struck() || !intact_) return;
+  if (IsExpectedStop(why) || faults_.struck() || !intact_) return;
   world_.Fail("StopsOnlyOnDamage", id_, std::string(why.message()));
 }
 
 // The state machine has the state as of `index`: what it has there on every node, whether it got there by commands or
 // by a snapshot.
-void StackNode::CheckState(Index index) {
+void StackNode::CheckState(Index index, const char* how) {
   if (muted()) return;
   // Reading a state on disk may end the process.
   const uint64_t hash = replica_->Hash();
   if (muted() || application_.Agrees(index, hash)) return;
-  world_.Fail("StatesAgreeProp", id_, "has another state at " + std::to_string(index) + " than another node had there");
+  world_.Fail("StatesAgreeProp", id_,
+              "has another state at " + std::to_string(index) + how + " than another node had there" +
+                  application_.DescribeDisagreement(index, hash));
 }
 
 void StackNode::CheckStateAfterBatch(Index index) {

@@ -84,6 +84,8 @@ absl::Status StackNode::TryWrongName() {
 }
 
 void StackNode::StallDisk(int64_t until) {
+  // In runs that stall state machines, that is how the liveness phase breaks a server for good.
+  if (until == DiskStall::kForGood && stalls_machines()) return StallMachine(until);
   faults_.Stall(until);
   stall_.Begin(until);
 }

@@ -17,7 +17,14 @@ void StackNode::Handle(const QueuedEvent& event) {
   }
   const bool of_disk = event.kind == EventKind::kTask && static_cast<Lane>(event.detail) == Lane::kDisk;
   if (of_disk && stall_.Keeps(event)) return;
-  if (event.kind == EventKind::kDiskAnswers) return stall_.End();
+  if (event.kind == EventKind::kTask && static_cast<Lane>(event.detail) == Lane::kMachine) {
+    is_machine_held_ = machine_stall_.Keeps(event);
+    if (is_machine_held_) return;
+  }
+  if (event.kind == EventKind::kDiskAnswers) {
+    machine_stall_.End();
+    return stall_.End();
+  }
   RunNodeCode([this, &event] {
     if (event.kind == EventKind::kRequest) {
       TakeRequest(static_cast<uint32_t>(event.argument));

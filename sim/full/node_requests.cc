@@ -18,6 +18,9 @@ Answer AnswerOf(const absl::Status& status) {
 }  // namespace
 
 absl::StatusOr<RequestId> StackNode::Read(std::string query, runtime::ReadLevel level, runtime::AnswerDone done) {
+  if (level == runtime::ReadLevel::kStale) {
+    return group_->Read(std::move(query), level, CheckedStaleAnswer(std::move(done)));
+  }
   const auto number = std::make_shared<RequestId>(0);
   auto id = group_->Read(std::move(query), level, [this, number, done = std::move(done)](const auto& answer) {
     if (muted()) return;
@@ -47,10 +50,10 @@ void StackNode::TakeRequest(uint32_t slot) {
         runtime::SharedBytes(application_.codec()->EncodeCommand(request.payload, request.session, wall_millis)), done);
   } else {
     last_key_ = request.key;
-    // A stale read beside it, at any time at all; nothing is asked of its answer but that the node may give it.
+    // A stale read beside it, at any time at all. Its value is not checked, only that the node may give it.
     if (world_.scenario.requests_max > 2) {
-      (void)group_->Read(application_.codec()->EncodeQuery(request.key), runtime::ReadLevel::kStale,
-                         [](const runtime::Answer&) {});
+      (void)Read(application_.codec()->EncodeQuery(request.key), runtime::ReadLevel::kStale,
+                 [](const runtime::Answer&) {});
     }
     id = group_->Read(application_.codec()->EncodeQuery(request.key),
                       request.lease ? runtime::ReadLevel::kLease : runtime::ReadLevel::kLinearizable, done);
@@ -75,6 +78,8 @@ void StackNode::Answered(uint64_t number, const runtime::Answer& answer) {
   if (request.payload == 0 && !request.opens_session) {
     // A key that is not there is an answer like any other.
     const bool told = found || (absl::IsNotFound(answer.status) && answer.reason == effect::Reason::kNone);
+    if (absl::IsInternal(answer.status) && answer.reason == effect::Reason::kNone)
+      Reach(world_, NodeGoal::kLookupThrew);
     if (!told) return Reply(request, AnswerOf(answer.status), 0, answer.leader, false);
     if (!world_.Check(world_.monitor.ReadServed(world_.step, id_, open.id, answer.index, looked_up_at_))) return;
     return Reply(request, Answer::kOk, application_.codec()->DecodeLookup(found, answer.reply), kNoNode, false);

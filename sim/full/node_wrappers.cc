@@ -1,11 +1,21 @@
 #include "sim/full/node_wrappers.h"
 
 #include <algorithm>
+#include <stdexcept>
 #include <utility>
 
 #include "runtime/crc32c.h"
+#include "runtime/machine/sessions.h"
+#include "sim/full/goals.h"
 
 namespace lockstep::sim {
+namespace {
+
+bool EndsSession(std::string_view command) {
+  return runtime::SessionOfCommand(command) != 0 && command.front() == runtime::EncodeEndSession(0, 1).front();
+}
+
+}  // namespace
 
 // ---- The state machine ---------------------------------------------------------------------------------
 
@@ -22,18 +32,26 @@ void StackNode::Machine::CheckAlone(const char* call) {
   node_.world_.Fail("RestoredAloneProp", node_.id_, std::string(call) + " while the state machine is being restored");
 }
 
+bool StackNode::Machine::Throws() {
+  if (node_.muted() || !node_.world_.Strikes(Fault::kMachineException)) return false;
+  node_.world_.Inject(Fault::kMachineException, FaultPhase::kOnce, node_.id_);
+  return true;
+}
+
 void StackNode::Machine::CheckLogTime(LogPosition last) {
   if (timed() != nullptr && !node_.muted()) node_.checks_.log_time.OnApplied(node_.id_, last, log_millis());
 }
 
 std::string StackNode::Machine::ProposedAt(int64_t millis, std::string_view command) const {
   node_.checks_.log_time.OnStamped(millis);
+  if (node_.has_driver() && !node_.muted()) node_.checks_.versions.OnProposed(node_.state(), command);
   return inner_.timed()->ProposedAt(millis, command);
 }
 
 absl::StatusOr<std::string> StackNode::Machine::Lookup(std::string_view query) {
   CheckAlone("Lookup");
   node_.MayStandStill(32);
+  if (Throws()) throw std::runtime_error("an injected exception");
   absl::StatusOr<std::string> reply = inner_.Lookup(query);
   node_.MayStandStill(32);
   node_.looked_up_at_ = node_.clock_.Read(node_.world_.now);
@@ -42,7 +60,8 @@ absl::StatusOr<std::string> StackNode::Machine::Lookup(std::string_view query) {
 
 std::unique_ptr<runtime::SnapshotSource> StackNode::Machine::Freeze() {
   CheckAlone("Freeze");
-  return inner_.Freeze();
+  return node_.checks_.divergence.Wrap(node_.id_, inner_.Freeze(),
+                                       [&node = node_] { return node.is_backing_up_ || node.snapshots_->taking(); });
 }
 
 absl::Status StackNode::Machine::Restore(runtime::SnapshotSource& source) {
@@ -56,7 +75,7 @@ void StackNode::Machine::OnRestored() {
   const std::optional<Snapshot>& current = node_.snapshots_->current();
   if (!current.has_value()) return node_.world_.Fail("StatesAgreeProp", node_.id_, "was restored without a snapshot");
   CheckLogTime(current->last_included);
-  node_.CheckState(current->last_included.index);
+  node_.CheckState(current->last_included.index, ", restored from a snapshot,");
 }
 
 std::function<void()> StackNode::Machine::Prefetch(std::span<const runtime::Command> commands) {
@@ -72,22 +91,39 @@ void StackNode::Machine::Apply(std::span<const runtime::Command> commands, std::
 }
 
 size_t StackNode::Machine::ApplySome(std::span<const runtime::Command> commands, std::vector<std::string>& replies) {
-  World& world = node_.world_;
   CheckAlone("Apply");
+  if (node_.thrown_at_ != 0 && !node_.muted()) {
+    node_.world_.Fail("ExceptionStopsNodeProp", node_.id_, "applies commands after Apply has thrown");
+  }
+  if (!Throws()) return ApplyAndCheck(commands, replies);
+  // The exception leaves a part of the batch applied.
+  const size_t wanted = node_.world_.choices.Below(commands.size());
+  const size_t applied = wanted == 0 ? 0 : ApplyAndCheck(commands.first(wanted), replies);
+  node_.thrown_at_ = commands[applied].index;
+  throw std::runtime_error("an injected exception");
+}
+
+size_t StackNode::Machine::ApplyAndCheck(std::span<const runtime::Command> commands,
+                                         std::vector<std::string>& replies) {
+  World& world = node_.world_;
   node_.MayStandStill(8);
   const size_t first = replies.size();
   const size_t applied = inner_.ApplySome(commands, replies);
   if (node_.muted()) return applied;
   if (applied == commands.size() && applied != 0) {
     CheckLogTime({commands.back().index, commands.back().term});
-    // If some nodes keep their states on disk, those in memory provide the reference.
-    if (world.scenario.durable_every != 0) node_.CheckStateAfterBatch(commands.back().index);
+    // States on disk and in backups are compared with these.
+    if (world.scenario.durable_every != 0 || world.scenario.fault_ppm[Fault::kBackup] != 0)
+      node_.CheckStateAfterBatch(commands.back().index);
   }
   for (size_t i = 0; i < applied && !node_.muted(); ++i) {
     const runtime::Command& command = commands[i];
     const uint64_t payload = uint64_t{1} << 32 | runtime::Crc32c(command.bytes);
     const uint64_t operation = node_.replica_->Executed(command, replies[first + i]);
     if (operation != 0 && world.scenario.by_client) node_.checks_.outcomes.OnApplied(operation);
+    if (world.scenario.fault_ppm[Fault::kClientRestart] != 0 && EndsSession(command.bytes)) {
+      Reach(world, NodeGoal::kSessionClosed);
+    }
     world.monitor.AppliedCommand(world.step, node_.id_, command.index, payload, operation);
   }
   if (world.now < node_.slow_apply_until_) {

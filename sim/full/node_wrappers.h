@@ -27,6 +27,7 @@ class StackNode::Machine final : public runtime::ForwardingMachine, private runt
   std::unique_ptr<runtime::SnapshotSource> Freeze() override;
   absl::Status Restore(runtime::SnapshotSource& source) override;
   void OnRestored() override;
+  bool takes_long() const override { return node_.stalls_machines() || inner_.takes_long(); }
   runtime::DataStore* data() override { return node_.data_store_ != nullptr ? node_.data_store_.get() : inner_.data(); }
   runtime::TimedCommands* timed() override { return inner_.timed() != nullptr ? this : nullptr; }
   runtime::DurableMachine* durable() override { return node_.durable_.get(); }
@@ -34,6 +35,9 @@ class StackNode::Machine final : public runtime::ForwardingMachine, private runt
  private:
   int64_t log_millis() const override { return inner_.timed()->log_millis(); }
   std::string ProposedAt(int64_t millis, std::string_view command) const override;
+  // Returns true if the fault `machine-exception` strikes the current call.
+  bool Throws();
+  size_t ApplyAndCheck(std::span<const runtime::Command> commands, std::vector<std::string>& replies);
   void CheckAlone(const char* call);
   void CheckLogTime(LogPosition last);
 

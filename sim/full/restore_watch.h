@@ -26,6 +26,8 @@ class RestoreWatch final : public runtime::SnapshotStore {
       : store_(store), taken_(std::move(taken)) {}
 
   bool restoring() const { return restoring_; }
+  // Returns true while a snapshot is being written.
+  bool taking() const { return taking_; }
   void Restored() { restoring_ = false; }
 
   absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenCurrent() override {
@@ -36,7 +38,12 @@ class RestoreWatch final : public runtime::SnapshotStore {
   void Take(LogPosition last_included, const ConfigurationEntry& configuration,
             std::unique_ptr<runtime::SnapshotSource> source, Taken done) override {
     taken_(last_included.index);
-    store_.Take(last_included, configuration, std::move(source), std::move(done));
+    taking_ = true;
+    store_.Take(last_included, configuration, std::move(source),
+                [this, done = std::move(done)](absl::StatusOr<Snapshot> taken) {
+                  taking_ = false;
+                  done(std::move(taken));
+                });
   }
   void StoreChunk(LogPosition last_included, uint64_t offset, const runtime::Payload& chunk,
                   runtime::Completion done) override {
@@ -64,6 +71,7 @@ class RestoreWatch final : public runtime::SnapshotStore {
   runtime::SnapshotStore& store_;
   const std::function<void(Index)> taken_;
   bool restoring_ = false;
+  bool taking_ = false;
   LogPosition offered_;  // The last one.
 };
 

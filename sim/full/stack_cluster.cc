@@ -8,6 +8,7 @@
 #include "sim/full/atlas.h"
 #include "sim/full/calling_clients.h"
 #include "sim/full/convergence.h"
+#include "sim/full/embedder_faults.h"
 #include "sim/full/node.h"
 #include "sim/full/older_copy.h"
 #include "sim/full/strangers.h"
@@ -26,7 +27,8 @@ class StackCluster final : public Cluster {
         wires_(world),
         application_(std::move(application)),
         checks_(world, servers_),
-        atlas_(world, servers_, nodes_) {
+        atlas_(world, servers_, nodes_),
+        embedder_faults_(world, *application_, checks_, nodes_) {
     const Scenario& scenario = world.scenario;
     const Configuration founding = FoundingConfiguration(scenario);
     for (uint32_t n = 1; n <= scenario.servers; ++n) {
@@ -61,6 +63,8 @@ class StackCluster final : public Cluster {
     atlas_.Strike();
     if (strangers_ != nullptr) strangers_->Strike();
     if (world_.Strikes(Fault::kSuspend)) Suspend();
+    embedder_faults_.Strike();
+    if (callers_ != nullptr && world_.Strikes(Fault::kClientRestart)) callers_->RestartAny();
     LeaveOne();
   }
   void Handle(const QueuedEvent& event) override {
@@ -80,7 +84,7 @@ class StackCluster final : public Cluster {
         leader != nodes_.end() && choices.Below(2) == 0 ? **leader : *nodes_[choices.Below(nodes_.size())];
     if (!node.running()) return;
     // Lease reads assume that the leader's clock counts the time of a suspend, as CLOCK_BOOTTIME does (README.md).
-    const bool holds_lease = scenario.options.lease_micros != 0 && node.leads();
+    const bool holds_lease = node.state().options.lease_micros != 0 && node.leads();
     holds_lease && !scenario.suspends_lease_holders ? node.Pause() : node.Suspend();
     world_.Inject(Fault::kSuspend, FaultPhase::kOnce, node.id(), kNoNode, duration);
     QueuedEvent event;
@@ -123,6 +127,7 @@ class StackCluster final : public Cluster {
   Workload* workload_ = nullptr;
   std::vector<StackNode*> nodes_;
   Atlas atlas_;
+  EmbedderFaults embedder_faults_;
   std::unique_ptr<Strangers> strangers_;  // If addresses are ever mistaken.
   uint64_t intervals_ = 0;
   int64_t next_survivor_at_ = 0;

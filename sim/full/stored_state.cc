@@ -15,7 +15,8 @@ namespace lockstep::sim {
 namespace {
 
 struct OwnedMachines {
-  explicit OwnedMachines(std::unique_ptr<runtime::StateMachine> own) : machine(std::move(own)), sessions(*machine) {}
+  explicit OwnedMachines(std::unique_ptr<runtime::StateMachine> own)
+      : machine(std::move(own)), sessions(*machine, UINT16_MAX) {}
   const std::unique_ptr<runtime::StateMachine> machine;
   runtime::SessionMachine sessions;
 };
@@ -72,8 +73,9 @@ std::string CheckStoredState(Application& application, const runtime::MemoryDisk
     if (found->index < last.index) {
       problem = absl::StrCat("the state after ", ToString(last),
                              " was reported durable, but the disk has the one after ", ToString(*found));
-    } else if (!application.Agrees(found->index, HashOf(*machine))) {
-      problem = absl::StrCat("the disk has another state after ", ToString(*found), " than a node had there");
+    } else if (const uint64_t hash = application.HashMachineState(*machine); !application.Agrees(found->index, hash)) {
+      problem = absl::StrCat("the disk has another state after ", ToString(*found), " than a node had there",
+                             application.DescribeDisagreement(found->index, hash));
     }
     return absl::OkStatus();
   });

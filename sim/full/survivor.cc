@@ -16,6 +16,7 @@
 #include "runtime/memory/memory_entropy.h"
 #include "runtime/memory/memory_messages.h"
 #include "runtime/storage/blobs/file_data_store.h"
+#include "sim/full/solo_node.h"
 #include "sim/full/stored_state.h"
 
 namespace lockstep::sim {
@@ -51,23 +52,6 @@ class Witness final : public runtime::StateMachine {
 
  private:
   runtime::FileDataStore store_;
-};
-
-// Ends the process at an operation that changes a file: from then on nothing is done.
-class Ending final : public runtime::DiskFaults {
- public:
-  explicit Ending(uint64_t operations) : left_(operations) {}
-  absl::Status OnWrite(const std::string&, uint64_t, size_t) override { return Next(); }
-  absl::Status OnSync(const std::string&) override { return Next(); }
-  absl::Status OnNames(const std::string&) override { return Next(); }
-
- private:
-  absl::Status Next() {
-    if (left_ == 0) return absl::AbortedError("the process has ended");
-    --left_;
-    return absl::OkStatus();
-  }
-  uint64_t left_;
 };
 
 // What a disk holds of the state: the snapshot's content, and the commands behind it.
@@ -159,12 +143,11 @@ std::string CheckSurvivor(runtime::MemoryDisk disk, const runtime::LogIdentity& 
   runtime::MemoryClock clock;
   runtime::MemoryEntropy entropy(number);
   {
-    Ending ending(number % kOperationsMax);
+    EndingFaults ending(number % kOperationsMax);
     runtime::MemoryFiles files(disk, clock, ending);
     (void)runtime::OpenDataDirectory(files, entropy, options);
   }
-  runtime::MemoryEntropy draws(number);
-  disk.Crash([&draws] { return draws.Draw() % 2 == 0; });
+  CutPower(disk, number);
   runtime::DiskFaults none;
   runtime::MemoryFiles files(disk, clock, none);
   auto data = runtime::OpenDataDirectory(files, entropy, options);

@@ -1,0 +1,41 @@
+// EmbedderFaults injects the periodic faults of programs that embed a node: stalls of the state machine, upgrades,
+// comparisons of states, and backups with the recovery procedures that go with them.
+#ifndef LOCKSTEP_SIM_FULL_EMBEDDER_FAULTS_H_
+#define LOCKSTEP_SIM_FULL_EMBEDDER_FAULTS_H_
+
+#include <vector>
+
+#include "sim/full/application.h"
+#include "sim/full/node.h"
+#include "sim/world.h"
+
+namespace lockstep::sim {
+
+class EmbedderFaults {
+ public:
+  // All arguments outlive this object.
+  EmbedderFaults(World& world, Application& application, ClusterChecks& checks, const std::vector<StackNode*>& nodes)
+      : world_(world), application_(application), checks_(checks), nodes_(nodes) {}
+
+  // The nemesis calls this at each of its intervals.
+  void Strike();
+
+ private:
+  // Returns a leader in half of the draws, if there is one.
+  StackNode& DrawNode();
+  void StallMachine(StackNode& node);
+  void Upgrade();
+  void CompareStates(StackNode& node);
+  void BackUp(StackNode& node);
+  void TakeOver(StackNode& node);
+
+  World& world_;
+  Application& application_;
+  ClusterChecks& checks_;
+  const std::vector<StackNode*>& nodes_;
+  bool has_added_sessions_ = false;
+};
+
+}  // namespace lockstep::sim
+
+#endif  // LOCKSTEP_SIM_FULL_EMBEDDER_FAULTS_H_

@@ -1,0 +1,102 @@
+// What an embedding program does with a StackNode besides clients' requests, and the checks of the results.
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "sim/full/goals.h"
+#include "sim/full/node.h"
+
+namespace lockstep::sim {
+
+// ---- Options -------------------------------------------------------------------------------------------
+
+// The limits are small enough for a run to reach them.
+void StackNode::AddEmbedderOptions(runtime::GroupOptions& options) const {
+  const Scenario& scenario = world_.scenario;
+  if (stalls_machines()) {
+    options.driver.apply_timeout_micros = scenario.election_timeout_micros;
+    options.driver.backlog_entries_max = uint64_t{4} << scenario.seed % 4;
+    // A derived lease assumes that no clock drifts or jumps by a tenth of the election timeout, which holds here.
+    options.derives_lease = true;
+  }
+  if (scenario.fault_ppm[Fault::kDivergence] != 0) {
+    options.state_check_micros = scenario.seed % 3 == 0 ? 0 : 4 * scenario.election_timeout_micros;
+    options.stops_if_diverged = scenario.seed % 2 == 0;
+  }
+}
+
+// ---- Requests ------------------------------------------------------------------------------------------
+
+void StackNode::WithGroup(const std::function<void(runtime::Group&)>& call) {
+  RunNodeCode([&] { call(*group_); });
+  if (stopped_ || faults_.dying()) Settle();
+}
+
+void StackNode::Upgrade() {
+  const bool restarts = runs();
+  if (restarts) Crash();
+  checks_.versions.Upgrade(number_);
+  if (restarts) RestartLater(world_.scenario.election_timeout_micros);
+}
+
+void StackNode::BackUp(runtime::ReadLevel level, std::function<void(Index, const runtime::MemoryDisk&)> written) {
+  // The backup's files must outlive the group. The faults of this node's disk strike them too.
+  BackupDisk& backup = *backups_.emplace_back(std::make_unique<BackupDisk>(faults_));
+  is_backing_up_ = true;
+  WithGroup([&](runtime::Group& group) {
+    group.Backup(backup.files, level, [this, &backup, written = std::move(written)](const runtime::Answer& answer) {
+      is_backing_up_ = false;
+      if (answer.status.ok() && !muted()) written(answer.index, backup.disk);
+    });
+  });
+}
+
+runtime::AnswerDone StackNode::CheckedStaleAnswer(runtime::AnswerDone done) {
+  const char* const obstacle = !up() || !state().configuration().IsMember(id_) ? "is not a member"
+                               : !group_->status().removed.ok()                ? "has been told of its removal"
+                               : !has_known_leader_ ? "has not heard of a leader since its start"
+                                                    : nullptr;
+  return [this, obstacle, done = std::move(done)](const runtime::Answer& answer) {
+    if (muted()) return;
+    const bool told = answer.status.ok() || (absl::IsNotFound(answer.status) && answer.reason == effect::Reason::kNone);
+    if (told && (obstacle != nullptr || answer.index == 0)) {
+      return world_.Fail(
+          "StaleReadProp", id_,
+          absl::StrCat("answers a stale read although it ", obstacle ? obstacle : "has applied nothing"));
+    }
+    if (obstacle != nullptr) Reach(world_, NodeGoal::kStaleReadRefused);
+    done(answer);
+  };
+}
+
+// ---- What the group reports ----------------------------------------------------------------------------
+
+void StackNode::OnMachineStalled(const absl::Status& status) {
+  if (muted()) return;
+  if (stall_check_.has_value()) stall_check_->OnMachineStalled(status);
+  if (!status.ok() && has_driver() && group_->status().health().ok()) {
+    world_.Fail("StallReportedProp", id_, "its state machine is stalled, and its status says that it is healthy");
+  }
+}
+
+void StackNode::OnDiverged(NodeId node, const absl::Status&) {
+  if (muted()) return;
+  is_diverged_ = is_diverged_ || node == id_;
+  checks_.divergence.OnDiverged(state(), node);
+}
+
+bool StackNode::IsExpectedStop(const absl::Status& why) {
+  if (is_diverged_ || checks_.versions.IsOutdated(number_)) return true;
+  if (thrown_at_ == 0) return false;
+  if (absl::StrContains(why.message(), absl::StrCat("index ", thrown_at_, " "))) {
+    Reach(world_, NodeGoal::kStoppedByException);
+  } else if (!faults_.struck() && intact_) {
+    world_.Fail("ExceptionStopsNodeProp", id_,
+                absl::StrCat("Apply threw at index ", thrown_at_, ", but the node stopped with: ", why.message()));
+  }
+  return true;
+}
+
+}  // namespace lockstep::sim
