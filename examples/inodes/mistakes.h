@@ -156,7 +156,9 @@ class KeepsTheOldState final : public Mistaken {
     return std::make_unique<runtime::TextSource>(std::to_string(count_) + "\n" + Save());
   }
   absl::Status Restore(runtime::SnapshotSource& source) override {
-    const std::string bytes = *runtime::ReadToEnd(source);
+    const absl::StatusOr<std::string> read = runtime::ReadToEnd(source);
+    if (!read.ok()) return read.status();
+    const std::string& bytes = *read;
     uint64_t count = 0;
     if (!absl::SimpleAtoi(bytes.substr(0, bytes.find('\n')), &count)) return absl::DataLossError("no count");
     count_ += count;

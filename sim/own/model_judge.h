@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,15 +19,18 @@
 
 #include "sim/conversation.h"
 #include "sim/full/session_codec.h"
+#include "sim/own/batching_replica.h"
 #include "sim/own/modelled_application.h"
+#include "sim/own/state_images.h"
+#include "sim/own/user_machine.h"
 #include "sim/world.h"
 
 namespace lockstep::sim {
 
 // What a node's machine made of a command.
 struct Carried {
-  Index index = 0;
-  Payload number = 0;  // The operation's.
+  runtime::Command command;  // Its `bytes` are empty.
+  Payload number = 0;        // The operation's.
   std::string reply;
   std::optional<uint64_t> state;  // A hash of the state then, if it was taken.
 };
@@ -36,7 +40,17 @@ class ModelJudge final : public Conversation, public SessionCodec {
   // Both outlive this object.
   ModelJudge(World& world, ModelledApplication& application);
 
+  World& world() { return world_; }
+  StateImages& images() { return images_; }
+  // Returns the context of a machine that belongs to no simulated node.
+  MachineContext ContextOutsideNodes();
+  // Calls the application's MakeMachine. The result may be null.
+  std::unique_ptr<runtime::StateMachine> MakeMemoryMachine(NodeId node);
+  // Destroys the judge's own machine, which may refer to members of the application.
+  void DestroyMachines() { batching_.reset(); }
+
   // ---- Clients ----
+  uint32_t drawing_client() const { return drawing_client_; }
   Asked Begin(uint32_t client, uint64_t sequence, Wish wish) override;
   void End(uint32_t client, Answer answer, uint64_t result, NodeId node) override;
   void Finish() override {}
@@ -55,6 +69,8 @@ class ModelJudge final : public Conversation, public SessionCodec {
 
   // ---- Nodes ----
   void Apply(NodeId node, const Carried& carried);
+  // Calls the application's WrongWith.
+  void CheckInvariant(UserMachine& machine);
   // Something about the machine itself is wrong.
   void Fail(const char* property, NodeId node, std::string evidence);
 
@@ -71,8 +87,13 @@ class ModelJudge final : public Conversation, public SessionCodec {
   };
 
   Operation Draw(Wish wish);
+  void Respond(uint32_t client, const Exchange& exchange, Answer answer, uint64_t result);
+  std::string ApplyToModel(const Operation& operation);
+  void ApplyInBatch(const Exchange& exchange);
+  std::string Describe(const Operation& operation) const;
   void ApplyFirst(NodeId node, const Carried& carried, Exchange& exchange);
   void Compare(NodeId node, const Carried& carried, const Exchange& exchange);
+  void CheckOutcome(uint32_t client, Exchange& exchange, Answer answer, uint64_t result, NodeId node);
   void CheckReply(uint32_t client, const Exchange& exchange, uint64_t result);
   void CheckQuestion(uint32_t client, const Exchange& exchange, uint64_t result);
   // What clients were told, or the model says, cannot be.
@@ -95,6 +116,10 @@ class ModelJudge final : public Conversation, public SessionCodec {
   Payload last_ = 0;        // The last command that was applied anywhere.
   Payload last_equal_ = 0;  // The last one after which two nodes had one state.
   bool failed_ = false;
+  uint32_t drawing_client_ = 0;
+  StateImages images_;
+  // It is made for the first command. It is null if the application has no machine in memory.
+  std::optional<std::unique_ptr<BatchingReplica>> batching_;
 };
 
 }  // namespace lockstep::sim

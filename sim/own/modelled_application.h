@@ -2,12 +2,13 @@
 //
 // What is written: the machine, a model that says in the simplest way what the machine ought to do, and what clients
 // ask. Whole nodes then run the machine under every fault there is, and the run fails as soon as a reply is not the
-// model's, two nodes reply or end up differently, or a client is told what cannot be (README.md lists the properties).
+// model's, two nodes reply or end up differently, or a client is told what cannot be (docs/simulating-your-machine.md).
 // Operations and answers are bytes to the simulator, and words in what people read.
 #ifndef LOCKSTEP_SIM_OWN_MODELLED_APPLICATION_H_
 #define LOCKSTEP_SIM_OWN_MODELLED_APPLICATION_H_
 
 #include <concepts>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -25,9 +26,30 @@ namespace lockstep::sim {
 struct Operation {
   bool is_question = false;
   std::string bytes;
+  // When the model gets a command, these are the values of the runtime::Command that the machine got. Otherwise they
+  // are 0.
+  Index index = 0;
+  int64_t log_millis = 0;
+  uint32_t cluster_version = 0;
 
   static Operation Command(std::string bytes) { return {false, std::move(bytes)}; }
   static Operation Question(std::string bytes) { return {true, std::move(bytes)}; }
+};
+
+// CompletedOperation tells the workload how an operation has ended for its client.
+struct CompletedOperation {
+  enum class Outcome : uint8_t {
+    kDone,
+    kRefused,  // The operation has not taken effect, and never will.
+    kUnknown,  // The command may have taken effect, or may still do so.
+  };
+
+  uint32_t client = 0;
+  Operation operation;
+  Outcome outcome = Outcome::kUnknown;
+  std::string reply;  // If it is done, this is the reply of Apply, or TextOf the answer of Lookup.
+
+  bool done() const { return outcome == Outcome::kDone; }
 };
 
 // An answer of Lookup as a model gives it: the text, or the error's code and message.
@@ -64,8 +86,9 @@ class ModelledApplication : public Application {
  public:
   // ---- What you write ----
 
-  // A machine as it is on a new node.
-  virtual std::unique_ptr<runtime::StateMachine> MakeMachine() = 0;
+  // Returns a machine that keeps its state in memory, as it is on a new node. An application whose machine is always
+  // on disk overrides MakeDurableMachine instead.
+  virtual std::unique_ptr<runtime::StateMachine> MakeMachine() { return nullptr; }
   // The model of such a machine.
   virtual Model MakeModel() = 0;
   // What a client asks next. The smallest draws should give a command: with those, runs are shrunk.
@@ -74,11 +97,17 @@ class ModelledApplication : public Application {
   // ---- What you may write ----
 
   // Opens a machine that keeps its state on a server's disk, which outlives the server's restarts
-  // (lockstep/sim_disk.h). In a third of the runs, some or all servers call this instead of MakeMachine. Null selects
-  // MakeMachine. An error is a failed start.
+  // (lockstep/sim_disk.h). In a third of the runs, some or all servers call this instead of MakeMachine; without a
+  // MakeMachine, all of them always do. Null selects MakeMachine. An error is a failed start.
   virtual absl::StatusOr<std::unique_ptr<runtime::StateMachine>> MakeDurableMachine(const ServerDisk& /*disk*/) {
     return nullptr;
   }
+  // Receives the end of each operation, before its client draws the next one. Keep what later calls of Draw need, such
+  // as an id that the machine has assigned.
+  virtual void OnOperationCompleted(const CompletedOperation& /*completed*/) {}
+  // Within Draw, returns the client whose operation is drawn. Clients are numbered from 0, and each has one operation
+  // open at a time.
+  uint32_t drawing_client() const;
   // The operation for people.
   virtual std::string Describe(const Operation& operation);
   // What is wrong with the machine's state, which no command may ever bring about; empty: nothing.
@@ -93,7 +122,11 @@ class ModelledApplication : public Application {
   OperationCodec* codec() final;
   Conversation* conversation() final;
   std::unique_ptr<runtime::StateMachine> OpenStoredState(const ServerDisk& disk) final;
+  std::unique_ptr<runtime::StateMachine> MakePlainMachine(const ServerDisk* disk) final;
+  void OnRunEnded() final;
   bool ComparesStateAt(Index index) const final;
+  uint64_t HashMachineState(runtime::StateMachine& machine) final;
+  std::string DescribeDifference(uint64_t here, uint64_t there) const final;
 
  private:
   std::shared_ptr<ModelJudge> judge_;  // Null before Join; so copies share nothing.

@@ -10,10 +10,13 @@
 
 namespace lockstep::sim {
 
+// Escapes the bytes of `text` that are not valid UTF-8, which a trace cannot hold.
+std::string AsUtf8(std::string_view text);
+
 // On one line, and not much longer than one.
 inline std::string Printable(std::string_view bytes) {
   constexpr size_t kBytesMax = 200;
-  const std::string text = absl::Utf8SafeCEscape(std::string(bytes.substr(0, kBytesMax)));
+  const std::string text = AsUtf8(absl::Utf8SafeCEscape(std::string(bytes.substr(0, kBytesMax))));
   return bytes.size() <= kBytesMax ? text : absl::StrCat(text, "... (", bytes.size(), " bytes)");
 }
 

@@ -1,0 +1,84 @@
+// ExercisedMachine calls a user's machine in all the ways that runtime/machine/state_machine.h allows.
+//
+// A node uses most of these freedoms only under load, with large states or with other options, so a machine that
+// relies on their absence would pass its tests and fail in production. This class
+//   - splits batches, and applies them through Apply or ApplySome;
+//   - passes a vector that already holds a reply;
+//   - passes bytes that end without a zero and are overwritten after the call;
+//   - looks something up while ApplySome is in the middle of a command;
+//   - reads a frozen state in small pieces while later commands are applied;
+//   - gives the machine a thread of its own in a quarter of the processes.
+#ifndef LOCKSTEP_SIM_OWN_EXERCISED_MACHINE_H_
+#define LOCKSTEP_SIM_OWN_EXERCISED_MACHINE_H_
+
+#include <cstddef>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "runtime/machine/forwarding_machine.h"
+#include "sim/choices.h"
+#include "sim/own/user_machine.h"
+
+namespace lockstep::sim {
+
+class ExercisedMachine final : public runtime::ForwardingMachine {
+ public:
+  // `machine` outlives this object.
+  explicit ExercisedMachine(UserMachine& machine);
+
+  // Adds exactly one reply for each command. If the machine does not, the run has failed.
+  void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override;
+  size_t ApplySome(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
+    Apply(commands, replies);
+    return commands.size();
+  }
+  bool takes_long() const override { return has_thread_ || inner_.takes_long(); }
+  absl::StatusOr<std::string> Lookup(std::string_view query) override;
+  absl::Status Restore(runtime::SnapshotSource& source) override;
+
+ private:
+  // LentBytes holds the arguments of one call. Its memory stays allocated, so that a machine that keeps a view of it
+  // reads the same wrong bytes in every run.
+  class LentBytes {
+   public:
+    // Makes room for `count` arguments of `bytes` in total.
+    void Reserve(size_t count, size_t bytes);
+    std::string_view Lend(std::string_view bytes);
+    void Overwrite();
+
+   private:
+    std::deque<std::string> blocks_;  // The last one is in use. Each is at least twice as large as the one before.
+    size_t used_ = 0;
+  };
+
+  // HeldState is a frozen state that is still being read.
+  struct HeldState {
+    std::unique_ptr<runtime::SnapshotSource> source;
+    std::string expected;
+    std::string read;
+    Index before = 0;  // This is the first command that was applied after Freeze.
+  };
+
+  void ApplyBatch(std::span<const runtime::Command> commands, std::vector<std::string>& replies);
+  void ApplyInSlices(std::span<const runtime::Command> commands, std::vector<std::string>& replies);
+  void HoldState(Index before);
+  void ReadHeldState();
+
+  const MachineContext& context_;
+  Choices choices_;
+  const bool has_thread_;
+  const bool splits_batches_;
+  LentBytes commands_;
+  LentBytes query_;
+  std::optional<std::string> last_query_;
+  std::optional<HeldState> held_;
+};
+
+}  // namespace lockstep::sim
+
+#endif  // LOCKSTEP_SIM_OWN_EXERCISED_MACHINE_H_

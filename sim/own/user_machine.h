@@ -1,0 +1,89 @@
+// UserMachine owns a user's state machine, and is the only class that calls it.
+//
+// Every call goes through CallUser. Restore gets a source that returns short pieces and may fail, as SnapshotSource
+// allows. ExercisedMachine exercises what else the interface allows.
+#ifndef LOCKSTEP_SIM_OWN_USER_MACHINE_H_
+#define LOCKSTEP_SIM_OWN_USER_MACHINE_H_
+
+#include <functional>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "runtime/machine/durable_machine.h"
+#include "runtime/machine/forwarding_machine.h"
+#include "sim/choices.h"
+#include "sim/own/state_images.h"
+#include "sim/own/user_call.h"
+
+namespace lockstep::sim {
+
+// MachineContext describes the simulated process that a machine runs in.
+struct MachineContext {
+  World& world;
+  StateImages& images;
+  NodeId node;
+  uint32_t life = 0;
+  std::function<bool()> ended;
+  std::function<absl::Status()> restore_error;  // It is as in ReplicaHost, or null.
+
+  // Fails the run, unless the process has ended: its disk fails then, and nobody sees what the machine does.
+  void Fail(const char* property, std::string evidence) const;
+  // Returns random numbers that depend only on the scenario's seed, the process and `purpose`. They are not among the
+  // run's draws, so that shrinking, which replaces draws by 0, does not have to find them again.
+  Choices MakeChoices(uint64_t purpose) const;
+};
+
+class UserMachine final : public runtime::ForwardingMachine, private runtime::DurableMachine {
+ public:
+  UserMachine(std::unique_ptr<runtime::StateMachine> machine, MachineContext context);
+  ~UserMachine() override;
+
+  const MachineContext& context() const { return context_; }
+  // Returns the user's own object.
+  runtime::StateMachine& unwrapped() { return inner_; }
+
+  void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override;
+  size_t ApplySome(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override;
+  std::function<void()> Prefetch(std::span<const runtime::Command> commands) override;
+  void ExpectLookups(std::span<const std::string> queries) override;
+  absl::StatusOr<std::string> Lookup(std::string_view query) override;
+  std::unique_ptr<runtime::SnapshotSource> Freeze() override;
+  absl::Status Restore(runtime::SnapshotSource& source) override;
+  void OnRestored() override;
+  // The machine's own store of large commands would be outside the simulated disk. The node provides one instead.
+  runtime::DataStore* data() override { return nullptr; }
+  runtime::DurableMachine* durable() override { return inner_.durable() != nullptr ? this : nullptr; }
+
+ private:
+  absl::StatusOr<LogPosition> Open(std::vector<runtime::Note>& notes) override;
+  absl::Status Commit(LogPosition last, std::span<const runtime::Note> notes) override;
+  std::function<absl::Status()> Sync() override;
+  absl::Status Restore(LogPosition last, std::span<const runtime::Note> notes,
+                       runtime::SnapshotSource& source) override;
+  std::string checkpoint_form() const override { return inner_.durable()->checkpoint_form(); }
+  std::function<absl::StatusOr<Copied>()> Copy() override;
+  absl::Status RestoreFiles(LogPosition last, const runtime::Checkpoint& files,
+                            std::vector<runtime::Note>& notes) override;
+
+  absl::Status RestoreInPieces(runtime::SnapshotSource& source,
+                               absl::FunctionRef<absl::Status(runtime::SnapshotSource&)> restore);
+  template <typename Function>
+  auto Call(const char* name, const Function& function) const {
+    return CallUser(context_.world, {name, context_.node}, function);
+  }
+  // Returns background work of the machine's, wrapped in CallUser.
+  template <typename Result>
+  std::function<Result()> Wrap(const char* name, std::function<Result()> work) const;
+
+  std::unique_ptr<runtime::StateMachine> machine_;
+  const MachineContext context_;
+  Choices choices_;
+};
+
+}  // namespace lockstep::sim
+
+#endif  // LOCKSTEP_SIM_OWN_USER_MACHINE_H_
