@@ -7,6 +7,9 @@
 //     EXPECT_THAT(lockstep::sim::Fuzz(MyApplication(), {.seeds = 1000}), lockstep::sim::Passes());
 //
 // says on failure which seed it was, what is wrong, and how to run it again.
+//
+// Both run each seed in a forked process, so that a crash or an endless loop in your code is a failure like any other.
+// What a run writes to global variables or through pointers is therefore not visible afterwards (see `in_process`).
 #ifndef LOCKSTEP_CLI_OWN_PROGRAM_H_
 #define LOCKSTEP_CLI_OWN_PROGRAM_H_
 
@@ -31,9 +34,15 @@ int Main(int argc, char** argv, const Own& application) {
 struct FuzzOptions {
   uint64_t start_seed = 1;
   uint64_t seeds = 1000;
-  uint32_t jobs = 0;    // Runs at the same time; 0: one for each core.
-  std::string output;   // The folder for the trace of a failure; empty: none is written.
+  uint32_t jobs = 0;  // Runs at the same time; 0: one for each core.
+  // This is the directory for the trace of a failure. If it is empty, a new one is created in
+  // $TEST_UNDECLARED_OUTPUTS_DIR, or else in the temporary directory.
+  std::string output;
   std::string program;  // The program that calls Main, for the commands that a failure names; empty: none are.
+  // If true, the seeds run in this process, for a debugger, a leak checker or coverage. A crash then ends the process.
+  bool in_process = false;
+  // A call of your code that computes or sleeps for longer than this counts as an endless loop.
+  double call_timeout_seconds = 3;
 };
 
 struct FuzzResult {

@@ -1,0 +1,30 @@
+// Isolated moves each run of a Runner into a worker process of its own.
+//
+// A crash or an endless loop in a user's state machine then becomes a violation like any other. The caller's Choices
+// and Observer see the run up to that point, so it can be recorded, replayed and shrunk without special cases.
+#ifndef LOCKSTEP_CLI_ISOLATION_ISOLATED_RUNNER_H_
+#define LOCKSTEP_CLI_ISOLATION_ISOLATED_RUNNER_H_
+
+#include "cli/isolation/worker_process.h"
+#include "sim/runner.h"
+
+namespace lockstep::cli {
+
+struct IsolationOptions {
+  WorkerOptions worker;
+  // If true, the first run that hangs lowers the limit for all later ones to ten times its slowest call that returned,
+  // or 0.1 s. Shrinking needs this, because each of its successful attempts takes as long as the limit.
+  bool lowers_limit_after_hang = false;
+};
+
+// Returns a runner that gives the results of `run`, except that a run may also violate
+//   NoCrashProp:          its process died;
+//   CallsReturnProp:      it stalled (worker_process.h), or made millions of draws within one call;
+//   TestExpectationsProp: a GoogleTest expectation failed within it, which the test would otherwise not notice.
+// Changes that a run makes to the memory of the process are lost. Only runs of whole nodes are isolated, because the
+// other stacks run no user code.
+sim::Runner Isolated(sim::Runner run, const IsolationOptions& options);
+
+}  // namespace lockstep::cli
+
+#endif  // LOCKSTEP_CLI_ISOLATION_ISOLATED_RUNNER_H_

@@ -1,0 +1,78 @@
+// The byte stream by which a worker process tells its caller about a run: its draws, its events and its result.
+//
+// Both ends are the same program, so plain values are sent as their bytes. The states of nodes are too large to send
+// after each step. The reader computes them instead, by giving the same inputs to the same step function.
+#ifndef LOCKSTEP_CLI_ISOLATION_RUN_STREAM_H_
+#define LOCKSTEP_CLI_ISOLATION_RUN_STREAM_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "sim/choices.h"
+#include "sim/observer.h"
+#include "sim/run.h"
+
+namespace lockstep::cli {
+
+// RunWriter encodes a run of whole nodes.
+class RunWriter final : public sim::Observer {
+ public:
+  explicit RunWriter(std::function<void(std::string_view)> send) : send_(std::move(send)) {}
+
+  // Records that a number below `bound` was drawn.
+  void OnDraw(uint64_t bound);
+  void OnResult(const sim::RunResult& result);
+
+  void OnStart(const sim::StartEvent& event) override;
+  void OnCrash(const sim::CrashEvent& event) override;
+  void OnStep(const sim::StepEvent& event) override;
+  void OnMessage(const sim::MessageEvent& event) override;
+  void OnFault(const sim::FaultEvent& event) override;
+  void OnCut(const sim::CutEvent& event) override;
+  void OnClient(const sim::ClientEvent& event) override;
+  void OnHealed(int64_t time_micros) override;
+
+ private:
+  template <typename... Fields>
+  void Write(char tag, const Fields&... fields);
+
+  const std::function<void(std::string_view)> send_;
+  std::string body_;
+  std::string head_;
+};
+
+// RunReader repeats the run's draws on `choices`, and its events on `observer`, which may be null.
+class RunReader {
+ public:
+  // `choices` must be in the state in which the writer's run began. Both outlive this object.
+  RunReader(sim::Choices& choices, sim::Observer* observer) : choices_(choices), observer_(observer) {}
+
+  // Takes the next bytes of the stream. After a malformed message, the rest of the stream has no effect.
+  void Take(std::string_view bytes);
+  // Returns the result, if the stream was complete.
+  std::optional<sim::RunResult>& result() { return result_; }
+
+ private:
+  class Fields;
+  bool Read(char tag, Fields& fields);
+  bool ReadStart(Fields& fields);
+  bool ReadStep(Fields& fields);
+  bool ReadResult(Fields& fields);
+
+  sim::Choices& choices_;
+  sim::Observer* const observer_;
+  std::string pending_;  // This is the beginning of an incomplete message.
+  bool is_malformed_ = false;
+  std::map<NodeId, State> states_;
+  EffectSink effects_;
+  std::optional<sim::RunResult> result_;
+};
+
+}  // namespace lockstep::cli
+
+#endif  // LOCKSTEP_CLI_ISOLATION_RUN_STREAM_H_

@@ -1,0 +1,76 @@
+// RunInWorker runs a function in a forked process, and reports how that process ended.
+//
+// The caller receives every byte that the worker has sent, even if the worker is killed. A watchdog in the calling
+// thread ends a worker that makes no progress. Several threads may each run a worker at the same time.
+#ifndef LOCKSTEP_CLI_ISOLATION_WORKER_PROCESS_H_
+#define LOCKSTEP_CLI_ISOLATION_WORKER_PROCESS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+
+namespace lockstep::cli {
+
+inline constexpr size_t kWorkerNoteBytes = 4096;
+// A worker whose resident memory grows by more than this without progress counts as stalled.
+inline constexpr uint64_t kStalledGrowthBytes = uint64_t{1} << 30;
+
+// WorkerOutput selects what happens to a worker's standard error.
+enum class WorkerOutput : uint8_t {
+  kInherit,  // The worker writes to the caller's.
+  kCapture,  // WorkerEnd::output gets the end of it.
+  kDiscard,  // It is dropped, and a failing worker does not take the time to print its stack.
+};
+
+struct WorkerOptions {
+  // A worker that computes or sleeps this long without progress is stalled. Time during which it waits for a CPU, for
+  // the caller or in a debugger does not count, so the limit also holds on an overloaded machine.
+  double stall_seconds = 3;
+  WorkerOutput output = WorkerOutput::kCapture;
+};
+
+// WorkerChannel is the worker's connection to its caller.
+class WorkerChannel {
+ public:
+  struct Shared;
+  WorkerChannel(Shared& shared, int pipe) : shared_(shared), pipe_(pipe) {}
+
+  // Appends bytes to the stream. The caller may receive them in other pieces.
+  void Send(std::string_view bytes);
+  // Restarts the watchdog.
+  void Progress();
+  // Returns kWorkerNoteBytes of zeroed memory, whose last content becomes WorkerEnd::note.
+  std::span<char> note();
+  // Ends the worker as stalled, without waiting for the watchdog.
+  [[noreturn]] void GiveUp();
+
+ private:
+  void Flush();
+
+  Shared& shared_;
+  const int pipe_;
+};
+
+struct WorkerEnd {
+  enum class Kind : uint8_t { kReturned, kCrashed, kStalled };
+
+  Kind kind = Kind::kReturned;
+  std::string crash;   // If the worker crashed, this says how, for example "crashed with SIGABRT (...)".
+  std::string output;  // After a crash or stall, it ends with the worker's stack.
+  std::string note;
+  double longest_pause_seconds = 0;  // This is the longest time without progress that the worker recovered from.
+};
+
+// Calls `work` in a new process, and `receive` in this thread with what it sends. Returns when the process has ended.
+// Errors: ResourceExhausted if the process cannot be created.
+absl::StatusOr<WorkerEnd> RunInWorker(const WorkerOptions& options, absl::FunctionRef<void(WorkerChannel&)> work,
+                                      absl::FunctionRef<void(std::string_view)> receive);
+
+}  // namespace lockstep::cli
+
+#endif  // LOCKSTEP_CLI_ISOLATION_WORKER_PROCESS_H_
