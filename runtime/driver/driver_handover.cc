@@ -61,12 +61,13 @@ void Driver::OnStallChanged() {
   for (const RequestId id : stale) Finish(id, {.status = machine_status_, .leader = state_.leader});
 }
 
-// A leader is unfit if its state machine is stalled, or if a failed transfer has cost it the lease for the rest of its
-// term, so that OnLeading would never come again.
+// A leader is unfit if its state machine is stalled or has no disk space, since it would commit entries and answer
+// none. It is also unfit if a failed transfer has cost it the lease for the rest of its term: OnLeading would not come
+// again.
 void Driver::HandOverIfUnfit() {
   if (state_.role != Role::kLeader || state_.transfer.has_value()) return;
   const bool has_lost_lease = state_.options.lease_micros > 0 && state_.leading.lease_revoked;
-  if (!stalls_.is_stalled() && !has_lost_lease) return;
+  if (!stalls_.is_stalled() && !applier_.is_full() && !has_lost_lease) return;
   const int64_t now = ReadClock().micros;
   const NodeId successor = peer_activity_.FindSuccessor(state_, avoided_successor_);
   if (successor == kNoNode || now < next_handover_micros_) return;
