@@ -125,12 +125,23 @@ void StateComparison::BeginRound(Index index) {
   const auto sink = std::make_shared<HashSink>();
   const auto done = round_lifetime_.Guard([this, sink](const Answer& answer) {
     is_hashing_ = false;
+    overdue_timer_.Stop();
+    if (answer.reason == effect::Reason::kCancelled) {
+      return Finish(absl::UnavailableError("this node has not reached the index of the comparison in time"));
+    }
     if (!answer.status.ok()) return Finish(answer.status);
     OnHashed({answer.index, version_, sink->bytes(), sink->crc32c()});
   });
   is_hashing_ = true;
   const auto id = host_.driver.ExportState(index, sink, done);
-  if (!id.ok()) host_.scheduler.RunAfter(0, [done, why = id.status()] { done(Answer{.status = why}); });
+  if (!id.ok()) {
+    host_.scheduler.RunAfter(0, [done, why = id.status()] { done(Answer{.status = why}); });
+    return;
+  }
+  // The index may never be reached, if this node is removed or a new leader drops the entry.
+  overdue_timer_.Set(kReportPolls * host_.options.member_poll_micros, [this, id = *id] {
+    if (is_hashing_ && host_.driver.state().applied_index < round_.index) host_.driver.Cancel(id);
+  });
 }
 
 void StateComparison::OnHashed(const Report& own) {

@@ -53,6 +53,11 @@ TEST(StackRunTest, ALeaderThatCannotSaveItsStateHandsOver) {
   EXPECT_EQ(Text(RunOf(DrawScenario(5196, {.stack = Stack::kFull, .servers = {}, .faults = {}}))), "");
 }
 
+// With this seed, a node is removed before it reaches the index at which it is to compare its state.
+TEST(StackRunTest, AComparisonDoesNotWaitForever) {
+  EXPECT_EQ(Text(RunOf(DrawScenario(7073, {.stack = Stack::kFull, .servers = {}, .faults = {}}))), "");
+}
+
 // Each fault that only whole nodes know, alone and at full strength.
 TEST(StackRunTest, EachFaultStrikesAndIsSurvived) {
   for (Fault fault : FaultsOf(Stack::kFull)) {
