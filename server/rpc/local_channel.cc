@@ -2,81 +2,150 @@
 
 #include <optional>
 #include <string>
+#include <variant>
 
 #include "server/rpc/memory_rpc.h"
 
 namespace lockstep::runtime {
+namespace {
 
-class LocalChannel::Call final : public OpenRpc {
+RpcMetadata MetadataOf(const RpcRequest& request) {
+  return {.has_leader = request.has_leader, .token = std::string(request.token)};
+}
+
+}  // namespace
+
+class LocalChannel::Call : public OpenRpc {
  public:
-  Call(LocalChannel& channel, const RpcRequest& request, RpcHandler& handler) : channel_(channel), handler_(handler) {
-    if (const RpcMethods* const methods = channel.methods_()) {
-      rpc_ = MemoryRpc::Begin(*methods, request.method,
-                              {.has_leader = request.has_leader, .token = std::string(request.token)});
-      rpc_->window_bytes = kWindowBytes;
-      rpc_->SetNotify([this] { MarkReady(); });
-      rpc_->Write(request.message);
-      if (request.is_last) rpc_->HalfClose();
-      may_have_run_ = !rpc_->ended();
-    }
-    if (!may_have_run_) MarkReady();
-  }
-  ~Call() override {
-    if (place_.has_value()) channel_.ready_.erase(*place_);
-    if (rpc_ == nullptr) return;
-    rpc_->SetNotify(nullptr);
-    rpc_->Cancel();
-  }
+  Call(LocalChannel& channel, RpcHandler& handler) : handler_(handler), channel_(channel) {}
+  ~Call() override { Unlink(); }
 
-  void Send(std::string_view message) override {
-    if (rpc_ != nullptr) rpc_->Write(message);
-  }
-  void SetPaused(bool paused) override {
-    if (std::exchange(is_paused_, paused) && !paused) MarkReady();
-  }
   bool may_have_run() const override { return may_have_run_; }
-
-  // Calls the handler at most once, and as the last action, because the handler may destroy this object.
-  void DeliverOne() {
-    channel_.ready_.erase(*std::exchange(place_, std::nullopt));
-    if (is_paused_ || has_reported_end_) return;
-    if (rpc_ == nullptr) return ReportEnd({RpcCode::kUnavailable, "the server has not started yet"});
-    if (const std::optional<std::string> message = rpc_->Take()) {
-      MarkReady();
-      return handler_.OnMessage(*message);
-    }
-    if (const std::optional<RpcStatus> status = rpc_->status()) ReportEnd(*status);
-  }
-
- private:
-  static constexpr uint64_t kWindowBytes = 4 << 20;
 
   void MarkReady() {
     if (!place_.has_value()) place_ = channel_.ready_.insert(channel_.ready_.end(), this);
     if (!channel_.timer_.is_set()) channel_.timer_.Set(0, [&channel = channel_] { channel.Deliver(); });
   }
-  void ReportEnd(const RpcStatus& status) {
-    has_reported_end_ = true;
-    handler_.OnEnded(status);
+  void Unlink() {
+    if (place_.has_value()) channel_.ready_.erase(*std::exchange(place_, std::nullopt));
+  }
+  // The handler may destroy this object.
+  virtual void Deliver() = 0;
+
+ protected:
+  RpcHandler& handler_;
+  bool may_have_run_ = false;
+
+ private:
+  LocalChannel& channel_;
+  std::optional<std::list<Call*>::iterator> place_;
+};
+
+// Most calls have one response, so they do without MemoryRpc's queue and its allocations.
+class LocalChannel::UnaryCall final : public Call {
+ public:
+  // `method` is null if the server has not started.
+  UnaryCall(LocalChannel& channel, const RpcUnary* method, const RpcRequest& request, RpcHandler& handler)
+      : Call(channel, handler), exchange_(std::make_shared<Exchange>(*this, MetadataOf(request))) {
+    if (method == nullptr) {
+      exchange_->Finish({RpcCode::kUnavailable, "the server has not started yet"});
+      return;
+    }
+    (*method)(request.message, exchange_);
+    may_have_run_ = !exchange_->ended();
+  }
+  ~UnaryCall() override { exchange_->client = nullptr; }
+
+  void Send(std::string_view /*message*/) override {}
+  void SetPaused(bool /*paused*/) override {}
+
+  void Deliver() override {
+    const std::shared_ptr<Exchange> exchange = exchange_;
+    if (const auto response = std::exchange(exchange->response, std::nullopt)) handler_.OnMessage(*response);
+    if (exchange->client != nullptr) handler_.OnEnded(*exchange->status);
   }
 
-  LocalChannel& channel_;
-  RpcHandler& handler_;
-  std::shared_ptr<MemoryRpc> rpc_;  // It is null if the server had not started.
-  std::optional<std::list<Call*>::iterator> place_;
-  bool may_have_run_ = false;
+ private:
+  // This is the server's side, which may outlive the client's.
+  struct Exchange final : RpcCall {
+    Exchange(Call& call, RpcMetadata given) : client(&call), request_metadata(std::move(given)) {}
+
+    const RpcMetadata& metadata() const override { return request_metadata; }
+    bool ended() const override { return client == nullptr || status.has_value(); }
+    size_t unsent_bytes() const override { return 0; }
+    void Send(std::string message) override {
+      if (!ended()) response = std::move(message);
+    }
+    void Finish(RpcStatus result) override {
+      if (ended()) return;
+      status = std::move(result);
+      client->MarkReady();
+    }
+
+    Call* client;  // It is null once the client has gone.
+    const RpcMetadata request_metadata;
+    std::optional<std::string> response;
+    std::optional<RpcStatus> status;
+  };
+
+  const std::shared_ptr<Exchange> exchange_;
+};
+
+class LocalChannel::StreamingCall final : public Call {
+ public:
+  StreamingCall(LocalChannel& channel, const RpcMethods& methods, const RpcRequest& request, RpcHandler& handler)
+      : Call(channel, handler), rpc_(MemoryRpc::Begin(methods, request.method, MetadataOf(request))) {
+    rpc_->window_bytes = kWindowBytes;
+    rpc_->SetNotify([this] { MarkReady(); });
+    rpc_->Write(request.message);
+    if (request.is_last) rpc_->HalfClose();
+    may_have_run_ = !rpc_->ended();
+    MarkReady();
+  }
+  ~StreamingCall() override {
+    rpc_->SetNotify(nullptr);
+    rpc_->Cancel();
+  }
+
+  void Send(std::string_view message) override { rpc_->Write(message); }
+  void SetPaused(bool paused) override {
+    if (std::exchange(is_paused_, paused) && !paused) MarkReady();
+  }
+
+  void Deliver() override {
+    if (is_paused_ || has_reported_end_) return;
+    if (const std::optional<std::string> message = rpc_->Take()) {
+      MarkReady();
+      return handler_.OnMessage(*message);
+    }
+    const std::optional<RpcStatus> status = rpc_->status();
+    has_reported_end_ = status.has_value();
+    if (status.has_value()) handler_.OnEnded(*status);
+  }
+
+ private:
+  static constexpr uint64_t kWindowBytes = 4 << 20;
+
+  const std::shared_ptr<MemoryRpc> rpc_;
   bool is_paused_ = false;
   bool has_reported_end_ = false;
 };
 
 std::unique_ptr<OpenRpc> LocalChannel::Open(const RpcRequest& request, RpcHandler& handler) {
-  return std::make_unique<Call>(*this, request, handler);
+  const RpcMethods* const methods = methods_();
+  const RpcUnary* const unary = methods == nullptr ? nullptr : std::get_if<RpcUnary>(methods->Find(request.method));
+  if (methods == nullptr || unary != nullptr) return std::make_unique<UnaryCall>(*this, unary, request, handler);
+  return std::make_unique<StreamingCall>(*this, *methods, request, handler);
 }
 
 void LocalChannel::Deliver() {
   // The server shares this thread, so one task does a bounded amount of work.
   constexpr int kDeliveriesPerTask = 1024;
-  for (int i = 0; i < kDeliveriesPerTask && !ready_.empty(); ++i) ready_.front()->DeliverOne();
+  for (int i = 0; i < kDeliveriesPerTask && !ready_.empty(); ++i) {
+    Call& call = *ready_.front();
+    call.Unlink();
+    call.Deliver();
+  }
   ready_.empty() ? timer_.Stop() : timer_.Set(0, [this] { Deliver(); });
 }
 

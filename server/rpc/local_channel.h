@@ -23,6 +23,8 @@ class LocalChannel final : public RpcChannel {
 
  private:
   class Call;
+  class UnaryCall;
+  class StreamingCall;
 
   void Deliver();
 
