@@ -1,0 +1,52 @@
+// BackupStream receives a backup, verifies the SHA-256 at its end, and passes it to a writer with backpressure.
+#ifndef LOCKSTEP_SERVER_KV_BACKUP_STREAM_H_
+#define LOCKSTEP_SERVER_KV_BACKUP_STREAM_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "server/etcd/restore/sha256.h"
+#include "server/kv/caller.h"
+#include "server/kv/types.h"
+
+namespace lockstep::kv::internal {
+
+// Appends `bytes` to the backup, and calls `written` in a later task of the scheduler.
+using BackupWriter = std::function<void(std::string bytes, std::function<void(const absl::Status&)> written)>;
+
+class BackupStream final : public Activity, private runtime::RpcHandler {
+ public:
+  // `done` reports a success when the writer has confirmed every byte. A stream that breaks after its first bytes
+  // fails.
+  BackupStream(Caller& caller, BackupWriter writer, int64_t deadline, Done<BackupInfo> done);
+
+ private:
+  void Start() override;
+  void OnAborted(const absl::Status& why) override;
+  void OnMessage(std::string_view message) override;
+  void OnEnded(const runtime::RpcStatus& status) override;
+
+  void Connect();
+  void OnWritten(size_t bytes, const absl::Status& status);
+  void FinishIfWritten();
+
+  const BackupWriter writer_;
+  const int64_t deadline_;
+  const Done<BackupInfo> done_;
+  Attempts attempts_;
+  std::unique_ptr<runtime::OpenRpc> rpc_;
+  BackupInfo info_;
+  size_t unwritten_bytes_ = 0;
+  runtime::Sha256 digest_;
+  std::string tail_;  // These last bytes are not in the digest, because they may be the checksum.
+  bool is_verified_ = false;
+  runtime::Timer deadline_timer_;
+};
+
+}  // namespace lockstep::kv::internal
+
+#endif  // LOCKSTEP_SERVER_KV_BACKUP_STREAM_H_

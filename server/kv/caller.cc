@@ -1,0 +1,252 @@
+#include "server/kv/caller.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "kvsm/api/auth.pb.h"
+#include "server/kv/errors.h"
+
+namespace lockstep::kv::internal {
+namespace {
+
+using runtime::RpcStatus;
+
+constexpr Method kAuthenticate{"/etcdserverpb.Auth/Authenticate", Method::Effect::kRead};
+
+// A call moves on to the next endpoint after this long, if that is safe. Each further attempt gets twice as long.
+constexpr int64_t kFirstAttemptMicros = 1'000'000;
+constexpr int64_t kFirstBackoffMicros = 5'000;
+constexpr int kBackoffDoublingsMax = 5;
+constexpr int64_t kIdlePollMicros = 10'000;
+constexpr int kIdlePolls = 100;
+
+}  // namespace
+
+void Activity::Abort(const absl::Status& why) {
+  if (has_ended()) return;
+  Retire();
+  OnAborted(why);
+}
+
+void Activity::Retire() {
+  lifetime_.End();
+  caller_.scheduler_.RunAfter(
+      0, caller_.lifetime_.Guard([&caller = caller_, number = number_] { caller.activities_.erase(number); }));
+}
+
+class Caller::UnaryCall final : private runtime::RpcHandler {
+ public:
+  UnaryCall(Caller& caller, uint64_t number, const Method& method, std::string request, int64_t deadline, CallDone done)
+      : caller_(caller),
+        number_(number),
+        method_(method),
+        request_(std::move(request)),
+        deadline_(deadline),
+        done_(std::move(done)) {}
+
+  void Try() {
+    const int64_t now = caller_.now();
+    if (now >= deadline_) return Expire();
+    response_.reset();
+    rpc_ = caller_.Open({.method = method_.name,
+                         .message = request_,
+                         .has_leader = method_.needs_leader,
+                         .timeout_micros = deadline_ - now},
+                        attempts_, *this);
+    WakeAt(caller_.endpoints_->can_fail_over() ? std::min(deadline_, now + attempt_micros_) : deadline_);
+  }
+
+  void OnAlarm() {
+    if (caller_.now() >= deadline_) return Expire();
+    if (rpc_ == nullptr || (method_.effect == Method::Effect::kWrite && rpc_->may_have_run())) return WakeAt(deadline_);
+    AbandonAttempt();
+    attempt_micros_ *= 2;
+    Try();
+  }
+
+  // Destroys this object.
+  void Fail(absl::Status status) {
+    if (rpc_ != nullptr) AbandonAttempt();
+    const bool is_unknown = may_have_run_ && method_.effect != Method::Effect::kRead;
+    End({std::move(status), is_unknown ? Outcome::kUnknown : Outcome::kRefused});
+  }
+
+ private:
+  void OnMessage(std::string_view message) override { response_ = message; }
+
+  void OnEnded(const RpcStatus& status) override {
+    if (status.ok() && response_.has_value()) return End({absl::OkStatus(), Outcome::kOk});
+    if (status.ok()) return Fail(absl::InternalError("the server has ended the call without a response"));
+    if (rpc_->may_have_run() && !IsRefusal(status)) may_have_run_ = true;
+    rpc_.reset();
+    if (may_have_run_ && method_.effect == Method::Effect::kWrite) {
+      if (IsTransient(status)) caller_.endpoints_->ReportFailure(attempts_.endpoint);
+      return Fail(ToStatus(status));
+    }
+    last_error_ = status.text;
+    const auto retry = [&caller = caller_, number = number_](const absl::Status& login) {
+      const auto at = caller.calls_.find(number);
+      if (at != caller.calls_.end()) login.ok() ? at->second->Try() : at->second->Fail(login);
+    };
+    const bool is_failed_login = method_.name == kAuthenticate.name && !IsTransient(status);
+    if (is_failed_login || !caller_.Recover(attempts_, status, retry)) Fail(ToStatus(status));
+  }
+
+  void AbandonAttempt() {
+    may_have_run_ = may_have_run_ || rpc_->may_have_run();
+    rpc_.reset();
+    caller_.endpoints_->ReportFailure(attempts_.endpoint);
+  }
+
+  void Expire() {
+    Fail(absl::DeadlineExceededError(
+        absl::StrCat(std::string(method_.name), " has timed out", last_error_.empty() ? "" : " after: ", last_error_)));
+  }
+
+  void WakeAt(int64_t micros) {
+    if (alarm_.has_value()) caller_.alarms_.erase(*alarm_);
+    alarm_ = caller_.alarms_.emplace_hint(caller_.alarms_.end(), micros, number_);
+    caller_.SetAlarm();
+  }
+
+  void End(const Failure& failure) {
+    rpc_.reset();
+    if (alarm_.has_value()) caller_.alarms_.erase(*alarm_);
+    const auto self = caller_.calls_.extract(number_);
+    done_(failure, response_.has_value() ? *response_ : std::string_view());
+  }
+
+  Caller& caller_;
+  const uint64_t number_;
+  const Method method_;
+  const std::string request_;
+  const int64_t deadline_;
+  const CallDone done_;
+  Attempts attempts_;
+  int64_t attempt_micros_ = kFirstAttemptMicros;
+  std::optional<decltype(Caller::alarms_)::iterator> alarm_;
+  std::unique_ptr<runtime::OpenRpc> rpc_;  // It is null between attempts.
+  std::optional<std::string> response_;
+  bool may_have_run_ = false;  // It covers all attempts that have ended.
+  std::string last_error_;
+};
+
+Caller::Caller(const runtime::Clock& clock, runtime::Scheduler& scheduler, std::unique_ptr<Endpoints> endpoints,
+               Credentials credentials)
+    : clock_(clock),
+      scheduler_(scheduler),
+      endpoints_(std::move(endpoints)),
+      credentials_(std::move(credentials)),
+      alarm_timer_(scheduler) {}
+
+Caller::~Caller() = default;
+
+void Caller::Call(const Method& method, std::string request, int64_t deadline, CallDone done) {
+  if (is_closed_) return done({shutdown_}, "");
+  const uint64_t number = ++last_number_;
+  auto call = std::make_unique<UnaryCall>(*this, number, method, std::move(request), deadline, std::move(done));
+  calls_.emplace_hint(calls_.end(), number, std::move(call))->second->Try();
+}
+
+void Caller::SetAlarm() {
+  if (alarms_.empty() || (alarm_timer_.is_set() && alarm_micros_ <= alarms_.begin()->first)) return;
+  alarm_micros_ = alarms_.begin()->first;
+  alarm_timer_.Set(std::max<int64_t>(0, alarm_micros_ - now()), [this] { OnAlarm(); });
+}
+
+void Caller::OnAlarm() {
+  // Each call either ends or moves its alarm to a later time.
+  const int64_t micros = now();
+  while (!alarms_.empty() && alarms_.begin()->first <= micros) calls_.at(alarms_.begin()->second)->OnAlarm();
+  SetAlarm();
+}
+
+// ---- Attempts.
+
+std::unique_ptr<runtime::OpenRpc> Caller::Open(runtime::RpcRequest request, Attempts& attempts,
+                                               runtime::RpcHandler& handler) {
+  if (request.method != kAuthenticate.name) request.token = token_;
+  attempts.endpoint = endpoints_->current();
+  attempts.token_generation = token_generation_;
+  return endpoints_->Open(request, handler);
+}
+
+bool Caller::Recover(Attempts& attempts, const RpcStatus& status, Retry retry) {
+  const bool needs_login = has_credentials() && NeedsLogin(status);
+  if (!needs_login && !IsTransient(status)) return false;
+  const int failures = attempts.failures++;
+  if (!needs_login) endpoints_->ReportFailure(attempts.endpoint);
+  if (!needs_login || attempts.token_generation != token_generation_) {
+    RetryLater(failures, std::move(retry));
+    return true;
+  }
+  awaiting_login_.push_back([this, failures, retry = std::move(retry)](const absl::Status& login) {
+    RetryLater(failures, [retry, login](const absl::Status&) { retry(login); });
+  });
+  if (awaiting_login_.size() == 1) LogIn();
+  return true;
+}
+
+void Caller::RetryLater(int failures, Retry retry) {
+  const int64_t backoff = failures == 0 ? 0 : kFirstBackoffMicros << std::min(failures - 1, kBackoffDoublingsMax);
+  scheduler_.RunAfter(backoff, lifetime_.Guard([retry = std::move(retry)] { retry(absl::OkStatus()); }));
+}
+
+void Caller::LogIn() {
+  etcdserverpb::AuthenticateRequest request;
+  request.set_name(credentials_.user);
+  request.set_password(credentials_.password);
+  Call(kAuthenticate, request.SerializeAsString(), now() + kStepMicros,
+       [this](const Failure& failure, std::string_view bytes) {
+         absl::Status status = failure.status;
+         etcdserverpb::AuthenticateResponse response;
+         if (status.ok() && !response.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
+           status = absl::InternalError("the response to a login is malformed");
+         }
+         if (status.ok() || IsError(std::string(status.message()), kvsm::Error::kAuthNotEnabled)) {
+           token_ = response.token();
+           ++token_generation_;
+           status = absl::OkStatus();
+         }
+         // The waiting calls have deadlines of their own, and start another login.
+         if (absl::IsDeadlineExceeded(status)) status = absl::OkStatus();
+         for (const Retry& retry : std::exchange(awaiting_login_, {})) retry(status);
+       });
+}
+
+// ---- Activities and the end.
+
+void Caller::Adopt(const std::shared_ptr<Activity>& activity) {
+  activity->number_ = ++last_number_;
+  activities_.emplace(activity->number_, activity);
+  shutdown_.ok() ? activity->Start() : activity->Abort(shutdown_);
+}
+
+void Caller::AbortActivities(const absl::Status& why) {
+  if (shutdown_.ok()) shutdown_ = why;
+  // An activity is older than those that it has spawned, so it ends first. Entries are erased only in later tasks.
+  for (const auto& [number, activity] : activities_) activity->Abort(why);
+}
+
+void Caller::Shutdown(const absl::Status& why, std::function<void()> done) {
+  AbortActivities(why);
+  AwaitIdle(kIdlePolls, std::move(done));
+}
+
+void Caller::AwaitIdle(int polls, std::function<void()> done) {
+  // The first poll is a task too, so that calls which are about to start are seen.
+  scheduler_.RunAfter(polls == kIdlePolls ? 0 : kIdlePollMicros, lifetime_.Guard([this, polls, done = std::move(done)] {
+    if (!calls_.empty() && polls > 0) return AwaitIdle(polls - 1, done);
+    Close(shutdown_);
+    done();
+  }));
+}
+
+void Caller::Close(const absl::Status& why) {
+  is_closed_ = true;
+  AbortActivities(why);
+  while (!calls_.empty()) calls_.begin()->second->Fail(why);
+}
+
+}  // namespace lockstep::kv::internal

@@ -1,0 +1,159 @@
+// Caller makes a client's calls. It enforces deadlines, logs in, retries what is safe to retry on the next endpoint,
+// and determines the outcome of a call that fails. It also owns the client's long-lived activities, such as watches.
+//
+// Everything runs on the scheduler's thread. Deadlines are monotonic times in microseconds. A callback runs exactly
+// once, possibly within the call if that is refused at once. Destroying the caller drops the callbacks that have not
+// run.
+#ifndef LOCKSTEP_SERVER_KV_CALLER_H_
+#define LOCKSTEP_SERVER_KV_CALLER_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "runtime/clock.h"
+#include "runtime/lifetime.h"
+#include "server/kv/endpoints.h"
+#include "server/kv/result.h"
+#include "server/kv/types.h"
+
+namespace lockstep::kv::internal {
+
+// This deadline lies thousands of years ahead, and arithmetic with it does not overflow.
+inline constexpr int64_t kNever = int64_t{1} << 58;
+// Activities give their own calls this much time before they try again.
+inline constexpr int64_t kStepMicros = 5'000'000;
+
+template <typename T>
+using Done = std::function<void(Result<T>)>;
+
+struct Method {
+  enum class Effect : uint8_t {
+    kRead,
+    kRepeatable,  // A second execution does no harm, so the call is retried even if it may have run.
+    kWrite,       // The call is retried only if it has certainly had no effect.
+  };
+
+  std::string_view name;
+  Effect effect = Effect::kWrite;
+  // If true, a member that knows no leader refuses the call at once. That keeps its outcome certain.
+  bool needs_leader = true;
+};
+
+// The state that a call or a stream keeps from one attempt to the next.
+struct Attempts {
+  size_t endpoint = 0;
+  uint64_t token_generation = 0;
+  int failures = 0;
+};
+
+class Caller;
+
+// Work that spans several calls. Caller::Spawn creates it.
+class Activity {
+ public:
+  virtual ~Activity() = default;
+  // Ends the activity, and reports `why` to whoever waits for it. It does nothing if the activity has ended.
+  void Abort(const absl::Status& why);
+
+ protected:
+  explicit Activity(Caller& caller) : caller_(caller) {}
+
+  virtual void Start() = 0;
+  // The activity has been retired when this is called.
+  virtual void OnAborted(const absl::Status& why) = 0;
+  // Disables the callbacks that `lifetime_` guards. The caller drops its reference in a later task.
+  void Retire();
+  bool has_ended() const { return lifetime_.has_ended(); }
+
+  Caller& caller_;
+  runtime::Lifetime lifetime_;
+
+ private:
+  friend class Caller;
+  uint64_t number_ = 0;
+};
+
+class Caller {
+ public:
+  // `response` is valid only during the callback, and only if the status is OK.
+  using CallDone = std::function<void(const Failure& failure, std::string_view response)>;
+  // The status is that of a login that has failed for good, or OK.
+  using Retry = std::function<void(const absl::Status&)>;
+
+  // `clock` and `scheduler` outlive this object.
+  Caller(const runtime::Clock& clock, runtime::Scheduler& scheduler, std::unique_ptr<Endpoints> endpoints,
+         Credentials credentials);
+  ~Caller();
+
+  // Sends one message and expects one response.
+  void Call(const Method& method, std::string request, int64_t deadline, CallDone done);
+
+  // ---- Streams.
+
+  // Opens a call on the current endpoint, with the current token.
+  std::unique_ptr<runtime::OpenRpc> Open(runtime::RpcRequest request, Attempts& attempts, runtime::RpcHandler& handler);
+  // Returns false if another attempt cannot succeed. Otherwise it calls `retry` later, after a login or a backoff.
+  bool Recover(Attempts& attempts, const runtime::RpcStatus& status, Retry retry);
+
+  // Creates and starts an activity. After Shutdown, it aborts the activity instead.
+  template <typename T, typename... Arguments>
+  std::shared_ptr<T> Spawn(Arguments&&... arguments) {
+    auto activity = std::make_shared<T>(*this, std::forward<Arguments>(arguments)...);
+    Adopt(activity);
+    return activity;
+  }
+
+  // ---- The end.
+
+  // Aborts the activities, waits up to a second for open calls such as the release of locks, and then calls Close and
+  // `done`.
+  void Shutdown(const absl::Status& why, std::function<void()> done);
+  // Fails all activities, all open calls and all later calls with `why`.
+  void Close(const absl::Status& why);
+
+  int64_t now() const { return clock_.ReadMonotonic().micros; }
+  runtime::Scheduler& scheduler() const { return scheduler_; }
+  const Endpoints& endpoints() const { return *endpoints_; }
+  bool has_credentials() const { return !credentials_.user.empty(); }
+
+ private:
+  friend class Activity;
+  class UnaryCall;
+
+  void Adopt(const std::shared_ptr<Activity>& activity);
+  void AbortActivities(const absl::Status& why);
+  void AwaitIdle(int polls, std::function<void()> done);
+  void LogIn();
+  void RetryLater(int failures, Retry retry);
+  void SetAlarm();
+  void OnAlarm();
+
+  const runtime::Clock& clock_;
+  runtime::Scheduler& scheduler_;
+  const std::unique_ptr<Endpoints> endpoints_;
+  const Credentials credentials_;
+  std::string token_;
+  uint64_t token_generation_ = 0;
+  std::vector<Retry> awaiting_login_;
+  absl::Status shutdown_;  // It is OK until Shutdown or Close.
+  bool is_closed_ = false;
+  uint64_t last_number_ = 0;
+  // One timer serves all calls. Each has one entry here, which consists of a time and the call's number.
+  std::set<std::pair<int64_t, uint64_t>> alarms_;
+  int64_t alarm_micros_ = 0;
+  runtime::Timer alarm_timer_;
+  std::map<uint64_t, std::unique_ptr<UnaryCall>> calls_;
+  std::map<uint64_t, std::shared_ptr<Activity>> activities_;
+  runtime::Lifetime lifetime_;
+};
+
+}  // namespace lockstep::kv::internal
+
+#endif  // LOCKSTEP_SERVER_KV_CALLER_H_

@@ -1,0 +1,105 @@
+// Contender acquires and holds a lock or the leadership of an election, with the keys that etcd's clients use for them.
+//
+// Each contender writes the key NAME/LEASE, and the key with the lowest create revision owns the lock. That revision is
+// the fencing token. A waiter watches the key just before its own, so a release wakes only one waiter.
+//
+// Every contender has a lease of its own, and releases the lock by revoking it. So a delayed request cannot create the
+// key again after the release, and a release that fails takes effect when the lease expires.
+#ifndef LOCKSTEP_SERVER_KV_CONTENDER_H_
+#define LOCKSTEP_SERVER_KV_CONTENDER_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "server/kv/caller.h"
+#include "server/kv/lease_keeper.h"
+#include "server/kv/types.h"
+#include "server/kv/watch_stream.h"
+
+namespace lockstep::kv::internal {
+
+class Contender;
+
+struct LockRequest {
+  std::string name;
+  std::string value;
+  int64_t ttl_seconds = 0;
+  bool waits = true;
+};
+
+struct Ownership {
+  std::string key;
+  LeaseId lease = 0;
+  int64_t token = 0;
+  std::weak_ptr<Contender> contender;
+
+  // Returns a condition that holds as long as the lock does.
+  Compare Guard() const { return Compare::CreateRevision(key, Relation::kEqual, token); }
+};
+
+class Contender final : public Activity, public std::enable_shared_from_this<Contender> {
+ public:
+  // `events.lost` is called only after `acquired` has reported a success.
+  Contender(Caller& caller, LockRequest request, LeaseEvents events, int64_t deadline, Done<Ownership> acquired);
+
+  // Errors: FailedPrecondition if the lock has been lost or released before.
+  void Release(int64_t deadline, Done<Empty> done);
+
+ private:
+  void Start() override;
+  void OnAborted(const absl::Status& why) override;
+
+  void Grant();
+  void Enter();
+  void Check();
+  void OnChecked(const TxnResponse& response);
+  // Runs `step` again after a timeout, and ends the contender after any other error.
+  void OnStepFailed(const absl::Status& why, void (Contender::*step)());
+  // A waiter joins the queue again with a new lease. An owner has lost its lock.
+  void OnKeyLost(const absl::Status& why);
+  void StopWatching();
+  void DropLease();
+
+  const LockRequest request_;
+  const LeaseEvents events_;
+  const int64_t deadline_;
+  Done<Ownership> acquired_;  // It is null once it has been called.
+  Ownership ownership_;
+  int64_t expiry_micros_ = 0;
+  std::shared_ptr<LeaseKeeper> keeper_;
+  std::shared_ptr<WatchStream> watch_;
+  runtime::Lifetime lease_lifetime_;  // It guards the callbacks that concern the current lease.
+  runtime::Lifetime watch_lifetime_;
+  runtime::Timer deadline_timer_;
+};
+
+// Replaces the value of the owner's key. Errors: FailedPrecondition if the key no longer exists.
+void Proclaim(Caller& caller, const Ownership& ownership, std::string value, int64_t deadline, Done<Empty> done);
+
+// Reads the key that owns `name`.
+void Leader(Caller& caller, const std::string& name, int64_t deadline, Done<GetResponse> done);
+
+// Waits until a key owns `name` whose `mod_revision` is not `known_revision`.
+class LeaderWaiter final : public Activity {
+ public:
+  LeaderWaiter(Caller& caller, std::string name, int64_t known_revision, int64_t deadline, Done<Record> done);
+
+ private:
+  void Start() override;
+  void OnAborted(const absl::Status& why) override { Finish(Failure{why}); }
+
+  void Check();
+  void Finish(Result<Record> result);
+
+  const std::string name_;
+  const int64_t known_revision_;
+  const int64_t deadline_;
+  const Done<Record> done_;
+  std::shared_ptr<WatchStream> watch_;
+  runtime::Timer deadline_timer_;
+};
+
+}  // namespace lockstep::kv::internal
+
+#endif  // LOCKSTEP_SERVER_KV_CONTENDER_H_

@@ -1,0 +1,52 @@
+// Endpoints holds a client's channels, selects the one that new calls use, and detects servers that have gone silent.
+#ifndef LOCKSTEP_SERVER_KV_ENDPOINTS_H_
+#define LOCKSTEP_SERVER_KV_ENDPOINTS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "runtime/clock.h"
+#include "server/http/http2_client.h"
+#include "server/rpc/rpc_channel.h"
+
+namespace lockstep::kv::internal {
+
+// Returns true if a server of this version never reports a watch's progress ahead of its events.
+bool HasReliableProgress(std::string_view version);
+
+class Endpoints {
+ public:
+  // A connection with open calls is closed after this many seconds without a byte from the server.
+  static constexpr int kSilentSecondsMax = 5;
+
+  // This constructor is for a server on the same thread.
+  explicit Endpoints(std::unique_ptr<runtime::RpcChannel> local);
+  // Requires: `remotes` is not empty.
+  Endpoints(runtime::Scheduler& scheduler, std::vector<std::unique_ptr<runtime::Http2Client>> remotes);
+  ~Endpoints();
+
+  // Opens a call on the current endpoint.
+  std::unique_ptr<runtime::OpenRpc> Open(const runtime::RpcRequest& request, runtime::RpcHandler& handler);
+  size_t current() const { return current_; }
+  // Moves on to the next endpoint, unless another failure has done so already.
+  void ReportFailure(size_t endpoint);
+
+  bool can_fail_over() const { return remotes_.size() > 1; }
+  // Returns true if a watch on this endpoint should request progress reports, to resume from them after a disconnect.
+  bool reports_progress(size_t endpoint) const;
+
+ private:
+  class Remote;
+
+  const std::unique_ptr<runtime::RpcChannel> local_;
+  std::vector<std::unique_ptr<Remote>> remotes_;
+  size_t current_ = 0;
+};
+
+}  // namespace lockstep::kv::internal
+
+#endif  // LOCKSTEP_SERVER_KV_ENDPOINTS_H_

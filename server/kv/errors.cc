@@ -1,0 +1,67 @@
+#include "server/kv/errors.h"
+
+#include <algorithm>
+#include <initializer_list>
+#include <optional>
+#include <string>
+
+namespace lockstep::kv::internal {
+namespace {
+
+using kvsm::Error;
+using runtime::RpcCode;
+using runtime::RpcStatus;
+
+bool IsAnyError(const RpcStatus& status, std::initializer_list<Error> errors) {
+  return std::ranges::any_of(errors, [&status](Error error) { return IsError(status.text, error); });
+}
+
+}  // namespace
+
+bool IsError(std::string_view text, Error error) { return text.starts_with(kvsm::InfoOf(error).text); }
+
+// An error that is not known to be a refusal counts as an unknown outcome. That includes kNoSpace, which etcd also
+// returns for a write that it has applied.
+bool IsRefusal(const RpcStatus& status) {
+  if (IsAnyError(status, {Error::kNoLeader, Error::kTooManyRequests, Error::kNotSupportedForLearner, Error::kUnhealthy,
+                          Error::kDiskFull})) {
+    return true;
+  }
+  switch (status.code) {
+    case RpcCode::kInvalidArgument:
+    case RpcCode::kNotFound:
+    case RpcCode::kPermissionDenied:
+    case RpcCode::kFailedPrecondition:
+    case RpcCode::kOutOfRange:
+    case RpcCode::kUnauthenticated:
+      return kvsm::ErrorOfText(status.text).has_value();
+    default:
+      return status.text.starts_with("grpc: received message larger than max");
+  }
+}
+
+bool IsTransient(const RpcStatus& status) {
+  // etcd passes Go's context errors on with the code kUnknown.
+  return status.code == RpcCode::kUnavailable || status.code == RpcCode::kDeadlineExceeded ||
+         status.code == RpcCode::kCancelled || status.text.starts_with("context ") ||
+         IsAnyError(status, {Error::kTooManyRequests, Error::kNotSupportedForLearner, Error::kNoLeader});
+}
+
+bool NeedsLogin(const RpcStatus& status) {
+  return IsAnyError(status, {Error::kUserEmpty, Error::kInvalidAuthToken, Error::kAuthOldRevision});
+}
+
+RpcStatus ParseCancelReason(std::string_view reason) {
+  // Servers format some reasons as Go does: "rpc error: code = PermissionDenied desc = etcdserver: permission denied".
+  constexpr std::string_view kDescription = " desc = ";
+  if (const size_t at = reason.find(kDescription); at != std::string_view::npos) {
+    reason.remove_prefix(at + kDescription.size());
+  }
+  const std::optional<Error> error = kvsm::ErrorOfText(reason);
+  return {error.has_value() ? static_cast<RpcCode>(kvsm::InfoOf(*error).code) : RpcCode::kFailedPrecondition,
+          std::string(reason.empty() ? "the server has cancelled the watch" : reason)};
+}
+
+absl::Status ToStatus(const RpcStatus& status) { return {static_cast<absl::StatusCode>(status.code), status.text}; }
+
+}  // namespace lockstep::kv::internal

@@ -1,0 +1,49 @@
+// LeaseKeeper renews a lease three times per time to live, and reports its loss no later than the cluster expires it.
+//
+// The cluster counts the time to live from a moment after the request was sent. The keeper counts it from before, so it
+// is early as long as the clocks run at the same rate.
+#ifndef LOCKSTEP_SERVER_KV_LEASE_KEEPER_H_
+#define LOCKSTEP_SERVER_KV_LEASE_KEEPER_H_
+
+#include <cstdint>
+#include <functional>
+
+#include "server/kv/caller.h"
+#include "server/kv/types.h"
+
+namespace lockstep::kv::internal {
+
+struct LeaseEvents {
+  // The lease lasts until this monotonic time, unless it is revoked.
+  std::function<void(int64_t expiry_micros)> renewed;
+  // It is called once, also if the keeper is aborted.
+  std::function<void(const absl::Status&)> lost;
+};
+
+class LeaseKeeper final : public Activity {
+ public:
+  // `lease` is the response to a grant or a renewal that was started at `requested_micros`.
+  LeaseKeeper(Caller& caller, const LeaseInfo& lease, int64_t requested_micros, LeaseEvents events);
+
+ private:
+  void Start() override { Extend(requested_micros_); }
+  void OnAborted(const absl::Status& why) override;
+
+  void Extend(int64_t requested_micros);
+  void Renew();
+
+  const LeaseId id_;
+  const int64_t ttl_micros_;
+  const int64_t requested_micros_;
+  const LeaseEvents events_;
+  int64_t expiry_micros_ = 0;
+  runtime::Timer renewal_timer_;
+  runtime::Timer expiry_timer_;
+};
+
+// Renews `lease` once, and then keeps it alive until the result is aborted.
+void KeepAlive(Caller& caller, LeaseId lease, LeaseEvents events, int64_t deadline, Done<std::weak_ptr<Activity>> done);
+
+}  // namespace lockstep::kv::internal
+
+#endif  // LOCKSTEP_SERVER_KV_LEASE_KEEPER_H_

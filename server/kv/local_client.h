@@ -1,0 +1,19 @@
+// Connects a client to the member on the same thread.
+#ifndef LOCKSTEP_SERVER_KV_LOCAL_CLIENT_H_
+#define LOCKSTEP_SERVER_KV_LOCAL_CLIENT_H_
+
+#include <memory>
+
+#include "server/kv/client_core.h"
+#include "server/member/environment.h"
+#include "server/member/member_server.h"
+
+namespace lockstep::kv::internal {
+
+// `env` and `server` must outlive the result. Calls wait until the server has started.
+std::unique_ptr<ClientCore> MakeLocalClient(runtime::MemberEnvironment& env, const runtime::MemberServer& server,
+                                            const Credentials& credentials);
+
+}  // namespace lockstep::kv::internal
+
+#endif  // LOCKSTEP_SERVER_KV_LOCAL_CLIENT_H_

@@ -1,0 +1,53 @@
+// LocalReads serves concurrent reads of single keys from the state of the member on the same thread.
+//
+// One ordinary read per batch is the barrier: it passes the server's admission checks, and when it returns, the state
+// has every write that was acknowledged before the batch. The keys are then looked up without any message.
+#ifndef LOCKSTEP_SERVER_KV_LOCAL_READS_H_
+#define LOCKSTEP_SERVER_KV_LOCAL_READS_H_
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "server/kv/caller.h"
+#include "server/kv/types.h"
+
+namespace lockstep::kvsm {
+class Machine;
+}  // namespace lockstep::kvsm
+
+namespace lockstep::kv::internal {
+
+class LocalReads {
+ public:
+  // It returns null if reads must take the ordinary path.
+  using Source = std::function<const kvsm::Machine*()>;
+
+  // `caller` outlives this object. `source` is null for a remote cluster.
+  LocalReads(Caller& caller, Source source);
+
+  void Get(std::string key, const GetOptions& options, int64_t deadline, Done<GetResponse> done);
+  // Starts the reads that wait for their batch.
+  void Flush();
+
+ private:
+  struct Read {
+    std::string key;
+    int64_t deadline = 0;
+    Done<GetResponse> done;
+  };
+
+  void StartBatch(bool serializable);
+  void Answer(std::vector<Read>& batch, bool serializable, const kvsm::Machine* keys);
+
+  Caller& caller_;
+  const Source source_;
+  std::array<std::vector<Read>, 2> batches_;  // The index is 1 for serializable reads.
+  runtime::Timer timer_;
+};
+
+}  // namespace lockstep::kv::internal
+
+#endif  // LOCKSTEP_SERVER_KV_LOCAL_READS_H_

@@ -1,0 +1,232 @@
+// The requests and responses of the key-value API. They follow etcd's data model: every change of the store has a
+// number, its revision, and old revisions stay readable until they are compacted. Keys and values are arbitrary bytes.
+#ifndef LOCKSTEP_SERVER_KV_TYPES_H_
+#define LOCKSTEP_SERVER_KV_TYPES_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace lockstep::kv {
+
+// Zero stands for no lease.
+using LeaseId = int64_t;
+
+// One version of a key.
+struct Record {
+  std::string key;
+  std::string value;
+  int64_t create_revision = 0;  // The key was created at this revision.
+  int64_t mod_revision = 0;     // This version was written at this revision.
+  int64_t version = 0;          // It counts the writes since the key was created.
+  LeaseId lease = 0;
+
+  friend bool operator==(const Record&, const Record&) = default;
+};
+
+// A single key, to which a string converts, or an interval of keys.
+class KeyRange {
+ public:
+  KeyRange(std::string key) : begin_(std::move(key)) {}  // NOLINT(google-explicit-constructor)
+  KeyRange(std::string_view key) : begin_(key) {}        // NOLINT(google-explicit-constructor)
+  KeyRange(const char* key) : begin_(key) {}             // NOLINT(google-explicit-constructor)
+
+  // An empty prefix selects all keys.
+  static KeyRange Prefix(std::string_view prefix);
+  // Selects the keys from `begin` up to, but not including, `end`.
+  static KeyRange Between(std::string_view begin, std::string_view end);
+  // Selects `begin` and all later keys.
+  static KeyRange From(std::string_view begin);
+
+  // These two return the fields `key` and `range_end` of etcd's protocol.
+  const std::string& key() const { return begin_; }
+  const std::string& range_end() const { return end_; }
+
+ private:
+  KeyRange(std::string begin, std::string end) : begin_(std::move(begin)), end_(std::move(end)) {}
+
+  std::string begin_;
+  std::string end_;
+};
+
+// ---- Reads.
+
+struct GetOptions {
+  int64_t revision = 0;  // Zero reads the newest revision.
+  // If true, the member answers from its own state without asking the leader, so the result may be stale.
+  bool serializable = false;
+};
+
+struct GetResponse {
+  int64_t revision = 0;          // This is the store's revision at the time of the read.
+  std::optional<Record> record;  // It is empty if the key does not exist.
+};
+
+enum class SortBy : uint8_t { kKey, kVersion, kCreateRevision, kModRevision, kValue };
+
+struct RangeOptions {
+  int64_t limit = 0;     // Zero returns all keys.
+  int64_t revision = 0;  // Zero reads the newest revision.
+  SortBy sort_by = SortBy::kKey;
+  bool descending = false;
+  bool serializable = false;  // See GetOptions.
+  bool keys_only = false;
+  bool count_only = false;
+  // These bounds are inclusive filters, and zero turns one off.
+  int64_t min_mod_revision = 0;
+  int64_t max_mod_revision = 0;
+  int64_t min_create_revision = 0;
+  int64_t max_create_revision = 0;
+};
+
+struct RangeResponse {
+  int64_t revision = 0;
+  std::vector<Record> records;
+  bool more = false;  // It is true if the limit has left keys out.
+  int64_t count = 0;  // This is the number of keys in the range, regardless of the limit and the filters.
+};
+
+// ---- Writes.
+
+struct PutOptions {
+  LeaseId lease = 0;  // The key is deleted when this lease ends.
+  bool return_previous = false;
+};
+
+struct PutResponse {
+  int64_t revision = 0;
+  std::optional<Record> previous;
+};
+
+struct DeleteOptions {
+  bool return_previous = false;
+};
+
+struct DeleteResponse {
+  int64_t revision = 0;
+  int64_t deleted = 0;
+  std::vector<Record> previous;
+};
+
+// ---- Transactions.
+
+enum class Relation : uint8_t { kEqual, kGreater, kLess, kNotEqual };
+
+// A condition that must hold for every key of a range. The numbers of a missing key are zero, and every comparison of
+// its value is false.
+struct Compare {
+  enum class Target : uint8_t { kVersion, kCreateRevision, kModRevision, kValue, kLease };
+
+  static Compare Exists(KeyRange keys) { return Version(std::move(keys), Relation::kGreater, 0); }
+  static Compare Missing(KeyRange keys) { return Version(std::move(keys), Relation::kEqual, 0); }
+  static Compare Value(KeyRange keys, Relation relation, std::string value) {
+    return {std::move(keys), Target::kValue, relation, 0, std::move(value)};
+  }
+  static Compare Version(KeyRange keys, Relation relation, int64_t version) {
+    return {std::move(keys), Target::kVersion, relation, version, {}};
+  }
+  static Compare CreateRevision(KeyRange keys, Relation relation, int64_t revision) {
+    return {std::move(keys), Target::kCreateRevision, relation, revision, {}};
+  }
+  static Compare ModRevision(KeyRange keys, Relation relation, int64_t revision) {
+    return {std::move(keys), Target::kModRevision, relation, revision, {}};
+  }
+  static Compare Lease(KeyRange keys, Relation relation, LeaseId lease) {
+    return {std::move(keys), Target::kLease, relation, lease, {}};
+  }
+
+  KeyRange keys;
+  Target target = Target::kVersion;
+  Relation relation = Relation::kEqual;
+  int64_t number = 0;
+  std::string value;
+};
+
+struct RangeOp {
+  KeyRange keys;
+  RangeOptions options = {};
+};
+
+struct PutOp {
+  std::string key;
+  std::string value;
+  PutOptions options = {};
+};
+
+struct DeleteOp {
+  KeyRange keys;
+  DeleteOptions options = {};
+};
+
+// Atomically runs `then` if all of `when` hold, and `otherwise` if not. One branch may write each key only once.
+struct Transaction {
+  using Op = std::variant<RangeOp, PutOp, DeleteOp, Transaction>;
+
+  std::vector<Compare> when = {};
+  std::vector<Op> then = {};
+  std::vector<Op> otherwise = {};
+};
+
+struct TxnResponse {
+  using OpResponse = std::variant<RangeResponse, PutResponse, DeleteResponse, TxnResponse>;
+
+  int64_t revision = 0;
+  bool succeeded = false;             // It is true if `then` has run.
+  std::vector<OpResponse> responses;  // There is one for each operation of the branch that has run.
+};
+
+// ---- Watches.
+
+struct WatchOptions {
+  int64_t start_revision = 0;  // Zero starts after the member's current revision.
+  bool return_previous = false;
+  bool skip_puts = false;
+  bool skip_deletes = false;
+};
+
+struct Event {
+  bool is_delete = false;
+  Record record;  // A deletion has only the key and `mod_revision`.
+  std::optional<Record> previous;
+};
+
+struct WatchResponse {
+  int64_t revision = 0;       // The watch has delivered every event up to this revision.
+  std::vector<Event> events;  // They are in order. The events of one revision are never split between responses.
+};
+
+// ---- Leases, members and backups.
+
+struct LeaseInfo {
+  LeaseId id = 0;
+  int64_t ttl_seconds = 0;        // The lease was granted for this long, which may exceed what was requested.
+  int64_t remaining_seconds = 0;  // It is rounded down.
+  std::vector<std::string> keys;  // Only Client::InspectLease fills this in.
+};
+
+struct Member {
+  uint64_t id = 0;
+  std::string name;  // It is empty until the member has started.
+  std::vector<std::string> peer_urls;
+  std::vector<std::string> client_urls;
+  bool is_learner = false;
+};
+
+struct BackupInfo {
+  uint64_t bytes = 0;
+  int64_t revision = 0;  // It is zero if the server does not report it, as etcd before 3.6.
+};
+
+// A user of a cluster that has authentication enabled.
+struct Credentials {
+  std::string user = {};
+  std::string password = {};
+};
+
+}  // namespace lockstep::kv
+
+#endif  // LOCKSTEP_SERVER_KV_TYPES_H_
