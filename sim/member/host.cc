@@ -41,6 +41,7 @@ struct Host::Program {
   std::string last_error;
   const runtime::LogLines log;
   std::optional<runtime::MemberServer> server;  // It is empty while the restore command runs.
+  std::unique_ptr<Guest> guest;
 };
 
 Host::Host(Context& context, uint32_t number)
@@ -114,6 +115,16 @@ void Host::Shutdown() {
     });
   });
 }
+
+// ---- The embedding program.
+
+const runtime::MemberServer* Host::server() const {
+  return program_ != nullptr && program_->server.has_value() ? &*program_->server : nullptr;
+}
+
+void Host::SetGuest(std::unique_ptr<Guest> guest) { program_->guest = std::move(guest); }
+
+bool Host::has_guest() const { return program_->guest != nullptr; }
 
 // ---- The life of a process.
 

@@ -23,6 +23,10 @@ namespace lockstep::kvsm {
 class Machine;
 }  // namespace lockstep::kvsm
 
+namespace lockstep::runtime {
+class MemberServer;
+}  // namespace lockstep::runtime
+
 namespace lockstep::sim::member {
 
 class Process;
@@ -36,6 +40,12 @@ class Host {
     kNone,
     kRemoval,  // It may exit because it has been removed.
     kRefusal,  // It may exit for any reason, and must not become ready.
+  };
+
+  // A part of the program that embeds the member. It ends with the process, before the server does.
+  class Guest {
+   public:
+    virtual ~Guest() = default;
   };
 
   // `context` outlives the host.
@@ -64,6 +74,14 @@ class Host {
   const CommandLine& command_line() const { return line_; }
   // Calls `started` in a task of its own whenever a process begins to listen.
   void OnStart(std::function<void()> started) { started_callback_ = std::move(started); }
+
+  // ---- The embedding program.
+
+  // Returns null unless a process runs the server, which need not have started yet.
+  const runtime::MemberServer* server() const;
+  // These two require that server() is not null.
+  void SetGuest(std::unique_ptr<Guest> guest);
+  bool has_guest() const;
 
   // ---- The run loop.
 

@@ -14,6 +14,7 @@
 #include "kvsm/machine.h"
 #include "sim/invariant.h"
 #include "sim/member/nemesis.h"
+#include "sim/member/typed_clients.h"
 #include "sim/member/visitors.h"
 #include "sim/member/workload.h"
 
@@ -41,6 +42,7 @@ class Simulation {
         auth_(context_, fleet_, api_),
         operator_(context_, fleet_, api_),
         visitors_(context_, fleet_, api_),
+        typed_(context_, fleet_, workload_),
         nemesis_(context_, fleet_, api_, operator_, auth_),
         recovery_(context_, fleet_, api_) {}
   // The processes end first, because they call the clients' connections.
@@ -52,6 +54,7 @@ class Simulation {
     operator_.Found();
     workload_.Start();
     visitors_.Start();
+    typed_.Start();
     nemesis_.Start();
     const Scenario& scenario = world_.scenario;
     while (!world_.failed() && world_.now < scenario.safety_micros && world_.step < scenario.steps_max) RunNextTask();
@@ -94,6 +97,7 @@ class Simulation {
   void Recover() {
     nemesis_.Heal();
     visitors_.Stop();
+    typed_.Stop();
     const int64_t deadline = world_.now + world_.scenario.liveness_bound_micros;
     Procedure& operators = operator_.procedure();
     const auto finish = [&](const Procedure& procedure) {
@@ -197,6 +201,7 @@ class Simulation {
   AuthClients auth_;
   Operator operator_;
   Visitors visitors_;
+  TypedClients typed_;
   Nemesis nemesis_;
   Procedure recovery_;
   uint64_t tasks_at_this_time_ = 0;

@@ -46,6 +46,11 @@ void Workload::Act(uint32_t client) {
   if (host->cluster()->parent != nullptr && choices.Below(8) == 7) {
     return ReadInherited(*host, [this, client](bool) { Think(client); });
   }
+  Invoke(*host, DrawOperation(client), [this, client](bool) { Think(client); });
+}
+
+Command Workload::DrawOperation(uint32_t client) {
+  Choices& choices = world_.choices;
   Command operation{.client = client, .key = static_cast<uint32_t>(choices.Below(world_.scenario.keys))};
   if (choices.Chance(world_.scenario.read_ppm)) {
     operation.kind = OperationKind::kRead;
@@ -53,20 +58,38 @@ void Workload::Act(uint32_t client) {
     operation.kind = OperationKind::kCompareAndSet;
     operation.expected = last_seen_[operation.key];
   }
-  Invoke(*host, operation, [this, client](bool) { Think(client); });
+  return operation;
+}
+
+Command Workload::BeginGuest(ClusterRecord& cluster) {
+  uint32_t client = clients_ + 1;
+  while (!guests_.insert(client).second) ++client;
+  Command operation = DrawOperation(client);
+  Begin(cluster, operation);
+  return operation;
+}
+
+void Workload::EndGuest(ClusterRecord& cluster, const Command& operation, Answer answer, uint64_t result,
+                        int64_t revision) {
+  guests_.erase(operation.client);
+  End(cluster, operation, answer, result, revision);
 }
 
 void Workload::CallOnce(const Host& host, OperationKind kind, uint32_t key, Done done) {
   Invoke(host, {.client = clients_, .kind = kind, .key = key}, std::move(done));
 }
 
-void Workload::Invoke(const Host& host, Command operation, Done done) {
-  ClusterRecord& cluster = *host.cluster();
+void Workload::Begin(ClusterRecord& cluster, Command& operation) {
   operation.sequence = next_sequence_++;
   if (operation.kind != OperationKind::kRead) operation.argument = next_value_++;
   ++world_.counters.operations_invoked;
   cluster.history.Begin(operation.client, operation);
   Report(operation, Answer::kPending, 0);
+}
+
+void Workload::Invoke(const Host& host, Command operation, Done done) {
+  ClusterRecord& cluster = *host.cluster();
+  Begin(cluster, operation);
   const auto complete = [this, &cluster, operation, done = std::move(done)](const RpcStatus& status, uint64_t result,
                                                                             int64_t revision) {
     Complete(cluster, operation, status, result, revision);
@@ -118,21 +141,27 @@ void Workload::Complete(ClusterRecord& cluster, const Command& operation, const 
   const bool reads = operation.kind == OperationKind::kRead;
   Answer answer = Answer::kOk;
   if (!status.ok()) answer = reads || HadNoEffect(status) ? Answer::kFailed : Answer::kUnknown;
+  if (!status.ok()) context_.Log(0, status.text);
+  if (Is(status, kvsm::Error::kDiskFull)) context_.Reach(Goal::kFullDiskReported);
+  if (revision != 0 && !reads && !api_.token(cluster, kWriter).empty()) context_.Reach(Goal::kAuthenticatedWrite);
+  End(cluster, operation, answer, result, revision);
+}
+
+void Workload::End(ClusterRecord& cluster, const Command& operation, Answer answer, uint64_t result, int64_t revision) {
   Counters& counters = world_.counters;
-  ++(status.ok()                 ? counters.operations_ok
+  ++(answer == Answer::kOk       ? counters.operations_ok
      : answer == Answer::kFailed ? counters.operations_failed
                                  : counters.operations_unknown);
   world_.digest.Add(operation.sequence << 32 | result << 2 | static_cast<uint64_t>(answer));
   Report(operation, answer, result);
-  if (!status.ok()) context_.Log(0, status.text);
-  if (Is(status, kvsm::Error::kDiskFull)) context_.Reach(Goal::kFullDiskReported);
   cluster.history.End(operation.client, answer, result);
   if (world_.checks.history && cluster.history.verdict() == History::Verdict::kNotLinearizable) {
     world_.Fail("Linearizability", kNoNode, absl::StrCat("cluster ", cluster.number, ": ", cluster.history.Evidence()));
   }
   if (revision == 0) return;
+  const bool reads = operation.kind == OperationKind::kRead;
   last_seen_[operation.key] = cluster.versions[operation.key][revision] = reads ? result : operation.argument;
-  if (!reads && !api_.token(cluster, kWriter).empty()) context_.Reach(Goal::kAuthenticatedWrite);
+  cluster.newest_revision = std::max(cluster.newest_revision, revision);
 }
 
 void Workload::Report(const Command& operation, Answer answer, uint64_t result) {

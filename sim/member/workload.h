@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -48,12 +49,23 @@ class Workload {
   // Reads and checks the keys that the cluster of `host` has inherited. Requires: it has a parent.
   void ReadInherited(const Host& host, Done done);
 
+  // Draws an operation for a client of another kind, and adds its invocation to the history. The operation gets a
+  // client number that no open operation has.
+  Command BeginGuest(ClusterRecord& cluster);
+  // `revision` is that of the write that the operation made or saw, and 0 if there is none.
+  void EndGuest(ClusterRecord& cluster, const Command& operation, Answer answer, uint64_t result, int64_t revision);
+  // Returns the stored value that stands for a register's value.
+  std::string TextOf(uint64_t value) const;
+
   // Decides the histories of all clusters.
   HistoryVerdict Finish();
 
  private:
   void Think(uint32_t client);
   void Act(uint32_t client);
+  Command DrawOperation(uint32_t client);
+  void Begin(ClusterRecord& cluster, Command& operation);
+  void End(ClusterRecord& cluster, const Command& operation, Answer answer, uint64_t result, int64_t revision);
   void Invoke(const Host& host, Command operation, Done done);
   // `revision` is that of the write that the operation made or saw, and 0 if there is none.
   void Complete(ClusterRecord& cluster, const Command& operation, const runtime::RpcStatus& status, uint64_t result,
@@ -61,7 +73,6 @@ class Workload {
   void CheckHeader(ClusterRecord& cluster, const etcdserverpb::ResponseHeader& header);
   void CheckInherited(const ClusterRecord& cluster, const etcdserverpb::RangeResponse& response);
   void Report(const Command& operation, Answer answer, uint64_t result);
-  std::string TextOf(uint64_t value) const;
 
   Context& context_;
   World& world_;
@@ -69,6 +80,7 @@ class Workload {
   Api& api_;
   const uint32_t clients_;
   std::vector<uint64_t> last_seen_;  // This is the value that a compare-and-set of each key expects.
+  std::set<uint32_t> guests_;        // These are the client numbers of the open operations of BeginGuest.
   uint64_t next_value_ = 1;
   uint64_t next_sequence_ = 1;
   bool is_stopped_ = false;

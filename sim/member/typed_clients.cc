@@ -1,0 +1,108 @@
+#include "sim/member/typed_clients.h"
+
+#include <utility>
+#include <vector>
+
+#include "server/kv/local_client.h"
+#include "sim/member/typed_errands.h"
+#include "sim/member/typed_leases.h"
+#include "sim/member/typed_registers.h"
+
+namespace lockstep::sim::member {
+
+class TypedClients::Client final : public Host::Guest {
+ public:
+  Client(TypedClients& owner, ClusterRecord& cluster, const Process* process,
+         std::unique_ptr<kv::internal::ClientCore> core)
+      : owner_(owner),
+        client_{owner.context_, cluster, owner.ledgers_[cluster.number], process, std::move(core)},
+        registers_(client_, owner.workload_) {
+    Think();
+  }
+
+  const ClusterRecord& cluster() const { return client_.cluster; }
+  bool is_closed() const { return is_closed_; }
+
+  // Ends the client as its destructor does in a real program.
+  void Shutdown() {
+    if (std::exchange(is_closing_, true)) return;
+    const absl::Status why = absl::CancelledError("the client has been destroyed");
+    client_.caller().Shutdown(why, [this, why] {
+      client_.core->Close(why);
+      is_closed_ = true;
+    });
+  }
+
+ private:
+  void Think() {
+    client_.RunAfter(client_.choices().Between(10'000, 200'000), [this] { Act(); });
+  }
+
+  void Act() {
+    if (owner_.is_stopped_ || is_closed_) return;
+    Think();
+    const uint64_t kind = client_.choices().Below(16);
+    if (kind < 9) return registers_.Act();
+    if (kind < 11) return UseLock(client_);
+    if (kind == 11) return ObserveElection(client_);
+    if (kind == 12) return UseLease(client_);
+    RunTypedErrand(client_, owner_.fleet_);
+  }
+
+  TypedClients& owner_;
+  TypedContext client_;
+  TypedRegisters registers_;
+  bool is_closing_ = false;
+  bool is_closed_ = false;
+};
+
+TypedClients::TypedClients(Context& context, Fleet& fleet, Workload& workload)
+    : context_(context),
+      fleet_(fleet),
+      workload_(workload),
+      network_(context.wires.network(), context.tasks, StackWires::kClientHost),
+      timer_(context.tasks) {}
+
+TypedClients::~TypedClients() = default;
+
+void TypedClients::Start() {
+  if (context_.world.choices.Below(2) != 0) ManageClients();
+}
+
+void TypedClients::ManageClients() {
+  if (is_stopped_) return;
+  Choices& choices = context_.world.choices;
+  timer_.Set(choices.Between(50'000, 400'000), [this] { ManageClients(); });
+  if (remote_ == nullptr || remote_->is_closed()) {
+    ConnectRemote();
+  } else if (&remote_->cluster() != &context_.clusters.back() || choices.Below(32) == 31) {
+    remote_->Shutdown();
+  }
+  Host* const host = fleet_.Pick([this](const Host& any) { return fleet_.IsMember(any) && any.server() != nullptr; });
+  if (host == nullptr || host->has_guest() || choices.Below(2) == 0) return;
+  auto core = kv::internal::MakeLocalClient(*host->process(), *host->server(), DrawCredentials());
+  host->SetGuest(std::make_unique<Client>(*this, *host->cluster(), host->process(), std::move(core)));
+}
+
+void TypedClients::ConnectRemote() {
+  remote_.reset();
+  ClusterRecord& cluster = context_.clusters.back();
+  std::vector<std::unique_ptr<runtime::Http2Client>> channels;
+  for (const Host* host : fleet_.Members()) {
+    channels.push_back(std::make_unique<runtime::Http2Client>(context_.tasks, context_.tasks, network_,
+                                                              ClientAddress(host->number(), cluster)));
+  }
+  if (channels.empty()) return;
+  auto endpoints = std::make_unique<kv::internal::Endpoints>(context_.tasks, std::move(channels));
+  remote_ = std::make_unique<Client>(*this, cluster, nullptr,
+                                     std::make_unique<kv::internal::ClientCore>(
+                                         context_.tasks, context_.tasks, std::move(endpoints), DrawCredentials()));
+}
+
+// The writer may use only the registers once authentication is enabled.
+kv::Credentials TypedClients::DrawCredentials() {
+  const char* const user = context_.world.choices.Below(4) == 3 ? kWriter : kRoot;
+  return {user, user};
+}
+
+}  // namespace lockstep::sim::member

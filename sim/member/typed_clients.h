@@ -1,0 +1,46 @@
+// TypedClients runs the logic of the typed C++ API (server/kv) in half of all runs: in a remote client of the newest
+// cluster, and inside the processes of its members, as an embedding program does.
+#ifndef LOCKSTEP_SIM_MEMBER_TYPED_CLIENTS_H_
+#define LOCKSTEP_SIM_MEMBER_TYPED_CLIENTS_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+
+#include "runtime/memory/memory_network.h"
+#include "sim/member/fleet.h"
+#include "sim/member/typed_context.h"
+#include "sim/member/workload.h"
+
+namespace lockstep::sim::member {
+
+class TypedClients {
+ public:
+  // The arguments outlive this object, and this object outlives the hosts' processes.
+  TypedClients(Context& context, Fleet& fleet, Workload& workload);
+  ~TypedClients();
+
+  // The clients start calls from Start until Stop.
+  void Start();
+  void Stop() { is_stopped_ = true; }
+
+ private:
+  class Client;
+
+  void ManageClients();
+  void ConnectRemote();
+  kv::Credentials DrawCredentials();
+
+  Context& context_;
+  Fleet& fleet_;
+  Workload& workload_;
+  runtime::MemoryHost network_;
+  std::map<uint32_t, TypedLedger> ledgers_;  // The key is the cluster's number.
+  std::unique_ptr<Client> remote_;
+  bool is_stopped_ = false;
+  runtime::Timer timer_;
+};
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_TYPED_CLIENTS_H_

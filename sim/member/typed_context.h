@@ -1,0 +1,69 @@
+// What the simulated users of the typed C++ API (server/kv) share.
+#ifndef LOCKSTEP_SIM_MEMBER_TYPED_CONTEXT_H_
+#define LOCKSTEP_SIM_MEMBER_TYPED_CONTEXT_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "server/kv/client_core.h"
+#include "sim/member/context.h"
+#include "sim/member/process.h"
+
+namespace lockstep::sim::member {
+
+// What the typed clients of one cluster have seen.
+struct TypedLedger {
+  std::set<uint64_t> refused_values;
+  std::map<uint64_t, int64_t> revisions_of_values;
+  int64_t last_token = 0;
+  // This points to the time until which the holder of the lock relies on it. It expires when the holder gives it up.
+  std::weak_ptr<const int64_t> lock_expiry;
+};
+
+// One client and its surroundings.
+struct TypedContext {
+  kv::internal::Caller& caller() const { return core->caller; }
+  Choices& choices() const { return context.world.choices; }
+  // Returns a key that no other kind of client uses.
+  std::string Key(const std::string& name) const { return "t/" + std::to_string(cluster.number) + "/" + name; }
+  int64_t DrawDeadline() const { return caller().now() + context.Pick<int64_t>({2'000'000, 300'000, 5'000}); }
+  // A process that has died finishes its task, but what it sees then means nothing.
+  bool is_dead() const { return process != nullptr && process->is_dead(); }
+  void Require(bool condition, const std::string& property, const std::string& evidence) const {
+    if (!condition && !is_dead()) context.world.Fail(property, kNoNode, "typed client: " + evidence);
+  }
+  void RunAfter(int64_t micros, std::function<void()> task) const {
+    caller().scheduler().RunAfter(micros, lifetime.Guard(std::move(task)));
+  }
+
+  // Wraps the callback of a call, and checks that it runs once, by the deadline, and without an internal error.
+  template <typename T>
+  kv::internal::Done<T> Track(const char* what, int64_t deadline, kv::internal::Done<T> done = nullptr) const {
+    const auto has_ended = std::make_shared<bool>(false);
+    RunAfter(deadline + 1 - caller().now(),
+             [=, this] { Require(*has_ended, "DeadlineKept", std::string(what) + " has outlasted its deadline"); });
+    return [=, this](kv::Result<T> result) {
+      if (is_dead()) return;
+      Require(!std::exchange(*has_ended, true), "DeadlineKept", std::string(what) + " has ended twice");
+      Require(!absl::IsInternal(result.status()) && !absl::IsDataLoss(result.status()), "WellFormedResponses",
+              std::string(what) + " fails with " + result.status().ToString());
+      if (done != nullptr) done(std::move(result));
+    };
+  }
+
+  Context& context;
+  ClusterRecord& cluster;
+  TypedLedger& ledger;
+  const Process* const process;  // It is null for a remote client.
+  std::unique_ptr<kv::internal::ClientCore> core;
+  runtime::Lifetime lifetime = {};
+};
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_TYPED_CONTEXT_H_

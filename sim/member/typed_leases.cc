@@ -1,0 +1,111 @@
+#include "sim/member/typed_leases.h"
+
+#include "absl/strings/str_cat.h"
+#include "server/kv/contender.h"
+#include "server/kv/lease_keeper.h"
+#include "server/kv/operations.h"
+
+namespace lockstep::sim::member {
+namespace {
+
+using kv::Empty;
+using kv::Result;
+using kv::internal::Ownership;
+
+// Returns events that keep `expiry` at the time until which the lease can be relied on.
+kv::internal::LeaseEvents TrackExpiry(const std::shared_ptr<int64_t>& expiry) {
+  return {.renewed = [expiry](int64_t micros) { *expiry = micros; },
+          .lost = [expiry](const absl::Status&) { *expiry = 0; }};
+}
+
+void Unlock(const TypedContext& client, const Ownership& ownership) {
+  const auto contender = ownership.contender.lock();
+  if (contender == nullptr) return client.context.Reach(Goal::kTypedLockLost);
+  const auto write_late = [&client, ownership](const Result<Empty>& released) {
+    if (!released.ok()) return;
+    const int64_t deadline = client.DrawDeadline();
+    kv::internal::Proclaim(client.caller(), ownership, "late", deadline,
+                           client.Track<Empty>("a proclamation", deadline, [&client](const Result<Empty>& written) {
+                             client.Require(!written.ok(), "LockExclusive",
+                                            "a former holder has written under the lock");
+                           }));
+  };
+  const int64_t deadline = client.DrawDeadline();
+  contender->Release(deadline, client.Track<Empty>("an unlock", deadline, write_late));
+}
+
+void OnLocked(const TypedContext& client, const Ownership& ownership, const std::shared_ptr<int64_t>& expiry) {
+  TypedLedger& ledger = client.ledger;
+  const std::shared_ptr<const int64_t> other = std::exchange(ledger.lock_expiry, expiry).lock();
+  client.Require(other == nullptr || *other <= client.caller().now(), "LockExclusive",
+                 absl::StrCat("the lock is acquired with token ", ownership.token, " while the holder of token ",
+                              ledger.last_token, " relies on it"));
+  client.Require(ownership.token > ledger.last_token, "LockExclusive",
+                 absl::StrCat("the fencing token ", ownership.token, " follows ", ledger.last_token));
+  if (std::exchange(ledger.last_token, ownership.token) != 0) client.context.Reach(Goal::kTypedLockPassedOn);
+  const int64_t deadline = client.DrawDeadline();
+  kv::internal::Proclaim(client.caller(), ownership, "leading", deadline,
+                         client.Track<Empty>("a proclamation", deadline));
+  client.RunAfter(client.context.Pick<int64_t>({10'000, 300'000, 2'500'000}),
+                  [&client, ownership] { Unlock(client, ownership); });
+}
+
+void InspectAndRevoke(const TypedContext& client, kv::LeaseId lease, const std::shared_ptr<int64_t>& expiry,
+                      const std::weak_ptr<kv::internal::Activity>& keeper) {
+  const auto inspected = [&client, lease, expiry, keeper](const Result<kv::LeaseInfo>& info) {
+    const bool is_relied_on = client.caller().now() < *expiry;
+    client.Require(!is_relied_on || !absl::IsNotFound(info.status()), "LeaseKept",
+                   absl::StrCat("lease ", lease, " has expired while its keeper relies on it"));
+    if (is_relied_on && info.ok()) client.context.Reach(Goal::kTypedLeaseKept);
+    if (const auto alive = keeper.lock()) alive->Abort(absl::CancelledError("done"));
+    const int64_t deadline = client.DrawDeadline();
+    kv::internal::RevokeLease(client.caller(), lease, deadline, client.Track<Empty>("a revocation", deadline));
+  };
+  const int64_t deadline = client.DrawDeadline();
+  kv::internal::InspectLease(client.caller(), lease, deadline,
+                             client.Track<kv::LeaseInfo>("an inspection", deadline, inspected));
+}
+
+}  // namespace
+
+void UseLock(const TypedContext& client) {
+  const auto expiry = std::make_shared<int64_t>(0);
+  const int64_t deadline = client.DrawDeadline();
+  const kv::internal::LockRequest request{client.Key("lock"), "waiting", 1, client.choices().Below(4) != 3};
+  client.caller().Spawn<kv::internal::Contender>(
+      request, TrackExpiry(expiry), deadline,
+      client.Track<Ownership>("a lock", deadline, [&client, expiry](const Result<Ownership>& ownership) {
+        if (ownership.ok()) OnLocked(client, *ownership, expiry);
+      }));
+}
+
+void ObserveElection(const TypedContext& client) {
+  const int64_t deadline = client.DrawDeadline();
+  const int64_t earlier_token = client.ledger.last_token;
+  client.caller().Spawn<kv::internal::LeaderWaiter>(
+      client.Key("lock"), 0, deadline,
+      client.Track<kv::Record>(
+          "a wait for a leader", deadline, [&client, earlier_token](const Result<kv::Record>& leader) {
+            client.Require(!leader.ok() || leader->create_revision >= earlier_token, "LockExclusive",
+                           absl::StrCat("an observer sees a leader older than the one with token ", earlier_token));
+          }));
+}
+
+void UseLease(const TypedContext& client) {
+  const auto granted = [&client](const Result<kv::LeaseInfo>& lease) {
+    if (!lease.ok()) return;
+    const auto expiry = std::make_shared<int64_t>(0);
+    const auto kept = [&client, id = lease->id, expiry](const Result<std::weak_ptr<kv::internal::Activity>>& keeper) {
+      if (!keeper.ok()) return;
+      client.RunAfter(client.choices().Between(0, 3'000'000),
+                      [&client, id, expiry, weak = *keeper] { InspectAndRevoke(client, id, expiry, weak); });
+    };
+    const int64_t deadline = client.DrawDeadline();
+    kv::internal::KeepAlive(client.caller(), lease->id, TrackExpiry(expiry), deadline,
+                            client.Track<std::weak_ptr<kv::internal::Activity>>("a keep-alive", deadline, kept));
+  };
+  const int64_t deadline = client.DrawDeadline();
+  kv::internal::GrantLease(client.caller(), 1, deadline, client.Track<kv::LeaseInfo>("a grant", deadline, granted));
+}
+
+}  // namespace lockstep::sim::member

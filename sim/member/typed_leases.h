@@ -1,0 +1,21 @@
+// Simulated uses of the typed API's locks, elections and leases.
+#ifndef LOCKSTEP_SIM_MEMBER_TYPED_LEASES_H_
+#define LOCKSTEP_SIM_MEMBER_TYPED_LEASES_H_
+
+#include "sim/member/typed_context.h"
+
+namespace lockstep::sim::member {
+
+// Acquires the cluster's lock, holds it for a while, and releases it. No two clients may rely on the lock at once,
+// fencing tokens must grow, and a holder that has released the lock must not be able to write under it.
+void UseLock(const TypedContext& client);
+
+// Waits for a holder of that lock, as the observer of an election does.
+void ObserveElection(const TypedContext& client);
+
+// Grants a lease, keeps it alive for a while, and revokes it. The lease must exist while its keeper relies on it.
+void UseLease(const TypedContext& client);
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_TYPED_LEASES_H_
