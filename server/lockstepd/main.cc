@@ -1,6 +1,5 @@
 // lockstepd: a member of a replicated key-value store.
 #include <signal.h>
-#include <sys/epoll.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -23,10 +22,10 @@
 #include "runtime/posix/file_calls.h"
 #include "runtime/posix/open_files.h"
 #include "runtime/version.h"
+#include "server/embed/server.h"
 #include "server/lockstepd/flag_settings.h"
 #include "server/lockstepd/log_file.h"
 #include "server/lockstepd/restore_flags.h"
-#include "server/member/member_server.h"
 #include "server/member/posix/backup_path.h"
 #include "server/member/posix/posix_environment.h"
 #include "server/member/restore.h"
@@ -64,58 +63,25 @@ int CatchSignals() {
   return signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-int Serve(const Settings& settings, const LogLines& log) {
+int Serve(const Settings& settings, const LogLines& log, const LogOutput& output) {
   RaiseFileLimit();
-  EventLoop loop;
-  absl::Status able = loop.status();
   const int signals = CatchSignals();
-  if (able.ok() && signals < 0) able = ErrnoStatus(errno, "signals", "open a descriptor for them");
-  if (!able.ok()) {
-    log.Error("this member cannot start", {{"why", std::string(able.message())}});
+  if (signals < 0) {
+    const absl::Status why = ErrnoStatus(errno, "signals", "open a descriptor for them");
+    log.Error("this member cannot start", {{"why", std::string(why.message())}});
     return 1;
   }
-  int result = 0;
-  const auto started = [&](const absl::Status& status) {
-    // The work of a start is no turn that clients or heartbeats had to wait for.
-    if (status.ok()) return loop.ResetTurns();
-    log.Error("this member cannot start", {{"why", std::string(status.message())}});
-    result = 1;
-    loop.Stop();
-  };
-  const auto ready = [] {
+  kv::ServerOptions options{.data_dir = settings.data_dir, .log = output};
+  options.configure = [&settings](Settings& defaults) { defaults = settings; };
+  options.on_ready = [] {
     // Reading the log and the snapshot takes memory that serving does not.
     if (MallocExtension_ReleaseFreeMemory != nullptr) MallocExtension_ReleaseFreeMemory();
     NotifyReadiness("READY=1");
   };
-  const auto stopped = [&](const absl::Status& why) {
-    log.Error("this member stops", {{"why", std::string(why.message())}});
-    result = absl::IsCancelled(why) ? 0 : 1;
-    loop.Stop();
-  };
-  PosixEnvironment env(loop, log);
-  std::optional<MemberServer> server(std::in_place, env, settings, log,
-                                     MemberServer::Callbacks{started, ready, stopped});
-  bool stopping = false;
-  loop.Watch(signals, EPOLLIN, [&](uint32_t) {
-    signalfd_siginfo info{};
-    if (read(signals, &info, sizeof info) != sizeof info) return;
-    if (server->daemon() == nullptr) {
-      // It waits for others before it can start; its files are as after any end.
-      log.Info("stopped before it has started");
-      std::_Exit(result);
-    }
-    // The second time whoever sends it means it.
-    if (std::exchange(stopping, true)) return loop.Stop();
-    NotifyReadiness("STOPPING=1");
-    server->Shutdown([&loop] { loop.Stop(); });
-  });
-  server->Start();
-  loop.Run();
-  loop.Unwatch(signals);
-  if (server->daemon() == nullptr) return result;
-  server.reset();
-  log.Info("stopped");
-  return result;
+  options.on_stopping = [] { NotifyReadiness("STOPPING=1"); };
+  const absl::Status result = kv::Server::Run(options, signals);
+  // Cancelled means that the member has been removed from its cluster.
+  return result.ok() || absl::IsCancelled(result) ? 0 : 1;
 }
 
 // What of the flags and the environment counts for nothing: whoever wrote it may think that it does.
@@ -163,9 +129,9 @@ int Main(const std::vector<std::string>& arguments) {
   if (!level.ok()) return refuse(level.status());
   auto output = OpenLogOutputs(settings->log_outputs, settings->log_rotation);
   if (!output.ok()) return refuse(output.status());
-  const LogLines log(*level, *std::move(output));
+  const LogLines log(*level, *output);
   TellOfFlags(*flags, *settings, log);
-  if (!line->backup.has_value()) return Serve(*settings, log);
+  if (!line->backup.has_value()) return Serve(*settings, log, *output);
   EventLoop loop;
   PosixEnvironment env(loop, log);
   const absl::Status restored = RestoreBackup(env, *line->backup, OpenBackup, *settings, log, line->restore);

@@ -52,6 +52,7 @@ with_cmake() {
   cmake -S "$here" -B "$folder/cmake" -DCMAKE_PREFIX_PATH="$folder/installed"
   cmake --build "$folder/cmake"
   "$folder/cmake/colours" "$folder/colours1"
+  "$folder/cmake/scheduler" "$folder/scheduler"
   "$folder/cmake/total" fuzz --seeds=20 --output="$folder"
 }
 with_pkg_config() {
@@ -59,6 +60,14 @@ with_pkg_config() {
   g++ -std=c++20 "$here/colours.cc" -o "$folder/colours" $(pkg_config --cflags --libs lockstep-kv lockstep-check)
   "$folder/colours" "$folder/colours2"
 }
+readme_example_runs() {
+  awk '/^```/ { on = $0 == "```cpp"; next } on' README.md >"$folder/readme.cc"
+  cd "$folder"
+  # shellcheck disable=SC2046
+  g++ -std=c++20 -Wall -Wextra -Werror readme.cc -o readme $(pkg_config --cflags --libs lockstep-kv_server) &&
+    [[ $(./readme) == red ]]
+}
+needs_no_rocksdb() { ! pkg_config --libs "$1" | grep rocksdb; }
 programs_run() {
   "$folder/installed/bin/lockstep" fuzz --seeds=20 --output="$folder"
   "$folder/installed/bin/lockstep" check "$root/tests/histories_test/histories/register.edn"
@@ -83,6 +92,8 @@ check 'lockstep-core needs Abseil alone' needs_abseil_alone lockstep-core
 check 'lockstep-check needs Abseil alone' needs_abseil_alone lockstep-check
 check 'a program with CMake' with_cmake
 check 'a program with pkg-config' with_pkg_config
+check 'the example in README.md' readme_example_runs
+check 'lockstep-kv_client needs no RocksDB' needs_no_rocksdb lockstep-kv_client
 check 'the programs run from there' programs_run
 
 # ---- The quick start, as it stands.

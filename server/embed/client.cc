@@ -1,0 +1,207 @@
+#include "server/embed/client.h"
+
+#include "server/embed/backup_call.h"
+#include "server/embed/dispatcher.h"
+#include "server/embed/handle_states.h"
+#include "server/embed/remote_loop.h"
+#include "server/kv/operations.h"
+
+namespace lockstep::kv {
+namespace {
+
+using internal::ClientCore;
+using internal::Done;
+
+size_t BytesOf(const KeyRange& keys) { return keys.key().size() + keys.range_end().size(); }
+
+size_t BytesOf(const Transaction& txn) {
+  size_t bytes = 0;
+  for (const Compare& compare : txn.when) bytes += sizeof compare + BytesOf(compare.keys) + compare.value.size();
+  for (const auto* branch : {&txn.then, &txn.otherwise}) {
+    for (const Transaction::Op& op : *branch) {
+      bytes += sizeof op;
+      if (const auto* range = std::get_if<RangeOp>(&op)) bytes += BytesOf(range->keys);
+      if (const auto* put = std::get_if<PutOp>(&op)) bytes += put->key.size() + put->value.size();
+      if (const auto* erase = std::get_if<DeleteOp>(&op)) bytes += BytesOf(erase->keys);
+      if (const auto* nested = std::get_if<Transaction>(&op)) bytes += BytesOf(*nested);
+    }
+  }
+  return bytes;
+}
+
+// Runs `operation(caller, arguments..., deadline, done)` on the loop.
+template <typename T, typename Operation, typename... Arguments>
+Future<T> Dispatch(internal::Dispatcher& dispatcher, Timeout timeout, size_t bytes, Operation operation,
+                   Arguments... arguments) {
+  return dispatcher.Call<T>(
+      timeout, {bytes},
+      [operation, ... arguments = std::move(arguments)](ClientCore& core, int64_t deadline, Done<T> done) mutable {
+        operation(core.caller, std::move(arguments)..., deadline, std::move(done));
+      });
+}
+
+}  // namespace
+
+Client::Client(std::shared_ptr<internal::Dispatcher> dispatcher) : dispatcher_(std::move(dispatcher)) {}
+
+absl::StatusOr<std::unique_ptr<Client>> Client::Connect(const ClientOptions& options) {
+  std::unique_ptr<Client> client(new Client(std::make_shared<internal::Dispatcher>(options.default_timeout)));
+  auto remote = internal::RemoteLoop::Start(options, client->dispatcher_);
+  if (!remote.ok()) return remote.status();
+  client->remote_ = *std::move(remote);
+  return client;
+}
+
+Client::~Client() {
+  remote_.reset();
+  dispatcher_->FinishThreads();
+}
+
+Future<Empty> Client::WaitUntilReadyAsync(Timeout timeout) {
+  return Dispatch<Empty>(*dispatcher_, timeout, 0, internal::WaitUntilReady);
+}
+
+// ---- Keys.
+
+Future<GetResponse> Client::GetAsync(std::string key, GetOptions options, Timeout timeout) {
+  const size_t bytes = key.size();
+  return dispatcher_->Call<GetResponse>(
+      timeout, {bytes}, [key = std::move(key), options](ClientCore& core, int64_t deadline, auto done) mutable {
+        core.reads.Get(std::move(key), options, deadline, std::move(done));
+      });
+}
+
+Future<RangeResponse> Client::RangeAsync(KeyRange keys, RangeOptions options, Timeout timeout) {
+  const size_t bytes = BytesOf(keys);
+  return Dispatch<RangeResponse>(*dispatcher_, timeout, bytes, internal::Range, RangeOp{std::move(keys), options});
+}
+
+Future<PutResponse> Client::PutAsync(std::string key, std::string value, PutOptions options, Timeout timeout) {
+  const size_t bytes = key.size() + value.size();
+  return Dispatch<PutResponse>(*dispatcher_, timeout, bytes, internal::Put,
+                               PutOp{std::move(key), std::move(value), options});
+}
+
+Future<DeleteResponse> Client::DeleteAsync(KeyRange keys, DeleteOptions options, Timeout timeout) {
+  const size_t bytes = BytesOf(keys);
+  return Dispatch<DeleteResponse>(*dispatcher_, timeout, bytes, internal::Delete, DeleteOp{std::move(keys), options});
+}
+
+Future<TxnResponse> Client::TxnAsync(Transaction txn, Timeout timeout) {
+  const size_t bytes = BytesOf(txn);
+  return Dispatch<TxnResponse>(*dispatcher_, timeout, bytes, internal::Txn, std::move(txn));
+}
+
+Future<Empty> Client::CompactAsync(int64_t revision, Timeout timeout) {
+  return Dispatch<Empty>(*dispatcher_, timeout, 0, internal::Compact, revision);
+}
+
+Future<Watcher> Client::WatchAsync(KeyRange keys, WatchOptions options, Timeout timeout) {
+  const size_t bytes = BytesOf(keys);
+  const auto state = std::make_shared<internal::WatchState>(dispatcher_);
+  return dispatcher_->Call<Watcher>(
+      timeout, {bytes},
+      [state, keys = std::move(keys), options](ClientCore& core, int64_t deadline, Done<Watcher> done) {
+        core.caller.Spawn<internal::WatchStream>(
+            keys, options, deadline, [state, done](const Result<std::weak_ptr<internal::WatchStream>>& stream) {
+              if (!stream.ok()) return done(stream.failure());
+              state->activity = state->stream = *stream;
+              done(Watcher(state));
+            });
+      });
+}
+
+// ---- Leases.
+
+Future<LeaseInfo> Client::GrantLeaseAsync(std::chrono::seconds ttl, Timeout timeout) {
+  return Dispatch<LeaseInfo>(*dispatcher_, timeout, 0, internal::GrantLease, ttl.count());
+}
+
+Future<LeaseHandle> Client::KeepAliveAsync(LeaseId lease, Timeout timeout) {
+  const auto state = std::make_shared<internal::LeaseState>(dispatcher_);
+  state->id = lease;
+  return dispatcher_->Call<LeaseHandle>(
+      timeout, {}, [state](ClientCore& core, int64_t deadline, Done<LeaseHandle> done) {
+        internal::KeepAlive(core.caller, state->id, state->Events(), deadline,
+                            [state, done](const Result<std::weak_ptr<internal::Activity>>& keeper) {
+                              if (!keeper.ok()) return done(keeper.failure());
+                              state->activity = *keeper;
+                              done(LeaseHandle(state));
+                            });
+      });
+}
+
+Future<LeaseInfo> Client::RenewLeaseAsync(LeaseId lease, Timeout timeout) {
+  return Dispatch<LeaseInfo>(*dispatcher_, timeout, 0, internal::RenewLease, lease);
+}
+
+Future<LeaseInfo> Client::InspectLeaseAsync(LeaseId lease, Timeout timeout) {
+  return Dispatch<LeaseInfo>(*dispatcher_, timeout, 0, internal::InspectLease, lease);
+}
+
+Future<Empty> Client::RevokeLeaseAsync(LeaseId lease, Timeout timeout) {
+  return Dispatch<Empty>(*dispatcher_, timeout, 0, internal::RevokeLease, lease);
+}
+
+// ---- Locks and elections.
+
+Future<LockHandle> Client::CampaignAsync(std::string name, std::string value, LockOptions options, Timeout timeout) {
+  const size_t bytes = name.size() + value.size();
+  const auto state = std::make_shared<internal::LockState>(dispatcher_);
+  internal::LockRequest request{std::move(name), std::move(value), options.ttl.count(), options.wait};
+  // Without `wait`, the call is an ordinary one that should not block forever.
+  if (options.wait && !timeout.has_value()) timeout = kNoTimeout;
+  return dispatcher_->Call<LockHandle>(
+      timeout, {bytes},
+      [state, request = std::move(request)](ClientCore& core, int64_t deadline, Done<LockHandle> done) {
+        return core.caller.Spawn<internal::Contender>(request, state->Events(), deadline,
+                                                      [state, done](const Result<internal::Ownership>& ownership) {
+                                                        if (!ownership.ok()) return done(ownership.failure());
+                                                        state->ownership = *ownership;
+                                                        state->activity = ownership->contender;
+                                                        done(LockHandle(state));
+                                                      });
+      });
+}
+
+Future<GetResponse> Client::LeaderAsync(std::string name, Timeout timeout) {
+  const size_t bytes = name.size();
+  return Dispatch<GetResponse>(*dispatcher_, timeout, bytes, internal::Leader, std::move(name));
+}
+
+Future<Record> Client::WaitForLeaderAsync(std::string name, int64_t known_revision, Timeout timeout) {
+  const size_t bytes = name.size();
+  return dispatcher_->Call<Record>(
+      timeout.value_or(kNoTimeout), {bytes},
+      [name = std::move(name), known_revision](ClientCore& core, int64_t deadline, Done<Record> done) {
+        return core.caller.Spawn<internal::LeaderWaiter>(name, known_revision, deadline, std::move(done));
+      });
+}
+
+// ---- The cluster.
+
+Future<std::vector<Member>> Client::MembersAsync(Timeout timeout) {
+  return Dispatch<std::vector<Member>>(*dispatcher_, timeout, 0, internal::ListMembers);
+}
+
+Future<Member> Client::AddLearnerAsync(std::string peer_url, Timeout timeout) {
+  return Dispatch<Member>(*dispatcher_, timeout, 0, internal::AddLearner, std::move(peer_url));
+}
+
+Future<Empty> Client::PromoteMemberAsync(uint64_t id, Timeout timeout) {
+  return Dispatch<Empty>(*dispatcher_, timeout, 0, internal::PromoteMember, id);
+}
+
+Future<Empty> Client::UpdateMemberAsync(uint64_t id, std::string peer_url, Timeout timeout) {
+  return Dispatch<Empty>(*dispatcher_, timeout, 0, internal::UpdateMember, id, std::move(peer_url));
+}
+
+Future<Empty> Client::RemoveMemberAsync(uint64_t id, Timeout timeout) {
+  return Dispatch<Empty>(*dispatcher_, timeout, 0, internal::RemoveMember, id);
+}
+
+Future<BackupInfo> Client::BackupAsync(std::string path, Timeout timeout) {
+  return internal::StartBackup(dispatcher_, std::move(path), timeout.value_or(kNoTimeout));
+}
+
+}  // namespace lockstep::kv

@@ -1,0 +1,199 @@
+// Client is the typed API of the key-value store. Server::client() returns one that calls a member in this process, and
+// Client::Connect one that calls a cluster of Lockstep or etcd members over the network.
+//
+// Any thread may make any call. Each call has a blocking form, and an asynchronous one that returns a Future. Calls
+// that are open at the same time may take effect in any order. Reads are linearizable unless they ask for less.
+//
+// A call waits for a leader, logs in and tries other endpoints until its timeout. A write is sent again only if it has
+// certainly had no effect. Result::outcome() tells whether a call that has failed may have taken effect.
+#ifndef LOCKSTEP_SERVER_EMBED_CLIENT_H_
+#define LOCKSTEP_SERVER_EMBED_CLIENT_H_
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "server/embed/future.h"
+#include "server/embed/handles.h"
+#include "server/kv/result.h"
+#include "server/kv/types.h"
+
+namespace lockstep::kv {
+
+namespace internal {
+class Dispatcher;
+class RemoteLoop;
+}  // namespace internal
+
+// The paths of PEM files, which are read again when they change.
+struct TlsOptions {
+  std::string cert_file = {};
+  std::string key_file = {};
+  std::string ca_file = {};  // This authority signs the certificates of the other side.
+};
+
+struct ClientOptions {
+  // These are client URLs of one cluster: http://HOST:PORT, https://HOST:PORT, unix://PATH or unixs://PATH.
+  std::vector<std::string> endpoints = {};
+  // The certificate and the key are optional. Without `ca_file`, the system's authorities are trusted.
+  TlsOptions tls = {};
+  Credentials credentials = {};
+  std::chrono::milliseconds default_timeout = std::chrono::seconds(5);
+};
+
+struct LockOptions {
+  // The lock is free this long after its holder has died.
+  std::chrono::seconds ttl = std::chrono::seconds(10);
+  // If false, the call fails with FailedPrecondition instead of waiting for another holder.
+  bool wait = true;
+};
+
+class Client {
+ public:
+  // Opens no connection yet. Errors: InvalidArgument for a wrong URL or an unusable TLS file.
+  static absl::StatusOr<std::unique_ptr<Client>> Connect(const ClientOptions& options);
+
+  // Releases the locks, ends the watches, waits up to a second for open calls, and then waits for the callbacks.
+  ~Client();
+  Client(const Client&) = delete;
+  Client& operator=(const Client&) = delete;
+
+  // Waits until a member serves linearizable reads.
+  Result<Empty> WaitUntilReady(Timeout timeout = {}) { return WaitUntilReadyAsync(timeout).Get(); }
+  Future<Empty> WaitUntilReadyAsync(Timeout timeout = {});
+
+  // ---- Keys. A key must not be empty. A revision that is compacted or lies in the future fails with OutOfRange.
+
+  Result<GetResponse> Get(std::string key, GetOptions options = {}, Timeout timeout = {}) {
+    return GetAsync(std::move(key), options, timeout).Get();
+  }
+  Future<GetResponse> GetAsync(std::string key, GetOptions options = {}, Timeout timeout = {});
+
+  Result<RangeResponse> Range(KeyRange keys, RangeOptions options = {}, Timeout timeout = {}) {
+    return RangeAsync(std::move(keys), options, timeout).Get();
+  }
+  Future<RangeResponse> RangeAsync(KeyRange keys, RangeOptions options = {}, Timeout timeout = {});
+
+  Result<PutResponse> Put(std::string key, std::string value, PutOptions options = {}, Timeout timeout = {}) {
+    return PutAsync(std::move(key), std::move(value), options, timeout).Get();
+  }
+  Future<PutResponse> PutAsync(std::string key, std::string value, PutOptions options = {}, Timeout timeout = {});
+
+  Result<DeleteResponse> Delete(KeyRange keys, DeleteOptions options = {}, Timeout timeout = {}) {
+    return DeleteAsync(std::move(keys), options, timeout).Get();
+  }
+  Future<DeleteResponse> DeleteAsync(KeyRange keys, DeleteOptions options = {}, Timeout timeout = {});
+
+  Result<TxnResponse> Txn(Transaction txn, Timeout timeout = {}) { return TxnAsync(std::move(txn), timeout).Get(); }
+  Future<TxnResponse> TxnAsync(Transaction txn, Timeout timeout = {});
+
+  // Discards the history before `revision`.
+  Result<Empty> Compact(int64_t revision, Timeout timeout = {}) { return CompactAsync(revision, timeout).Get(); }
+  Future<Empty> CompactAsync(int64_t revision, Timeout timeout = {});
+
+  // Returns once a member has registered the watch. The timeout covers only that.
+  Result<Watcher> Watch(KeyRange keys, WatchOptions options = {}, Timeout timeout = {}) {
+    return WatchAsync(std::move(keys), options, timeout).Get();
+  }
+  Future<Watcher> WatchAsync(KeyRange keys, WatchOptions options = {}, Timeout timeout = {});
+
+  // ---- Leases. A lease that has expired or is revoked fails with NotFound.
+
+  Result<LeaseInfo> GrantLease(std::chrono::seconds ttl, Timeout timeout = {}) {
+    return GrantLeaseAsync(ttl, timeout).Get();
+  }
+  Future<LeaseInfo> GrantLeaseAsync(std::chrono::seconds ttl, Timeout timeout = {});
+
+  // Renews the lease for as long as the handle exists.
+  Result<LeaseHandle> KeepAlive(LeaseId lease, Timeout timeout = {}) { return KeepAliveAsync(lease, timeout).Get(); }
+  Future<LeaseHandle> KeepAliveAsync(LeaseId lease, Timeout timeout = {});
+
+  // Renews the lease once.
+  Result<LeaseInfo> RenewLease(LeaseId lease, Timeout timeout = {}) { return RenewLeaseAsync(lease, timeout).Get(); }
+  Future<LeaseInfo> RenewLeaseAsync(LeaseId lease, Timeout timeout = {});
+
+  // Returns the lease's remaining time and its keys.
+  Result<LeaseInfo> InspectLease(LeaseId lease, Timeout timeout = {}) {
+    return InspectLeaseAsync(lease, timeout).Get();
+  }
+  Future<LeaseInfo> InspectLeaseAsync(LeaseId lease, Timeout timeout = {});
+
+  // Ends the lease and deletes its keys.
+  Result<Empty> RevokeLease(LeaseId lease, Timeout timeout = {}) { return RevokeLeaseAsync(lease, timeout).Get(); }
+  Future<Empty> RevokeLeaseAsync(LeaseId lease, Timeout timeout = {});
+
+  // ---- Locks and elections. They own all keys below "NAME/", and interoperate with `etcdctl lock` and `etcdctl
+  // elect`. Waiters are served in order. Lock, Campaign and WaitForLeader wait forever by default. A call that fails
+  // leaves the queue.
+
+  Result<LockHandle> Lock(std::string name, LockOptions options = {}, Timeout timeout = {}) {
+    return LockAsync(std::move(name), options, timeout).Get();
+  }
+  Future<LockHandle> LockAsync(std::string name, LockOptions options = {}, Timeout timeout = {}) {
+    return CampaignAsync(std::move(name), "", options, timeout);
+  }
+
+  // Waits until this client leads the election, and publishes `value` as the leader's.
+  Result<LockHandle> Campaign(std::string name, std::string value, LockOptions options = {}, Timeout timeout = {}) {
+    return CampaignAsync(std::move(name), std::move(value), options, timeout).Get();
+  }
+  Future<LockHandle> CampaignAsync(std::string name, std::string value, LockOptions options = {}, Timeout timeout = {});
+
+  // Returns the leader's key, if there is a leader. Its `create_revision` is the leader's fencing token.
+  Result<GetResponse> Leader(std::string name, Timeout timeout = {}) {
+    return LeaderAsync(std::move(name), timeout).Get();
+  }
+  Future<GetResponse> LeaderAsync(std::string name, Timeout timeout = {});
+
+  // Waits for a leader's key whose `mod_revision` differs from `known_revision`. Pass that of the previous result to
+  // follow an election.
+  Result<Record> WaitForLeader(std::string name, int64_t known_revision = 0, Timeout timeout = {}) {
+    return WaitForLeaderAsync(std::move(name), known_revision, timeout).Get();
+  }
+  Future<Record> WaitForLeaderAsync(std::string name, int64_t known_revision = 0, Timeout timeout = {});
+
+  // ---- The cluster.
+
+  Result<std::vector<Member>> Members(Timeout timeout = {}) { return MembersAsync(timeout).Get(); }
+  Future<std::vector<Member>> MembersAsync(Timeout timeout = {});
+
+  // Adds a member that does not vote yet. Start it with ServerOptions::join_existing, and then promote it.
+  Result<Member> AddLearner(std::string peer_url, Timeout timeout = {}) {
+    return AddLearnerAsync(std::move(peer_url), timeout).Get();
+  }
+  Future<Member> AddLearnerAsync(std::string peer_url, Timeout timeout = {});
+
+  // Makes a learner a voter. Errors: FailedPrecondition until it has caught up.
+  Result<Empty> PromoteMember(uint64_t id, Timeout timeout = {}) { return PromoteMemberAsync(id, timeout).Get(); }
+  Future<Empty> PromoteMemberAsync(uint64_t id, Timeout timeout = {});
+
+  Result<Empty> UpdateMember(uint64_t id, std::string peer_url, Timeout timeout = {}) {
+    return UpdateMemberAsync(id, std::move(peer_url), timeout).Get();
+  }
+  Future<Empty> UpdateMemberAsync(uint64_t id, std::string peer_url, Timeout timeout = {});
+
+  Result<Empty> RemoveMember(uint64_t id, Timeout timeout = {}) { return RemoveMemberAsync(id, timeout).Get(); }
+  Future<Empty> RemoveMemberAsync(uint64_t id, Timeout timeout = {});
+
+  // Writes a backup, as `etcdctl snapshot save` does. The file at `path` is replaced only by a complete, verified and
+  // synced backup. By default the call has no timeout.
+  Result<BackupInfo> Backup(std::string path, Timeout timeout = {}) {
+    return BackupAsync(std::move(path), timeout).Get();
+  }
+  Future<BackupInfo> BackupAsync(std::string path, Timeout timeout = {});
+
+ private:
+  friend class Server;
+  explicit Client(std::shared_ptr<internal::Dispatcher> dispatcher);
+
+  const std::shared_ptr<internal::Dispatcher> dispatcher_;
+  std::unique_ptr<internal::RemoteLoop> remote_;  // It is null for the client of a Server.
+};
+
+}  // namespace lockstep::kv
+
+#endif  // LOCKSTEP_SERVER_EMBED_CLIENT_H_

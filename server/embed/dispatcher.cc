@@ -1,0 +1,98 @@
+#include "server/embed/dispatcher.h"
+
+#include <algorithm>
+
+namespace lockstep::kv::internal {
+
+class Dispatcher::PostedJob final : public Job {
+ public:
+  explicit PostedJob(std::function<void(ClientCore&)> work) : work_(std::move(work)) {}
+  void Begin(ClientCore& core) override { work_(core); }
+  void Refuse(const absl::Status& /*why*/) override {}
+
+ private:
+  const std::function<void(ClientCore&)> work_;
+};
+
+void Dispatcher::Attach(runtime::EventLoop& loop, ClientCore& core) {
+  core_ = &core;
+  loop_thread_ = std::this_thread::get_id();
+  const std::lock_guard lock(mutex_);
+  loop_ = &loop;
+}
+
+void Dispatcher::Detach(const absl::Status& why) {
+  std::vector<std::shared_ptr<Job>> refused;
+  {
+    const std::lock_guard lock(mutex_);
+    loop_ = nullptr;
+    refusal_ = why;
+    refused.swap(queued_);
+  }
+  loop_thread_ = std::thread::id();
+  callback_thread_.PostAll(finished_);
+  if (core_ != nullptr) std::exchange(core_, nullptr)->Close(why);
+  // A server that halts calls this function from within a job.
+  refused.insert(refused.end(), running_.begin(), running_.end());
+  running_.clear();
+  for (const std::shared_ptr<Job>& job : refused) {
+    if (job != nullptr) job->Refuse(why);
+  }
+}
+
+void Dispatcher::Post(std::function<void(ClientCore&)> work) {
+  Enqueue(std::make_shared<PostedJob>(std::move(work)), kNoTimeout);
+}
+
+void Dispatcher::Enqueue(std::shared_ptr<Job> job, std::chrono::milliseconds timeout) {
+  constexpr std::chrono::milliseconds kTimeoutMax = std::chrono::hours(24 * 365 * 100);
+  std::unique_lock lock(mutex_);
+  if (loop_ == nullptr) {
+    const absl::Status why = refusal_;
+    lock.unlock();
+    return job->Refuse(why);
+  }
+  if (timeout < kTimeoutMax)
+    job->deadline = loop_->ReadMonotonic().micros + std::max<int64_t>(0, timeout.count()) * 1000;
+  queued_.push_back(std::move(job));
+  if (queued_.size() == 1) loop_->Post([this] { RunJobs(); });
+}
+
+void Dispatcher::RunJobs() {
+  {
+    const std::lock_guard lock(mutex_);
+    running_.swap(queued_);
+  }
+  for (std::shared_ptr<Job>& job : running_) std::exchange(job, nullptr)->Begin(*core_);
+  running_.clear();
+}
+
+int64_t Dispatcher::now() const {
+  const std::lock_guard lock(mutex_);
+  return loop_ == nullptr ? kNever : loop_->ReadMonotonic().micros;
+}
+
+// The caller must call Release even if this fails.
+bool Dispatcher::Reserve(size_t bytes) {
+  const size_t calls = open_calls_++ + callback_thread_.backlog();
+  const size_t open_bytes = open_bytes_ += bytes;
+  return calls < kOpenCallsMax && open_bytes <= kOpenBytesMax;
+}
+
+void Dispatcher::Release(size_t bytes) {
+  --open_calls_;
+  open_bytes_ -= bytes;
+}
+
+void Dispatcher::ScheduleCallback(std::shared_ptr<Task> task) {
+  if (loop_thread_ != std::this_thread::get_id()) return callback_thread_.Post(std::move(task));
+  finished_.push_back(std::move(task));
+  if (finished_.size() == 1) core_->caller.scheduler().RunAfter(0, [this] { callback_thread_.PostAll(finished_); });
+}
+
+void Dispatcher::FinishThreads() {
+  file_thread_.Finish();
+  callback_thread_.Finish();
+}
+
+}  // namespace lockstep::kv::internal

@@ -1,0 +1,172 @@
+// Dispatcher carries calls from any thread to the event loop that runs a ClientCore, and their results back.
+//
+// Both directions work in batches, with one wakeup for each. Handles and futures share the dispatcher, so they stay
+// safe to use after the loop has ended.
+#ifndef LOCKSTEP_SERVER_EMBED_DISPATCHER_H_
+#define LOCKSTEP_SERVER_EMBED_DISPATCHER_H_
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "runtime/posix/event_loop.h"
+#include "server/embed/future.h"
+#include "server/embed/threads.h"
+#include "server/kv/client_core.h"
+
+namespace lockstep::kv::internal {
+
+struct CallTraits {
+  size_t bytes = 0;  // The request counts this much against the limit for open calls.
+  // If true, Future::Get waits for the loop however late it is, because giving up would lose the result.
+  bool must_deliver = false;
+  // If true, the limits do not apply, because a refusal would end a watch or keep a lock.
+  bool is_exempt = false;
+};
+
+class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
+ public:
+  // Calls beyond these limits are refused.
+  static constexpr size_t kOpenCallsMax = 65'536;
+  static constexpr size_t kOpenBytesMax = 256 << 20;
+
+  explicit Dispatcher(std::chrono::milliseconds default_timeout) : default_timeout_(default_timeout) {}
+
+  // ---- The loop's thread.
+
+  // Both must stay valid until Detach.
+  void Attach(runtime::EventLoop& loop, ClientCore& core);
+  // Closes the core, and refuses all queued and later calls with `why`.
+  void Detach(const absl::Status& why);
+
+  // ---- Any thread.
+
+  // Runs `start(core, deadline, done)` on the loop. If it returns an activity, Future::Cancel aborts that.
+  template <typename T, typename Start>
+  Future<T> Call(Timeout timeout, CallTraits traits, Start start);
+  // Runs `work` on the loop, or drops it if the loop has ended.
+  void Post(std::function<void(ClientCore&)> work);
+  // Returns the loop's monotonic time in microseconds, or kNever if it has ended.
+  int64_t now() const;
+
+  TaskThread& callback_thread() { return callback_thread_; }
+  TaskThread& file_thread() { return file_thread_; }
+  // Waits for the remaining callbacks. Call it after Detach.
+  void FinishThreads();
+
+ private:
+  class Job {
+   public:
+    virtual ~Job() = default;
+    virtual void Begin(ClientCore& core) = 0;
+    virtual void Refuse(const absl::Status& why) = 0;
+
+    std::atomic<int64_t> deadline = kNever;
+  };
+  class PostedJob;
+  template <typename T, typename Start>
+  class CallJob;
+
+  void Enqueue(std::shared_ptr<Job> job, std::chrono::milliseconds timeout);
+  void RunJobs();
+  bool Reserve(size_t bytes);
+  void Release(size_t bytes);
+  void ScheduleCallback(std::shared_ptr<Task> task);
+
+  const std::chrono::milliseconds default_timeout_;
+  std::atomic<size_t> open_calls_ = 0;
+  std::atomic<size_t> open_bytes_ = 0;
+  std::atomic<std::thread::id> loop_thread_;
+
+  mutable std::mutex mutex_;
+  runtime::EventLoop* loop_ = nullptr;  // The mutex guards this field and the next two.
+  std::vector<std::shared_ptr<Job>> queued_;
+  absl::Status refusal_ = absl::UnavailableError("the server has not started");
+
+  // Only the loop's thread uses these.
+  ClientCore* core_ = nullptr;
+  std::vector<std::shared_ptr<Job>> running_;
+  std::vector<std::shared_ptr<Task>> finished_;
+
+  TaskThread callback_thread_;
+  TaskThread file_thread_;
+};
+
+// One object is the request, the future's state and the callback's task, so a call costs one allocation here.
+template <typename T, typename Start>
+class Dispatcher::CallJob final : public Job,
+                                  public Task,
+                                  public FutureState<T>,
+                                  public std::enable_shared_from_this<CallJob<T, Start>> {
+ public:
+  CallJob(std::shared_ptr<Dispatcher> dispatcher, CallTraits traits, Start start)
+      : dispatcher_(std::move(dispatcher)), traits_(traits), start_(std::move(start)) {}
+
+  void Begin(ClientCore& core) override {
+    self_ = this->shared_from_this();
+    is_open_ = true;
+    Done<T> done = [this](Result<T> finished) {
+      is_open_ = false;
+      const auto self = std::move(self_);
+      Finish(std::move(finished));
+    };
+    if constexpr (std::is_void_v<std::invoke_result_t<Start&, ClientCore&, int64_t, Done<T>>>) {
+      start_(core, deadline, std::move(done));
+    } else {
+      activity_ = start_(core, deadline, std::move(done));
+    }
+  }
+  void Refuse(const absl::Status& why) override { Finish(Failure{why}); }
+  void Run() override { std::exchange(this->callback, nullptr)(*std::move(this->result)); }
+
+  void Cancel() override {
+    dispatcher_->Post([self = this->shared_from_this()](ClientCore&) {
+      const std::shared_ptr<Activity> activity = self->activity_.lock();
+      if (self->is_open_ && activity != nullptr) activity->Abort(absl::CancelledError("the call was cancelled"));
+    });
+  }
+
+ private:
+  void Finish(Result<T> finished) {
+    dispatcher_->Release(traits_.bytes);
+    this->result.emplace(std::move(finished));
+    this->MarkReady();
+  }
+  void ScheduleCallback() override { dispatcher_->ScheduleCallback(this->shared_from_this()); }
+  Timeout TimeLeft() const override {
+    // The loop normally reports the timeout itself, with the exact outcome.
+    constexpr std::chrono::milliseconds kGrace(1000);
+    const int64_t now = dispatcher_->now();
+    if (traits_.must_deliver || deadline == kNever || now == kNever) return std::nullopt;
+    return std::chrono::milliseconds((deadline - now) / 1000) + kGrace;
+  }
+
+  const std::shared_ptr<Dispatcher> dispatcher_;
+  const CallTraits traits_;
+  Start start_;
+  std::shared_ptr<CallJob> self_;      // It is set while the core has the call.
+  std::atomic<bool> is_open_ = false;  // A backup finishes on the file thread.
+  std::weak_ptr<Activity> activity_;
+};
+
+template <typename T, typename Start>
+Future<T> Dispatcher::Call(Timeout timeout, CallTraits traits, Start start) {
+  auto job = std::make_shared<CallJob<T, Start>>(shared_from_this(), traits, std::move(start));
+  if (Reserve(traits.bytes) || traits.is_exempt) {
+    Enqueue(job, timeout.value_or(default_timeout_));
+  } else {
+    job->Refuse(absl::ResourceExhaustedError("too many calls are open; wait for some of them to finish"));
+  }
+  return Future<T>(std::move(job));
+}
+
+}  // namespace lockstep::kv::internal
+
+#endif  // LOCKSTEP_SERVER_EMBED_DISPATCHER_H_

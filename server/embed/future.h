@@ -1,0 +1,90 @@
+// Future is the result of an asynchronous call of the key-value API.
+#ifndef LOCKSTEP_SERVER_EMBED_FUTURE_H_
+#define LOCKSTEP_SERVER_EMBED_FUTURE_H_
+
+#include <chrono>
+#include <condition_variable>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <utility>
+
+#include "server/kv/result.h"
+
+namespace lockstep::kv {
+
+// The time that a call may take. Without a value, the call's default applies.
+using Timeout = std::optional<std::chrono::milliseconds>;
+inline constexpr std::chrono::milliseconds kNoTimeout = std::chrono::milliseconds::max();
+
+namespace internal {
+
+class FutureStateBase {
+ public:
+  virtual ~FutureStateBase() = default;
+
+  bool is_ready() const;
+  // Returns false if the call is long past its deadline, because the thread that runs it is stalled.
+  bool Wait();
+  // Calls ScheduleCallback once the result is there.
+  void ExpectCallback();
+  virtual void Cancel() = 0;
+
+ protected:
+  void MarkReady();
+  virtual void ScheduleCallback() = 0;
+  // Returns how long Wait may block.
+  virtual Timeout TimeLeft() const = 0;
+
+ private:
+  mutable std::mutex mutex_;
+  std::condition_variable became_ready_;
+  bool is_ready_ = false;
+  bool has_callback_ = false;
+};
+
+template <typename T>
+struct FutureState : FutureStateBase {
+  std::optional<Result<T>> result;
+  std::function<void(Result<T>)> callback;
+};
+
+}  // namespace internal
+
+// Call either Get or Then, and only once. Dropping a future does not stop its call.
+template <typename T>
+class [[nodiscard]] Future {
+ public:
+  explicit Future(std::shared_ptr<internal::FutureState<T>> state) : state_(std::move(state)) {}
+  Future(Future&&) noexcept = default;
+  Future& operator=(Future&&) noexcept = default;
+
+  // Returns true if Get would not block.
+  bool is_ready() const { return state_->is_ready(); }
+
+  // Waits for the result.
+  Result<T> Get() {
+    if (state_->Wait()) return *std::move(state_->result);
+    return Failure{absl::DeadlineExceededError("the call has timed out, and its thread is stalled"), Outcome::kUnknown};
+  }
+
+  // Passes the result to `callback`, exactly once, on the client's callback thread. Callbacks run one at a time. They
+  // may make any call, also a blocking one, and never delay the server. They must not throw.
+  void Then(std::function<void(Result<T>)> callback) {
+    state_->callback = std::move(callback);
+    state_->ExpectCallback();
+  }
+
+  // Makes a Lock, Campaign, WaitForLeader or Backup that is still waiting fail with Cancelled. Other calls ignore this.
+  // Another thread may call it during Get.
+  void Cancel() { state_->Cancel(); }
+
+ private:
+  std::shared_ptr<internal::FutureState<T>> state_;
+};
+
+}  // namespace lockstep::kv
+
+#endif  // LOCKSTEP_SERVER_EMBED_FUTURE_H_

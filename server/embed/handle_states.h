@@ -1,0 +1,67 @@
+// The state that a handle (handles.h) shares with the event loop and with the callback thread.
+#ifndef LOCKSTEP_SERVER_EMBED_HANDLE_STATES_H_
+#define LOCKSTEP_SERVER_EMBED_HANDLE_STATES_H_
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <utility>
+
+#include "server/embed/dispatcher.h"
+#include "server/kv/contender.h"
+#include "server/kv/lease_keeper.h"
+#include "server/kv/watch_stream.h"
+
+namespace lockstep::kv::internal {
+
+// The activities of these states belong to the loop, so only its thread may lock the weak pointers.
+struct HandleState {
+  explicit HandleState(std::shared_ptr<Dispatcher> owner) : dispatcher(std::move(owner)) {}
+
+  // Runs a user's callback and returns true, unless Silence has been called.
+  bool RunCallback(const std::function<void()>& callback);
+  // Waits for a callback that runs on another thread, and prevents later ones.
+  void Silence();
+  void AbortActivity();
+
+  const std::shared_ptr<Dispatcher> dispatcher;
+  std::weak_ptr<Activity> activity;
+  std::recursive_mutex callback_mutex;
+  bool is_silenced = false;
+};
+
+struct WatchState : HandleState {
+  using HandleState::HandleState;
+
+  std::weak_ptr<WatchStream> stream;
+  std::function<void(Result<WatchResponse>)> subscriber;
+};
+
+struct LeaseState : HandleState, std::enable_shared_from_this<LeaseState> {
+  using HandleState::HandleState;
+
+  // Returns the callbacks by which the loop updates this state.
+  LeaseEvents Events();
+  bool is_alive() const { return dispatcher->now() < expiry_micros; }
+  void OnLost(std::function<void(const absl::Status&)> callback);
+  // Calls `on_lost` if there is both a loss and a callback.
+  void ReportLoss(std::unique_lock<std::mutex> lock);
+
+  LeaseId id = 0;
+  std::atomic<int64_t> expiry_micros = 0;
+  std::mutex mutex;
+  absl::Status loss;  // The mutex guards this field and the next.
+  std::function<void(const absl::Status&)> on_lost;
+};
+
+struct LockState : LeaseState {
+  using LeaseState::LeaseState;
+
+  Ownership ownership;
+};
+
+}  // namespace lockstep::kv::internal
+
+#endif  // LOCKSTEP_SERVER_EMBED_HANDLE_STATES_H_

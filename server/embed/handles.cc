@@ -1,0 +1,162 @@
+#include "server/embed/handles.h"
+
+#include <utility>
+
+#include "server/embed/handle_states.h"
+
+namespace lockstep::kv {
+namespace internal {
+
+bool HandleState::RunCallback(const std::function<void()>& callback) {
+  const std::lock_guard lock(callback_mutex);
+  if (is_silenced) return false;
+  callback();
+  return true;
+}
+
+void HandleState::Silence() {
+  const std::lock_guard lock(callback_mutex);
+  is_silenced = true;
+}
+
+void HandleState::AbortActivity() {
+  dispatcher->Post([weak = activity](ClientCore&) {
+    if (const auto alive = weak.lock()) alive->Abort(absl::CancelledError("the client has cancelled it"));
+  });
+}
+
+LeaseEvents LeaseState::Events() {
+  const auto self = shared_from_this();
+  const auto renewed = [self](int64_t expiry) { self->expiry_micros = expiry; };
+  const auto lost = [self](const absl::Status& why) {
+    self->expiry_micros = 0;
+    std::unique_lock lock(self->mutex);
+    self->loss = why;
+    self->ReportLoss(std::move(lock));
+  };
+  return {renewed, lost};
+}
+
+void LeaseState::OnLost(std::function<void(const absl::Status&)> callback) {
+  std::unique_lock lock(mutex);
+  on_lost = std::move(callback);
+  ReportLoss(std::move(lock));
+}
+
+void LeaseState::ReportLoss(std::unique_lock<std::mutex> lock) {
+  if (loss.ok() || on_lost == nullptr) return;
+  std::function<void()> report = [self = shared_from_this(), why = loss, callback = std::exchange(on_lost, nullptr)] {
+    self->RunCallback([&] { callback(why); });
+  };
+  lock.unlock();
+  dispatcher->callback_thread().Post(std::move(report));
+}
+
+namespace {
+
+void ReleaseHandle(HandleState* state) {
+  if (state == nullptr) return;  // The handle has been moved from.
+  state->Silence();
+  state->AbortActivity();
+}
+
+Future<WatchResponse> NextEvents(const WatchState& state, Timeout timeout) {
+  return state.dispatcher->Call<WatchResponse>(
+      timeout.value_or(kNoTimeout), {.must_deliver = true, .is_exempt = true},
+      [weak = state.stream](ClientCore&, int64_t deadline, Done<WatchResponse> done) {
+        if (const auto stream = weak.lock()) return stream->Next(deadline, std::move(done));
+        done(Failure{absl::CancelledError("the watch has been cancelled")});
+      });
+}
+
+void FeedSubscriber(const std::shared_ptr<WatchState>& state) {
+  NextEvents(*state, kNoTimeout).Then([state](Result<WatchResponse> response) {
+    const bool goes_on = response.ok();
+    if (state->RunCallback([&] { state->subscriber(std::move(response)); }) && goes_on) FeedSubscriber(state);
+  });
+}
+
+}  // namespace
+}  // namespace internal
+
+// ---- Watcher.
+
+Watcher::Watcher(std::shared_ptr<internal::WatchState> state) : state_(std::move(state)) {}
+
+Watcher& Watcher::operator=(Watcher&& other) noexcept {
+  const Watcher previous(std::exchange(state_, std::exchange(other.state_, nullptr)));
+  return *this;
+}
+
+Watcher::~Watcher() { internal::ReleaseHandle(state_.get()); }
+
+Future<WatchResponse> Watcher::NextAsync(Timeout timeout) { return internal::NextEvents(*state_, timeout); }
+
+void Watcher::Subscribe(std::function<void(Result<WatchResponse>)> callback) {
+  state_->subscriber = std::move(callback);
+  internal::FeedSubscriber(state_);
+}
+
+void Watcher::Cancel() { internal::ReleaseHandle(state_.get()); }
+
+// ---- LeaseHandle.
+
+LeaseHandle::LeaseHandle(std::shared_ptr<internal::LeaseState> state) : state_(std::move(state)) {}
+
+LeaseHandle& LeaseHandle::operator=(LeaseHandle&& other) noexcept {
+  const LeaseHandle previous(std::exchange(state_, std::exchange(other.state_, nullptr)));
+  return *this;
+}
+
+LeaseHandle::~LeaseHandle() { internal::ReleaseHandle(state_.get()); }
+
+LeaseId LeaseHandle::id() const { return state_->id; }
+
+bool LeaseHandle::is_alive() const { return state_->is_alive(); }
+
+void LeaseHandle::OnLost(std::function<void(const absl::Status&)> callback) { state_->OnLost(std::move(callback)); }
+
+// ---- LockHandle.
+
+LockHandle::LockHandle(std::shared_ptr<internal::LockState> state) : state_(std::move(state)) {}
+
+LockHandle& LockHandle::operator=(LockHandle&& other) noexcept {
+  const LockHandle previous(std::exchange(state_, std::exchange(other.state_, nullptr)));
+  return *this;
+}
+
+LockHandle::~LockHandle() { internal::ReleaseHandle(state_.get()); }
+
+int64_t LockHandle::fencing_token() const { return state_->ownership.token; }
+
+Compare LockHandle::Guard() const { return state_->ownership.Guard(); }
+
+const std::string& LockHandle::key() const { return state_->ownership.key; }
+
+LeaseId LockHandle::lease() const { return state_->ownership.lease; }
+
+bool LockHandle::is_held() const { return state_->is_alive(); }
+
+void LockHandle::OnLost(std::function<void(const absl::Status&)> callback) { state_->OnLost(std::move(callback)); }
+
+Future<Empty> LockHandle::ProclaimAsync(std::string value, Timeout timeout) {
+  const size_t bytes = value.size();
+  return state_->dispatcher->Call<Empty>(
+      timeout, {bytes},
+      [state = state_, value = std::move(value)](internal::ClientCore& core, int64_t deadline, auto done) mutable {
+        internal::Proclaim(core.caller, state->ownership, std::move(value), deadline, std::move(done));
+      });
+}
+
+Future<Empty> LockHandle::UnlockAsync(Timeout timeout) {
+  state_->Silence();
+  return state_->dispatcher->Call<Empty>(
+      timeout, {.is_exempt = true},
+      [state = state_](internal::ClientCore&, int64_t deadline, internal::Done<Empty> done) {
+        if (const auto contender = state->ownership.contender.lock())
+          return contender->Release(deadline, std::move(done));
+        done(Failure{absl::FailedPreconditionError("the lock has been lost or released before")});
+      });
+}
+
+}  // namespace lockstep::kv

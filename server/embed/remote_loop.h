@@ -1,0 +1,33 @@
+// RemoteLoop is the thread that runs the connections and the ClientCore of a client of a remote cluster.
+#ifndef LOCKSTEP_SERVER_EMBED_REMOTE_LOOP_H_
+#define LOCKSTEP_SERVER_EMBED_REMOTE_LOOP_H_
+
+#include <memory>
+#include <thread>
+
+#include "absl/status/statusor.h"
+#include "runtime/posix/event_loop.h"
+#include "server/embed/client.h"
+#include "server/embed/dispatcher.h"
+
+namespace lockstep::kv::internal {
+
+class RemoteLoop {
+ public:
+  // When this returns, `dispatcher` accepts calls.
+  static absl::StatusOr<std::unique_ptr<RemoteLoop>> Start(const ClientOptions& options,
+                                                           std::shared_ptr<Dispatcher> dispatcher);
+  // Shuts the client down, and waits for the thread.
+  ~RemoteLoop();
+
+ private:
+  explicit RemoteLoop(std::shared_ptr<Dispatcher> dispatcher) : dispatcher_(std::move(dispatcher)) {}
+
+  const std::shared_ptr<Dispatcher> dispatcher_;
+  runtime::EventLoop loop_;
+  std::thread thread_;
+};
+
+}  // namespace lockstep::kv::internal
+
+#endif  // LOCKSTEP_SERVER_EMBED_REMOTE_LOOP_H_

@@ -1,0 +1,80 @@
+// Server runs one member of the key-value store inside this process. It is the server that lockstepd runs.
+//
+//     auto server = kv::Server::Start({.data_dir = "data"}).value();
+//     server->client().Put("color", "red").value();
+//
+// A process may run any number of servers. A server that Start has created installs no signal handler, changes no limit
+// of the process, and never exits it. Any thread may call any method.
+#ifndef LOCKSTEP_SERVER_EMBED_SERVER_H_
+#define LOCKSTEP_SERVER_EMBED_SERVER_H_
+
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "server/embed/client.h"
+#include "server/embed/server_options.h"
+#include "server/member/restore_options.h"
+
+namespace lockstep::kv {
+
+namespace internal {
+class ServerLoop;
+}  // namespace internal
+
+class Server {
+ public:
+  // Starts a member on a thread of its own, and returns once it has opened its data directory and its ports. It does
+  // not wait for a leader, so one thread can start a whole cluster. A member of a restored cluster opens its directory
+  // only when all others have started; Start does not wait for that either. Errors: InvalidArgument for a wrong option;
+  // those of the directory, the ports, the certificates and the join.
+  static absl::StatusOr<std::unique_ptr<Server>> Start(const ServerOptions& options);
+
+  // Runs a member on the calling thread, for a program that is nothing but the server, such as lockstepd. The first
+  // time that `stop_fd` (a signalfd, an eventfd or a pipe) is readable, it stops as Stop does; the second time it stops
+  // at once. It returns what Wait does. Unlike Start, it runs the callbacks on the server's thread, ignores SIGPIPE and
+  // SIGXFSZ, and exits the process if the disk engine fails.
+  static absl::Status Run(const ServerOptions& options, int stop_fd);
+
+  // Prepares the unused directory `options.data_dir` from a backup file of Lockstep or etcd, as a member of a new
+  // cluster. Restore the same file on every member of `options.initial_cluster`, and then start them.
+  static absl::Status Restore(const std::string& backup_path, const ServerOptions& options,
+                              const runtime::RestoreOptions& restore = {});
+
+  // Calls Stop, and waits for the callbacks.
+  ~Server();
+  Server(const Server&) = delete;
+  Server& operator=(const Server&) = delete;
+
+  // Returns the client of this member. It uses no socket, and works whether or not the member leads.
+  Client& client() { return *client_; }
+
+  // Waits until the member has caught up with a leader. The timeout defaults to ServerOptions::default_timeout.
+  // Errors: DeadlineExceeded; the reason why the member has stopped.
+  absl::Status WaitUntilReady(Timeout timeout = {});
+
+  // Return the URLs at which the member listens, with the actual ports, or an empty string.
+  std::string client_url() const;
+  std::string metrics_url() const;
+  // Returns the metrics in Prometheus's text format.
+  Result<std::string> Metrics(Timeout timeout = {});
+
+  // Releases the client's locks, lets open calls finish, hands leadership over, and closes the data directory. That
+  // takes a few seconds at most. Later calls of the client are refused.
+  void Stop();
+  // Waits until the member has stopped. It returns OK after Stop, Cancelled if the member was removed from its cluster,
+  // and otherwise the failure. After DataLoss from the disk engine, the directory and the ports stay in use until the
+  // process ends.
+  absl::Status Wait();
+
+ private:
+  explicit Server(std::shared_ptr<internal::ServerLoop> loop);
+
+  const std::shared_ptr<internal::ServerLoop> loop_;
+  const std::unique_ptr<Client> client_;
+};
+
+}  // namespace lockstep::kv
+
+#endif  // LOCKSTEP_SERVER_EMBED_SERVER_H_

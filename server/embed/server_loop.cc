@@ -1,0 +1,240 @@
+#include "server/embed/server_loop.h"
+
+#include <sys/epoll.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+#include <utility>
+
+#include "server/kv/local_client.h"
+#include "server/kv/operations.h"
+#include "server/member/daemon.h"
+#include "server/member/posix/posix_environment.h"
+
+namespace lockstep::kv::internal {
+namespace {
+
+absl::Status ServerStopped() { return absl::CancelledError("the server has been stopped"); }
+
+[[noreturn]] void SleepForever() {
+  while (true) pause();
+}
+
+std::string BoundUrl(const runtime::Daemon& daemon, const std::vector<runtime::Url>& urls) {
+  if (urls.empty()) return "";
+  const runtime::Url& url = urls.front();
+  if (!url.address.ends_with(":0")) return runtime::FormatUrl(url);
+  // The host stays as it was given, because a certificate may be valid only for that name.
+  const std::string& bound = daemon.client_servers().BoundAddress(url.address);
+  return runtime::FormatUrl(
+      {url.is_secure, url.address.substr(0, url.address.rfind(':')) + bound.substr(bound.rfind(':'))});
+}
+
+}  // namespace
+
+absl::StatusOr<std::shared_ptr<ServerLoop>> ServerLoop::Create(const ServerOptions& options) {
+  auto settings = MakeSettings(options);
+  if (!settings.ok()) return settings.status();
+  const auto level = runtime::ParseLogLevel(settings->log_level);
+  if (!level.ok()) return absl::InvalidArgumentError("ServerOptions::log_level: it must be debug, info, warn or error");
+  return std::shared_ptr<ServerLoop>(new ServerLoop(options, *std::move(settings), *level));
+}
+
+ServerLoop::ServerLoop(const ServerOptions& options, runtime::Settings settings, runtime::LogLevel level)
+    : options_(options),
+      settings_(std::move(settings)),
+      // The threads of a halted server outlive whatever the user's callback refers to.
+      log_(level, options.log == nullptr ? runtime::LogLines::Output() : [this](std::string_view line) {
+        if (!is_halted_) options_.log(line);
+      }),
+      dispatcher_(std::make_shared<Dispatcher>(options.default_timeout)) {}
+
+absl::Status ServerLoop::StartOnOwnThread() {
+  has_own_thread_ = true;
+  auto thread = StartThread([self = shared_from_this()] { self->MarkEnded(self->Serve(-1)); });
+  if (thread.ok()) {
+    thread_ = *std::move(thread);
+  } else {
+    MarkEnded(thread.status());
+  }
+  std::unique_lock lock(mutex_);
+  changed_.wait(lock, [this] { return is_started_ || result_.has_value(); });
+  return is_started_ ? absl::OkStatus() : *result_;
+}
+
+absl::Status ServerLoop::RunOnThisThread(int stop_fd) {
+  if (stop_fd < 0) return absl::InvalidArgumentError("Server::Run needs a file descriptor that tells it to stop");
+  MarkEnded(Serve(stop_fd));
+  return Wait();
+}
+
+// ---- The loop's thread.
+
+absl::Status ServerLoop::Serve(int stop_fd) {
+  runtime::EventLoop loop;
+  loop_thread_ = std::this_thread::get_id();
+  loop_ = &loop;
+  if (!loop.status().ok()) {
+    log_.Error("this member cannot start", {{"why", std::string(loop.status().message())}});
+    return loop.status();
+  }
+  runtime::PosixEnvironment env(loop, log_, has_own_thread_ ? [this] { Halt(); } : std::function<void()>());
+  auto member = std::make_unique<runtime::MemberServer>(
+      env, settings_, log_,
+      runtime::MemberServer::Callbacks{.started = [this](const absl::Status& status) { OnStarted(status); },
+                                       .ready = [this] { OnCaughtUp(); },
+                                       .stopped = [this](const absl::Status& why) { OnFailure(why); }});
+  std::unique_ptr<ClientCore> core = MakeLocalClient(env, *member, options_.credentials);
+  member_ = member.get();
+  core_ = core.get();
+  dispatcher_->Attach(loop, *core);
+  if (stop_fd >= 0) WatchForStop(stop_fd);
+  member->Start();
+  if (member->awaits_restored_members()) MarkStarted({});
+  loop.Run();
+
+  is_stopping_ = true;
+  if (stop_fd >= 0) loop.Unwatch(stop_fd);
+  dispatcher_->Detach(failure_.ok()
+                          ? ServerStopped()
+                          : absl::UnavailableError("the server has stopped: " + std::string(failure_.message())));
+  core.reset();
+  const bool has_started = member->daemon() != nullptr;
+  member.reset();
+  if (has_started || failure_.ok()) log_.Info(has_started ? "stopped" : "stopped before it has started");
+  return failure_;
+}
+
+void ServerLoop::WatchForStop(int stop_fd) {
+  loop_->Watch(stop_fd, EPOLLIN, [this, stop_fd](uint32_t) {
+    signalfd_siginfo request{};  // The other kinds of descriptor have smaller messages.
+    const ssize_t bytes = read(stop_fd, &request, sizeof request);
+    if (bytes < 0) return;
+    if (bytes == 0) loop_->Unwatch(stop_fd);  // A closed pipe stays readable, but is only one request.
+    is_stopping_&& bytes > 0 ? loop_->Stop() : BeginStop();
+  });
+}
+
+void ServerLoop::OnStarted(const absl::Status& status) {
+  if (!status.ok()) {
+    log_.Error("this member cannot start", {{"why", std::string(status.message())}});
+    failure_ = status;
+    return loop_->Stop();
+  }
+  // Neither clients nor heartbeats had to wait for the work of the start, so it does not count as a long turn.
+  loop_->ResetTurns();
+  const runtime::Daemon& daemon = *member_->daemon();
+  MarkStarted({BoundUrl(daemon, settings_.listen_clients), BoundUrl(daemon, settings_.listen_metrics)});
+}
+
+void ServerLoop::OnCaughtUp() {
+  // A member that joins is a learner at first, which serves no such calls. Its cluster has authentication already.
+  if (!options_.enable_auth || settings_.joins) return OnReady();
+  EnableAuth(core_->caller, options_.credentials.password, kNever, [this](const Result<Empty>& enabled) {
+    if (is_stopping_ || is_halted_) return;
+    if (enabled.ok()) return OnReady();
+    OnFailure({enabled.status().code(), "cannot enable authentication: " + std::string(enabled.status().message())});
+  });
+}
+
+void ServerLoop::OnReady() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_ready_ = true;
+  }
+  changed_.notify_all();
+  Notify(options_.on_ready);
+}
+
+void ServerLoop::OnFailure(const absl::Status& why) {
+  log_.Error("this member stops", {{"why", std::string(why.message())}});
+  failure_ = why;
+  loop_->Stop();
+}
+
+void ServerLoop::BeginStop() {
+  if (std::exchange(is_stopping_, true)) return;
+  if (member_->daemon() == nullptr) return loop_->Stop();
+  Notify(options_.on_stopping);
+  core_->caller.Shutdown(ServerStopped(), [this] { member_->Shutdown([this] { loop_->Stop(); }); });
+}
+
+// ---- Any thread.
+
+void ServerLoop::Halt() {
+  const absl::Status why = absl::DataLossError(
+      settings_.data_dir + ": the disk engine cannot read or write its files; the log has the reason");
+  const bool is_first = !is_halted_.exchange(true);
+  if (std::this_thread::get_id() == loop_thread_) {
+    dispatcher_->Detach(why);
+  } else if (is_first) {
+    dispatcher_->Post([this](ClientCore&) { Halt(); });
+  }
+  MarkEnded(why);
+  SleepForever();
+}
+
+void ServerLoop::MarkStarted(Urls urls) {
+  {
+    const std::lock_guard lock(mutex_);
+    is_started_ = true;
+    urls_ = std::move(urls);
+  }
+  changed_.notify_all();
+}
+
+void ServerLoop::MarkEnded(const absl::Status& result) {
+  std::unique_lock lock(mutex_);
+  if (std::exchange(is_ending_, true)) return;
+  const bool notifies = is_started_ && options_.on_stopped != nullptr;
+  lock.unlock();
+  // The callback is queued first, so that the destructor of a server that has stopped waits for it.
+  if (notifies) Notify([callback = options_.on_stopped, result] { callback(result); });
+  lock.lock();
+  result_ = result;
+  changed_.notify_all();
+}
+
+void ServerLoop::Notify(const std::function<void()>& callback) {
+  if (callback == nullptr) return;
+  has_own_thread_ ? dispatcher_->callback_thread().Post(callback) : callback();
+}
+
+absl::Status ServerLoop::WaitUntilReady(Timeout timeout) {
+  constexpr std::chrono::milliseconds kWaitMax = std::chrono::hours(24 * 365 * 100);
+  std::unique_lock lock(mutex_);
+  changed_.wait_for(lock, std::min(timeout.value_or(options_.default_timeout), kWaitMax),
+                    [this] { return is_ready_ || result_.has_value(); });
+  if (result_.has_value()) return result_->ok() ? ServerStopped() : *result_;
+  if (is_ready_) return absl::OkStatus();
+  return absl::DeadlineExceededError(
+      "the member has not caught up with a leader; is a majority of its cluster running?");
+}
+
+ServerLoop::Urls ServerLoop::urls() const {
+  const std::lock_guard lock(mutex_);
+  return urls_;
+}
+
+Future<std::string> ServerLoop::Metrics(Timeout timeout) {
+  return dispatcher_->Call<std::string>(timeout, {}, [this](ClientCore&, int64_t, const Done<std::string>& done) {
+    if (member_->daemon() == nullptr) return done(Failure{absl::UnavailableError("the server has not started yet")});
+    done(member_->daemon()->WriteMetrics());
+  });
+}
+
+void ServerLoop::RequestStop() {
+  dispatcher_->Post([this](ClientCore&) { BeginStop(); });
+}
+
+absl::Status ServerLoop::Wait() {
+  std::unique_lock lock(mutex_);
+  changed_.wait(lock, [this] { return result_.has_value(); });
+  return *result_;
+}
+
+void ServerLoop::JoinThread() {
+  if (thread_.joinable()) is_halted_ ? thread_.detach() : thread_.join();
+}
+
+}  // namespace lockstep::kv::internal

@@ -1,0 +1,90 @@
+// ServerLoop runs a MemberServer and its in-process client on one event loop, and reports their state to other threads.
+#ifndef LOCKSTEP_SERVER_EMBED_SERVER_LOOP_H_
+#define LOCKSTEP_SERVER_EMBED_SERVER_LOOP_H_
+
+#include <atomic>
+#include <condition_variable>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <thread>
+
+#include "absl/status/statusor.h"
+#include "server/embed/dispatcher.h"
+#include "server/embed/server_options.h"
+#include "server/member/member_server.h"
+
+namespace lockstep::kv::internal {
+
+class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
+ public:
+  struct Urls {
+    std::string client;
+    std::string metrics;
+  };
+
+  static absl::StatusOr<std::shared_ptr<ServerLoop>> Create(const ServerOptions& options);
+
+  // Call one of these two, once. server.h describes them and the following methods.
+  absl::Status StartOnOwnThread();
+  absl::Status RunOnThisThread(int stop_fd);
+
+  absl::Status WaitUntilReady(Timeout timeout);
+  Urls urls() const;
+  Future<std::string> Metrics(Timeout timeout);
+  void RequestStop();
+  absl::Status Wait();
+  // Requires: Wait has returned.
+  void JoinThread();
+
+  const std::shared_ptr<Dispatcher>& dispatcher() const { return dispatcher_; }
+
+ private:
+  ServerLoop(const ServerOptions& options, runtime::Settings settings, runtime::LogLevel level);
+
+  // These run on the loop's thread. `stop_fd` is negative on a thread of the server's own.
+  absl::Status Serve(int stop_fd);
+  void WatchForStop(int stop_fd);
+  void OnStarted(const absl::Status& status);
+  void OnCaughtUp();
+  void OnReady();
+  void OnFailure(const absl::Status& why);
+  void BeginStop();
+
+  // Stops the member after a failure of the disk engine, from whose stack there is no way back. As after a crash,
+  // nothing is flushed or destroyed: the threads involved sleep forever. It may run on any of the server's threads.
+  [[noreturn]] void Halt();
+  void MarkStarted(Urls urls);
+  void MarkEnded(const absl::Status& result);
+  void Notify(const std::function<void()>& callback);
+
+  const ServerOptions options_;
+  const runtime::Settings settings_;
+  std::atomic<bool> is_halted_ = false;
+  const runtime::LogLines log_;
+  const std::shared_ptr<Dispatcher> dispatcher_;
+  std::thread thread_;
+  bool has_own_thread_ = false;
+
+  // Only the loop's thread uses these, within Serve.
+  std::thread::id loop_thread_;
+  runtime::EventLoop* loop_ = nullptr;
+  runtime::MemberServer* member_ = nullptr;
+  ClientCore* core_ = nullptr;
+  bool is_stopping_ = false;
+  absl::Status failure_;
+
+  mutable std::mutex mutex_;  // It guards the remaining fields.
+  std::condition_variable changed_;
+  bool is_started_ = false;
+  bool is_ready_ = false;
+  bool is_ending_ = false;
+  std::optional<absl::Status> result_;
+  Urls urls_;
+};
+
+}  // namespace lockstep::kv::internal
+
+#endif  // LOCKSTEP_SERVER_EMBED_SERVER_LOOP_H_

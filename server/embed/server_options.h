@@ -1,0 +1,99 @@
+// ServerOptions configures an embedded member. The defaults give a durable cluster of one that opens no port.
+#ifndef LOCKSTEP_SERVER_EMBED_SERVER_OPTIONS_H_
+#define LOCKSTEP_SERVER_EMBED_SERVER_OPTIONS_H_
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "server/embed/client.h"
+#include "server/member/settings.h"
+
+namespace lockstep::kv {
+
+enum class StorageEngine : uint8_t {
+  kMemory,  // The keys are in memory, and the log and the snapshots make them durable.
+  kDisk,    // The keys are in RocksDB, so they may exceed the memory.
+};
+
+// URLs have the form http://HOST:PORT, https://HOST:PORT, unix://PATH or unixs://PATH.
+struct ServerOptions {
+  // This is the only required option. The directory is created if it is missing, and has the format of lockstepd's.
+  std::string data_dir = {};
+
+  // ---- The cluster. A member takes its identity from these options only at its first start.
+
+  std::string name = "default";
+  // The other members reach this one here. If it is empty, there is no peer port, and the member must be alone.
+  std::string peer_url = {};
+  std::string listen_peer_url = {};  // It defaults to `peer_url`.
+  // These are the peer URLs of all members by name, including this one. If it is empty, this member founds a cluster
+  // alone.
+  std::map<std::string, std::string> initial_cluster = {};
+  // Members with different tokens refuse each other.
+  std::string cluster_token = "etcd-cluster";
+  // If true, the member joins a running cluster, to which Client::AddLearner has added it.
+  bool join_existing = false;
+  // With `ca_file`, members verify each other's certificates.
+  TlsOptions peer_tls = {};
+  std::chrono::milliseconds election_timeout = std::chrono::milliseconds(250);
+
+  // ---- Other processes.
+
+  // If it is set, the member serves etcd's clients here. Port 0 selects a free port, which Server::client_url returns.
+  std::string client_url = {};
+  std::string advertise_client_url = {};  // It defaults to `client_url`.
+  // With `ca_file`, clients must show a certificate, whose common name is their user.
+  TlsOptions client_tls = {};
+  // If it is set, the member serves /metrics and /health here. The client URL serves them too.
+  std::string metrics_url = {};
+
+  // ---- Storage.
+
+  StorageEngine storage_engine = StorageEngine::kMemory;
+  uint64_t cache_bytes = uint64_t{512} << 20;  // Only the disk engine has a cache.
+  // Writes are refused once the keys and their history take this much.
+  int64_t quota_bytes = int64_t{2} << 30;
+  // The leader compacts all but about this many revisions, and all but 1,000 while half of the quota is in use. Zero
+  // turns automatic compaction off.
+  int64_t history_revisions = 100'000;
+
+  // ---- Authentication and the in-process client.
+
+  // Server::client() logs in as this user if the cluster has authentication enabled.
+  Credentials credentials = {};
+  // If true, the member creates the user root with the password in `credentials`, whose user must be "root", and
+  // enables authentication before it reports that it is ready.
+  bool enable_auth = false;
+  std::chrono::milliseconds default_timeout = std::chrono::seconds(5);
+
+  // ---- Notifications.
+
+  std::string log_level = "warn";  // It is "debug", "info", "warn" or "error".
+  // It receives each log line as JSON with a newline, on any of the server's threads. It must not block or call the
+  // server. If it is null, lines go to standard error.
+  std::function<void(std::string_view line)> log = {};
+  // These three run on the callback thread. `on_stopped` receives the result of Server::Wait, unless Start has failed.
+  std::function<void()> on_ready = {};
+  std::function<void()> on_stopping = {};
+  std::function<void(const absl::Status&)> on_stopped = {};
+
+  // It may change any setting that lockstepd has, after the options above have been applied. Its changes are not
+  // validated, and runtime::Settings may change between releases.
+  std::function<void(runtime::Settings&)> configure = {};
+};
+
+namespace internal {
+
+// Errors: InvalidArgument, which names the option.
+absl::StatusOr<runtime::Settings> MakeSettings(const ServerOptions& options);
+
+}  // namespace internal
+}  // namespace lockstep::kv
+
+#endif  // LOCKSTEP_SERVER_EMBED_SERVER_OPTIONS_H_

@@ -1,0 +1,117 @@
+#include "server/embed/threads.h"
+
+#include <signal.h>
+
+#include <atomic>
+#include <condition_variable>
+#include <iterator>
+#include <mutex>
+#include <system_error>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+
+namespace lockstep::kv::internal {
+namespace {
+
+class FunctionTask final : public Task {
+ public:
+  explicit FunctionTask(std::function<void()> function) : function_(std::move(function)) {}
+  void Run() override { function_(); }
+
+ private:
+  const std::function<void()> function_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::thread> StartThread(std::function<void()> work) {
+  sigset_t blocked;
+  sigfillset(&blocked);
+  // Crash handlers and profilers need these.
+  for (const int signal : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS, SIGABRT, SIGPROF})
+    sigdelset(&blocked, signal);
+  sigset_t previous;
+  pthread_sigmask(SIG_BLOCK, &blocked, &previous);
+  absl::StatusOr<std::thread> thread;
+  try {
+    thread = std::thread(std::move(work));
+  } catch (const std::system_error& error) {
+    thread = absl::ResourceExhaustedError(absl::StrCat("cannot start a thread: ", error.what()));
+  }
+  pthread_sigmask(SIG_SETMASK, &previous, nullptr);
+  return thread;
+}
+
+struct TaskThread::Queue {
+  void Work() {
+    std::vector<std::shared_ptr<Task>> batch;
+    while (true) {
+      {
+        std::unique_lock lock(mutex);
+        changed.wait(lock, [this] { return is_finishing || !tasks.empty(); });
+        is_running = !tasks.empty();
+        if (!is_running) return;
+        batch.swap(tasks);
+      }
+      for (std::shared_ptr<Task>& task : batch) std::exchange(task, nullptr)->Run();
+      backlog -= batch.size();
+      batch.clear();
+    }
+  }
+
+  std::mutex mutex;
+  std::condition_variable changed;
+  std::vector<std::shared_ptr<Task>> tasks;
+  bool is_running = false;
+  bool is_finishing = false;
+  std::thread thread;
+  std::atomic<size_t> backlog = 0;  // The mutex guards all other fields.
+};
+
+TaskThread::TaskThread() : queue_(std::make_shared<Queue>()) {}
+
+void TaskThread::Post(std::shared_ptr<Task> task) {
+  std::vector<std::shared_ptr<Task>> tasks = {std::move(task)};
+  PostAll(tasks);
+}
+
+void TaskThread::Post(std::function<void()> task) { Post(std::make_shared<FunctionTask>(std::move(task))); }
+
+void TaskThread::PostAll(std::vector<std::shared_ptr<Task>>& tasks) {
+  if (tasks.empty()) return;
+  const std::shared_ptr<Queue> queue = queue_;  // A task may destroy this object.
+  std::unique_lock lock(queue->mutex);
+  if (!queue->is_running && !queue->is_finishing) {
+    if (auto thread = StartThread([queue] { queue->Work(); }); thread.ok()) {
+      queue->thread = *std::move(thread);
+      queue->is_running = true;
+    }
+  }
+  if (!queue->is_running) {
+    lock.unlock();
+    for (const std::shared_ptr<Task>& task : std::exchange(tasks, {})) task->Run();
+    return;
+  }
+  queue->backlog += tasks.size();
+  queue->tasks.insert(queue->tasks.end(), std::make_move_iterator(tasks.begin()), std::make_move_iterator(tasks.end()));
+  tasks.clear();
+  lock.unlock();
+  queue->changed.notify_one();
+}
+
+size_t TaskThread::backlog() const { return queue_->backlog.load(std::memory_order_relaxed); }
+
+void TaskThread::Finish() {
+  std::thread thread;
+  {
+    const std::lock_guard lock(queue_->mutex);
+    queue_->is_finishing = true;
+    thread = std::move(queue_->thread);
+  }
+  queue_->changed.notify_one();
+  if (!thread.joinable()) return;
+  thread.get_id() == std::this_thread::get_id() ? thread.detach() : thread.join();
+}
+
+}  // namespace lockstep::kv::internal

@@ -1,0 +1,51 @@
+// The threads of an embedded server or client.
+#ifndef LOCKSTEP_SERVER_EMBED_THREADS_H_
+#define LOCKSTEP_SERVER_EMBED_THREADS_H_
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <thread>
+#include <vector>
+
+#include "absl/status/statusor.h"
+
+namespace lockstep::kv::internal {
+
+// Starts a thread that blocks all asynchronous signals, as do the threads that it starts. The program's handlers then
+// run on its own threads, and SIGPIPE and SIGXFSZ become errors without any change to the process.
+absl::StatusOr<std::thread> StartThread(std::function<void()> work);
+
+class Task {
+ public:
+  virtual ~Task() = default;
+  virtual void Run() = 0;
+};
+
+// Runs tasks in order on a thread that starts with the first of them. Unlike runtime::Worker, it drops no task, and one
+// of its own tasks may finish it. Any thread may call any method.
+class TaskThread {
+ public:
+  TaskThread();
+  ~TaskThread() { Finish(); }
+  TaskThread(const TaskThread&) = delete;
+  TaskThread& operator=(const TaskThread&) = delete;
+
+  // The calling thread runs the task if this thread has ended or cannot be started.
+  void Post(std::shared_ptr<Task> task);
+  void Post(std::function<void()> task);
+  // Posts all of `tasks` with one wakeup, and clears the vector.
+  void PostAll(std::vector<std::shared_ptr<Task>>& tasks);
+  // Returns the number of tasks that have not finished.
+  size_t backlog() const;
+  // Waits for all tasks and ends the thread. Within a task it does not wait.
+  void Finish();
+
+ private:
+  struct Queue;
+  const std::shared_ptr<Queue> queue_;
+};
+
+}  // namespace lockstep::kv::internal
+
+#endif  // LOCKSTEP_SERVER_EMBED_THREADS_H_

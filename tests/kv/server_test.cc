@@ -1,0 +1,271 @@
+// The embedded server: its options, its life cycle, and its behavior as a guest in a process.
+#include <gmock/gmock.h>
+#include <signal.h>
+#include <sys/resource.h>
+
+#include <filesystem>
+#include <fstream>
+#include <future>
+#include <set>
+#include <thread>
+
+#include "tests/kv/support.h"
+
+namespace lockstep::kv {
+namespace {
+
+using std::chrono::milliseconds;
+using testing::HasSubstr;
+
+std::vector<std::unique_ptr<Server>> StartAll(const std::vector<ServerOptions>& cluster) {
+  std::vector<std::unique_ptr<Server>> servers;
+  servers.reserve(cluster.size());
+  for (const ServerOptions& options : cluster) servers.push_back(Must(Server::Start(options)));
+  for (const auto& server : servers) EXPECT_EQ(server->WaitUntilReady(), absl::OkStatus());
+  return servers;
+}
+
+// Repeats `attempt` until it returns true, for at most kPatience.
+bool Eventually(const std::function<bool()>& attempt) {
+  for (auto left = milliseconds(kPatience); left.count() > 0; left -= milliseconds(50)) {
+    if (attempt()) return true;
+    std::this_thread::sleep_for(milliseconds(50));
+  }
+  return false;
+}
+
+size_t CountSockets() {
+  size_t sockets = 0;
+  for (const auto& entry : std::filesystem::directory_iterator("/proc/self/fd")) sockets += entry.is_socket() ? 1 : 0;
+  return sockets;
+}
+
+TEST(ServerTest, TheDefaultsAreDurableAndLeaveTheProcessAlone) {
+  const size_t sockets = CountSockets();
+  for (const int number : {SIGPIPE, SIGXFSZ}) signal(number, SIG_DFL);
+  rlimit files_before{};
+  getrlimit(RLIMIT_NOFILE, &files_before);
+  const std::string directory = NewDirectory() + "/missing/parent";
+  auto server = Must(Server::Start({.data_dir = directory}));
+  Must(server->client().Put("color", "red", {}, kPatience));
+  EXPECT_EQ(CountSockets(), sockets);
+  for (const int number : {SIGPIPE, SIGXFSZ, SIGTERM, SIGINT}) {
+    struct sigaction action {};
+    sigaction(number, nullptr, &action);
+    EXPECT_TRUE(action.sa_handler == SIG_DFL || (number == SIGINT && action.sa_handler == SIG_IGN)) << number;
+  }
+  rlimit files_after{};
+  getrlimit(RLIMIT_NOFILE, &files_after);
+  EXPECT_EQ(files_after.rlim_cur, files_before.rlim_cur);
+  EXPECT_THAT(Must(server->client().Members(kPatience)).at(0).client_urls, testing::IsEmpty());
+
+  ServerOptions options = QuietOptions();
+  options.data_dir = directory;
+  EXPECT_TRUE(absl::IsUnavailable(Server::Start(options).status())) << "the directory is in use";
+  server->Stop();
+  EXPECT_EQ(server->Wait(), absl::OkStatus());
+  EXPECT_EQ(server->client().Put("color", "blue").outcome(), Outcome::kRefused);
+  options.storage_engine = StorageEngine::kDisk;
+  EXPECT_EQ(ValueOf(Must(Server::Start(options))->client(), "color"), "red");
+}
+
+TEST(ServerTest, NamesTheWrongOption) {
+  const std::pair<const char*, std::function<void(ServerOptions&)>> cases[] = {
+      {"data_dir", [](ServerOptions& o) { o.data_dir = ""; }},
+      {"client_url", [](ServerOptions& o) { o.client_url = "127.0.0.1:0"; }},
+      {"client_tls", [](ServerOptions& o) { o.client_url = "https://127.0.0.1:0"; }},
+      {"peer_tls", [](ServerOptions& o) { o.peer_tls.ca_file = "ca.pem"; }},
+      {"peer_url", [](ServerOptions& o) { o.join_existing = true; }},
+      {"enable_auth", [](ServerOptions& o) { o.enable_auth = true; }},
+      {"election_timeout", [](ServerOptions& o) { o.election_timeout = milliseconds(0); }},
+      {"log_level", [](ServerOptions& o) { o.log_level = "loud"; }}};
+  for (const auto& [name, change] : cases) {
+    ServerOptions options = QuietOptions();
+    change(options);
+    EXPECT_THAT(Server::Start(options).status().ToString(), HasSubstr(std::string("ServerOptions::") + name));
+  }
+}
+
+TEST(ServerTest, CompactsByItself) {
+  ServerOptions options = QuietOptions();
+  options.history_revisions = 10;
+  const auto server = Must(Server::Start(options));
+  for (int i = 0; i < 30; ++i) Must(server->client().Put("key", std::to_string(i)));
+  EXPECT_TRUE(Eventually([&] { return absl::IsOutOfRange(server->client().Get("key", {.revision = 15}).status()); }));
+  EXPECT_EQ(Must(server->client().Get("key", {.revision = 21})).record->value, "19");
+}
+
+TEST(ServerTest, CallbacksMayBlockAndDestroyTheServer) {
+  std::promise<absl::Status> stopped;
+  ServerOptions options = QuietOptions();
+  options.on_stopped = [&stopped](const absl::Status& why) { stopped.set_value(why); };
+  std::unique_ptr<Server> server = Must(Server::Start(options));
+  Watcher watcher = Must(server->client().Watch("never"));
+  LockHandle lock = Must(server->client().Lock("lock", {.ttl = std::chrono::seconds(600)}));
+  std::promise<void> released;
+  server->client().PutAsync("a", "1").Then([&, may_go_on = released.get_future().share()](const Result<PutResponse>&) {
+    may_go_on.wait();
+    EXPECT_EQ(ValueOf(server->client(), "b"), "2");
+    server.reset();
+  });
+  Must(server->client().Put("b", "2"));
+  released.set_value();
+  EXPECT_EQ(stopped.get_future().get(), absl::OkStatus());
+  EXPECT_TRUE(absl::IsCancelled(watcher.Next().status()));
+  EXPECT_FALSE(lock.is_held());
+  options.on_stopped = nullptr;
+  Must(Must(Server::Start(options))->client().Lock("lock", {.wait = false}));
+}
+
+TEST(ServerTest, RefusesCallsBeyondItsLimit) {
+  // The other members never start, so no call finishes.
+  auto server = Must(Server::Start(ClusterOptions(3).front()));
+  EXPECT_TRUE(absl::IsDeadlineExceeded(server->WaitUntilReady(milliseconds(10))));
+  const Result<PutResponse> timed_out = server->client().Put("key", "value", {}, milliseconds(100));
+  EXPECT_TRUE(absl::IsDeadlineExceeded(timed_out.status()));
+  EXPECT_EQ(timed_out.outcome(), Outcome::kRefused);
+  EXPECT_TRUE(absl::IsResourceExhausted(server->client().Put("key", std::string(257 << 20, 'x')).status()));
+  Future<PutResponse> open = server->client().PutAsync("key", "value");
+  server.reset();
+  EXPECT_TRUE(absl::IsCancelled(open.Get().status()));
+}
+
+TEST(ServerTest, ThreeMembersWithTlsServeOnEveryMemberAndAreRestored) {
+  const TlsOptions tls = NewCertificates();
+  std::vector<ServerOptions> cluster = ClusterOptions(3);
+  for (ServerOptions& options : cluster) {
+    options.peer_tls = tls;
+    options.peer_url.insert(4, "s");
+    for (auto& [name, url] : options.initial_cluster) url.insert(4, "s");
+  }
+  cluster[2].storage_engine = StorageEngine::kDisk;
+  auto servers = StartAll(cluster);
+  for (size_t i = 0; i < servers.size(); ++i) {
+    Must(servers[i]->client().Put("writer", std::to_string(i)));
+    EXPECT_EQ(ValueOf(servers[(i + 1) % 3]->client(), "writer"), std::to_string(i));
+  }
+  const std::string backup = NewDirectory() + "/backup";
+  Must(servers[1]->client().Backup(backup));
+
+  // A member that has lost its directory must not take part again, although it has no client URL.
+  servers[0].reset();
+  ServerOptions forgetful = cluster[0];
+  forgetful.data_dir = NewDirectory();
+  EXPECT_THAT(Server::Start(forgetful).status().ToString(), HasSubstr("already been bootstrapped"));
+  ServerOptions alone = QuietOptions();
+  alone.data_dir = cluster[0].data_dir;
+  EXPECT_THAT(Server::Start(alone).status().ToString(), HasSubstr("needs its peer URL"));
+  servers.clear();
+
+  cluster = ClusterOptions(3);
+  for (const ServerOptions& options : cluster) ASSERT_EQ(Server::Restore(backup, options), absl::OkStatus());
+  EXPECT_EQ(ValueOf(StartAll(cluster).back()->client(), "writer"), "2");
+}
+
+TEST(ServerTest, ADefaultServerGrowsIntoAClusterAndShrinks) {
+  std::vector<ServerOptions> cluster = ClusterOptions(2);
+  ServerOptions alone = QuietOptions();
+  alone.name = cluster[0].name;
+  alone.data_dir = cluster[0].data_dir;
+  Must(Must(Server::Start(alone))->client().Put("key", "value"));
+
+  const auto first = Must(Server::Start(cluster[0]));
+  Client& store = first->client();
+  Must(store.UpdateMember(Must(store.Members()).at(0).id, cluster[0].peer_url));
+  const Member added = Must(store.AddLearner(cluster[1].peer_url));
+  cluster[1].join_existing = true;
+  const auto second = Must(Server::Start(cluster[1]));
+  ASSERT_EQ(second->WaitUntilReady(), absl::OkStatus());
+  ASSERT_TRUE(Eventually([&] { return store.PromoteMember(added.id).ok(); }));
+  EXPECT_EQ(ValueOf(second->client(), "key"), "value");
+  ASSERT_TRUE(Eventually([&] { return store.RemoveMember(added.id).ok(); }));
+  EXPECT_TRUE(absl::IsCancelled(second->Wait()));
+  EXPECT_EQ(ValueOf(store, "key"), "value");
+}
+
+TEST(ServerTest, ServesEtcdctlWithAuthenticationAndMetrics) {
+  ServerOptions options = QuietOptions();
+  options.client_url = "http://127.0.0.1:0";
+  options.metrics_url = FreeUrls(1).front();
+  options.credentials = {"root", "secret"};
+  options.enable_auth = true;
+  options.configure = [](runtime::Settings& settings) { settings.bcrypt_cost = 4; };
+  for (int start = 0; start < 2; ++start) {
+    const auto server = Must(Server::Start(options));
+    ASSERT_EQ(server->WaitUntilReady(), absl::OkStatus());
+    const std::string anonymous =
+        "etcdctl --command-timeout=60s --dial-timeout=60s --endpoints=" + server->client_url();
+    const std::string etcdctl = anonymous + " --user=root:secret";
+    EXPECT_THAT(Shell(anonymous + " put key anonymous"), HasSubstr("user name is empty"));
+    EXPECT_EQ(Shell(etcdctl + " put key outside"), "OK\n");
+    EXPECT_EQ(ValueOf(server->client(), "key"), "outside");
+    Must(server->client().Put("key", "inside"));
+    EXPECT_EQ(Shell(etcdctl + " get key"), "key\ninside\n");
+    EXPECT_THAT(Shell("curl -s --noproxy '*' " + server->metrics_url() + "/metrics"),
+                HasSubstr("etcd_server_has_leader 1"));
+    EXPECT_THAT(Must(server->Metrics()), HasSubstr("etcd_server_has_leader 1"));
+
+    LockHandle lock = Must(server->client().Lock("lock"));
+    tests::Process waiter({"/bin/sh", "-c", "ETCDCTL_API=3 exec " + etcdctl + " lock lock echo acquired"});
+    ASSERT_TRUE(Eventually([&] { return Must(server->client().Range(KeyRange::Prefix("lock/"))).count == 2; }));
+    EXPECT_THAT(waiter.TakeLines(), testing::IsEmpty());
+    Must(lock.Unlock());
+    EXPECT_EQ(waiter.ReadLine(60), "acquired");
+    EXPECT_EQ(waiter.Wait(), 0);
+  }
+}
+
+TEST(ServerTest, AsksClientsForCertificates) {
+  ServerOptions options = QuietOptions();
+  options.client_url = "https://127.0.0.1:0";
+  options.client_tls = NewCertificates();
+  const auto server = Must(Server::Start(options));
+  Must(Must(Client::Connect({.endpoints = {server->client_url()}, .tls = options.client_tls}))
+           ->Put("a", "1", {}, kPatience));
+  const auto stranger =
+      Must(Client::Connect({.endpoints = {server->client_url()}, .tls = {.ca_file = options.client_tls.ca_file}}));
+  EXPECT_EQ(stranger->Put("a", "2", {}, milliseconds(500)).outcome(), Outcome::kRefused);
+  EXPECT_EQ(ValueOf(server->client(), "a"), "1");
+}
+
+TEST(ServerTest, AFailureOfTheDiskEngineStopsOnlyItsServer) {
+  ServerOptions options = QuietOptions();
+  options.storage_engine = StorageEngine::kDisk;
+  options.configure = [](runtime::Settings& settings) { settings.checks_state_at_start = false; };
+  auto server = Must(Server::Start(options));
+  uint64_t bits = 1;
+  for (int i = 0; i < 200; ++i) {
+    std::string value(500, ' ');
+    for (char& byte : value) byte = static_cast<char>((bits = bits * 6364136223846793005 + 1) >> 56);
+    Must(server->client().Put(std::to_string(i), value));
+  }
+  server.reset();
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(options.data_dir + "/keys")) {
+    if (entry.path().extension() != ".sst" || entry.file_size() < 50'000) continue;
+    std::fstream(entry.path()).seekp(static_cast<std::streamoff>(entry.file_size() / 2)) << "damaged";
+  }
+  const auto bystander = Must(Server::Start(QuietOptions()));
+  server = Must(Server::Start(options));
+  EXPECT_TRUE(absl::IsDataLoss(server->client().Range(KeyRange::Prefix("")).status()));
+  EXPECT_TRUE(absl::IsDataLoss(server->Wait()));
+  EXPECT_EQ(server->client().Put("key", "value").outcome(), Outcome::kRefused);
+  server.reset();
+  Must(bystander->client().Put("key", "value"));
+}
+
+TEST(SchedulerExampleTest, FencesTheFormerLeader) {
+  EXPECT_EQ(Shell(tests::BuiltProgram("examples/scheduler") + " " + NewDirectory()),
+            "first: config/interval = 60\n"
+            "first: config/interval = 10\n"
+            "leader: first\n"
+            "store: accepted job 1\n"
+            "printer: accepted job 1\n"
+            "leader: second\n"
+            "store: accepted job 2\n"
+            "printer: accepted job 2\n"
+            "store: rejected job 3\n"
+            "printer: rejected job 3\n");
+}
+
+}  // namespace
+}  // namespace lockstep::kv

@@ -1,0 +1,67 @@
+// Helpers for the tests of the typed key-value API.
+#ifndef LOCKSTEP_TESTS_KV_SUPPORT_H_
+#define LOCKSTEP_TESTS_KV_SUPPORT_H_
+
+#include <chrono>
+#include <memory>
+#include <stdexcept>
+#include <string>
+#include <vector>
+
+#include "lockstep/kv_server.h"
+#include "tests/processes/process.h"
+
+namespace lockstep::kv {
+
+// A call that is expected to succeed gets this long, because the machine may be loaded.
+inline constexpr std::chrono::seconds kPatience(60);
+
+// Returns the value of a result, and throws with the status if there is none. GoogleTest reports that as a failure.
+template <typename T>
+T Must(absl::StatusOr<T>&& result) {
+  if (!result.ok()) throw std::runtime_error(result.status().ToString());
+  return *std::move(result);
+}
+
+// Returns the value of `key`, or "(none)".
+std::string ValueOf(Client& client, const std::string& key);
+// Takes `count` events, and returns them as "key=value" or "-key".
+std::vector<std::string> TakeEvents(Watcher& watcher, size_t count);
+
+// Returns a new empty directory that is removed when the program ends. Its path is short enough for Unix sockets.
+std::string NewDirectory();
+// Returns `count` URLs with unused ports of the loopback.
+std::vector<std::string> FreeUrls(size_t count);
+// Returns options with a new directory, long timeouts and no log.
+ServerOptions QuietOptions();
+// Returns such options for the members of a new cluster.
+std::vector<ServerOptions> ClusterOptions(size_t members);
+
+// Runs a shell command, and returns what it prints to standard output and standard error.
+std::string Shell(const std::string& command);
+// Creates an authority, and a certificate for 127.0.0.1 with the common name "root" that both sides can use.
+TlsOptions NewCertificates();
+
+// Members of lockstepd or etcd as processes, which have the same flags.
+class DaemonCluster {
+ public:
+  // `program` is an absolute path. If `tls` is set, the client ports use it without asking for certificates.
+  DaemonCluster(const std::string& program, size_t members, const TlsOptions& tls = {});
+
+  const std::vector<std::string>& client_urls() const { return client_urls_; }
+  void Start(size_t member);
+  void Kill(size_t member) { processes_[member].reset(); }
+  void Signal(size_t member, int signal) const { processes_[member]->Signal(signal); }
+
+ private:
+  std::vector<std::string> client_urls_;
+  std::vector<std::string> commands_;
+  std::vector<std::unique_ptr<tests::Process>> processes_;
+};
+
+std::string LockstepdPath();
+inline constexpr const char* kEtcdPath = "/usr/bin/etcd";
+
+}  // namespace lockstep::kv
+
+#endif  // LOCKSTEP_TESTS_KV_SUPPORT_H_
