@@ -2,8 +2,6 @@
 #ifndef LOCKSTEP_RUNTIME_MACHINE_EXCEPTIONS_H_
 #define LOCKSTEP_RUNTIME_MACHINE_EXCEPTIONS_H_
 
-#include <cxxabi.h>
-
 #include <exception>
 #include <string>
 
@@ -24,13 +22,11 @@ auto CatchExceptions(const char* method, const Call& call) -> decltype(call()) {
     return call();
   } catch (const HostException&) {
     throw;
-#ifdef __GLIBCXX__
-  } catch (const abi::__forced_unwind&) {  // The thread is being cancelled, which must not be prevented.
-    throw;
-#endif
   } catch (const std::exception& error) {
     what = error.what();
   } catch (...) {
+    // This is null while the thread is being cancelled, which must not be prevented.
+    if (std::current_exception() == nullptr) throw;
     what = "it is not a std::exception";
   }
   return absl::InternalError(std::string("the state machine threw an exception in ") + method + ": " + what);
