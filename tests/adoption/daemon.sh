@@ -28,4 +28,15 @@ wait "$listener"
 grep -qx 'READY=1' /tmp/notices/first
 ETCDCTL_API=3 etcdctl put colour red
 ETCDCTL_API=3 etcdctl get colour | grep -x red
-! setpriv --reuid=nobody --regid=nogroup --clear-groups ls /var/lib/lockstep
+if setpriv --reuid=nobody --regid=nogroup --clear-groups ls /var/lib/lockstep; then exit 1; fi
+
+# A stand-in for systemctl records what an upgrade and a removal ask of systemd.
+mkdir -p /run/systemd/system
+rm -f /usr/sbin/policy-rc.d
+printf '#!/bin/sh\necho "$*" >>/tmp/notices/systemctl\n' >"$(command -v systemctl)"
+dpkg --install "$1"
+grep 'try-restart.* lockstepd.service' /tmp/notices/systemctl
+if grep 'stop.* lockstepd.service' /tmp/notices/systemctl; then exit 1; fi
+dpkg --purge lockstepd
+grep 'stop.* lockstepd.service' /tmp/notices/systemctl
+[[ -n $(ls -A /var/lib/lockstep) ]]
