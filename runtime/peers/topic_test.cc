@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <array>
 #include <memory>
 #include <string>
 #include <utility>
@@ -115,6 +116,10 @@ TEST_F(TopicTest, ANoteWithoutAReceiverDoesNotReachAnotherGroupWithItsKey) {
   EXPECT_EQ(Received(), std::vector<std::string>{});
 }
 
+// Later topics have no key that a released node knows.
+constexpr std::array kReleasedTopics = {Topic::kApplication, Topic::kBootstrap, Topic::kWitness,
+                                        Topic::kClientAddresses, Topic::kMembers};
+
 TEST_F(TopicTest, ReleasedNodesFindTheHeaderThatTheyExpect) {
   const auto listener = host_.Listen("3:1", [this](std::unique_ptr<Connection> connection) {
     raw_.connection = std::move(connection);
@@ -122,7 +127,7 @@ TEST_F(TopicTest, ReleasedNodesFindTheHeaderThatTheyExpect) {
   });
   one_.SetAddress(kReleased, "3:1");
   for (const uint64_t group : kGroups) {
-    for (const Topic topic : kTopics) {
+    for (const Topic topic : kReleasedTopics) {
       one_.SendNote(group, topic, kReleased, "x");
       clock_.Advance(1000);
       ASSERT_EQ(raw_.notes.size(), 1u);
@@ -137,7 +142,7 @@ TEST_F(TopicTest, ReleasedNodesFindTheHeaderThatTheyExpect) {
 TEST_F(TopicTest, NotesOfReleasedNodesArrive) {
   for (const uint64_t group : kGroups) {
     for (const Topic topic : kTopics) Subscribe(group, topic);
-    for (const Topic topic : kTopics) {
+    for (const Topic topic : kReleasedTopics) {
       SendRaw(ReleasedKey(group, topic) + "x");
       EXPECT_EQ(Received(), std::vector<std::string>{Name(group, topic) + ":x"});
     }
