@@ -127,7 +127,7 @@ TEST(CheckFileTest, EveryFieldIsUsedOrReported) {
       {Write() + Read("{'Err':'ErrNoKey'}"), 1},
       {Write() + Read("{'exists':false,'value':0}"), 1},
       {Write() + Read("{'val':7}"), 2, "--ignore-field=val"},
-      {Write() + Read("{'val':7}"), 2, "none that the model has", "write x -> ok\nread -> ok x\n  x == 1\n"},
+      {Write() + Read("{'val':7}"), 2, "matches no pattern after", "write x -> ok\nread -> ok x\n  x == 1\n"},
       {Write() + Read("{'value':1,'shard':3}"), 0, "output field \"shard\" (once)"},
       {Write("{'rejected':true}"), 2, "rejected"},
       {Write("{}", "'done':2"), 2, "--ignore-field=done"},

@@ -2,12 +2,9 @@
 #ifndef LOCKSTEP_RUNTIME_ROCKS_ROCKSDB_VERSIONS_H_
 #define LOCKSTEP_RUNTIME_ROCKS_ROCKSDB_VERSIONS_H_
 
-#include <rocksdb/cache.h>
 #include <rocksdb/db.h>
-#include <rocksdb/version.h>
-#if ROCKSDB_MAJOR >= 8
-#include <rocksdb/advanced_cache.h>
-#endif
+// In every version, this includes the header that defines rocksdb::Cache.
+#include <rocksdb/secondary_cache.h>
 
 #include <cstddef>
 #include <memory>
@@ -15,39 +12,40 @@
 namespace lockstep::runtime {
 
 // Inserts `value` into `cache`, which takes ownership of it. `handle` is as in Cache::Insert.
-template <typename Value>
-rocksdb::Status InsertOwned(rocksdb::Cache& cache, const rocksdb::Slice& key, Value* value, size_t charge,
-                            rocksdb::Cache::Handle** handle = nullptr) {
-#if ROCKSDB_MAJOR >= 8
-  static const rocksdb::Cache::CacheItemHelper kHelper(
-      rocksdb::CacheEntryRole::kMisc, [](void* old, rocksdb::MemoryAllocator*) { delete static_cast<Value*>(old); });
-  return cache.Insert(key, value, &kHelper, charge, handle);
-#else
-  return cache.Insert(
-      key, value, charge, [](const rocksdb::Slice&, void* old) { delete static_cast<Value*>(old); }, handle);
-#endif
+template <typename Cache, typename Value>
+rocksdb::Status InsertOwned(Cache& cache, const rocksdb::Slice& key, Value* value, size_t charge,
+                            typename Cache::Handle** handle = nullptr) {
+  if constexpr (requires { typename Cache::ObjectPtr; }) {
+    static const typename Cache::CacheItemHelper kHelper(
+        rocksdb::CacheEntryRole::kMisc, [](void* old, rocksdb::MemoryAllocator*) { delete static_cast<Value*>(old); });
+    return cache.Insert(key, value, &kHelper, charge, handle);
+  } else {
+    const auto destroy = [](const rocksdb::Slice&, void* old) { delete static_cast<Value*>(old); };
+    return cache.Insert(key, value, charge, destroy, handle);
+  }
 }
 
 // Calls `open` with the last argument of DB::Open or DB::OpenForReadOnly, and puts the database into `db`.
-template <typename Open>
-rocksdb::Status OpenOwned(std::unique_ptr<rocksdb::DB>& db, const Open& open) {
-#if ROCKSDB_MAJOR >= 11
-  return open(&db);
-#else
-  rocksdb::DB* opened = nullptr;
-  rocksdb::Status status = open(&opened);
-  db.reset(opened);
-  return status;
-#endif
+template <typename Db, typename Open>
+rocksdb::Status OpenOwned(std::unique_ptr<Db>& db, const Open& open) {
+  if constexpr (requires(const rocksdb::Options& options) { Db::Open(options, "", &db); }) {
+    return open(&db);
+  } else {
+    Db* opened = nullptr;
+    rocksdb::Status status = open(&opened);
+    db.reset(opened);
+    return status;
+  }
 }
 
 // Undoes one call of DisableFileDeletions.
-inline rocksdb::Status ResumeFileDeletions(rocksdb::DB& db) {
-#if ROCKSDB_MAJOR >= 9
-  return db.EnableFileDeletions();
-#else
-  return db.EnableFileDeletions(/*force=*/false);
-#endif
+template <typename Db>
+rocksdb::Status ResumeFileDeletions(Db& db) {
+  if constexpr (requires { db.EnableFileDeletions(false); }) {
+    return db.EnableFileDeletions(/*force=*/false);
+  } else {
+    return db.EnableFileDeletions();
+  }
 }
 
 }  // namespace lockstep::runtime
