@@ -157,8 +157,9 @@ class RunReader::Fields {
     Proto proto;
     if (!GetOne(bytes) || !proto.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return false;
     absl::StatusOr<T> parsed = traces::FromProto(proto);
-    if (parsed.ok()) value = *std::move(parsed);
-    return parsed.ok();
+    if (!parsed.ok()) return false;
+    value = *std::move(parsed);
+    return true;
   }
   bool GetOne(ConfigurationEntry& entry) { return Parse<traces::proto::ConfigurationEntry>(entry); }
   bool GetOne(Input& input) { return Parse<traces::proto::Input>(input); }
