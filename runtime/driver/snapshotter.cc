@@ -127,7 +127,8 @@ void Snapshotter::TakeCheckpoint(NodeId peer) {
 void Snapshotter::OfferCheckpoint() {
   if (!copied_.has_value() || !applier_.idle() || applier_.applied() < copied_->last.index) return;
   const DurableMachine::Copied copied = *std::exchange(copied_, std::nullopt);
-  const auto configuration = callbacks_.covers(copied.last);
+  // A received snapshot is current from its verification on, and must stay so until the state is restored from it.
+  const auto configuration = installing_.has_value() ? std::nullopt : callbacks_.covers(copied.last);
   if (!configuration.has_value()) {
     // Meanwhile there is another state here, or another member: the core asks again.
     taking_ = false;
