@@ -53,6 +53,10 @@ class Connection {
   // Whether the other side has proved to be the host of `address` ("host:port"); OK without authentication.
   // Errors: PermissionDenied, with whose certificate it has shown.
   virtual absl::Status CheckHost(const std::string& /*address*/) const { return absl::OkStatus(); }
+  // Returns the other side's numeric "host:port", with an IPv6 host in brackets, or "" if it has no such address.
+  virtual std::string peer_address() const { return ""; }
+  // Returns the subject of the other side's verified certificate in the form of RFC 2253, or "" if there is none.
+  virtual std::string peer_subject() const { return ""; }
 };
 
 // Ending this object stops listening.

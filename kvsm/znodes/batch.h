@@ -1,0 +1,80 @@
+// A batch is the body of a CommandKind::kZnodes log entry. It holds what one server collected from its connections in
+// one event loop iteration. All fields are in Jute.
+//
+//     batch    | no_space | owner | sequence | lease_millis | wall_millis | record ... |
+//     record   | 1, Open |  or  | 2, Write |  or  | 3, Expire |
+//
+// The server that accepted a session's latest connection is the session's owner. Every batch, even an empty one, renews
+// its owner's lease. While the lease lasts, only the owner expires its sessions, when their clients fall silent. After
+// it has lapsed, each session expires one session timeout later, by the log's time. Pings therefore need no log entry.
+#ifndef LOCKSTEP_KVSM_ZNODES_BATCH_H_
+#define LOCKSTEP_KVSM_ZNODES_BATCH_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "kvsm/znodes/jute.h"
+#include "kvsm/znodes/protocol.h"
+
+namespace lockstep::znodes {
+
+// An OwnerId identifies one run of a server. It is drawn at random, and is never 0.
+using OwnerId = int64_t;
+
+struct BatchHeader {
+  bool no_space = false;  // The leader's disk is full, so requests that add data fail with kQuotaExceeded.
+  OwnerId owner = 0;
+  int64_t sequence = 0;  // The owner recognizes its batch by this number. The state ignores it.
+  int32_t lease_millis = 0;
+  int64_t wall_millis = 0;  // This becomes the ctime and mtime of the nodes that the batch changes.
+};
+
+// Open creates or resumes a session. If it succeeds, the batch's owner owns the session, the timeout is replaced, and a
+// new epoch begins. It fails if a new session's id is taken, or if a resumed one has ended or has another password.
+struct Open {
+  int64_t connection = 0;  // The owner recognizes its connection by this number. The state ignores it.
+  bool is_new = false;
+  SessionId session = 0;
+  Password password{};
+  int32_t timeout_millis = 0;
+};
+
+// Write is a request for which IsWrite holds. It takes effect only if `epoch` is the session's current one and `number`
+// is the next of that epoch, counting from 1. A request that fails with an error also uses up its number.
+struct Write {
+  SessionId session = 0;
+  int64_t epoch = 0;
+  int64_t number = 0;
+  std::string_view identities;  // JuteWriter::Ids has encoded them.
+  OpCode op = OpCode::kCheck;
+  std::string_view body;
+};
+
+// Expire ends a session whose client was silent for its timeout, unless a later epoch has begun.
+struct Expire {
+  SessionId session = 0;
+  int64_t epoch = 0;
+};
+
+using Record = std::variant<Open, Write, Expire>;
+
+void AppendBatchHeader(const BatchHeader& header, std::string& batch);
+void AppendRecord(const Record& record, std::string& batch);
+
+// These return nothing if the input is malformed. The views in a record point into the reader's input.
+std::optional<BatchHeader> TakeBatchHeader(JuteReader& in);
+std::optional<Record> TakeRecord(JuteReader& in);
+
+// Returns true if `batch` is a header followed by complete records.
+bool IsWellFormedBatch(std::string_view batch);
+
+// Returns a copy of a well-formed batch with `no_space` set.
+std::string WithNoSpace(std::string_view batch);
+
+}  // namespace lockstep::znodes
+
+#endif  // LOCKSTEP_KVSM_ZNODES_BATCH_H_

@@ -1,0 +1,155 @@
+#include "kvsm/znodes/jute.h"
+
+#include <algorithm>
+#include <array>
+
+namespace lockstep::znodes {
+namespace {
+
+constexpr int32_t kNullLength = -1;
+
+template <size_t kBytes>
+std::array<char, kBytes> ToBigEndian(uint64_t value) {
+  std::array<char, kBytes> bytes;
+  for (size_t i = 0; i < kBytes; ++i) bytes[i] = static_cast<char>(value >> (8 * (kBytes - 1 - i)));
+  return bytes;
+}
+
+uint64_t FromBigEndian(std::string_view bytes) {
+  uint64_t value = 0;
+  for (const char byte : bytes) value = value << 8 | static_cast<unsigned char>(byte);
+  return value;
+}
+
+}  // namespace
+
+JuteWriter& JuteWriter::Bool(bool value) {
+  out_.push_back(value ? '\1' : '\0');
+  return *this;
+}
+
+JuteWriter& JuteWriter::Int(int32_t value) {
+  out_.append(ToBigEndian<4>(static_cast<uint32_t>(value)).data(), 4);
+  return *this;
+}
+
+JuteWriter& JuteWriter::Long(int64_t value) {
+  out_.append(ToBigEndian<8>(static_cast<uint64_t>(value)).data(), 8);
+  return *this;
+}
+
+JuteWriter& JuteWriter::String(std::string_view value) {
+  Int(static_cast<int32_t>(value.size()));
+  out_.append(value);
+  return *this;
+}
+
+JuteWriter& JuteWriter::Buffer(std::optional<std::string_view> value) {
+  return value.has_value() ? String(*value) : Int(kNullLength);
+}
+
+JuteWriter& JuteWriter::Strings(std::span<const std::string_view> values) {
+  Int(static_cast<int32_t>(values.size()));
+  for (const std::string_view value : values) String(value);
+  return *this;
+}
+
+JuteWriter& JuteWriter::Ids(std::span<const Id> ids) {
+  Int(static_cast<int32_t>(ids.size()));
+  for (const Id& id : ids) String(id.scheme).String(id.id);
+  return *this;
+}
+
+JuteWriter& JuteWriter::Acls(std::span<const Acl> acls) {
+  Int(static_cast<int32_t>(acls.size()));
+  for (const Acl& acl : acls) Int(acl.permissions).String(acl.id.scheme).String(acl.id.id);
+  return *this;
+}
+
+JuteWriter& JuteWriter::NodeStat(const Stat& stat) {
+  Long(stat.czxid).Long(stat.mzxid).Long(stat.ctime).Long(stat.mtime);
+  Int(stat.version).Int(stat.cversion).Int(stat.aversion);
+  return Long(stat.ephemeral_owner).Int(stat.data_length).Int(stat.child_count).Long(stat.pzxid);
+}
+
+void JuteWriter::PatchInt(size_t offset, int32_t value) {
+  std::ranges::copy(ToBigEndian<4>(static_cast<uint32_t>(value)), out_.data() + offset);
+}
+
+void JuteReader::Fail() {
+  ok_ = false;
+  rest_ = {};
+}
+
+std::string_view JuteReader::Take(size_t count) {
+  if (count > rest_.size()) {
+    Fail();
+    return {};
+  }
+  const std::string_view taken = rest_.substr(0, count);
+  rest_.remove_prefix(count);
+  return taken;
+}
+
+bool JuteReader::Bool() { return FromBigEndian(Take(1)) != 0; }
+
+int32_t JuteReader::Int() { return static_cast<int32_t>(FromBigEndian(Take(4))); }
+
+int64_t JuteReader::Long() { return static_cast<int64_t>(FromBigEndian(Take(8))); }
+
+std::optional<std::string_view> JuteReader::Buffer() {
+  const int32_t length = Int();
+  if (length >= 0) return Take(static_cast<size_t>(length));
+  if (length != kNullLength) Fail();
+  return std::nullopt;
+}
+
+size_t JuteReader::Count(size_t element_bytes_min) {
+  const int32_t count = Int();
+  if (count >= 0 && static_cast<size_t>(count) <= rest_.size() / element_bytes_min) return static_cast<size_t>(count);
+  if (count != kNullLength) Fail();
+  return 0;
+}
+
+std::vector<std::string_view> JuteReader::Strings() {
+  std::vector<std::string_view> values(Count(4));
+  for (std::string_view& value : values) value = String();
+  return values;
+}
+
+std::vector<Id> JuteReader::Ids() {
+  std::vector<Id> ids(Count(8));
+  for (Id& id : ids) {
+    id.scheme = String();
+    id.id = String();
+  }
+  return ids;
+}
+
+std::vector<Acl> JuteReader::Acls() {
+  std::vector<Acl> acls(Count(12));
+  for (Acl& acl : acls) {
+    acl.permissions = Int();
+    acl.id.scheme = String();
+    acl.id.id = String();
+  }
+  return acls;
+}
+
+Stat JuteReader::NodeStat() {
+  Stat stat;
+  stat.czxid = Long();
+  stat.mzxid = Long();
+  stat.ctime = Long();
+  stat.mtime = Long();
+  stat.version = Int();
+  stat.cversion = Int();
+  stat.aversion = Int();
+  stat.ephemeral_owner = Long();
+  stat.data_length = Int();
+  stat.child_count = Int();
+  stat.pzxid = Long();
+  return stat;
+}
+
+}  // namespace lockstep::znodes

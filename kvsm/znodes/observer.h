@@ -1,0 +1,52 @@
+// Observer learns what a State does while it applies commands. The server builds responses and watch events from it.
+#ifndef LOCKSTEP_KVSM_ZNODES_OBSERVER_H_
+#define LOCKSTEP_KVSM_ZNODES_OBSERVER_H_
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "kvsm/znodes/batch.h"
+#include "kvsm/znodes/protocol.h"
+
+namespace lockstep::znodes {
+
+// A Change is the cause of a watch event. Creating or deleting a node causes two: first the node's, then a
+// kChildrenChanged of its parent. A change of an ACL causes none.
+struct Change {
+  EventType type = EventType::kCreated;
+  std::string_view path;
+  Zxid zxid = 0;
+  std::span<const Acl> acl;  // This is the ACL of the node at `path`, before its deletion if it was deleted.
+};
+
+// The methods are called synchronously, and their arguments are valid only during the call. They must not change the
+// state. All but OnChange may read it: no transaction is half applied then.
+class Observer {
+ public:
+  virtual ~Observer() = default;
+
+  // Called before the first record of a batch. If it returns false, OnWrite is not called for this batch, and no
+  // response is encoded.
+  virtual bool OnBatch(const BatchHeader& header) = 0;
+
+  // Called for each Open record of any owner. `epoch` is the session's new epoch, or 0 if the record was refused.
+  virtual void OnOpen(OwnerId owner, const Open& open, int64_t epoch) = 0;
+
+  // Called for each change of a transaction that succeeds, in order, and before OnWrite or OnSessionEnded.
+  virtual void OnChange(const Change& change) = 0;
+
+  // Called after a Write record has taken its turn. `error` belongs in the response's header. `body` is the rest of the
+  // response, and is empty unless `error` is kOk. For kCloseSession, OnSessionEnded follows.
+  virtual void OnWrite(const Write& write, Error error, std::string_view body) = 0;
+
+  // Called for a Write record that had no effect because an earlier write of its epoch is missing.
+  virtual void OnWriteSkipped(const Write& write) = 0;
+
+  // Called after a session has been closed or has expired, and its ephemeral nodes have been deleted.
+  virtual void OnSessionEnded(SessionId session) = 0;
+};
+
+}  // namespace lockstep::znodes
+
+#endif  // LOCKSTEP_KVSM_ZNODES_OBSERVER_H_

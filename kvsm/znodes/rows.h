@@ -1,0 +1,52 @@
+// A State is stored as a set of rows, each with a name and a non-empty value. The disk engine, snapshots, backups and
+// the state hash all use these rows. This file encodes them for programs that build a state from other data.
+#ifndef LOCKSTEP_KVSM_ZNODES_ROWS_H_
+#define LOCKSTEP_KVSM_ZNODES_ROWS_H_
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "kvsm/znodes/batch.h"
+#include "kvsm/znodes/protocol.h"
+
+namespace lockstep::znodes {
+
+using RowVisitor = absl::FunctionRef<void(std::string_view name, std::string_view value)>;
+
+struct HeadRow {
+  Zxid zxid = 0;  // This is the last zxid that was assigned.
+};
+
+struct SessionRow {
+  SessionId id = 0;
+  Password password{};
+  int32_t timeout_millis = 0;
+  OwnerId owner = 0;  // This is 0 for an imported session, which expires unless its client resumes it.
+  int64_t epoch = 1;
+  int64_t last_number = 0;  // This is the number of the epoch's last write.
+};
+
+enum class NodeKind : uint8_t { kPersistent = 0, kEphemeral = 1, kContainer = 2, kTtl = 3 };
+
+struct NodeRow {
+  std::string_view path;
+  std::optional<std::string_view> data;
+  std::vector<Acl> acl;
+  NodeKind kind = NodeKind::kPersistent;
+  // The fields cversion, data_length and child_count are derived, and ignored here.
+  Stat stat;
+  int32_t children_created = 0;  // This is the next sequence number. ZooKeeper's files store it as the cversion.
+  int64_t ttl_millis = 0;
+};
+
+// Each of these passes the rows of one record to `visitor`. State::Loader accepts them in the order of their names.
+void EncodeRows(const HeadRow& head, RowVisitor visitor);
+void EncodeRows(const SessionRow& session, RowVisitor visitor);
+void EncodeRows(const NodeRow& node, RowVisitor visitor);
+
+}  // namespace lockstep::znodes
+
+#endif  // LOCKSTEP_KVSM_ZNODES_ROWS_H_

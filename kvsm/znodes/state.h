@@ -1,0 +1,136 @@
+// State is ZooKeeper's data model as a deterministic state machine: a tree of znodes and the sessions that own its
+// ephemeral nodes. It is a part of kvsm::Machine. It uses no clock, random numbers or I/O, and is not thread-safe.
+#ifndef LOCKSTEP_KVSM_ZNODES_STATE_H_
+#define LOCKSTEP_KVSM_ZNODES_STATE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "kvsm/work.h"
+#include "kvsm/znodes/batch.h"
+#include "kvsm/znodes/observer.h"
+#include "kvsm/znodes/protocol.h"
+#include "kvsm/znodes/request.h"
+#include "kvsm/znodes/rows.h"
+
+namespace lockstep::znodes {
+
+// Returns true if `acl` grants one of the `permissions` to `identities`.
+bool Permits(std::span<const Acl> acl, int32_t permissions, Identities identities);
+
+struct NodeInfo {
+  Stat stat;
+  std::span<const Acl> acl;  // It is valid until the state changes.
+};
+
+struct Statistics {
+  int64_t nodes = 0;
+  int64_t ephemerals = 0;
+  int64_t sessions = 0;
+  int64_t bytes = 0;  // This is the size that counts against the quota. It is the same on every replica.
+};
+
+class State {
+ public:
+  class Frozen;
+  class Loader;
+
+  // Creates a state with the nodes /, /zookeeper, /zookeeper/config and /zookeeper/quota. `work` must outlive it.
+  explicit State(kvsm::Work& work);
+  ~State();
+  State(const State&) = delete;
+  State& operator=(const State&) = delete;
+
+  // ---- Commands. A method that returns true has more to do, and must be called again with the same arguments, apart
+  // from the slice, before any other command. `observer` may be null.
+
+  // Applies a batch at the log time `log_millis`. If `no_space` or the batch's own flag is set, requests that add data
+  // fail with kQuotaExceeded. A malformed batch has no effect.
+  bool ApplySome(std::string_view batch, int64_t log_millis, bool no_space, const kvsm::Slice& slice,
+                 Observer* observer);
+
+  // Returns true if ExpireSome would change the state at the log time `log_millis`.
+  bool HasExpired(int64_t log_millis) const;
+  // Ends the sessions whose owner's lease lapsed more than their timeout ago, and deletes the container and TTL nodes
+  // that are due. One command does a bounded amount of this.
+  bool ExpireSome(int64_t log_millis, const kvsm::Slice& slice, Observer* observer);
+  // Gives every session a full timeout from `log_millis` on. It is called when a new leader takes over.
+  void ExtendLeases(int64_t log_millis);
+
+  // Sets the data of /zookeeper/config to the "server.N=..." lines in `servers` and a version line, unless they are
+  // unchanged.
+  void SetConfig(std::string_view servers, Observer* observer);
+
+  // ---- Reads.
+
+  // Returns true if a slice has ended in the middle of a transaction. Only zxid() and statistics() may be read then.
+  bool is_in_transaction() const;
+  // Returns the zxid of the last complete transaction.
+  Zxid zxid() const;
+  Statistics statistics() const;
+
+  // Executes exists, getData, getACL, getChildren, getChildren2, getEphemerals or getAllChildrenNumber. Returns the
+  // response's error, and appends its body to `out` if that is kOk. Returns kMarshallingError if the body would be
+  // larger than `bytes_max`.
+  Error Read(const Operation& read, SessionId session, Identities identities, size_t bytes_max, std::string& out) const;
+  // Returns a node's metadata without a permission check, or nothing if there is no such node.
+  std::optional<NodeInfo> Find(std::string_view path) const;
+  std::optional<SessionRow> FindSession(SessionId id) const;
+  // Visits the sessions in the order of their ids, and the ephemeral nodes of one session in the order of their paths.
+  void VisitSessions(absl::FunctionRef<void(const SessionRow&)> visitor) const;
+  void VisitEphemerals(SessionId id, absl::FunctionRef<void(std::string_view path)> visitor) const;
+
+  // ---- Persistence. Requires: no command is half applied.
+
+  // Starts to track changed rows for TakeChangedRows. If `all` is set, every existing row counts as changed.
+  void TrackChangedRows(bool all);
+  // Visits the rows that have changed since the last call. A deleted row has an empty value.
+  void TakeChangedRows(RowVisitor visitor);
+  // Returns the current rows, without copying them. Several results may exist at once, and must not outlive the state.
+  std::unique_ptr<Frozen> Freeze();
+
+  // Frees memory until `slice` is over, before the destructor runs. Returns true if more remains.
+  bool Dismantle(const kvsm::Slice& slice);
+
+ private:
+  struct Parts;
+  std::unique_ptr<Parts> parts_;
+};
+
+// Frozen reads the rows that a State had when it was frozen, while later commands are applied. Equal states have the
+// same rows.
+class State::Frozen {
+ public:
+  virtual ~Frozen() = default;
+  // Visits the next rows in the order of their names, until `slice` is over. Returns true if more remain.
+  virtual bool ReadSome(const kvsm::Slice& slice, RowVisitor visitor) = 0;
+};
+
+// Loader builds a State from its rows, which must arrive in the order of their names.
+class State::Loader {
+ public:
+  // `work` must outlive the loader and the state.
+  explicit Loader(kvsm::Work& work);
+  ~Loader();
+
+  // Errors: DataLoss if the row is malformed, unknown or out of order, or if its parent node is missing.
+  absl::Status Add(std::string_view name, std::string_view value);
+  // Errors: DataLoss if the rows are not those of a complete and consistent state.
+  absl::StatusOr<std::unique_ptr<State>> Finish();
+
+ private:
+  struct Progress;
+  std::unique_ptr<Progress> progress_;
+};
+
+}  // namespace lockstep::znodes
+
+#endif  // LOCKSTEP_KVSM_ZNODES_STATE_H_

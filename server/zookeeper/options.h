@@ -1,0 +1,51 @@
+// Options configures the ZooKeeper server of one member.
+#ifndef LOCKSTEP_SERVER_ZOOKEEPER_OPTIONS_H_
+#define LOCKSTEP_SERVER_ZOOKEEPER_OPTIONS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace lockstep::zookeeper {
+
+struct Options {
+  // The session timeout that a client asks for is clamped to this range.
+  int32_t session_timeout_millis_min = 4'000;
+  int32_t session_timeout_millis_max = 40'000;
+
+  // The server responds only while it has committed a batch within this time, so the log proves that its sessions are
+  // alive. If the server crashes, its sessions expire up to this much later than their timeout. A shorter lease costs
+  // more log entries on an idle server (four for each lease period), and delays responses during elections.
+  int32_t lease_millis = 2'000;
+  // The server closes its connections once its lease has lapsed for this long. Use a few election timeouts, so that
+  // connections survive an election.
+  int32_t cut_off_millis = 1'000;
+
+  // A connection that sends a larger frame is closed. This is ZooKeeper's jute.maxbuffer.
+  size_t request_bytes_max = (1 << 20) - 1;
+  // A read whose response would be larger fails with a marshalling error.
+  size_t response_bytes_max = 64 << 20;
+  // The server stops reading from a connection that has this many unanswered requests.
+  size_t requests_in_flight_max = 1'024;
+  // The buffers of all connections together stay within this budget (runtime/buffer_budget.h).
+  size_t buffer_bytes_max = 256 << 20;
+  // A connection is closed if its watches would take more memory than the first limit, or if all watches together would
+  // take more than the second.
+  size_t connection_watch_bytes_max = 128 << 20;
+  size_t watch_bytes_max = 1 << 30;
+  // Further connections are closed at once. A limit of 0 for each address means no limit.
+  size_t connections_max = 1 << 16;
+  size_t connections_per_address_max = 0;
+
+  // These are the enabled four-letter words, or "*" for all of them. "srvr" is always enabled.
+  std::vector<std::string> four_letter_words;
+  // A client that logs in as this digest identity ("user:base64(sha1(user:password))") passes every permission check.
+  std::string super_digest;
+  // The four-letter word "conf" prints these "name=value" lines before those of the options above.
+  std::vector<std::string> configuration_lines;
+};
+
+}  // namespace lockstep::zookeeper
+
+#endif  // LOCKSTEP_SERVER_ZOOKEEPER_OPTIONS_H_

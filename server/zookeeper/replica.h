@@ -1,0 +1,46 @@
+// Replica is what the ZooKeeper server needs from its member: the replicated state, and a way into the Raft log.
+#ifndef LOCKSTEP_SERVER_ZOOKEEPER_REPLICA_H_
+#define LOCKSTEP_SERVER_ZOOKEEPER_REPLICA_H_
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "kvsm/znodes/state.h"
+
+namespace lockstep::zookeeper {
+
+enum class Mode : uint8_t { kStandalone, kLeader, kFollower, kObserver };
+
+struct ReplicaStatus {
+  // If this is not empty, the server refuses new connections at once, and reports the text as the reason. Examples are
+  // a missing leader and a cluster version that does not allow znodes.
+  std::string why_unavailable;
+  // The member's data is known to be wrong, so the server also closes the connections that it has.
+  bool is_corrupt = false;
+  Mode mode = Mode::kFollower;
+  uint64_t server_id = 0;  // This is the N of the member's "server.N" line in /zookeeper/config.
+};
+
+// All calls are made on the scheduler's thread. Submit and AwaitFresh are never called from within a callback of the
+// state's Observer, and never call `done` within the call.
+class Replica {
+ public:
+  virtual ~Replica() = default;
+
+  // Returns the member's current state. It is null until the first batch has been applied, unless one was restored.
+  virtual const znodes::State* state() const = 0;
+  virtual ReplicaStatus status() const = 0;
+
+  // Brings a batch (kvsm/znodes/batch.h) into the log at most once. Batches usually keep their order, but need not.
+  // `done` receives true if the leader has applied the batch, and false if it was refused or its outcome is unknown.
+  virtual void Submit(std::string batch, std::function<void(bool is_applied)> done) = 0;
+
+  // Calls `done` with true once state() includes every command that was committed before this call, or with false after
+  // a timeout.
+  virtual void AwaitFresh(std::function<void(bool is_fresh)> done) = 0;
+};
+
+}  // namespace lockstep::zookeeper
+
+#endif  // LOCKSTEP_SERVER_ZOOKEEPER_REPLICA_H_

@@ -1,0 +1,72 @@
+// Server speaks ZooKeeper's client protocol on the connections that it is given.
+//
+// It runs on the scheduler's thread, and reaches the operating system only through its arguments.
+#ifndef LOCKSTEP_SERVER_ZOOKEEPER_SERVER_H_
+#define LOCKSTEP_SERVER_ZOOKEEPER_SERVER_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "kvsm/znodes/observer.h"
+#include "runtime/clock.h"
+#include "runtime/entropy.h"
+#include "runtime/network.h"
+#include "server/zookeeper/options.h"
+#include "server/zookeeper/replica.h"
+
+namespace lockstep::zookeeper {
+
+struct ServerStatistics {
+  int64_t connections = 0;
+  int64_t requests_in_flight = 0;
+  int64_t watches = 0;
+  int64_t buffer_bytes = 0;
+  // The remaining fields count from the server's start.
+  int64_t packets_received = 0;
+  int64_t packets_sent = 0;
+  int64_t connections_dropped = 0;  // The server has closed these for one of the reasons that it reports.
+  int64_t sessions_expired = 0;     // These are the sessions that this server has expired.
+};
+
+// Returns InvalidArgument, naming the option, if the server cannot run with `options`.
+absl::Status CheckOptions(const Options& options);
+
+class Server {
+ public:
+  // This callback learns why the server has closed the connection from `address`.
+  using DropReporter = std::function<void(std::string_view address, const absl::Status& why)>;
+
+  // All references must outlive the server. Requires: CheckOptions accepts `options`.
+  Server(runtime::Clock& clock, runtime::Scheduler& scheduler, runtime::Entropy& entropy, Replica& replica,
+         const Options& options, DropReporter report);
+  // Closes all connections. Their sessions stay alive, so that clients can resume them on another member.
+  ~Server();
+  Server(const Server&) = delete;
+  Server& operator=(const Server&) = delete;
+
+  // Serves a connection that a listener has accepted.
+  void Accept(std::unique_ptr<runtime::Connection> connection);
+
+  // The state must report every command that it applies to this observer, for the lifetime of the server.
+  znodes::Observer& observer();
+  // Must be called when a snapshot has replaced the state. It may be called from within the driver.
+  void OnStateReplaced();
+  // Must be called when the member has learned of a new leader. It may be called from within the driver.
+  void OnLeaderChanged();
+
+  // Closes new connections at once, and each existing one when it has answered the requests that it has received.
+  void Shutdown();
+
+  ServerStatistics statistics() const;
+
+ private:
+  class Parts;
+  std::unique_ptr<Parts> parts_;
+};
+
+}  // namespace lockstep::zookeeper
+
+#endif  // LOCKSTEP_SERVER_ZOOKEEPER_SERVER_H_
