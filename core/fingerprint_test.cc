@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <set>
+#include <utility>
 #include <variant>
 
 #include "core/testing/test_node.h"
@@ -145,9 +146,11 @@ class DistinctValues {
   // Adds the default value of `Kind`, and for each of `fields` the value in which only that field is changed.
   template <typename Kind, typename... Fields>
   void Add(Fields Kind::*... fields) {
-    Insert(Kind{});
+    // The value is built in place, because g++ 12 warns when an empty InlinedVector is moved.
+    const Variant unchanged(std::in_place_type<Kind>);
+    Insert(unchanged);
     (InsertChanged(fields), ...);
-    kinds_.insert(Variant(Kind{}).index());
+    kinds_.insert(unchanged.index());
   }
   bool has_every_kind() const { return kinds_.size() == std::variant_size_v<Variant>; }
 
@@ -169,8 +172,8 @@ class DistinctValues {
 
   template <typename Kind, typename Field>
   void InsertChanged(Field Kind::*field) {
-    Kind value{};
-    Change(value.*field);
+    Variant value(std::in_place_type<Kind>);
+    Change(std::get<Kind>(value).*field);
     Insert(value);
   }
   void Insert(const Variant& value) {
