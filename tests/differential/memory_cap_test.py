@@ -17,7 +17,9 @@ from pathlib import Path
 
 from servers import Addresses, Cluster, Json, Server, encode
 
-CAP_BYTES = 640 << 20  # This makes the default of --max-response-bytes 80 MiB.
+CAP_BYTES = 640 << 20
+LIMIT_BYTES = CAP_BYTES // 8  # This is the default of --max-response-bytes.
+SLACK_BYTES = 40 << 20  # Caches and buffers may grow by this much.
 KEYS = 200
 VALUE_BYTES = 100_000
 RESOURCE_EXHAUSTED = 8
@@ -63,12 +65,16 @@ class MemoryCapTest(unittest.TestCase):
         self.assertEqual({member.revision() for member in self.cluster.members}, {self.leader.revision()})
         before = [member.peak_memory_bytes() for member in self.followers]
         cases: list[list[Json]] = [[READ] * 127, [nested] * 60, [SORTED_READ] * 127]
-        for member, reads in zip([self.leader, *self.followers], cases):
-            self.assert_applied(member, "kv/txn", {"success": [PUT, *reads]}, "ran its success operations")
+        for reads in cases:
+            self.assert_applied(self.leader, "kv/txn", {"success": [PUT, *reads]}, "ran its success operations")
         for member, peak in zip(self.followers, before):
-            self.assertLess(member.peak_memory_bytes() - peak, 40 << 20, f"{member} has built a response")
+            self.assertLess(member.peak_memory_bytes() - peak, SLACK_BYTES, f"{member} has built a response")
+        # The member that receives a transaction may read its ranges itself (kvsm/deferred_ranges.h), up to the limit.
+        for member, peak in zip(self.followers, before):
+            self.assert_applied(member, "kv/txn", {"success": [PUT, *cases[2]]}, "ran its success operations")
+            self.assertLess(member.peak_memory_bytes() - peak, LIMIT_BYTES + SLACK_BYTES, f"{member} exceeds the limit")
         for member in self.cluster.members:
-            self.assert_refused(member.call("kv/txn", {"success": [READ] * 128}), f"more than {CAP_BYTES // 8} bytes")
+            self.assert_refused(member.call("kv/txn", {"success": [READ] * 128}), f"more than {LIMIT_BYTES} bytes")
         revision = self.leader.revision()
         self.cluster.kill_all()
         self.cluster.start_all()
