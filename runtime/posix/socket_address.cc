@@ -6,6 +6,7 @@
 #include <sys/un.h>
 
 #include <cstring>
+#include <iterator>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -53,6 +54,18 @@ SocketAddress WithPort(SocketAddress address, uint16_t port) {
     reinterpret_cast<sockaddr_in*>(&address.storage)->sin_port = htons(port);
   }
   return address;
+}
+
+SocketAddress UnmapIpv4(const SocketAddress& address) {
+  const auto* ipv6 = reinterpret_cast<const sockaddr_in6*>(&address.storage);
+  if (address.family() != AF_INET6 || !IN6_IS_ADDR_V4MAPPED(&ipv6->sin6_addr)) return address;
+  sockaddr_in ipv4{};
+  ipv4.sin_family = AF_INET;
+  ipv4.sin_port = ipv6->sin6_port;
+  std::memcpy(&ipv4.sin_addr, std::end(ipv6->sin6_addr.s6_addr) - sizeof ipv4.sin_addr, sizeof ipv4.sin_addr);
+  SocketAddress unmapped{.size = sizeof ipv4};
+  std::memcpy(&unmapped.storage, &ipv4, sizeof ipv4);
+  return unmapped;
 }
 
 }  // namespace lockstep::runtime

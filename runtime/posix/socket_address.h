@@ -34,6 +34,9 @@ absl::StatusOr<HostAndPort> SplitAddress(const std::string& address);
 // Returns nullopt if `host` is a name rather than a numeric address.
 std::optional<SocketAddress> ParseNumericHost(const std::string& host, uint16_t port);
 SocketAddress WithPort(SocketAddress address, uint16_t port);
+// A socket that listens on [::] sees an IPv4 client as ::ffff:a.b.c.d. Returns such an address as a.b.c.d, and any
+// other address unchanged.
+SocketAddress UnmapIpv4(const SocketAddress& address);
 
 }  // namespace lockstep::runtime
 

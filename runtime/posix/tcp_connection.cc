@@ -65,6 +65,12 @@ absl::Status TcpConnection::CheckHost(const std::string& address) const {
   return tls_ == nullptr ? absl::OkStatus() : tls_->CheckHost(CertificateAddress(address));
 }
 
+std::string TcpConnection::peer_address() const {
+  SocketAddress address{.size = sizeof(sockaddr_storage)};
+  if (fd_ < 0 || getpeername(fd_, address.plain(), &address.size) != 0 || address.family() == AF_UNIX) return "";
+  return ToText(UnmapIpv4(address));
+}
+
 void TcpConnection::Fail(const absl::Status& why) {
   loop_.RunAfter(0, lifetime_.Guard([this, why] { End(why); }));
 }

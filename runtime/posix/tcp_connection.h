@@ -40,6 +40,8 @@ class TcpConnection final : public Connection {
   void SetReadPaused(bool paused) override;
   std::string peer_name() const override { return tls_ == nullptr ? "" : tls_->peer_name(); }
   absl::Status CheckHost(const std::string& address) const override;
+  std::string peer_address() const override;
+  std::string peer_subject() const override { return tls_ == nullptr ? "" : tls_->peer_subject(); }
 
   const Lifetime& lifetime() const { return lifetime_; }
 

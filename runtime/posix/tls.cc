@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "core/check.h"
+#include "runtime/posix/distinguished_name.h"
 #include "runtime/posix/tls_credentials.h"
 
 namespace lockstep::runtime {
@@ -222,6 +223,12 @@ std::string TlsSession::peer_name() const {
   // A name with a zero byte in it is cut there, and so is no longer what was signed.
   if (length <= 0 || static_cast<size_t>(length) != std::strlen(name)) return "?";
   return name;
+}
+
+std::string TlsSession::peer_subject() const {
+  const X509* certificate = SSL_get0_peer_certificate(session_);
+  if (certificate == nullptr || shared_->policy.verify == TlsVerify::kNever) return "";
+  return FormatDistinguishedName(X509_get_subject_name(certificate));
 }
 
 absl::Status TlsSession::CheckHost(const std::string& address) const {

@@ -91,6 +91,8 @@ class TlsSession {
   void Close();
   // The common name in the other side's certificate, once hands are shaken.
   std::string peer_name() const;
+  // Returns the subject of the other side's certificate (distinguished_name.h), or "" if none was verified.
+  std::string peer_subject() const;
   // Whether the other side's certificate is valid for the host of `address` ("host:port"). OK where nobody's
   // certificate is verified. Errors: PermissionDenied.
   absl::Status CheckHost(const std::string& address) const;

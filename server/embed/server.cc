@@ -65,6 +65,10 @@ std::string Server::client_url() const { return loop_->urls().client; }
 
 std::string Server::metrics_url() const { return loop_->urls().metrics; }
 
+std::string Server::zookeeper_address() const { return loop_->urls().zookeeper; }
+
+std::string Server::secure_zookeeper_address() const { return loop_->urls().secure_zookeeper; }
+
 Result<std::string> Server::Metrics(Timeout timeout) { return loop_->Metrics(timeout).Get(); }
 
 void Server::Stop() {

@@ -57,6 +57,9 @@ class Server {
   // Return the URLs at which the member listens, with the actual ports, or an empty string.
   std::string client_url() const;
   std::string metrics_url() const;
+  // Return the HOST:PORT at which the member serves ZooKeeper's clients, with the actual port, or an empty string.
+  std::string zookeeper_address() const;
+  std::string secure_zookeeper_address() const;
   // Returns the metrics in Prometheus's text format.
   Result<std::string> Metrics(Timeout timeout = {});
 

@@ -20,14 +20,18 @@ absl::Status ServerStopped() { return absl::CancelledError("the server has been 
   while (true) pause();
 }
 
+// Returns `address` with the port of `bound`. The host stays as it was given, because a certificate may be valid only
+// for that name.
+std::string WithBoundPort(const std::string& address, const std::string& bound) {
+  return bound.empty() ? "" : address.substr(0, address.rfind(':')) + bound.substr(bound.rfind(':'));
+}
+
 std::string BoundUrl(const runtime::Daemon& daemon, const std::vector<runtime::Url>& urls) {
   if (urls.empty()) return "";
   const runtime::Url& url = urls.front();
   if (!url.address.ends_with(":0")) return runtime::FormatUrl(url);
-  // The host stays as it was given, because a certificate may be valid only for that name.
-  const std::string& bound = daemon.client_servers().BoundAddress(url.address);
   return runtime::FormatUrl(
-      {url.is_secure, url.address.substr(0, url.address.rfind(':')) + bound.substr(bound.rfind(':'))});
+      {url.is_secure, WithBoundPort(url.address, daemon.client_servers().BoundAddress(url.address))});
 }
 
 }  // namespace
@@ -124,7 +128,12 @@ void ServerLoop::OnStarted(const absl::Status& status) {
   // Neither clients nor heartbeats had to wait for the work of the start, so it does not count as a long turn.
   loop_->ResetTurns();
   const runtime::Daemon& daemon = *member_->daemon();
-  MarkStarted({BoundUrl(daemon, settings_.listen_clients), BoundUrl(daemon, settings_.listen_metrics)});
+  const runtime::ClientServers& servers = daemon.client_servers();
+  MarkStarted(
+      {.client = BoundUrl(daemon, settings_.listen_clients),
+       .metrics = BoundUrl(daemon, settings_.listen_metrics),
+       .zookeeper = WithBoundPort(settings_.zookeeper.address, servers.zookeeper_address()),
+       .secure_zookeeper = WithBoundPort(settings_.zookeeper.secure_address, servers.secure_zookeeper_address())});
 }
 
 void ServerLoop::OnCaughtUp() {

@@ -23,6 +23,8 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
   struct Urls {
     std::string client;
     std::string metrics;
+    std::string zookeeper;
+    std::string secure_zookeeper;
   };
 
   static absl::StatusOr<std::shared_ptr<ServerLoop>> Create(const ServerOptions& options);

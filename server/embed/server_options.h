@@ -52,6 +52,11 @@ struct ServerOptions {
   TlsOptions client_tls = {};
   // If it is set, the member serves /metrics and /health here. The client URL serves them too.
   std::string metrics_url = {};
+  // If it is set, the member serves ZooKeeper's clients at this HOST:PORT. Port 0 selects a free port, which
+  // Server::zookeeper_address returns. Only ACLs protect znodes: `enable_auth` does not apply to them.
+  std::string zookeeper_address = {};
+  // This is the same with TLS. It uses `client_tls`, and a client's certificate gives it an x509 identity.
+  std::string secure_zookeeper_address = {};
 
   // ---- Storage.
 

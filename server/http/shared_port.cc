@@ -34,6 +34,8 @@ class BegunConnection final : public Connection, private ConnectionHandler {
   void SetReadPaused(bool paused) override { below_->SetReadPaused(paused); }
   std::string peer_name() const override { return below_->peer_name(); }
   absl::Status CheckHost(const std::string& address) const override { return below_->CheckHost(address); }
+  std::string peer_address() const override { return below_->peer_address(); }
+  std::string peer_subject() const override { return below_->peer_subject(); }
 
  private:
   void HandOverBegun() {

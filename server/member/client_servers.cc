@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "core/check.h"
+
 namespace lockstep::runtime {
 namespace {
 
@@ -26,6 +28,9 @@ HttpOptions MakeHttpOptions(const Settings& settings) {
   if (settings.keepalive_timeout_micros > 0) options.keepalive_timeout_micros = settings.keepalive_timeout_micros;
   return options;
 }
+
+// Requires: `address` is a numeric "host:port".
+bool IsLoopback(const std::string& address) { return address.starts_with("127.") || address.starts_with("[::1]:"); }
 
 }  // namespace
 
@@ -78,7 +83,41 @@ absl::Status ClientServers::ListenAt(const std::vector<Url>& urls, HttpServer& s
   return absl::OkStatus();
 }
 
+absl::Status ClientServers::ListenForZooKeeper(const Network::Accept& accept) {
+  auto plain = ListenForZooKeeperAt(settings_.zookeeper.address, /*is_secure=*/false, accept);
+  if (!plain.ok()) return plain.status();
+  auto secure = ListenForZooKeeperAt(settings_.zookeeper.secure_address, /*is_secure=*/true, accept);
+  if (!secure.ok()) return secure.status();
+  zookeeper_ = *std::move(plain);
+  secure_zookeeper_ = *std::move(secure);
+  return absl::OkStatus();
+}
+
+// Returns null if `address` is empty.
+absl::StatusOr<std::unique_ptr<Listener>> ClientServers::ListenForZooKeeperAt(const std::string& address,
+                                                                              bool is_secure,
+                                                                              const Network::Accept& accept) {
+  if (address.empty()) return std::unique_ptr<Listener>();
+  Network* network = is_secure ? networks_.secure_zookeeper.get() : networks_.zookeeper.get();
+  LOCKSTEP_CHECK(network != nullptr);
+  auto listener = network->Listen(address, accept);
+  if (!listener.ok()) {
+    return absl::Status(listener.status().code(),
+                        "cannot open the port for ZooKeeper clients: " + std::string(listener.status().message()));
+  }
+  const std::string bound = (*listener)->address();
+  log_.Info("listening for ZooKeeper clients", {{"address", bound}, {"tls", is_secure ? "true" : "false"}});
+  const bool needs_certificate = is_secure && !settings_.client_tls.files.authority.empty();
+  if (!needs_certificate && !IsLoopback(bound)) {
+    log_.Warn("the ZooKeeper port is open to other hosts, and only ACLs protect znodes: etcd's users do not apply",
+              {{"address", bound}});
+  }
+  return listener;
+}
+
 void ClientServers::Close() {
+  zookeeper_.reset();
+  secure_zookeeper_.reset();
   client_server_.reset();
   page_server_.reset();
 }

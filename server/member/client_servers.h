@@ -1,4 +1,5 @@
 // ClientServers runs the HTTP servers for the client and metrics addresses, with their sockets, TLS and limits.
+// It also opens the sockets for ZooKeeper's clients.
 #ifndef LOCKSTEP_SERVER_MEMBER_CLIENT_SERVERS_H_
 #define LOCKSTEP_SERVER_MEMBER_CLIENT_SERVERS_H_
 
@@ -10,6 +11,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "runtime/network.h"
 #include "server/http/http_options.h"
 #include "server/http/http_pages.h"
 #include "server/http/http_server.h"
@@ -29,6 +32,9 @@ class ClientServers {
 
   // Errors: those of the certificates and of the addresses.
   absl::Status Listen();
+  // Listens on the addresses of Settings::zookeeper until Close, and passes their connections to `accept`.
+  // Requires: Listen has succeeded. Errors: those of the addresses.
+  absl::Status ListenForZooKeeper(const Network::Accept& accept);
   // Stops accepting connections and calls, and notifies the connected clients.
   void Shutdown() { client_server_->Shutdown(); }
   // Closes all connections and ends their calls.
@@ -36,6 +42,11 @@ class ClientServers {
 
   // Returns where the server listens for an `address` of the settings. The two differ if its port is 0.
   const std::string& BoundAddress(const std::string& address) const { return bound_addresses_.at(address); }
+  // Return the bound "host:port" of the plain and of the TLS port for ZooKeeper's clients, or "" if it is not open.
+  std::string zookeeper_address() const { return zookeeper_ == nullptr ? "" : zookeeper_->address(); }
+  std::string secure_zookeeper_address() const {
+    return secure_zookeeper_ == nullptr ? "" : secure_zookeeper_->address();
+  }
   // Returns the number of open client connections.
   size_t connections() const { return client_server_->connections(); }
   // Returns the use of the client port's BufferBudget.
@@ -50,6 +61,8 @@ class ClientServers {
 
  private:
   absl::Status ListenAt(const std::vector<Url>& urls, HttpServer& server);
+  absl::StatusOr<std::unique_ptr<Listener>> ListenForZooKeeperAt(const std::string& address, bool is_secure,
+                                                                 const Network::Accept& accept);
 
   MemberEnvironment& env_;
   const Settings& settings_;
@@ -63,6 +76,8 @@ class ClientServers {
   std::map<std::string, std::string> bound_addresses_;
   std::unique_ptr<HttpServer> client_server_;
   std::unique_ptr<HttpServer> page_server_;
+  std::unique_ptr<Listener> zookeeper_;
+  std::unique_ptr<Listener> secure_zookeeper_;
 };
 
 }  // namespace lockstep::runtime

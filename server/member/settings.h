@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "kvsm/cluster_version.h"
 #include "server/telemetry/log_rotation.h"
+#include "server/zookeeper/options.h"
 
 namespace lockstep::runtime {
 
@@ -48,6 +49,15 @@ struct TlsSettings {
   std::vector<std::string> hosts;         // For which they must be valid.
 
   bool is_set() const { return automatic || !files.certificate.empty(); }
+};
+
+// ZooKeeper's client protocol is served only if one of the two addresses is set.
+struct ZooKeeperSettings {
+  std::string address;         // Clients without TLS connect to this "host:port".
+  std::string secure_address;  // Clients with TLS connect to this one, which uses Settings::client_tls.
+  zookeeper::Options options;
+
+  bool is_enabled() const { return !address.empty() || !secure_address.empty(); }
 };
 
 // The timeouts and limits default to the values of the flags. lockstepd scales the memory limits to the machine.
@@ -111,6 +121,8 @@ struct Settings {
   std::vector<std::string> log_outputs;
   std::optional<LogRotation> log_rotation;
   std::vector<std::string> remarks;  // What operators should know of their flags.
+
+  ZooKeeperSettings zookeeper;
 
   // No flag sets these three, which serve members that are embedded in a program.
   bool has_peer_port = true;                            // If false, the member must be the only one of its cluster.

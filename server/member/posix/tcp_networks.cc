@@ -70,10 +70,11 @@ bool IsListenedFor(const Settings& settings, const Url& url) {
   return std::ranges::count(settings.listen_clients, url) + std::ranges::count(settings.listen_metrics, url) > 0;
 }
 
-// Both contexts are null if clients use no TLS.
+// All contexts are null if clients use no TLS.
 struct ClientTls {
   std::shared_ptr<TlsContext> required;
-  std::shared_ptr<TlsContext> optional;  // It is set if some address also serves clients without TLS.
+  std::shared_ptr<TlsContext> optional;   // It is set if some address also serves clients without TLS.
+  std::shared_ptr<TlsContext> zookeeper;  // It is set if ZooKeeper's clients have a secure port. It ignores ALPN.
 };
 
 absl::StatusOr<ClientTls> LoadClientTls(const Settings& settings, const TlsTold& told) {
@@ -97,15 +98,24 @@ absl::StatusOr<ClientTls> LoadClientTls(const Settings& settings, const TlsTold&
                    .hosts = settings.client_tls.hosts};
   auto required = TlsContext::Load(files, policy, told);
   if (!required.ok()) return required.status();
+  ClientTls tls{.required = *std::move(required)};
+  if (!settings.zookeeper.secure_address.empty()) {
+    TlsPolicy without_http = policy;
+    without_http.speaks_http = false;
+    auto zookeeper = TlsContext::Load(files, without_http, told);
+    if (!zookeeper.ok()) return zookeeper.status();
+    tls.zookeeper = *std::move(zookeeper);
+  }
   const auto has_both = [&settings](const Url& url) { return IsListenedFor(settings, {!url.is_secure, url.address}); };
   if (std::ranges::none_of(settings.listen_clients, has_both) &&
       std::ranges::none_of(settings.listen_metrics, has_both)) {
-    return ClientTls{.required = *std::move(required)};
+    return tls;
   }
   policy.accepts_plain = true;
   auto optional = TlsContext::Load(files, policy, told);
   if (!optional.ok()) return optional.status();
-  return ClientTls{.required = *std::move(required), .optional = *std::move(optional)};
+  tls.optional = *std::move(optional);
+  return tls;
 }
 
 }  // namespace
@@ -161,12 +171,22 @@ absl::StatusOr<ClientNetworks> OpenTcpClientNetworks(EventLoop& loop, const Sett
     }
   };
   // There is no timeout for unacknowledged data, because a client may read slowly.
-  add(settings.listen_clients, {.keepalive_seconds = 30,
-                                .unacknowledged_seconds = 0,
-                                .reserved_files = kFilesReservedFromClients,
-                                .paused = [paused = std::move(events.paused)](const absl::Status& why) {
-                                  paused(why, TcpOptions::kPauseMicros);
-                                }});
+  const TcpOptions client_options{.keepalive_seconds = 30,
+                                  .unacknowledged_seconds = 0,
+                                  .reserved_files = kFilesReservedFromClients,
+                                  .paused = [paused = std::move(events.paused)](const absl::Status& why) {
+                                    paused(why, TcpOptions::kPauseMicros);
+                                  }};
+  add(settings.listen_clients, client_options);
+  if (!settings.zookeeper.address.empty()) {
+    networks.zookeeper = std::make_unique<TcpNetwork>(loop, nullptr, client_options);
+  }
+  if (!settings.zookeeper.secure_address.empty()) {
+    if (tls->zookeeper == nullptr) {
+      return absl::InvalidArgumentError("the secure port for ZooKeeper clients needs a certificate and a key");
+    }
+    networks.secure_zookeeper = std::make_unique<TcpNetwork>(loop, tls->zookeeper, client_options);
+  }
   // Probes must get through while clients hold every descriptor that they may have.
   add(settings.listen_metrics, {.keepalive_seconds = 30, .unacknowledged_seconds = 0});
   return networks;
