@@ -20,6 +20,7 @@ absl::Status Unsupported(const std::string& what) {
 
 uint32_t RequiredVersion(CommandKind kind) {
   const CommandKind plain = PlainKind(kind);
+  if (plain >= CommandKind::kZnodes) return kClusterVersionZnodes;
   if (plain > CommandKind::kChangeAuth) return kClusterVersionChecks;
   return plain == CommandKind::kChangeAuth || plain != kind ? kClusterVersionAuth : kClusterVersionFirst;
 }

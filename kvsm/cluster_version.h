@@ -20,8 +20,10 @@ inline constexpr uint32_t kClusterVersionFirst = 1;
 inline constexpr uint32_t kClusterVersionAuth = 2;
 // Version 3 records the version itself, adds kCheckState, and stores each token in its own row on disk.
 inline constexpr uint32_t kClusterVersionChecks = 3;
+// Version 4 adds kZnodes. Once a cluster has applied such a command, its version cannot be lowered again.
+inline constexpr uint32_t kClusterVersionZnodes = 4;
 // This program supports all versions up to this one.
-inline constexpr uint32_t kClusterVersionMax = kClusterVersionChecks;
+inline constexpr uint32_t kClusterVersionMax = kClusterVersionZnodes;
 
 // Returns the first cluster version in which `kind` may be proposed. `kind` may carry the principal flag (AddAsker).
 uint32_t RequiredVersion(CommandKind kind);

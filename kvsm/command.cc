@@ -52,7 +52,7 @@ std::optional<Command> DecodeCommand(std::string_view bytes) {
   if (bytes.empty()) return std::nullopt;
   const bool has_asker = (static_cast<uint8_t>(bytes.front()) & kHasAsker) != 0;
   const CommandKind kind = PlainKind(static_cast<CommandKind>(bytes.front()));
-  if (kind < CommandKind::kPut || kind > CommandKind::kCheckState) return std::nullopt;
+  if (kind < CommandKind::kPut || kind > CommandKind::kZnodes) return std::nullopt;
   bytes.remove_prefix(1);
   uint64_t millis = 0;
   // Far beyond any clock, and far from where adding a lease's time to live could overflow.

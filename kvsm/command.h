@@ -34,6 +34,7 @@ enum class CommandKind : uint8_t {
   // The next two do not advance the log's time, so a downgraded member that skips them computes the same state.
   kSetClusterVersion = 12,  // proto.SetClusterVersion
   kCheckState = 13,         // nothing; it marks the position at which members compare their states
+  kZnodes = 14,             // a batch of ZooKeeper requests (znodes/batch.h)
 };
 
 // Who asks for something. It counts once authentication is enabled (auth.h).

@@ -168,6 +168,20 @@ class Engine {
   // Those whose name begins so, in their order.
   using RowVisitor = absl::FunctionRef<void(std::string_view name, std::string_view value)>;
   virtual void ScanRows(std::string_view, RowVisitor) const {}
+
+  // Bulk rows are a second set of rows, which may number millions and change by the million in one command. They are
+  // committed like other rows. Programs that do not know them refuse to open a state that has any.
+  class RowCursor {
+   public:
+    virtual ~RowCursor() = default;
+    // Visits the next rows in the order of their names, for about `units` units of work. Returns true if more remain.
+    virtual bool ReadSome(uint64_t units, RowVisitor visitor) = 0;
+  };
+  // An empty value deletes the row.
+  virtual void SetBulkRow(std::string_view /*name*/, std::string_view /*value*/) {}
+  // Returns the current bulk rows, which any one thread may read while this engine changes them. Requires: lasts().
+  virtual std::unique_ptr<RowCursor> FreezeBulkRows() { return nullptr; }
+
   // No command is half applied: all that has been changed since the last call, rows too, is written at once, so that a
   // crash leaves all of it or nothing. Errors: ResourceExhausted, if the disk is full or far behind: it is to be called
   // again before anything is changed.

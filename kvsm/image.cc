@@ -3,12 +3,15 @@
 #include <utility>
 
 #include "kvsm/varint.h"
+#include "kvsm/znode_host.h"
 
 namespace lockstep::kvsm {
 namespace {
 
 constexpr std::string_view kMagic = "lockstep.kv 1\n";
+constexpr std::string_view kMagicWithZnodes = "lockstep.kv 2\n";
 constexpr char kLeaseTag = 'L';
+constexpr char kZnodeTag = 'Z';
 constexpr char kBaseTag = 'B';
 constexpr char kChangeTag = 'C';
 constexpr char kEndTag = 'E';
@@ -27,7 +30,7 @@ bool TakeNumber(std::string_view& rest, int64_t& number) {
 }  // namespace
 
 void AppendImageHead(std::string& image, const proto::SnapshotHead& head) {
-  image += kMagic;
+  image += head.has_znodes() ? kMagicWithZnodes : kMagic;
   AppendSized(image, head.SerializeAsString());
 }
 
@@ -36,6 +39,12 @@ void AppendImageLease(std::string& image, LeaseId id, int64_t ttl_seconds, int64
   AppendNumber(image, id);
   AppendNumber(image, ttl_seconds);
   AppendNumber(image, deadline_millis);
+}
+
+void AppendImageZnodeRow(std::string& image, std::string_view name, std::string_view value) {
+  image.push_back(kZnodeTag);
+  AppendSized(image, name);
+  AppendSized(image, value);
 }
 
 void AppendVersionFields(std::string& to, const VersionView& version) {
@@ -71,6 +80,8 @@ Image::Image(const std::shared_ptr<Machine>& machine)
   AppendImageHead(next_, head);
   AddLeases();
 }
+
+Image::~Image() = default;
 
 bool Image::AddLeases() {
   for (uint64_t added = 0; added < Work::kSliceDefault; ++added) {
@@ -124,7 +135,8 @@ bool ImageParser::TakeNext(std::string_view& rest, absl::Status& status) {
   switch (part_) {
     case Part::kMagic:
       if (rest.size() < kMagic.size()) return false;
-      if (!rest.starts_with(kMagic)) {
+      has_znodes_ = rest.starts_with(kMagicWithZnodes);
+      if (!has_znodes_ && !rest.starts_with(kMagic)) {
         status = Damaged("it does not begin as one of this version does");
         return false;
       }
@@ -146,6 +158,8 @@ bool ImageParser::TakeNext(std::string_view& rest, absl::Status& status) {
     part_ = Part::kEnd;
   } else if (tag == kLeaseTag) {
     if (!TakeLease(body, status)) return false;
+  } else if (tag == kZnodeTag && has_znodes_) {
+    if (!TakeZnodeRow(body, status)) return false;
   } else if (tag == kBaseTag || tag == kChangeTag) {
     if (!TakeVersion(body, tag == kBaseTag, status)) return false;
   } else {
@@ -161,7 +175,7 @@ bool ImageParser::TakeHead(std::string_view& rest, absl::Status& status) {
   std::string_view bytes;
   if (!TakeSized(body, bytes)) return false;
   proto::SnapshotHead head;
-  if (!head.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) || head.compact_revision() > head.revision()) {
+  if (!head.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) || head.compact_revision() > head.revision() || head.has_znodes() != has_znodes_) {
     status = Damaged("its head");
     return false;
   }
@@ -180,6 +194,14 @@ bool ImageParser::TakeLease(std::string_view& rest, absl::Status& status) {
   int64_t deadline = 0;
   if (!TakeNumber(rest, id) || !TakeNumber(rest, ttl) || !TakeNumber(rest, deadline)) return false;
   status = handler_.OnLease(id, ttl, deadline);
+  return status.ok();
+}
+
+bool ImageParser::TakeZnodeRow(std::string_view& rest, absl::Status& status) {
+  std::string_view name;
+  std::string_view value;
+  if (!TakeSized(rest, name) || !TakeSized(rest, value)) return false;
+  status = any_base_ || any_change_ ? Damaged("a znode follows its keys") : handler_.OnZnodeRow(name, value);
   return status.ok();
 }
 
@@ -216,6 +238,8 @@ ImageReader::ImageReader(std::unique_ptr<Engine> engine) : machine_(std::make_un
   machine_->store_.engine().BeginLoad();
 }
 
+ImageReader::~ImageReader() = default;
+
 absl::Status ImageReader::OnHead(const proto::SnapshotHead& head) {
   machine_->RestoreHead(head);
   return absl::OkStatus();
@@ -226,6 +250,8 @@ absl::Status ImageReader::OnLease(LeaseId id, int64_t ttl_seconds, int64_t deadl
   machine_->leases_.Grant(id, ttl_seconds, deadline_millis);
   return absl::OkStatus();
 }
+
+absl::Status ImageReader::OnZnodeRow(std::string_view, std::string_view) { return Damaged("it has znodes"); }
 
 absl::Status ImageReader::OnVersion(const VersionView& version, bool is_base) {
   machine_->store_.RestoreVersion(version, is_base);

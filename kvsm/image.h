@@ -1,6 +1,9 @@
 // Images: a whole state as bytes, the same bytes for the same state, and back.
 //
 //     "lockstep.kv 1\n" | n SnapshotHead | leases: L id ttl deadline | base: B version ... | changes: C version ... | E
+//     "lockstep.kv 2\n" | n SnapshotHead | leases | znodes: Z name value ... | base | changes | E
+//
+// Version 2 is written if, and only if, the head says has_znodes.
 //
 // An image is read piece by piece while later commands are applied: what is small (leases, alarms, members) is noted at
 // once, versions are read as they come. Checksums are the matter of whoever stores it.
@@ -19,10 +22,15 @@
 
 namespace lockstep::kvsm {
 
-// The parts of an image, in this order, for a state that was kept in another form: the head, leases, the base by key,
-// the changes as they happened, the end.
+class ZnodeLoader;
+class ZnodeReader;
+
+// The parts of an image, in this order, for a state that was kept in another form: the head, leases, the rows of the
+// znodes by name (znodes/rows.h; only if the head says has_znodes), the base by key, the changes as they happened, the
+// end.
 void AppendImageHead(std::string& image, const proto::SnapshotHead& head);
 void AppendImageLease(std::string& image, LeaseId id, int64_t ttl_seconds, int64_t deadline_millis);
+void AppendImageZnodeRow(std::string& image, std::string_view name, std::string_view value);
 void AppendImageVersion(std::string& image, const VersionView& version, bool is_base);
 void AppendImageEnd(std::string& image);
 
@@ -35,6 +43,7 @@ bool TakeVersionFields(std::string_view& rest, VersionView& version);
 class Image {
  public:
   explicit Image(const std::shared_ptr<Machine>& machine);
+  ~Image();
   // Looks for what comes next, for one turn: true: it has found nothing yet, and is to be asked again. Read does the
   // same by itself, in however long a turn.
   bool Seek();
@@ -44,11 +53,14 @@ class Image {
  private:
   // Adds a slice of the leases; false: there were none left.
   bool AddLeases();
+  // Adds a slice of the znodes' rows. Returns false if there were none left.
+  bool AddZnodes();
   // Adds some of the versions that come next; false: there were none left.
   bool AddVersions(size_t bytes_wanted);
 
   std::string next_;  // What comes next, as far as it is known.
   FrozenLeases leases_;
+  std::unique_ptr<ZnodeReader> znodes_;  // It is null if no rows remain.
   VersionReader versions_;
   bool ended_ = false;
 };
@@ -65,7 +77,8 @@ class ImageParser {
     virtual ~Handler() = default;
     virtual absl::Status OnHead(const proto::SnapshotHead& head) = 0;
     virtual absl::Status OnLease(LeaseId id, int64_t ttl_seconds, int64_t deadline_millis) = 0;
-    // The views in `version` are valid only during the call.
+    // The views in the arguments of these two are valid only during the call.
+    virtual absl::Status OnZnodeRow(std::string_view name, std::string_view value) = 0;
     virtual absl::Status OnVersion(const VersionView& version, bool is_base) = 0;
   };
 
@@ -83,12 +96,14 @@ class ImageParser {
   bool TakeNext(std::string_view& rest, absl::Status& status);
   bool TakeHead(std::string_view& rest, absl::Status& status);
   bool TakeLease(std::string_view& rest, absl::Status& status);
+  bool TakeZnodeRow(std::string_view& rest, absl::Status& status);
   bool TakeVersion(std::string_view& rest, bool is_base, absl::Status& status);
   absl::Status Check(const VersionView& version, bool is_base);
 
   Handler& handler_;
   Part part_ = Part::kMagic;
   std::string pending_;  // The beginning of an incomplete record.
+  bool has_znodes_ = false;
   Revision revision_ = 0;
   Revision compact_revision_ = 0;
   std::string last_key_;
@@ -102,6 +117,7 @@ class ImageReader final : private ImageParser::Handler {
  public:
   // Requires: the engine is empty.
   explicit ImageReader(std::unique_ptr<Engine> engine);
+  ~ImageReader() override;
   ImageReader(const ImageReader&) = delete;
   ImageReader& operator=(const ImageReader&) = delete;
 
@@ -113,9 +129,11 @@ class ImageReader final : private ImageParser::Handler {
  private:
   absl::Status OnHead(const proto::SnapshotHead& head) override;
   absl::Status OnLease(LeaseId id, int64_t ttl_seconds, int64_t deadline_millis) override;
+  absl::Status OnZnodeRow(std::string_view name, std::string_view value) override;
   absl::Status OnVersion(const VersionView& version, bool is_base) override;
 
   std::unique_ptr<Machine> machine_;
+  std::unique_ptr<ZnodeLoader> znodes_;  // It is null unless the image has znodes.
   ImageParser parser_{*this};
 };
 

@@ -9,6 +9,7 @@
 #include "kvsm/permission.h"
 #include "kvsm/range_request.h"
 #include "kvsm/txn.h"
+#include "kvsm/znode_host.h"
 
 namespace lockstep::kvsm {
 namespace {
@@ -132,7 +133,7 @@ class Machine::LeasesRest final : public Rest {
   std::optional<Lease> lease_;  // The one that is ending.
 };
 
-Machine::Machine(std::unique_ptr<Engine> engine) : store_(std::move(engine), leases_) {
+Machine::Machine(std::unique_ptr<Engine> engine) : store_(std::move(engine), leases_), znodes_(std::make_unique<ZnodeHost>()) {
   leases_.UseThresholdsOf(work());
   if (store_.engine().lasts()) leases_.KeepIn(&store_.engine());
 }
@@ -196,7 +197,7 @@ Error Machine::Run(const Command& command, std::string& reply) {
     case CommandKind::kKeepAlive:
       return RunKeepAlive(command, reply);
     case CommandKind::kExpireLeases:
-      return RunExpireLeases();
+      return RunExpireLeases(command);
     case CommandKind::kAlarm:
       return RunAlarm(command, reply);
     case CommandKind::kChangeMember:
@@ -209,6 +210,8 @@ Error Machine::Run(const Command& command, std::string& reply) {
       // The command implies its version, which a member forgets if an older release rewrites its state.
       if (recorded_version_ == 0) RecordClusterVersion(kClusterVersionChecks, /*is_downgraded=*/false);
       return Error::kNone;
+    case CommandKind::kZnodes:
+      return Error::kClusterVersionUnavailable;
   }
   return kMalformed;
 }
@@ -313,7 +316,7 @@ Error Machine::RunKeepAlive(const Command& command, std::string& reply) {
   return Error::kNone;
 }
 
-Error Machine::RunExpireLeases() {
+Error Machine::RunExpireLeases(const Command&) {
   auth_.Expire(log_millis_, kExpiredMax);
   proto::ExpireLeasesReply response;
   response.set_log_millis(log_millis_);
@@ -408,6 +411,12 @@ void Machine::RecordClusterVersion(uint32_t version, bool is_downgraded) {
 }
 
 // ---- Questions.
+
+bool Machine::HasExpired(int64_t log_millis) const {
+  return !leases_.Expired(log_millis, 1).empty() || auth_.HasExpired(log_millis);
+}
+
+int64_t Machine::bytes() const { return store_.engine().bytes(); }
 
 Error Machine::Range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse& response) const {
   if (HasAlarm(AlarmType::CORRUPT)) return Error::kCorrupt;

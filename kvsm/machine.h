@@ -1,6 +1,6 @@
 // Machine: the replicated key-value store: commands in, replies out, and what may be asked of the state in between.
 //
-//     commands --> Apply --> store (keys), leases, alarms, members --> replies, changes by revision
+//     commands --> Apply --> store (keys), leases, alarms, members, znodes --> replies, changes by revision
 //
 // Pure and total: no clock, no chance, no I/O, and whatever bytes come as a command have one meaning. The same commands
 // give the same replies and the same snapshot, byte by byte, on every node. What a request must look like is checked
@@ -36,7 +36,14 @@
 #include "kvsm/members.h"
 #include "kvsm/store.h"
 
+namespace lockstep::znodes {
+class Observer;
+class State;
+}  // namespace lockstep::znodes
+
 namespace lockstep::kvsm {
+
+class ZnodeHost;
 
 // At most so many leases end by one command, and so many versions are forgotten after it.
 inline constexpr size_t kExpiredMax = 1000;
@@ -96,10 +103,13 @@ class Machine {
   const Lease* FindLease(LeaseId id) const { return leases_.Find(id); }
   const Leases& leases() const { return leases_; }
   int64_t log_millis() const { return log_millis_; }
-  // Whether a kExpireLeases at this time would end one, or a token.
-  bool HasExpired(int64_t log_millis) const {
-    return !leases_.Expired(log_millis, 1).empty() || auth_.HasExpired(log_millis);
-  }
+  // Whether a kExpireLeases at this time would end one, or a token, a ZooKeeper session, or a container or TTL znode.
+  bool HasExpired(int64_t log_millis) const;
+
+  // Returns ZooKeeper's tree and sessions (znodes/state.h). They are null until the first kZnodes command takes effect.
+  const znodes::State* znodes() const;
+  // Reports the effects of later commands on the znodes to `observer`, which may be null.
+  void SetZnodeObserver(znodes::Observer* observer);
 
   using Alarms = std::set<std::pair<uint64_t, etcdserverpb::AlarmType>>;  // By member.
   const Alarms& alarms() const { return alarms_; }
@@ -111,8 +121,8 @@ class Machine {
   // Returns true if an operator has lowered the cluster version, and it has not been raised since.
   bool is_downgraded() const { return is_downgraded_; }
 
-  // Of all keys, versions included that are not compacted; the same on every node.
-  int64_t bytes() const { return store_.engine().bytes(); }
+  // Of all keys, versions included that are not compacted, and of all znodes; the same on every node.
+  int64_t bytes() const;
   int64_t key_count() const { return store_.engine().key_count(); }
   // With what a command under way has done so far.
   int64_t CountNewest(const KeyRange& range) const { return store_.engine().Count(range, kNewest); }
@@ -140,6 +150,7 @@ class Machine {
   friend class VersionReader;
   friend class Query;
   friend class StateHasher;
+  friend class ZnodeReader;
 
   // What is left to do of a command that may be long.
   class Rest;
@@ -147,6 +158,8 @@ class Machine {
   class TxnRest;
   class CompactionRest;
   class LeasesRest;
+  class ExpiryRest;
+  class ZnodesRest;
 
   Error Run(const Command& command, std::string& reply);
   Error RunPut(const Command& command, std::string& reply);
@@ -156,11 +169,12 @@ class Machine {
   Error RunLeaseGrant(const Command& command, std::string& reply);
   Error RunLeaseRevoke(const Command& command);
   Error RunKeepAlive(const Command& command, std::string& reply);
-  Error RunExpireLeases();
+  Error RunExpireLeases(const Command& command);
   Error RunAlarm(const Command& command, std::string& reply);
   Error RunChangeMember(const Command& command, std::string& reply);
   Error RunChangeAuth(const Command& command);
   Error RunSetClusterVersion(const Command& command);
+  Error RunZnodes(const Command& command);
   void RecordClusterVersion(uint32_t version, bool is_downgraded);
   LeaseId ChooseLease();
   // All but versions and leases.
@@ -175,6 +189,7 @@ class Machine {
   Alarms alarms_;
   Members members_;
   Auth auth_;
+  const std::unique_ptr<ZnodeHost> znodes_;
   uint32_t recorded_version_ = 0;  // This is 0 until a command records the cluster version.
   bool is_downgraded_ = false;
   bool are_token_rows_current_ = false;  // The engine's token rows lack only the changes that auth_ reports.

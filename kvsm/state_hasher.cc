@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "kvsm/znode_host.h"
+
 namespace lockstep::kvsm {
 
 StateHasher::StateHasher(const std::shared_ptr<Machine>& machine)
@@ -15,6 +17,8 @@ StateHasher::StateHasher(const std::shared_ptr<Machine>& machine)
   hash_.Mix(machine->leases().all().size());
   summary_ = hash_.value();
 }
+
+StateHasher::~StateHasher() = default;
 
 bool StateHasher::Step(const Slice& slice) {
   while (const LeaseTerm* const lease = leases_.Next()) {

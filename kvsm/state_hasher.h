@@ -1,8 +1,8 @@
 // StateHasher computes a fingerprint of a machine's state incrementally, while later commands are applied.
 //
 // Replicas that have applied the same log produce the same fingerprint on either engine. It covers keys with their
-// history, leases, alarms, members, users and roles. It omits login tokens and the cluster version, which a member may
-// harmlessly lose while it runs an older release.
+// history, leases, alarms, members, users, roles and znodes. It omits login tokens and the cluster version, which a
+// member may harmlessly lose while it runs an older release.
 #ifndef LOCKSTEP_KVSM_STATE_HASHER_H_
 #define LOCKSTEP_KVSM_STATE_HASHER_H_
 
@@ -15,17 +15,20 @@
 
 namespace lockstep::kvsm {
 
+class ZnodeReader;
+
 class StateHasher {
  public:
   // Captures the current state, and pins its versions for the lifetime of this object. Requires: no command is half
   // applied.
   explicit StateHasher(const std::shared_ptr<Machine>& machine);
+  ~StateHasher();
 
-  // Returns a hash of the revisions, the numbers of keys and leases, the alarms, the members, the users and the roles.
-  // It is available at once.
+  // Returns a hash of the revisions, the zxid, the numbers of keys, leases and znodes, the alarms, the members, the
+  // users and the roles. It is available at once.
   uint32_t summary() const { return summary_; }
 
-  // Hashes leases and keys until `slice`, which counts the machine's work, is over. Returns true if more remain.
+  // Hashes the rest until `slice`, which counts the machine's work, is over. Returns true if more remain.
   bool Step(const Slice& slice);
   // Returns the hash of the whole state. Requires: Step has returned false.
   uint32_t hash() const { return hash_.value(); }
@@ -33,6 +36,7 @@ class StateHasher {
  private:
   Work& work_;
   FrozenLeases leases_;
+  std::unique_ptr<ZnodeReader> znodes_;  // It is null if no rows remain.
   VersionReader versions_;
   VersionHash hash_;
   uint32_t summary_ = 0;

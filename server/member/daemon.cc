@@ -35,6 +35,8 @@ constexpr uint32_t kElectionSpreadPercent = 50;
 
 }  // namespace
 
+class ZooKeeperPort {};
+
 // Made once there is a node and clients are listened for; gone before the node is.
 struct Daemon::Parts {
   explicit Parts(Daemon& daemon)

@@ -36,6 +36,8 @@
 
 namespace lockstep::runtime {
 
+class ZooKeeperPort;
+
 class Daemon final : private SideChannel {
  public:
   // What the earlier steps of a start have opened.
@@ -62,6 +64,8 @@ class Daemon final : private SideChannel {
   // Returns the methods that the client port serves, for calls from within this process.
   const RpcMethods& methods() const { return methods_; }
   const ClientServers& client_servers() const { return clients_; }
+  // Returns null if the member has no ZooKeeper address.
+  const ZooKeeperPort* zookeeper() const { return zookeeper_.get(); }
   const Settings& settings() const { return settings_; }
   // Returns the content of /metrics.
   std::string WriteMetrics() const;
@@ -76,6 +80,7 @@ class Daemon final : private SideChannel {
   // Returns a network on whose listening ports pages are served besides the node's protocol.
   std::unique_ptr<Network> SharePeerPort(Network& below);
   absl::Status OpenNode();
+  absl::Status OpenZooKeeperPort();
   void Begin();
   // Makes later starts refuse a data directory that has lost the node's files.
   void RememberLog();
@@ -127,6 +132,7 @@ class Daemon final : private SideChannel {
   std::unique_ptr<RunningNode> running_;
   Group* node_ = nullptr;                   // It belongs to `running_`, and is null while that starts or stops.
   std::unique_ptr<Consensus> space_guard_;  // The services reach the node through it.
+  std::unique_ptr<ZooKeeperPort> zookeeper_;
   std::unique_ptr<Parts> parts_;
   // Last: what they do uses the others.
   const std::unique_ptr<Executor> worker_;  // For long JSON.

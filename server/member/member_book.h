@@ -36,6 +36,8 @@ class MemberBook {
   absl::Status KeepAddresses(std::map<NodeId, std::string> addresses);
   // Records durably that the cluster has users. Errors: those of the disk.
   absl::Status KeepHasUsers();
+  // Records durably that the state has znodes. It may be called again after an error.
+  absl::Status KeepHasZnodes();
   // Records durably that the node participates in the cluster. Errors: those of the disk.
   absl::Status KeepHasLog();
 

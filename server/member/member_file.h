@@ -27,6 +27,7 @@ struct MemberRecord {
   bool was_forced = false;  // It has been carried out, and the flag has been there at every start since.
   bool has_users = false;   // True once this member has applied a change of users or roles.
   bool has_log = false;     // True once `member/` holds a node that takes part.
+  bool has_znodes = false;  // True once the state has znodes. Programs that do not know them cannot read the file then.
 
   friend bool operator==(const MemberRecord&, const MemberRecord&) = default;
 };

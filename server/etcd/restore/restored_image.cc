@@ -77,6 +77,11 @@ absl::Status RestoredImage::OnLease(kvsm::LeaseId id, int64_t ttl_seconds, int64
   return absl::OkStatus();
 }
 
+absl::Status RestoredImage::OnZnodeRow(std::string_view name, std::string_view value) {
+  kvsm::AppendImageZnodeRow(output_, name, value);
+  return absl::OkStatus();
+}
+
 absl::Status RestoredImage::OnVersion(const kvsm::VersionView& version, bool is_base) {
   if (bump_revision_ > 0) return latest_.Add(version);
   kvsm::AppendImageVersion(output_, version, is_base);

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -37,6 +38,7 @@ class RestoredImage final : public SnapshotSource, private kvsm::ImageParser::Ha
 
   absl::Status OnHead(const kvsm::proto::SnapshotHead& head) override;
   absl::Status OnLease(kvsm::LeaseId id, int64_t ttl_seconds, int64_t deadline_millis) override;
+  absl::Status OnZnodeRow(std::string_view name, std::string_view value) override;
   absl::Status OnVersion(const kvsm::VersionView& version, bool is_base) override;
   absl::Status ParsePiece(size_t bytes_wanted);
   absl::Status MergeKey();

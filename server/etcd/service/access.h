@@ -50,6 +50,7 @@ class Access {
   void OnCaughtUp();
   // Lets calls read keys from now on. Requires: the member has caught up.
   void Open();
+  bool is_open() const { return is_open_; }
 
   // Sets `asker` to the principal of `call`. Errors: kInvalidAuthToken.
   kvsm::Error Identify(const RpcCall& call, kvsm::Asker& asker);

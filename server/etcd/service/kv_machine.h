@@ -59,6 +59,9 @@ class KvMachine final : public StateMachine, private DurableMachine {
   // `unsupported` is called once, instead of applying a command that this program does not know. ApplySome then applies
   // nothing more, so the host must stop the node. By default, such a command is refused like a malformed one.
   void SetUnsupported(std::function<void(const absl::Status&)> unsupported) { unsupported_ = std::move(unsupported); }
+  // Reports the effects of commands on the znodes of the current and all later states to `observer`, which may be null.
+  // `replaced`, which may be null too, is called when another state has been restored.
+  void SetZnodeObserver(znodes::Observer* observer, std::function<void()> replaced);
   // Makes the machine compact by itself, so that it keeps at least `revisions` revisions and at most a tenth more. The
   // result depends only on the commands, so all replicas need the same limit. Zero turns this off. Requires: the state
   // is in memory.
@@ -96,6 +99,8 @@ class KvMachine final : public StateMachine, private DurableMachine {
   std::function<void()> compacting_;
   std::function<void(Index)> check_applied_;
   std::function<void(const absl::Status&)> unsupported_;
+  znodes::Observer* znode_observer_ = nullptr;
+  std::function<void()> replaced_;
   bool is_halted_ = false;
   int64_t history_limit_ = 0;
   std::function<size_t(const Command&)> reply_limit_;

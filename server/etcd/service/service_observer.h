@@ -24,6 +24,8 @@ class ServiceObserver {
   // Called when the state first has users or roles, before any response depends on them. The host must record this
   // durably, and set ServiceOptions::had_users at every later start.
   virtual void OnHasUsers() {}
+  // Called when the state first has znodes. The host must keep programs that do not know them out of its directory.
+  virtual void OnHasZnodes() {}
   // Called once if the log holds a command that this program does not know. Nothing more is applied, and the host must
   // stop the node.
   virtual void OnUnsupportedCommand(const absl::Status& /*why*/) {}

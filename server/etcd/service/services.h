@@ -62,6 +62,17 @@ class Services {
   // `changed` hears, later, that the table of members may have changed: where they are reached, who has left.
   void SetMembersChanged(std::function<void()> changed);
 
+  // ---- For the ZooKeeper port. No callback runs within the call that passes it.
+
+  // Brings a batch (kvsm/znodes/batch.h) into the log at most once. `done` receives true if it has taken effect.
+  void SubmitZnodes(std::string_view batch, std::function<void(bool is_applied)> done);
+  // Calls `done` with true once the state includes all that was committed before this call, or with false on a timeout.
+  void AwaitFresh(std::function<void(bool is_fresh)> done);
+  // Returns true once this member has caught up after its start, and has passed the initial corruption check.
+  bool is_open() const;
+  // `changed`, which may be null, is called when this member learns of a leader with a new term.
+  void SetLeaderChanged(std::function<void()> changed);
+
   // By id, as this node knows them; see kvsm/members.h.
   const std::map<uint64_t, etcdserverpb::Member>& members() const;
 
