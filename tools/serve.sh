@@ -4,7 +4,7 @@ set -euo pipefail
 
 usage() {
   cat <<'END'
-usage: ./run serve [--single] [--data=FOLDER] [--port=PORT] [-- FLAGS OF lockstepd]
+usage: ./run serve [--single] [--data=FOLDER] [--port=PORT] [--zookeeper[=PORT]] [-- FLAGS OF lockstepd]
 
 Starts three members of the key-value store on this machine, prints how to reach them with etcdctl, and stops them on Ctrl-C.
 
@@ -13,6 +13,8 @@ Starts three members of the key-value store on this machine, prints how to reach
                   where they were
   --port=PORT     the first member's client port (default: 2379). Member N serves clients at PORT + 100 (N - 1) and the other
                   members at the port above that. Everything listens on 127.0.0.1 only.
+  --zookeeper     also serve ZooKeeper's clients, and print their connect string. Member N uses port 2181 + N - 1;
+                  --zookeeper=PORT selects another first port.
   -- FLAGS        passed to every member, for example -- --log-level=debug; .build/lockstepd --help lists them
 
 To run a cluster in production, see docs/operations/cluster.md.
@@ -22,12 +24,18 @@ END
 count=3
 data=lockstep-data
 port=2379
+zookeeper_port=''
 flags=()
 while [[ $# -gt 0 ]]; do
   case "$1" in
     --single) count=1 ;;
     --data=*) data="${1#*=}" ;;
     --port=*) port="${1#*=}" ;;
+    --zookeeper) zookeeper_port=2181 ;;
+    --zookeeper=*)
+      zookeeper_port="${1#*=}"
+      [[ $zookeeper_port =~ ^[1-9][0-9]{0,4}$ ]] || { echo "serve: $1 needs a port number" >&2 && exit 2; }
+      ;;
     --) shift && flags=("$@") && break ;;
     -h | --help) usage && exit 0 ;;
     *)
@@ -44,9 +52,11 @@ peer_url() { echo "http://127.0.0.1:$((port + 100 * ($1 - 1) + 1))"; }
 
 cluster=''
 endpoints=''
+connect_string=''
 for ((i = 1; i <= count; i++)); do
   cluster+="${cluster:+,}m$i=$(peer_url "$i")"
   endpoints+="${endpoints:+,}$(client_url "$i" | sed 's|http://||')"
+  if [[ -n $zookeeper_port ]]; then connect_string+="${connect_string:+,}127.0.0.1:$((zookeeper_port + i - 1))"; fi
 done
 
 mkdir -p "$data"
@@ -61,11 +71,15 @@ ready() { grep -q 'ready to serve client requests' "$data/m$1.log"; }
 
 for ((i = 1; i <= count; i++)); do
   : >"$data/m$i.log"
+  zookeeper_flags=()
+  if [[ -n $zookeeper_port ]]; then
+    zookeeper_flags=("--zookeeper-client-port=$((zookeeper_port + i - 1))" '--zookeeper-4lw-commands-whitelist=*')
+  fi
   # Of its own process group, so that Ctrl-C reaches it through this script alone.
   setsid "$LOCKSTEPD" --name="m$i" --data-dir="$data/m$i" --initial-cluster="$cluster" \
     --listen-client-urls="$(client_url "$i")" --advertise-client-urls="$(client_url "$i")" \
     --listen-peer-urls="$(peer_url "$i")" --initial-advertise-peer-urls="$(peer_url "$i")" \
-    --initial-cluster-token=lockstep-serve "${flags[@]}" 2>>"$data/m$i.log" &
+    --initial-cluster-token=lockstep-serve "${zookeeper_flags[@]}" "${flags[@]}" 2>>"$data/m$i.log" &
   members[$!]=$i
 done
 
@@ -92,8 +106,16 @@ $count member(s) serve; data and logs are in $data/.
   etcdctl endpoint status -w table
   curl $(client_url 1)/metrics
 
-Ctrl-C stops them.
 END
+if [[ -n $connect_string ]]; then
+  cat <<END
+ZooKeeper's connect string is $connect_string
+
+  zkCli.sh -server $connect_string create /greeting hello
+
+END
+fi
+echo 'Ctrl-C stops them.'
 
 status=0
 while ((${#members[@]} > 0)); do

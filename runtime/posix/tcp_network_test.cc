@@ -101,6 +101,21 @@ TEST_P(TcpNetworkTest, BytesArriveInOrderInBothDirections) {
   EXPECT_EQ(connection->unsent_bytes(), 0u);
 }
 
+TEST_P(TcpNetworkTest, ThePeersAddressAndSubjectAreKnown) {
+  auto connection = Connect();
+  EXPECT_EQ(connection->peer_address(), listener->address());
+  EXPECT_TRUE(accepted->peer_address().starts_with("127.0.0.1:")) << accepted->peer_address();
+  EXPECT_NE(accepted->peer_address(), listener->address());
+  EXPECT_EQ(connection->peer_subject(), GetParam() ? "CN=two" : "");
+  EXPECT_EQ(accepted->peer_subject(), GetParam() ? "CN=one" : "");
+}
+
+TEST(PeerAddressTest, AnIpv4ClientOfAnIpv6SocketHasItsIpv4Address) {
+  EXPECT_EQ(ToText(UnmapIpv4(*ParseNumericHost("::ffff:127.0.0.2", 80))), "127.0.0.2:80");
+  EXPECT_EQ(ToText(UnmapIpv4(*ParseNumericHost("::1", 80))), "[::1]:80");
+  EXPECT_EQ(ToText(UnmapIpv4(*ParseNumericHost("127.0.0.1", 80))), "127.0.0.1:80");
+}
+
 // A read of TLS gives one record at most.
 TEST_P(TcpNetworkTest, SmallPiecesTravelTogether) {
   auto connection = Connect();

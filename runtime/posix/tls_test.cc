@@ -99,6 +99,13 @@ TEST_F(TlsTest, ChangedFilesCountForNewConnections) {
   EXPECT_NE(reason.find("server.key"), std::string::npos) << reason;
 }
 
+TEST_F(TlsTest, OnlyAVerifiedCertificateHasASubject) {
+  const auto server = Load(certificates.Make("server"));
+  const TlsFiles files = certificates.Make("caller");
+  EXPECT_EQ(Link(*Load(files), *server).caller->peer_subject(), "CN=server");
+  EXPECT_EQ(Link(*Load(files, {.verify = TlsVerify::kNever}), *server).caller->peer_subject(), "");
+}
+
 TEST_F(TlsTest, WhoeverIsRevokedIsRefusedAndCutOff) {
   TlsFiles files = certificates.Make("server");
   files.revoked = certificates.Revoke("");

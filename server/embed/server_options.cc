@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "kvsm/disk/disk_options.h"
+#include "runtime/posix/socket_address.h"
 #include "server/member/posix/memory_limit.h"
 
 namespace lockstep::kv::internal {
@@ -45,6 +46,13 @@ absl::Status CheckUrls(const ServerOptions& options) {
   return status;
 }
 
+absl::Status CheckHostAndPort(const std::string& option, const std::string& address) {
+  if (address.empty() || (address.find_first_of("/,") == std::string::npos && runtime::SplitAddress(address).ok())) {
+    return absl::OkStatus();
+  }
+  return BadOption(option, absl::StrCat("'", address, "' must have the form HOST:PORT"));
+}
+
 // Requires: `url` is empty or valid.
 bool IsSecure(const std::string& url) { return !url.empty() && runtime::ParseUrl(url)->is_secure; }
 
@@ -77,13 +85,25 @@ absl::Status CheckCluster(const ServerOptions& options) {
   return absl::OkStatus();
 }
 
+absl::Status CheckZooKeeperOptions(const ServerOptions& options) {
+  const TlsOptions& tls = options.client_tls;
+  if (!options.secure_zookeeper_address.empty() && (tls.cert_file.empty() || tls.key_file.empty())) {
+    return BadOption("client_tls", "secure_zookeeper_address needs cert_file and key_file");
+  }
+  absl::Status status = CheckHostAndPort("zookeeper_address", options.zookeeper_address);
+  status.Update(CheckHostAndPort("secure_zookeeper_address", options.secure_zookeeper_address));
+  return status;
+}
+
 absl::Status CheckOptions(const ServerOptions& options) {
   if (options.data_dir.empty()) return BadOption("data_dir", "it is required");
   if (absl::Status status = CheckUrls(options); !status.ok()) return status;
   absl::Status status = CheckCluster(options);
   status.Update(CheckTlsOptions("peer_tls", options.peer_tls, IsSecure(options.peer_url)));
-  status.Update(
-      CheckTlsOptions("client_tls", options.client_tls, IsSecure(options.client_url) || IsSecure(options.metrics_url)));
+  status.Update(CheckZooKeeperOptions(options));
+  status.Update(CheckTlsOptions(
+      "client_tls", options.client_tls,
+      IsSecure(options.client_url) || IsSecure(options.metrics_url) || !options.secure_zookeeper_address.empty()));
   if (!status.ok()) return status;
   if (options.election_timeout < std::chrono::milliseconds(10) || options.election_timeout > std::chrono::minutes(10)) {
     return BadOption("election_timeout", "it must be from 10 ms to 10 minutes");
@@ -121,6 +141,8 @@ void SetAddresses(const ServerOptions& options, Settings& settings) {
   if (!settings.names_cluster) settings.initial_cluster[options.name] = settings.peer_urls;
   settings.listen_clients = UrlList(options.client_url);
   settings.listen_metrics = UrlList(options.metrics_url);
+  settings.zookeeper.address = options.zookeeper_address;
+  settings.zookeeper.secure_address = options.secure_zookeeper_address;
   const std::string& advertised = FirstSet(options.advertise_client_url, options.client_url);
   settings.client_urls = {advertised.empty() ? kUnusedClientUrl : advertised};
 }
@@ -150,6 +172,7 @@ absl::StatusOr<Settings> MakeSettings(const ServerOptions& options) {
   settings.auth_token = "simple";
   settings.log_level = options.log_level;
   runtime::ScaleLimitsToMemory(settings);
+  runtime::DeriveZooKeeperLimits(settings);
   if (options.configure != nullptr) options.configure(settings);
   return settings;
 }

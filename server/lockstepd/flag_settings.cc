@@ -9,6 +9,7 @@
 #include "kvsm/disk/disk_options.h"
 #include "runtime/codec/frame.h"
 #include "server/lockstepd/log_file.h"
+#include "server/lockstepd/zookeeper_flags.h"
 #include "server/member/posix/memory_limit.h"
 
 namespace lockstep::runtime {
@@ -338,6 +339,7 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags) {
   if (settings.election_timeout_micros < 5 * settings.heartbeat_micros) {
     return Refuse("election-timeout", "at least five times --heartbeat-interval is wanted");
   }
+  if (absl::Status status = ReadZooKeeperFlags(flags, settings); !status.ok()) return status;
   return settings;
 }
 

@@ -1,4 +1,4 @@
-// The table of flags. Names and meanings are etcd's.
+// The table of flags. Names and meanings are etcd's, where etcd has the flag.
 #include <array>
 
 #include "server/lockstepd/flags.h"
@@ -129,6 +129,15 @@ constexpr auto kFlags = std::to_array<Flag>({
      "above. The other features are always enabled or do not apply."},
     {"advertised-version", kText, "3.5.21",
      "The etcd version that is reported to clients. Some clients use it to select features."},
+    {"zookeeper-client-port", kText, "", "Serve ZooKeeper's clients on this port, usually 2181; 0 selects a free one. Only ACLs protect znodes: etcd's users and roles do not apply."},
+    {"zookeeper-secure-client-port", kText, "", "Serve ZooKeeper's clients with TLS on this port. It uses --cert-file and the other flags for client TLS. With --trusted-ca-file, the subject of a client's certificate is its x509 identity."},
+    {"zookeeper-client-address", kText, "127.0.0.1", "The host name or IP address on which both ZooKeeper ports listen."},
+    {"zookeeper-min-session-timeout", kDuration, "4s", "The shortest session timeout that a ZooKeeper client is granted."},
+    {"zookeeper-max-session-timeout", kDuration, "40s", "The longest session timeout that a ZooKeeper client is granted."},
+    {"zookeeper-max-request-bytes", kNumber, "1048575", "The largest request that a ZooKeeper client may send, in bytes. This is ZooKeeper's jute.maxbuffer."},
+    {"zookeeper-max-client-connections", kNumber, "0", "The maximum number of ZooKeeper connections from one IP address to this member. 0 disables the limit."},
+    {"zookeeper-4lw-commands-whitelist", kText, "srvr", "Comma-separated four-letter words that the ZooKeeper ports answer; * allows all. srvr is always allowed."},
+    {"zookeeper-super-digest", kText, "", "A digest identity that passes every ACL check, as USER:HASH. HASH is the SHA-1 of USER:PASSWORD in base64."},
     {"log-level", kText, "info", "The minimum log level: debug, info, warn or error."},
     {"log-outputs", kText, "default",
      "Comma-separated log destinations: 'stderr' (or 'default'), 'stdout' or a file path."},

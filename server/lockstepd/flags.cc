@@ -216,7 +216,7 @@ absl::StatusOr<FlagValues> ReadFlags(const std::vector<std::string>& arguments, 
 
 std::string FlagsHelp() {
   std::string help =
-      "lockstepd: a replicated key-value store that speaks etcd's v3 protocol.\n\n"
+      "lockstepd: a replicated key-value store that speaks etcd's v3 protocol and ZooKeeper's.\n\n"
       "usage: lockstepd [--FLAG=VALUE ...]\n"
       "       lockstepd restore BACKUP [--FLAG=VALUE ...]   prepares a member of a new cluster from a backup of\n"
       "                                                     lockstepd or etcd, or an etcd member's data folder\n\n"

@@ -30,3 +30,10 @@ initial-cluster-token: lockstep
 #  cert-file: @CONFIGURATION@/lockstep/member.crt
 #  key-file: @CONFIGURATION@/lockstep/member.key
 #  trusted-ca-file: @CONFIGURATION@/lockstep/members-ca.crt
+
+# Also serve ZooKeeper's clients. Only ACLs protect znodes: etcd's users and roles do not apply to them.
+#zookeeper-client-port: 2181
+#zookeeper-client-address: 127.0.0.1
+# The secure port uses the certificates of client-transport-security.
+#zookeeper-secure-client-port: 2281
+#zookeeper-4lw-commands-whitelist: [srvr, ruok, mntr]

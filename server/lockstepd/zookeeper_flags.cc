@@ -1,0 +1,149 @@
+#include "server/lockstepd/zookeeper_flags.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "runtime/codec/frame.h"
+#include "runtime/posix/socket_address.h"
+#include "server/member/posix/memory_limit.h"
+
+namespace lockstep::runtime {
+namespace {
+
+absl::Status BadZooKeeperFlag(const std::string& flag, const std::string& why) {
+  return absl::InvalidArgumentError(absl::StrCat("--", flag, ": ", why));
+}
+
+// Returns the host in the form that "host:port" needs, which has an IPv6 address in brackets.
+absl::StatusOr<std::string> ReadZooKeeperHost(const FlagValues& flags) {
+  std::string host = flags.Text("zookeeper-client-address");
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  if (!host.empty() && host.find_first_of(":/,[] ") == std::string::npos) return host;
+  if (ParseNumericHost(host, 0).has_value()) return "[" + host + "]";
+  return BadZooKeeperFlag("zookeeper-client-address",
+                          "must be one host name or IP address without a port; 0.0.0.0 selects all IPv4 interfaces");
+}
+
+// Returns "" if the port is not set.
+absl::StatusOr<std::string> ReadZooKeeperAddress(const FlagValues& flags, const std::string& port_flag) {
+  if (flags.Text(port_flag).empty()) return std::string();
+  uint32_t port = 0;
+  if (!absl::SimpleAtoi(flags.Text(port_flag), &port) || port > UINT16_MAX) {
+    return BadZooKeeperFlag(port_flag, "must be a port number up to 65535; --zookeeper-client-address sets the host");
+  }
+  const auto host = ReadZooKeeperHost(flags);
+  if (!host.ok()) return host.status();
+  return absl::StrCat(*host, ":", port);
+}
+
+absl::Status ReadZooKeeperAddresses(const FlagValues& flags, Settings& settings) {
+  auto plain = ReadZooKeeperAddress(flags, "zookeeper-client-port");
+  if (!plain.ok()) return plain.status();
+  auto secure = ReadZooKeeperAddress(flags, "zookeeper-secure-client-port");
+  if (!secure.ok()) return secure.status();
+  if (!secure->empty() && !settings.client_tls.is_set()) {
+    return BadZooKeeperFlag("zookeeper-secure-client-port", "TLS needs --cert-file and --key-file, or --auto-tls");
+  }
+  if (!secure->empty() && *secure == *plain && !secure->ends_with(":0")) {
+    return BadZooKeeperFlag("zookeeper-secure-client-port", "must differ from --zookeeper-client-port");
+  }
+  settings.zookeeper.address = *std::move(plain);
+  settings.zookeeper.secure_address = *std::move(secure);
+  return absl::OkStatus();
+}
+
+absl::Status ReadSessionTimeout(const FlagValues& flags, const std::string& flag, int32_t& millis) {
+  constexpr int64_t kMillisMax = 24 * 3600 * 1000;
+  const int64_t given = flags.DurationMicros(flag) / 1000;
+  if (given < 1 || given > kMillisMax)
+    return BadZooKeeperFlag(flag, "must be from 1ms to 24h, with a unit, such as 4s");
+  millis = static_cast<int32_t>(given);
+  return absl::OkStatus();
+}
+
+absl::Status ReadSessionTimeouts(const FlagValues& flags, zookeeper::Options& options) {
+  absl::Status status = ReadSessionTimeout(flags, "zookeeper-min-session-timeout", options.session_timeout_millis_min);
+  status.Update(ReadSessionTimeout(flags, "zookeeper-max-session-timeout", options.session_timeout_millis_max));
+  if (!status.ok() || options.session_timeout_millis_min <= options.session_timeout_millis_max) return status;
+  return BadZooKeeperFlag(
+      "zookeeper-min-session-timeout",
+      "must not exceed --zookeeper-max-session-timeout, which is " + flags.Text("zookeeper-max-session-timeout"));
+}
+
+absl::Status ReadZooKeeperRequestLimit(const FlagValues& flags, Settings& settings) {
+  constexpr uint64_t kLeast = 1024;
+  // A request shares its log entry with others, and that entry must fit into a message to another member.
+  constexpr uint64_t kMost = FrameLimits{}.payload_bytes_max / 2;
+  const uint64_t bytes = flags.Number("zookeeper-max-request-bytes");
+  if (bytes < kLeast || bytes > kMost) {
+    return BadZooKeeperFlag("zookeeper-max-request-bytes", absl::StrCat("must be from ", kLeast, " to ", kMost));
+  }
+  if (bytes > settings.client_buffer_bytes_max / 4) {
+    return BadZooKeeperFlag("zookeeper-max-request-bytes",
+                            absl::StrCat("must not exceed a quarter of --max-client-buffer-bytes, which is ",
+                                         settings.client_buffer_bytes_max));
+  }
+  settings.zookeeper.options.request_bytes_max = bytes;
+  return absl::OkStatus();
+}
+
+absl::Status ReadFourLetterWords(const FlagValues& flags, zookeeper::Options& options) {
+  options.four_letter_words = flags.List("zookeeper-4lw-commands-whitelist");
+  for (const std::string& word : options.four_letter_words) {
+    if (word == "*" || (word.size() == 4 && std::ranges::all_of(word, absl::ascii_islower))) continue;
+    return BadZooKeeperFlag("zookeeper-4lw-commands-whitelist",
+                            absl::StrCat("'", word, "' is not a four-letter word, such as ruok, or *"));
+  }
+  return absl::OkStatus();
+}
+
+// The error does not repeat the value, which may be a password.
+absl::Status ReadSuperDigest(const FlagValues& flags, zookeeper::Options& options) {
+  constexpr size_t kSha1Bytes = 20;
+  options.super_digest = flags.Text("zookeeper-super-digest");
+  if (options.super_digest.empty()) return absl::OkStatus();
+  const size_t colon = options.super_digest.find(':');
+  const std::string encoded = colon == std::string::npos ? "" : options.super_digest.substr(colon + 1);
+  std::string hash;
+  if (absl::Base64Unescape(encoded, &hash) && hash.size() == kSha1Bytes && absl::Base64Escape(hash) == encoded) {
+    return absl::OkStatus();
+  }
+  return BadZooKeeperFlag("zookeeper-super-digest",
+                          "must be USER:HASH, where HASH is the output of "
+                          "'printf USER:PASSWORD | openssl dgst -sha1 -binary | base64'");
+}
+
+void RemarkOnUnusedZooKeeperFlags(const FlagValues& flags, Settings& settings) {
+  for (const Flag& flag : AllFlags()) {
+    if (!flag.name.starts_with("zookeeper-") || flags.Text(flag.name) == flag.fallback) continue;
+    if (flag.help.starts_with("Restore only")) continue;
+    settings.remarks.push_back(
+        absl::StrCat("--", std::string(flag.name),
+                     " has no effect without --zookeeper-client-port or --zookeeper-secure-client-port"));
+  }
+}
+
+}  // namespace
+
+absl::Status ReadZooKeeperFlags(const FlagValues& flags, Settings& settings) {
+  zookeeper::Options& options = settings.zookeeper.options;
+  absl::Status status = ReadZooKeeperAddresses(flags, settings);
+  status.Update(ReadSessionTimeouts(flags, options));
+  status.Update(ReadZooKeeperRequestLimit(flags, settings));
+  status.Update(ReadFourLetterWords(flags, options));
+  status.Update(ReadSuperDigest(flags, options));
+  if (!status.ok()) return status;
+  options.connections_per_address_max = flags.Number("zookeeper-max-client-connections");
+  DeriveZooKeeperLimits(settings);
+  if (!settings.zookeeper.is_enabled()) RemarkOnUnusedZooKeeperFlags(flags, settings);
+  return absl::OkStatus();
+}
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,132 @@
+#include <gtest/gtest.h>
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/lockstepd/flag_settings.h"
+#include "server/lockstepd/flags.h"
+
+namespace lockstep::runtime {
+namespace {
+
+absl::StatusOr<Settings> SettingsOfArguments(const std::vector<std::string>& arguments) {
+  const auto flags = ReadFlags(arguments, [](const std::string&) { return std::optional<std::string>(); });
+  if (!flags.ok()) return flags.status();
+  return MakeSettings(*flags);
+}
+
+TEST(ZooKeeperFlagsTest, ThePortsAreOffByDefaultAndTheDefaultsAreTheServers) {
+  const Settings settings = SettingsOfArguments({}).value();
+  EXPECT_FALSE(settings.zookeeper.is_enabled());
+  EXPECT_TRUE(settings.remarks.empty());
+  const zookeeper::Options& options = settings.zookeeper.options;
+  const zookeeper::Options defaults;
+  EXPECT_EQ(options.session_timeout_millis_min, defaults.session_timeout_millis_min);
+  EXPECT_EQ(options.session_timeout_millis_max, defaults.session_timeout_millis_max);
+  EXPECT_EQ(options.request_bytes_max, defaults.request_bytes_max);
+  EXPECT_EQ(options.connections_per_address_max, defaults.connections_per_address_max);
+  EXPECT_EQ(options.cut_off_millis, defaults.cut_off_millis);
+  EXPECT_EQ(options.super_digest, "");
+}
+
+TEST(ZooKeeperFlagsTest, BothPortsListenOnLoopbackUnlessAnAddressIsGiven) {
+  const std::pair<std::string, std::string> hosts[] = {
+      {"", "127.0.0.1"}, {"0.0.0.0", "0.0.0.0"}, {"localhost", "localhost"}, {"::1", "[::1]"}, {"[::]", "[::]"}};
+  for (const auto& [given, host] : hosts) {
+    std::vector<std::string> arguments = {"--zookeeper-client-port=2181", "--zookeeper-secure-client-port=2281",
+                                          "--auto-tls"};
+    if (!given.empty()) arguments.push_back("--zookeeper-client-address=" + given);
+    const Settings settings = SettingsOfArguments(arguments).value();
+    EXPECT_EQ(settings.zookeeper.address, host + ":2181");
+    EXPECT_EQ(settings.zookeeper.secure_address, host + ":2281");
+  }
+  EXPECT_EQ(SettingsOfArguments({"--zookeeper-secure-client-port=0", "--auto-tls"}).value().zookeeper.address, "");
+}
+
+TEST(ZooKeeperFlagsTest, AFileAndTheEnvironmentSetThem) {
+  FlagValues file;
+  ASSERT_TRUE(ReadFlagsFromYaml("zookeeper-client-port: 2181\n"
+                                "zookeeper-min-session-timeout: 500ms\n"
+                                "zookeeper-max-session-timeout: 2m\n"
+                                "zookeeper-max-request-bytes: 2000000\n"
+                                "zookeeper-max-client-connections: 60\n"
+                                "zookeeper-4lw-commands-whitelist: [ruok, mntr]\n"
+                                "zookeeper-super-digest: super:D/InIHSb7yEEbrWz8b9l71RjZJU=\n",
+                                file)
+                  .ok());
+  const Settings settings = MakeSettings(file).value();
+  EXPECT_TRUE(settings.remarks.empty());
+  const zookeeper::Options& options = settings.zookeeper.options;
+  EXPECT_EQ(options.session_timeout_millis_min, 500);
+  EXPECT_EQ(options.session_timeout_millis_max, 120'000);
+  EXPECT_EQ(options.request_bytes_max, 2'000'000u);
+  EXPECT_EQ(options.connections_per_address_max, 60u);
+  EXPECT_EQ(options.four_letter_words, (std::vector<std::string>{"ruok", "mntr"}));
+  EXPECT_EQ(options.super_digest, "super:D/InIHSb7yEEbrWz8b9l71RjZJU=");
+
+  const auto variables = ReadFlags({}, [](const std::string& name) {
+    return name == "ETCD_ZOOKEEPER_CLIENT_PORT" ? std::optional<std::string>("2182") : std::nullopt;
+  });
+  EXPECT_EQ(MakeSettings(variables.value()).value().zookeeper.address, "127.0.0.1:2182");
+}
+
+TEST(ZooKeeperFlagsTest, LimitsFollowTheMembersOtherFlags) {
+  const zookeeper::Options options =
+      SettingsOfArguments({"--max-client-buffer-bytes=40000000", "--max-watch-bytes=5000000",
+                           "--max-response-bytes=900000000", "--election-timeout=1000"})
+          .value()
+          .zookeeper.options;
+  EXPECT_EQ(options.buffer_bytes_max, 40'000'000u);
+  EXPECT_EQ(options.response_bytes_max, 10'000'000u);
+  EXPECT_EQ(options.watch_bytes_max, 5'000'000u);
+  EXPECT_EQ(options.connection_watch_bytes_max, 5'000'000u);
+  EXPECT_EQ(options.cut_off_millis, 4000);
+
+  const auto large_nodes =
+      SettingsOfArguments({"--max-response-bytes=2000000", "--zookeeper-max-request-bytes=3000000"});
+  EXPECT_GT(large_nodes.value().zookeeper.options.response_bytes_max, 3'000'000u);
+}
+
+TEST(ZooKeeperFlagsTest, AFlagWithoutAPortIsReported) {
+  EXPECT_EQ(SettingsOfArguments({"--zookeeper-client-address=0.0.0.0"}).value().remarks,
+            std::vector<std::string>{"--zookeeper-client-address has no effect without --zookeeper-client-port or "
+                                     "--zookeeper-secure-client-port"});
+}
+
+TEST(ZooKeeperFlagsTest, AnErrorNamesTheFlag) {
+  // The last argument of each case is the wrong one.
+  const std::vector<std::string> cases[] = {
+      {"--zookeeper-client-port=65536"},
+      {"--zookeeper-client-port=-1"},
+      {"--zookeeper-client-port=localhost:2181"},
+      {"--zookeeper-client-port=2181", "--zookeeper-client-address="},
+      {"--zookeeper-client-port=2181", "--zookeeper-client-address=localhost:2181"},
+      {"--zookeeper-client-port=2181", "--zookeeper-client-address=http://localhost"},
+      {"--zookeeper-client-port=2181", "--zookeeper-client-address=a,b"},
+      {"--zookeeper-secure-client-port=2281"},
+      {"--auto-tls", "--zookeeper-client-port=2181", "--zookeeper-secure-client-port=2181"},
+      {"--zookeeper-min-session-timeout=4000"},
+      {"--zookeeper-min-session-timeout=0"},
+      {"--zookeeper-min-session-timeout=41s"},
+      {"--zookeeper-max-session-timeout=25h"},
+      {"--zookeeper-max-request-bytes=0"},
+      {"--zookeeper-max-request-bytes=4000000000"},
+      {"--max-client-buffer-bytes=16777216", "--zookeeper-max-request-bytes=4194305"},
+      {"--zookeeper-max-client-connections=-1"},
+      {"--zookeeper-4lw-commands-whitelist=ruok mntr"},
+      {"--zookeeper-super-digest=super"},
+      {"--zookeeper-super-digest=super:D/InIHSb7yEEbrWz8b9l71RjZJU"},
+      {"--zookeeper-super-digest=super:hunter22"},
+  };
+  for (const std::vector<std::string>& arguments : cases) {
+    const std::string message(SettingsOfArguments(arguments).status().message());
+    const std::string flag = arguments.back().substr(0, arguments.back().find('='));
+    EXPECT_TRUE(message.starts_with(flag)) << arguments.back() << ": " << message;
+    EXPECT_EQ(message.find("hunter22"), std::string::npos);
+  }
+}
+
+}  // namespace
+}  // namespace lockstep::runtime
