@@ -40,9 +40,6 @@ class Observer {
   // response, and is empty unless `error` is kOk. For kCloseSession, OnSessionEnded follows.
   virtual void OnWrite(const Write& write, Error error, std::string_view body) = 0;
 
-  // Called for a Write record that had no effect because an earlier write of its epoch is missing.
-  virtual void OnWriteSkipped(const Write& write) = 0;
-
   // Called after a session has been closed or has expired, and its ephemeral nodes have been deleted.
   virtual void OnSessionEnded(SessionId session) = 0;
 };

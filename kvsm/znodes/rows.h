@@ -18,6 +18,10 @@ using RowVisitor = absl::FunctionRef<void(std::string_view name, std::string_vie
 
 struct HeadRow {
   Zxid zxid = 0;  // This is the last zxid that was assigned.
+  // Deadlines are on the state's own clock, which advances with the log's time but never goes back.
+  int64_t clock_millis = 0;
+  // This is the log's time at `clock_millis`, or -1 before the first command.
+  int64_t log_millis = -1;
 };
 
 struct SessionRow {
@@ -46,6 +50,9 @@ struct NodeRow {
 void EncodeRows(const HeadRow& head, RowVisitor visitor);
 void EncodeRows(const SessionRow& session, RowVisitor visitor);
 void EncodeRows(const NodeRow& node, RowVisitor visitor);
+
+// Returns nothing if the row is not a well-formed head row of this format.
+std::optional<HeadRow> DecodeHeadRow(std::string_view name, std::string_view value);
 
 }  // namespace lockstep::znodes
 

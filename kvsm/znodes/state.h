@@ -50,10 +50,12 @@ class State {
   State& operator=(const State&) = delete;
 
   // ---- Commands. A method that returns true has more to do, and must be called again with the same arguments, apart
-  // from the slice, before any other command. `observer` may be null.
+  // from the slice, before any other command. `observer` may be null. The log's time goes back only after a restore;
+  // deadlines then keep the time that they had left.
 
-  // Applies a batch at the log time `log_millis`. If `no_space` or the batch's own flag is set, requests that add data
-  // fail with kQuotaExceeded. A malformed batch has no effect.
+  // Applies a batch at the log time `log_millis`. If `no_space` or the batch's own flag is set, every create and
+  // setData fails whatever its data, and so does a setACL that makes the ACL larger. The error is kQuotaExceeded,
+  // unless there is another. A malformed batch has no effect.
   bool ApplySome(std::string_view batch, int64_t log_millis, bool no_space, const kvsm::Slice& slice,
                  Observer* observer);
 
@@ -92,8 +94,9 @@ class State {
 
   // Starts to track changed rows for TakeChangedRows. If `all` is set, every existing row counts as changed.
   void TrackChangedRows(bool all);
-  // Visits the rows that have changed since the last call. A deleted row has an empty value.
-  void TakeChangedRows(RowVisitor visitor);
+  // Visits the rows that have changed since they were last visited, until `slice` is over. A deleted row has an empty
+  // value. Returns true if more remain.
+  bool TakeChangedRows(const kvsm::Slice& slice, RowVisitor visitor);
   // Returns the current rows, without copying them. Several results may exist at once, and must not outlive the state.
   std::unique_ptr<Frozen> Freeze();
 
@@ -102,6 +105,8 @@ class State {
 
  private:
   struct Parts;
+  explicit State(std::unique_ptr<Parts> parts);
+
   std::unique_ptr<Parts> parts_;
 };
 
@@ -110,7 +115,8 @@ class State {
 class State::Frozen {
  public:
   virtual ~Frozen() = default;
-  // Visits the next rows in the order of their names, until `slice` is over. Returns true if more remain.
+  // Visits the next rows in the order of their names, until `slice` is over. Every call makes progress. Returns true if
+  // more remain.
   virtual bool ReadSome(const kvsm::Slice& slice, RowVisitor visitor) = 0;
 };
 

@@ -1,0 +1,75 @@
+// Commands applies the log's commands to the tables, and remembers how far a command got when its slice ended.
+#ifndef LOCKSTEP_KVSM_ZNODES_COMMANDS_H_
+#define LOCKSTEP_KVSM_ZNODES_COMMANDS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kvsm/work.h"
+#include "kvsm/znodes/batch.h"
+#include "kvsm/znodes/observer.h"
+#include "kvsm/znodes/request.h"
+#include "kvsm/znodes/tables.h"
+#include "kvsm/znodes/transaction.h"
+
+namespace lockstep::znodes {
+
+// A new leader extends every lease to this long, which gives the owners time to find it.
+inline constexpr int64_t kLeaseExtensionMillis = 3000;
+// One command ends at most this many sessions and due nodes.
+inline constexpr int kExpiriesPerCommandMax = 1000;
+
+// The methods implement those of State that have the same names.
+class Commands {
+ public:
+  // `tables` must outlive it.
+  explicit Commands(Tables& tables) : tables_(tables) {}
+
+  bool ApplySome(std::string_view batch, int64_t log_millis, bool no_space, const kvsm::Slice& slice,
+                 Observer* observer);
+  bool HasExpired(int64_t log_millis) const;
+  bool ExpireSome(int64_t log_millis, const kvsm::Slice& slice, Observer* observer);
+  void ExtendLeases(int64_t log_millis);
+  void SetConfig(std::string_view servers, Observer* observer);
+
+  bool is_in_transaction() const { return is_ending_session_; }
+
+ private:
+  struct Progress {
+    BatchHeader header;
+    bool wants_responses = false;
+    size_t offset = 0;  // The next record starts here, or the one that is ending a session.
+  };
+
+  bool BeginBatch(std::string_view batch, int64_t log_millis, bool no_space, Observer* observer);
+  // These return true if the record is ending a session, and must be applied again in the next slice.
+  bool ApplyRecord(const Record& record, const kvsm::Slice& slice, Observer* observer);
+  bool ApplyWrite(const Write& write, const kvsm::Slice& slice, Observer* observer);
+  void ApplyOpen(const Open& open, Observer* observer);
+  Error Execute(const Write& write, Observer* observer);
+
+  // Starts or continues the end of a session. Returns true if some of its ephemeral nodes remain. Otherwise the
+  // transaction is complete, and the caller must report it.
+  bool EndSome(SessionId session, const kvsm::Slice& slice, Observer* observer);
+  // Returns the transaction that takes the next zxid. The caller increments head.zxid once it is complete.
+  Transaction NextTransaction(int64_t wall_millis, Observer* observer);
+
+  Tables& tables_;
+  std::optional<Progress> batch_;
+  std::optional<int> expiries_left_;
+  bool is_ending_session_ = false;
+
+  // These are buffers that every write reuses.
+  Request request_;
+  std::vector<Id> identities_;
+  std::string response_;
+  std::string scratch_;
+};
+
+}  // namespace lockstep::znodes
+
+#endif  // LOCKSTEP_KVSM_ZNODES_COMMANDS_H_

@@ -1,0 +1,72 @@
+// Journal learns of each row before it changes. It serves the two readers of rows: the disk engine, which wants the
+// rows that have changed, and snapshots, which want the rows as they were.
+#ifndef LOCKSTEP_KVSM_ZNODES_JOURNAL_H_
+#define LOCKSTEP_KVSM_ZNODES_JOURNAL_H_
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/container/btree_set.h"
+#include "absl/functional/function_ref.h"
+#include "kvsm/work.h"
+#include "kvsm/znodes/rows.h"
+#include "kvsm/znodes/state.h"
+
+namespace lockstep::znodes {
+
+// A RowScanner returns false to stop the scan.
+using RowScanner = absl::FunctionRef<bool(std::string_view name, std::string_view value)>;
+
+// A RowSource encodes the current rows on demand.
+class RowSource {
+ public:
+  virtual ~RowSource() = default;
+
+  // Sets `value` to the row's value, which is empty if there is no such row.
+  virtual void ReadRow(std::string_view name, std::string& value) const = 0;
+  // Scans the rows that follow `after` in the order of their names. `after` is empty, or a name that a row may have.
+  // Returns false if `scanner` stopped the scan.
+  virtual bool ScanRows(std::string_view after, RowScanner scanner) const = 0;
+};
+
+class Journal {
+ public:
+  // The arguments must outlive the journal.
+  Journal(const RowSource& source, kvsm::Work& work) : source_(source), work_(work) {}
+  ~Journal();
+  Journal(const Journal&) = delete;
+  Journal& operator=(const Journal&) = delete;
+
+  // Returns false if nobody reads rows. The next two methods need not be called then.
+  bool is_active() const { return is_tracking_ || !views_.empty(); }
+  // Must be called before a row is created, changed or deleted.
+  void WillChange(std::string_view name);
+  // Called after a row has been deleted, so that rows that come and go do not pile up in a frozen view.
+  void DidDelete(std::string_view name);
+
+  // These implement the methods of State that have the same names.
+  void TrackChangedRows(bool all);
+  bool TakeChangedRows(const kvsm::Slice& slice, RowVisitor visitor);
+  std::unique_ptr<State::Frozen> Freeze();
+  bool Dismantle(const kvsm::Slice& slice);
+
+ private:
+  class View;
+
+  const RowSource& source_;
+  kvsm::Work& work_;
+  std::vector<View*> views_;
+
+  bool is_tracking_ = false;
+  absl::btree_set<std::string, std::less<>> changed_;
+  // If this is set, all rows after this name count as changed too.
+  std::optional<std::string> all_changed_after_;
+  std::string value_;
+};
+
+}  // namespace lockstep::znodes
+
+#endif  // LOCKSTEP_KVSM_ZNODES_JOURNAL_H_

@@ -1,0 +1,87 @@
+// Planner decides whether the operations of a transaction succeed, without changing the tree. A multi that fails
+// therefore has nothing to undo. Errors have the precedence that they have in ZooKeeper.
+#ifndef LOCKSTEP_KVSM_ZNODES_PLANNER_H_
+#define LOCKSTEP_KVSM_ZNODES_PLANNER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "absl/container/btree_map.h"
+#include "kvsm/work.h"
+#include "kvsm/znodes/acl.h"
+#include "kvsm/znodes/node.h"
+#include "kvsm/znodes/request.h"
+#include "kvsm/znodes/tree.h"
+
+namespace lockstep::znodes {
+
+// The ACLs that one multi creates may have this many bytes in all. Without a limit, the scheme "auth" would let a small
+// request take much memory.
+inline constexpr size_t kTransactionAclBytesMax = 4 << 20;
+
+// A Step is an operation that will succeed.
+struct Step {
+  const Operation* operation = nullptr;
+  // These are null if an earlier step of the same multi creates the node, or if the operation has no use for it.
+  Node* node = nullptr;
+  Node* parent = nullptr;
+  std::string created_path;  // This includes the sequence number.
+  NodeKind kind = NodeKind::kPersistent;
+  SharedAcl acl;
+};
+
+class Planner {
+ public:
+  struct Options {
+    bool is_multi = false;
+    bool no_space = false;
+  };
+
+  // The planner and its steps are valid until the tree changes, except through these steps.
+  Planner(Tree& tree, kvsm::Work& work, Identities identities, Options options, std::string& scratch)
+      : tree_(tree), work_(work), identities_(identities), options_(options), scratch_(scratch) {}
+
+  // Checks `operation` against the tree as the earlier steps will leave it. Fills in `step` if it returns kOk.
+  Error Plan(const Operation& operation, Step& step);
+
+ private:
+  // These are the properties of a node that decide whether an operation succeeds.
+  struct Facts {
+    Node* node = nullptr;
+    std::span<const Acl> acl;
+    int32_t version = 0;
+    int32_t children_created = 0;
+    int32_t child_count = 0;
+    bool is_ephemeral = false;
+  };
+
+  Error PlanCreate(const Operation& operation, Step& step);
+  Error PlanDelete(const Operation& operation, Step& step);
+  Error PlanSetDataOrCheck(const Operation& operation, Step& step);
+  Error PlanSetAcl(const Operation& operation, Step& step);
+
+  std::optional<NodeKind> KindOf(const Operation& create) const;
+  bool Resolve(std::span<const Acl> requested, SharedAcl& acl);
+  bool IsPermitted(std::span<const Acl> acl, int32_t permission);
+  std::optional<Facts> Look(std::string_view path) const;
+  // Makes later steps see `facts`, or no node.
+  void Assume(std::string_view path, std::optional<Facts> facts);
+
+  Tree& tree_;
+  kvsm::Work& work_;
+  const Identities identities_;
+  const Options options_;
+  std::string& scratch_;
+  size_t acl_bytes_ = 0;
+  absl::btree_map<std::string, std::optional<Facts>, std::less<>> assumed_;
+  // A multi evaluates each long ACL only once. The key is the address of its first entry.
+  absl::btree_map<const Acl*, int32_t> granted_;
+};
+
+}  // namespace lockstep::znodes
+
+#endif  // LOCKSTEP_KVSM_ZNODES_PLANNER_H_

@@ -1,0 +1,79 @@
+// Sessions holds the sessions and the leases of their owners. All times are on the state's clock.
+#ifndef LOCKSTEP_KVSM_ZNODES_SESSIONS_H_
+#define LOCKSTEP_KVSM_ZNODES_SESSIONS_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/container/btree_map.h"
+#include "absl/container/btree_set.h"
+#include "absl/functional/function_ref.h"
+#include "kvsm/work.h"
+#include "kvsm/znodes/batch.h"
+#include "kvsm/znodes/journal.h"
+#include "kvsm/znodes/rows.h"
+
+namespace lockstep::znodes {
+
+class Sessions final : public RowSource {
+ public:
+  // The arguments must outlive it.
+  Sessions(Journal& journal, kvsm::Work& work) : journal_(journal), work_(work) {}
+
+  int64_t size() const { return static_cast<int64_t>(sessions_.size()); }
+  // Returns null if there is no such session. The result is valid until a session is added or removed.
+  const SessionRow* Find(SessionId id) const;
+  // Visits the sessions in the order of their ids.
+  void Visit(absl::FunctionRef<void(const SessionRow&)> visitor) const;
+  // Returns a session whose owner's lease lapsed more than its timeout ago.
+  std::optional<SessionId> FirstExpired(int64_t clock_millis) const;
+
+  // Adds a session, or replaces the one with its id. Its owner's lease then lasts until at least `deadline_millis`.
+  void Put(const SessionRow& session, int64_t deadline_millis);
+  // Requires: the session exists.
+  void Remove(SessionId id);
+  // Uses up the number of `write` and returns true, if that is the next one of a session's current epoch.
+  bool TakeTurn(const Write& write);
+  // These never shorten a lease. An owner without sessions has none.
+  void Renew(OwnerId owner, int64_t deadline_millis);
+  void RenewAll(int64_t deadline_millis);
+
+  // These add rows, and do not tell the journal.
+  void LoadLease(OwnerId owner, int64_t deadline_millis);
+  void LoadSession(const SessionRow& session);
+  // Returns true if a lease has been loaded for an owner without sessions.
+  bool HasUnusedLease() const;
+
+  void ReadRow(std::string_view name, std::string& value) const override;
+  bool ScanRows(std::string_view after, RowScanner scanner) const override;
+
+  // Frees sessions until `slice` is over. Returns true if more remain.
+  bool Dismantle(const kvsm::Slice& slice);
+
+ private:
+  struct Owner {
+    // The owner of imported sessions has no lease until the first RenewAll, and they do not expire before that.
+    std::optional<int64_t> deadline_millis;
+    absl::btree_set<std::pair<int32_t, SessionId>> by_timeout;
+  };
+
+  // This orders ids as the names of their rows do.
+  struct UnsignedOrder {
+    bool operator()(int64_t a, int64_t b) const { return static_cast<uint64_t>(a) < static_cast<uint64_t>(b); }
+  };
+
+  void WillChange(char tag, int64_t id);
+
+  Journal& journal_;
+  kvsm::Work& work_;
+  absl::btree_map<SessionId, SessionRow, UnsignedOrder> sessions_;
+  absl::btree_map<OwnerId, Owner, UnsignedOrder> owners_;
+  std::string row_name_;
+};
+
+}  // namespace lockstep::znodes
+
+#endif  // LOCKSTEP_KVSM_ZNODES_SESSIONS_H_
