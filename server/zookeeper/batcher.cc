@@ -1,0 +1,87 @@
+#include "server/zookeeper/batcher.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace lockstep::zookeeper {
+namespace {
+
+// A batch that has reached this size takes no further record.
+constexpr size_t kBatchBytes = 256 << 10;
+// The records of a refused batch wait this long, so that an overloaded leader is not flooded with them.
+constexpr int64_t kRetryMicros = 50'000;
+
+}  // namespace
+
+Batcher::Batcher(runtime::Clock& clock, runtime::Scheduler& scheduler, Replica& replica, znodes::OwnerId owner,
+                 int32_t lease_millis, OnLost on_lost)
+    : clock_(clock),
+      replica_(replica),
+      owner_(owner),
+      lease_millis_(lease_millis),
+      on_lost_(std::move(on_lost)),
+      submit_(scheduler),
+      report_(scheduler) {}
+
+int64_t Batcher::Add(const znodes::Record& record) {
+  if (unsubmitted_.empty() || unsubmitted_.back().bytes.size() >= kBatchBytes) StartBatch();
+  znodes::AppendRecord(record, unsubmitted_.back().bytes);
+  return unsubmitted_.back().sequence;
+}
+
+void Batcher::RenewLease() {
+  const int64_t elapsed_micros = clock_.ReadMonotonic().micros - last_started_.time.monotonic_micros;
+  if (last_started_.sequence == 0 || elapsed_micros >= int64_t{lease_millis_} * 1000 / 4) StartBatch();
+}
+
+void Batcher::StartBatch() {
+  const Instant now = Now();
+  last_started_ = {last_started_.sequence + 1, now};
+  while (!unconfirmed_.empty() && !IsWithinLease(unconfirmed_.front().time, now)) unconfirmed_.pop_front();
+  unconfirmed_.push_back(last_started_);
+
+  Unsubmitted& batch = unsubmitted_.emplace_back();
+  batch.sequence = last_started_.sequence;
+  znodes::AppendBatchHeader(
+      {.owner = owner_, .sequence = batch.sequence, .lease_millis = lease_millis_, .wall_millis = now.wall_millis},
+      batch.bytes);
+  if (!submit_.is_set()) submit_.Set(0, [this] { SubmitAll(); });
+}
+
+void Batcher::SubmitAll() {
+  for (Unsubmitted& batch : std::exchange(unsubmitted_, {})) {
+    replica_.Submit(std::move(batch.bytes), lifetime_.Guard([this, sequence = batch.sequence](bool is_applied) {
+      if (!is_applied && sequence > last_applied_) Suspect(sequence, kRetryMicros);
+    }));
+  }
+}
+
+void Batcher::OnApplied(int64_t sequence) {
+  if (sequence > last_applied_ + 1) Suspect(sequence - 1, 0);
+  last_applied_ = std::max(last_applied_, sequence);
+  for (; !unconfirmed_.empty() && unconfirmed_.front().sequence <= sequence; unconfirmed_.pop_front()) {
+    if (unconfirmed_.front().sequence == sequence) lease_ = unconfirmed_.front();
+  }
+}
+
+void Batcher::SuspectAll() {
+  // The batches that have not been submitted yet will go to the new leader.
+  Suspect(last_started_.sequence - static_cast<int64_t>(unsubmitted_.size()), 0);
+}
+
+void Batcher::Suspect(int64_t sequence, int64_t delay_micros) {
+  if (sequence <= last_suspected_) return;
+  last_suspected_ = sequence;
+  if (!report_.is_set()) report_.Set(delay_micros, [this] { on_lost_(last_suspected_); });
+}
+
+bool Batcher::has_lease() const { return lease_.sequence != 0 && IsWithinLease(lease_.time, Now()); }
+
+// The leader's clock measures the lease. An eighth of it is given up here, in case that clock runs faster.
+bool Batcher::IsWithinLease(const Instant& start, const Instant& now) const {
+  const int64_t usable_millis = lease_millis_ - lease_millis_ / 8;
+  return now.monotonic_micros - start.monotonic_micros < usable_millis * 1000 &&
+         now.wall_millis - start.wall_millis < usable_millis;
+}
+
+}  // namespace lockstep::zookeeper

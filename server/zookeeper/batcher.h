@@ -1,0 +1,84 @@
+// Batcher collects the records of one event loop iteration into a batch (kvsm/znodes/batch.h) and submits it. From the
+// batches that this member applies, it learns which earlier ones were lost, and how long the server's lease lasts.
+#ifndef LOCKSTEP_SERVER_ZOOKEEPER_BATCHER_H_
+#define LOCKSTEP_SERVER_ZOOKEEPER_BATCHER_H_
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "kvsm/znodes/batch.h"
+#include "runtime/clock.h"
+#include "runtime/lifetime.h"
+#include "server/zookeeper/replica.h"
+
+namespace lockstep::zookeeper {
+
+class Batcher {
+ public:
+  // `on_lost` is called in a task of its own. Records in the batches up to `sequence` that have not been applied yet
+  // may never be, and must be added again or given up.
+  using OnLost = std::function<void(int64_t sequence)>;
+
+  // The references must outlive the batcher. `owner` is random and not 0.
+  Batcher(runtime::Clock& clock, runtime::Scheduler& scheduler, Replica& replica, znodes::OwnerId owner,
+          int32_t lease_millis, OnLost on_lost);
+
+  znodes::OwnerId owner() const { return owner_; }
+
+  // Adds a record to the next batch, and returns that batch's sequence number. The batch is submitted in a later task.
+  int64_t Add(const znodes::Record& record);
+  // Submits an empty batch, unless one was started within the last quarter of a lease period.
+  void RenewLease();
+
+  // Must be called when this member begins to apply one of the batches.
+  void OnApplied(int64_t sequence);
+  // Reports all batches so far as lost, for example because the leader that had them is gone.
+  void SuspectAll();
+
+  // Returns true if the log is known to contain a lease of this server that has not ended yet.
+  bool has_lease() const;
+
+ private:
+  // Instant holds both clocks, because a monotonic clock can stop while the machine is suspended.
+  struct Instant {
+    int64_t monotonic_micros = 0;
+    int64_t wall_millis = 0;
+  };
+  struct Started {
+    int64_t sequence = 0;
+    Instant time;
+  };
+  struct Unsubmitted {
+    int64_t sequence = 0;
+    std::string bytes;
+  };
+
+  Instant Now() const { return {clock_.ReadMonotonic().micros, clock_.ReadWallMillis()}; }
+  bool IsWithinLease(const Instant& start, const Instant& now) const;
+  void StartBatch();
+  void SubmitAll();
+  void Suspect(int64_t sequence, int64_t delay_micros);
+
+  runtime::Clock& clock_;
+  Replica& replica_;
+  const znodes::OwnerId owner_;
+  const int32_t lease_millis_;
+  const OnLost on_lost_;
+
+  Started last_started_;
+  std::vector<Unsubmitted> unsubmitted_;
+  std::deque<Started> unconfirmed_;  // These batches could still extend the lease, oldest first.
+  Started lease_;                    // The current lease began with this batch. Its sequence is 0 if there is none.
+  int64_t last_applied_ = 0;
+  int64_t last_suspected_ = 0;
+  runtime::Timer submit_;
+  runtime::Timer report_;
+  runtime::Lifetime lifetime_;
+};
+
+}  // namespace lockstep::zookeeper
+
+#endif  // LOCKSTEP_SERVER_ZOOKEEPER_BATCHER_H_

@@ -1,0 +1,96 @@
+#include "server/zookeeper/channel.h"
+
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "kvsm/znodes/jute.h"
+#include "server/zookeeper/frames.h"
+
+namespace lockstep::zookeeper {
+namespace {
+
+constexpr size_t kUnsentBytesMax = 256 << 10;
+
+}  // namespace
+
+Channel::Channel(std::unique_ptr<runtime::Connection> connection, std::span<char> read_space, size_t frame_bytes_max,
+                 runtime::BufferBudget& budget, Handler& handler)
+    : connection_(std::move(connection)),
+      read_space_(read_space),
+      frame_bytes_max_(frame_bytes_max),
+      handler_(handler),
+      account_(budget.OpenAccount([this] {
+        handler_.OnBroken(absl::ResourceExhaustedError("the client held buffer memory that other clients needed"));
+      })),
+      charge_(account_) {
+  connection_->SetHandler(*this);
+}
+
+Channel::~Channel() { account_->Close(); }
+
+void Channel::OnBytes(size_t count) {
+  if (ignores_input_) return;
+  account_->RecordTransfer(count);
+  const std::string_view bytes(read_space_.data(), count);
+  if (partial_frame_.empty()) {
+    partial_frame_.assign(TakeFrames(bytes));
+  } else {
+    partial_frame_.append(bytes);
+    const std::string_view rest = TakeFrames(partial_frame_);
+    // The swap frees the space of a large frame.
+    if (rest.size() < partial_frame_.size()) std::string(rest).swap(partial_frame_);
+  }
+  handler_.OnTransfer();
+}
+
+std::string_view Channel::TakeFrames(std::string_view input) {
+  while (!ignores_input_ && input.size() >= kLengthBytes) {
+    if (!std::exchange(has_first_bytes_, true) && handler_.OnFirstBytes(input.substr(0, kLengthBytes))) {
+      ignores_input_ = true;
+      break;
+    }
+    const auto length = static_cast<uint32_t>(znodes::JuteReader(input).Int());
+    if (length > frame_bytes_max_) {
+      ignores_input_ = true;
+      handler_.OnBroken(absl::InvalidArgumentError(
+          absl::StrCat("the client announced a frame of ", length, " bytes, and the limit is ", frame_bytes_max_,
+                       "; raise the request size limit, or check that this is a ZooKeeper client without TLS")));
+      break;
+    }
+    if (input.size() - kLengthBytes < length) break;
+    handler_.OnFrame(input.substr(kLengthBytes, length));
+    input.remove_prefix(kLengthBytes + length);
+  }
+  return ignores_input_ ? std::string_view() : input;
+}
+
+void Channel::Flush() {
+  if (output_.empty()) return;
+  std::vector<runtime::SharedBytes> parts;
+  parts.emplace_back(std::exchange(output_, {}));
+  connection_->Write(std::move(parts));
+  flushed_bytes_ = connection_->unsent_bytes();
+}
+
+bool Channel::is_backed_up() const { return unsent_bytes() >= kUnsentBytesMax || account_->is_congested(); }
+
+bool Channel::Charge(size_t request_bytes) {
+  const size_t unsent = unsent_bytes();
+  if (charge_.TrySet(partial_frame_.size() + request_bytes + unsent, unsent)) return true;
+  handler_.OnBroken(
+      absl::ResourceExhaustedError(absl::StrCat("the client buffers are full, and this client has ", unsent,
+                                                " bytes of responses and events that it has not read")));
+  return false;
+}
+
+void Channel::OnProgress() {
+  const size_t unsent = connection_->unsent_bytes();
+  if (unsent < flushed_bytes_) account_->RecordTransfer(flushed_bytes_ - unsent);
+  flushed_bytes_ = unsent;
+  handler_.OnTransfer();
+}
+
+void Channel::OnClosed(const absl::Status& /*why*/) { handler_.OnBroken(absl::OkStatus()); }
+
+}  // namespace lockstep::zookeeper

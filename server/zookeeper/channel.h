@@ -1,0 +1,80 @@
+// Channel splits the bytes of one connection into frames, buffers its output, and charges both to the server's buffer
+// budget. It knows nothing about the meaning of a frame.
+#ifndef LOCKSTEP_SERVER_ZOOKEEPER_CHANNEL_H_
+#define LOCKSTEP_SERVER_ZOOKEEPER_CHANNEL_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "runtime/buffer_budget.h"
+#include "runtime/network.h"
+
+namespace lockstep::zookeeper {
+
+class Channel final : private runtime::ConnectionHandler {
+ public:
+  // The methods of a Handler may call the channel, but must not destroy it.
+  class Handler {
+   public:
+    virtual ~Handler() = default;
+    // Called for the connection's first four bytes. If it returns true, they are a command, and no frames follow.
+    virtual bool OnFirstBytes(std::string_view bytes) = 0;
+    // `frame` excludes the length, and is valid only during the call.
+    virtual void OnFrame(std::string_view frame) = 0;
+    // Called after the frames of one read, and when output has been sent.
+    virtual void OnTransfer() = 0;
+    // Called when the connection must be closed. `why` is OK if the client has closed it.
+    virtual void OnBroken(const absl::Status& why) = 0;
+  };
+
+  // All channels of a server can share `read_space`. It, the budget and the handler must outlive the channel.
+  Channel(std::unique_ptr<runtime::Connection> connection, std::span<char> read_space, size_t frame_bytes_max,
+          runtime::BufferBudget& budget, Handler& handler);
+  ~Channel() override;
+
+  // Returns the buffer to which the owner appends its output. Flush sends it.
+  std::string& output() { return output_; }
+  void Flush();
+  // Returns the size of the output that the network has not taken yet, whether flushed or not.
+  size_t unsent_bytes() const { return output_.size() + connection_->unsent_bytes(); }
+  // Returns true if the owner should produce no more responses until the client has read some.
+  bool is_backed_up() const;
+
+  // Charges the channel's buffers and the owner's `request_bytes` to the budget. Returns false, after calling OnBroken,
+  // if they do not fit.
+  bool Charge(size_t request_bytes);
+  void SetReadPaused(bool paused) { connection_->SetReadPaused(paused); }
+  // Discards all further input.
+  void IgnoreInput() { ignores_input_ = true; }
+
+ private:
+  void OnConnected() override {}
+  std::span<char> SpaceForBytes() override { return read_space_; }
+  void OnBytes(size_t count) override;
+  void OnProgress() override;
+  void OnClosed(const absl::Status& why) override;
+
+  // Passes the complete frames at the front of `input` to the handler, and returns the rest.
+  std::string_view TakeFrames(std::string_view input);
+
+  const std::unique_ptr<runtime::Connection> connection_;
+  const std::span<char> read_space_;
+  const size_t frame_bytes_max_;
+  Handler& handler_;
+  const std::shared_ptr<runtime::BufferAccount> account_;
+  runtime::BufferCharge charge_;
+  std::string partial_frame_;
+  std::string output_;
+  size_t flushed_bytes_ = 0;  // This was the connection's unsent_bytes() when it was last looked at.
+  bool has_first_bytes_ = false;
+  bool ignores_input_ = false;
+};
+
+}  // namespace lockstep::zookeeper
+
+#endif  // LOCKSTEP_SERVER_ZOOKEEPER_CHANNEL_H_

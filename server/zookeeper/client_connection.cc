@@ -1,0 +1,345 @@
+#include "server/zookeeper/client_connection.h"
+
+#include <algorithm>
+#include <cstring>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "core/check.h"
+#include "kvsm/znodes/jute.h"
+#include "server/zookeeper/four_letter_words.h"
+#include "server/zookeeper/local_requests.h"
+
+namespace lockstep::zookeeper {
+namespace {
+
+using znodes::Error;
+using znodes::OpCode;
+
+// A connection has this long to get a session, and again to read its last output.
+constexpr int64_t kDeadlineMicros = 10'000'000;
+
+// Returns a positive id, because ZooKeeper's clients take a negative ephemeral owner for a container or TTL node.
+znodes::SessionId DrawSessionId(runtime::Entropy& entropy) { return entropy.DrawBetween(1, INT64_MAX); }
+
+znodes::Password DrawPassword(runtime::Entropy& entropy) {
+  znodes::Password password;
+  for (size_t i = 0; i < password.size(); i += sizeof(uint64_t)) {
+    const uint64_t bits = entropy.Draw();
+    std::memcpy(password.data() + i, &bits, sizeof(bits));
+  }
+  return password;
+}
+
+}  // namespace
+
+ClientConnection::ClientConnection(Context& context, ConnectionId id, std::unique_ptr<runtime::Connection> connection)
+    : context_(context),
+      id_(id),
+      address_(connection->peer_address()),
+      accepted_wall_millis_(context.clock.ReadWallMillis()),
+      credentials_(address_, connection->peer_subject()),
+      channel_(std::move(connection), context.read_space, context.options.request_bytes_max, context.buffers, *this),
+      deadline_micros_(context.clock.ReadMonotonic().micros + kDeadlineMicros) {}
+
+ClientConnection::~ClientConnection() { context_.watches.RemoveAll(id_); }
+
+// ---- Opening the session.
+
+bool ClientConnection::OnFirstBytes(std::string_view bytes) {
+  if (!IsFourLetterWord(bytes)) return false;
+  command_ = bytes;
+  stage_ = Stage::kCommand;
+  return true;
+}
+
+void ClientConnection::OnFrame(std::string_view frame) {
+  ++traffic_.packets_received;
+  ++context_.traffic.packets_received;
+  is_active_ = true;
+  if (stage_ == Stage::kAccepted) return OnConnectRequest(frame);
+  OnRequest(frame);
+}
+
+void ClientConnection::OnConnectRequest(std::string_view frame) {
+  const std::optional<ConnectRequest> request = DecodeConnectRequest(frame);
+  if (!request.has_value()) return Close(absl::InvalidArgumentError("the client's connect request is malformed"));
+  if (const std::string why = context_.owner.WhyUnavailable(); !why.empty()) return Close(absl::UnavailableError(why));
+
+  const Options& options = context_.options;
+  session_.timeout_millis =
+      std::clamp(request->timeout_millis, options.session_timeout_millis_min, options.session_timeout_millis_max);
+  has_read_only_flag_ = request->has_read_only_flag;
+  last_zxid_seen_ = request->last_zxid_seen;
+  is_new_session_ = request->session == 0;
+  if (is_new_session_) {
+    session_.session = DrawSessionId(context_.entropy);
+    session_.password = DrawPassword(context_.entropy);
+  } else if (request->password.size() == session_.password.size()) {
+    session_.session = request->session;
+    std::ranges::copy(request->password, session_.password.begin());
+  } else {
+    stage_ = Stage::kOpening;
+    return OnOpened(0);
+  }
+  if (!IsBehindClient()) return SubmitOpen();
+  stage_ = Stage::kCatchingUp;
+  context_.owner.AwaitFresh(id_);
+}
+
+bool ClientConnection::IsBehindClient() const {
+  const znodes::State* const state = context_.replica.state();
+  return last_zxid_seen_ > (state == nullptr ? 0 : state->zxid());
+}
+
+void ClientConnection::SubmitOpen() {
+  stage_ = Stage::kOpening;
+  open_batch_ = context_.batcher.Add(znodes::Open{.connection = id_,
+                                                  .is_new = is_new_session_,
+                                                  .session = session_.session,
+                                                  .password = session_.password,
+                                                  .timeout_millis = session_.timeout_millis});
+}
+
+void ClientConnection::OnOpened(int64_t epoch) {
+  if (stage_ != Stage::kOpening) return;
+  if (epoch == 0 && is_new_session_) return Close(absl::AbortedError("the random id of a new session was taken"));
+  AppendConnectResponse(epoch == 0 ? ConnectResponse() : session_, has_read_only_flag_, channel_.output());
+  CountResponse(deadline_micros_ - kDeadlineMicros);
+  if (epoch == 0) return Drain(absl::OkStatus());
+  stage_ = Stage::kServing;
+  epoch_ = epoch;
+  AwaitFresh();
+  ResumeSoon();
+}
+
+// ---- Requests.
+
+void ClientConnection::OnRequest(std::string_view frame) {
+  znodes::JuteReader in(frame);
+  QueuedRequest queued;
+  queued.xid = in.Int();
+  queued.op = static_cast<OpCode>(in.Int());
+  if (!in.ok()) return Close(absl::InvalidArgumentError("the client sent a frame that is shorter than its header"));
+  znodes::Request request;
+  queued.refusal = znodes::DecodeRequest(queued.op, in.rest(), request);
+  if (queued.op == OpCode::kSync && queued.refusal == Error::kOk) {
+    queued.number = ++last_sync_;
+    AwaitFresh();
+  }
+  // Most reads are answered from the frame, without a copy.
+  if (stage_ == Stage::kServing && queue_.empty() && !queued.is_write() && CanExecute(queued)) {
+    return Execute(queued, request);
+  }
+  if (queued.refusal == Error::kOk) queued.body = in.rest();
+  queued.received_micros = context_.clock.ReadMonotonic().micros;
+  queue_.Push(std::move(queued));
+}
+
+void ClientConnection::AwaitFresh() {
+  const bool is_awaiting = last_awaited_sync_ > last_fresh_sync_;
+  if (stage_ != Stage::kServing || is_awaiting || last_sync_ == last_fresh_sync_) return;
+  last_awaited_sync_ = last_sync_;
+  context_.owner.AwaitFresh(id_);
+}
+
+void ClientConnection::OnFresh(bool is_fresh) {
+  if (!needs_session()) return;
+  if (!is_fresh) return Close(absl::UnavailableError("this member could not reach a leader with a majority"));
+  if (stage_ == Stage::kCatchingUp) {
+    if (!IsBehindClient()) return SubmitOpen();
+    return Close(absl::FailedPreconditionError(
+        absl::StrCat("the client has seen zxid 0x", absl::Hex(last_zxid_seen_),
+                     ", which this cluster has not reached; it comes from another cluster or from before a restore, "
+                     "and must be restarted")));
+  }
+  last_fresh_sync_ = last_awaited_sync_;
+  AwaitFresh();
+  Resume();
+}
+
+void ClientConnection::Advance() {
+  while (stage_ == Stage::kServing && !queue_.empty() && !queue_.front().is_write()) {
+    const QueuedRequest& queued = queue_.front();
+    // If a later write is on its way, it could be the next that the state applies.
+    if (!queue_.has_submitted() && !CanExecute(queued)) break;
+    znodes::Request request;
+    if (queued.refusal == Error::kOk) znodes::DecodeRequest(queued.op, queued.body, request);
+    Execute(queued, request);
+    queue_.Pop();
+  }
+  if (stage_ != Stage::kServing) return;
+  queue_.SubmitWrites(last_fresh_sync_, [this](const QueuedRequest& write) { return Submit(write); });
+}
+
+bool ClientConnection::CanExecute(const QueuedRequest& request) {
+  if (request.op == OpCode::kSync && request.number > last_fresh_sync_) return false;
+  if (channel_.is_backed_up()) return false;
+  if (request.op == OpCode::kPing || !IsInTransaction()) return true;
+  context_.owner.ResumeAfterTransaction(id_);
+  return false;
+}
+
+void ClientConnection::Execute(const QueuedRequest& queued, const znodes::Request& request) {
+  const znodes::State& state = *context_.replica.state();
+  CountResponse(queued.received_micros);
+  if (queued.refusal == Error::kUnimplemented) {
+    Respond(queued.xid, kUnknownZxid, queued.refusal);
+    Drain(absl::UnimplementedError(absl::StrCat("the client sent the unknown opcode ", static_cast<int>(queued.op))));
+  } else if (queued.refusal != Error::kOk || queued.op == OpCode::kPing) {
+    Respond(queued.xid, state.zxid(), queued.refusal);
+  } else if (queued.op == OpCode::kReconfig) {
+    Respond(queued.xid, state.zxid(), Error::kReconfigDisabled);
+  } else if (queued.op == OpCode::kSasl) {
+    Respond(queued.xid, 0, Error::kAuthFailed);
+    Drain(absl::UnimplementedError("the client asked for SASL, which is not supported; use a digest login or TLS"));
+  } else if (queued.op == OpCode::kAuth) {
+    Login(queued.xid, request);
+  } else {
+    const Requester requester{id_, session_.session, credentials_.identities(), context_.options.response_bytes_max};
+    if (!ExecuteLocally(queued.xid, request, requester, state, context_.watches, channel_.output())) {
+      return Close(absl::ResourceExhaustedError("the client's watches exceed the memory limit for watches"));
+    }
+    channel_.Charge(queue_.bytes());
+  }
+}
+
+void ClientConnection::Login(int32_t xid, const znodes::Request& request) {
+  absl::Status status = absl::UnauthenticatedError("the client sent a digest login without a user and password");
+  if (request.data.has_value() || request.scheme != "digest") {
+    status = credentials_.Login(request.scheme, request.data.value_or(""), context_.options.super_digest);
+  }
+  Respond(xid, 0, status.ok() ? Error::kOk : Error::kAuthFailed);
+  if (!status.ok()) Drain(std::move(status));
+}
+
+int64_t ClientConnection::Submit(const QueuedRequest& write) {
+  return context_.batcher.Add(znodes::Write{.session = session_.session,
+                                            .epoch = epoch_,
+                                            .number = write.number,
+                                            .identities = credentials_.encoded(),
+                                            .op = write.op,
+                                            .body = write.body});
+}
+
+void ClientConnection::OnWrite(const znodes::Write& write, Error error, std::string_view body) {
+  if (stage_ != Stage::kServing) return;
+  // The state applies each write of an epoch once and in order, and only this connection submits them.
+  LOCKSTEP_CHECK(write.epoch == epoch_ && queue_.has_submitted() && queue_.front().number == write.number);
+  Respond(queue_.front().xid, context_.replica.state()->zxid(), error, body);
+  CountResponse(queue_.front().received_micros);
+  queue_.Pop();
+  if (write.op == OpCode::kCloseSession) {
+    epoch_ = 0;
+    return Drain(absl::OkStatus());
+  }
+  Advance();
+  ResumeSoon();
+}
+
+void ClientConnection::OnBatchesLost(int64_t last_lost_batch) {
+  if (stage_ == Stage::kServing) {
+    queue_.Resubmit(last_lost_batch, [this](const QueuedRequest& write) { return Submit(write); });
+  } else if (stage_ == Stage::kOpening && open_batch_ <= last_lost_batch) {
+    // A late second copy of the record could revive a session that has ended, so the client must try again instead.
+    Close(absl::UnavailableError("the request to open a session was lost on its way to the leader"));
+  }
+}
+
+void ClientConnection::OnWatchFired(const znodes::Change& change) {
+  if (stage_ != Stage::kServing || !znodes::Permits(change.acl, znodes::kPermitRead, credentials_.identities())) return;
+  AppendEvent(change.type, change.path, change.zxid, channel_.output());
+  ++traffic_.packets_sent;
+  ++context_.traffic.packets_sent;
+  if (channel_.Charge(queue_.bytes())) ResumeSoon();
+}
+
+void ClientConnection::OnSessionEnded() {
+  if (epoch_ != 0) Close(absl::OkStatus());
+}
+
+// ---- Output.
+
+void ClientConnection::Respond(int32_t xid, znodes::Zxid zxid, Error error, std::string_view body) {
+  std::string& out = channel_.output();
+  const size_t response = BeginResponse(xid, zxid, out);
+  out.append(body);
+  EndResponse(response, error, out);
+}
+
+// `received_micros` is 0 for a request that did not wait.
+void ClientConnection::CountResponse(int64_t received_micros) {
+  const int64_t millis = received_micros == 0 ? 0 : (context_.clock.ReadMonotonic().micros - received_micros) / 1000;
+  traffic_.CountResponse(millis);
+  context_.traffic.CountResponse(millis);
+  is_active_ = true;
+}
+
+void ClientConnection::ResumeSoon() {
+  if (!std::exchange(is_resume_scheduled_, true)) context_.owner.ResumeSoon(id_);
+}
+
+void ClientConnection::Resume() {
+  is_resume_scheduled_ = false;
+  if (stage_ == Stage::kCommand) {
+    if (IsInTransaction()) return context_.owner.ResumeAfterTransaction(id_);
+    channel_.output() = context_.owner.RunCommand(command_);
+    Drain(absl::OkStatus());
+  }
+  // The charge tells the budget what has been sent, which may end the backpressure.
+  if (stage_ == Stage::kClosed || !channel_.Charge(queue_.bytes())) return;
+  Advance();
+  if (is_shutting_down_ && stage_ < Stage::kDraining && queue_.empty()) Drain(absl::OkStatus());
+  if (stage_ == Stage::kClosed || !channel_.Charge(queue_.bytes())) return;
+  Flush();
+  if (stage_ == Stage::kDraining && channel_.unsent_bytes() == 0) return Close(drain_reason_);
+  channel_.SetReadPaused(queue_.size() >= context_.options.requests_in_flight_max ||
+                         queue_.bytes() >= context_.buffers.share_bytes() / 4 ||
+                         (!queue_.empty() && channel_.is_backed_up()));
+}
+
+// A response tells the client that its session is alive, which the server knows only while it has its lease.
+void ClientConnection::Flush() {
+  if (channel_.output().empty()) return;
+  if (epoch_ != 0 && !context_.batcher.has_lease()) return context_.owner.ResumeWithLease(id_);
+  channel_.Flush();
+}
+
+// ---- Closing.
+
+void ClientConnection::Drain(absl::Status why) {
+  if (stage_ >= Stage::kDraining) return;
+  stage_ = Stage::kDraining;
+  drain_reason_ = std::move(why);
+  deadline_micros_ = context_.clock.ReadMonotonic().micros + kDeadlineMicros;
+  channel_.IgnoreInput();
+  ResumeSoon();
+}
+
+void ClientConnection::Shutdown() {
+  is_shutting_down_ = true;
+  channel_.IgnoreInput();
+  ResumeSoon();
+}
+
+void ClientConnection::CheckDeadline(int64_t now_micros) {
+  if (stage_ == Stage::kServing || now_micros < deadline_micros_) return;
+  Close(absl::DeadlineExceededError(stage_ == Stage::kDraining ? "the client did not read its last response"
+                                                               : "the client got no session within ten seconds"));
+}
+
+void ClientConnection::Close(const absl::Status& why) {
+  if (std::exchange(stage_, Stage::kClosed) == Stage::kClosed) return;
+  channel_.IgnoreInput();
+  context_.owner.Remove(id_, why.ok() ? drain_reason_ : why);
+}
+
+bool ClientConnection::TakeActivity() { return std::exchange(is_active_, false); }
+
+bool ClientConnection::IsInTransaction() const {
+  const znodes::State* const state = context_.replica.state();
+  return state != nullptr && state->is_in_transaction();
+}
+
+}  // namespace lockstep::zookeeper

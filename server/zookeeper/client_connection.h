@@ -1,0 +1,135 @@
+// ClientConnection serves one client: it opens or resumes its session, and answers its requests in order.
+//
+//     kAccepted --> [kCatchingUp] --> kOpening --> kServing --> kDraining --> kClosed
+//         `--> kCommand ------------------------------------------^
+//
+// If the outcome of a write cannot be learned, the connection is closed. It never reports a timeout and goes on.
+#ifndef LOCKSTEP_SERVER_ZOOKEEPER_CLIENT_CONNECTION_H_
+#define LOCKSTEP_SERVER_ZOOKEEPER_CLIENT_CONNECTION_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "kvsm/znodes/batch.h"
+#include "kvsm/znodes/observer.h"
+#include "kvsm/znodes/request.h"
+#include "runtime/network.h"
+#include "server/zookeeper/channel.h"
+#include "server/zookeeper/context.h"
+#include "server/zookeeper/credentials.h"
+#include "server/zookeeper/frames.h"
+#include "server/zookeeper/request_queue.h"
+#include "server/zookeeper/traffic.h"
+
+namespace lockstep::zookeeper {
+
+class ClientConnection final : private Channel::Handler {
+ public:
+  // `context` must outlive the connection.
+  ClientConnection(Context& context, ConnectionId id, std::unique_ptr<runtime::Connection> connection);
+  ~ClientConnection() override;
+
+  // ---- Calls from the state's observer.
+
+  // Reports the outcome of this connection's Open record. `epoch` is 0 if it was refused.
+  void OnOpened(int64_t epoch);
+  void OnWrite(const znodes::Write& write, znodes::Error error, std::string_view body);
+  // Sends the event for a change that has fired one of the connection's watches.
+  void OnWatchFired(const znodes::Change& change);
+  // Closes the connection, unless its client has closed the session and awaits the response.
+  void OnSessionEnded();
+
+  // ---- Calls from the server.
+
+  // Answers the requests that can be answered now, and sends the output if the server has its lease.
+  void Resume();
+  void OnFresh(bool is_fresh);
+  // Submits the unanswered writes again if they may have been lost (Batcher::OnLost).
+  void OnBatchesLost(int64_t last_lost_batch);
+  // Closes the connection if it has been too long without a session, or has not read its last output.
+  void CheckDeadline(int64_t now_micros);
+  // Closes the connection once it has answered the requests that it has received.
+  void Shutdown();
+  // Closes the connection at once, and drops its output. `why` is OK unless the operator should learn of it.
+  void Close(const absl::Status& why);
+
+  // Returns true if a request has arrived or been answered since the last call.
+  bool TakeActivity();
+
+  // Returns true from the client's connect request until its session ends or the connection closes.
+  bool needs_session() const { return stage_ >= Stage::kCatchingUp && stage_ <= Stage::kServing; }
+  // Returns 0 until the session has been opened, and after the client has closed it.
+  znodes::SessionId session() const { return epoch_ != 0 ? session_.session : 0; }
+  int32_t timeout_millis() const { return session_.timeout_millis; }
+  const std::string& address() const { return address_; }
+  int64_t accepted_wall_millis() const { return accepted_wall_millis_; }
+  size_t requests_in_flight() const { return queue_.size(); }
+  Traffic& traffic() { return traffic_; }
+
+ private:
+  enum class Stage : uint8_t { kAccepted, kCommand, kCatchingUp, kOpening, kServing, kDraining, kClosed };
+
+  bool OnFirstBytes(std::string_view bytes) override;
+  void OnFrame(std::string_view frame) override;
+  void OnTransfer() override { Resume(); }
+  void OnBroken(const absl::Status& why) override { Close(why); }
+
+  void OnConnectRequest(std::string_view frame);
+  bool IsBehindClient() const;
+  void SubmitOpen();
+  void OnRequest(std::string_view frame);
+  void AwaitFresh();
+
+  // Answers requests from the front of the queue until one has to wait, and submits the writes that may follow.
+  void Advance();
+  // Returns false if `request`, which is not a write, has to wait. It then arranges for a later Resume.
+  bool CanExecute(const QueuedRequest& request);
+  void Execute(const QueuedRequest& queued, const znodes::Request& request);
+  void Login(int32_t xid, const znodes::Request& request);
+  int64_t Submit(const QueuedRequest& write);
+  void Respond(int32_t xid, znodes::Zxid zxid, znodes::Error error, std::string_view body = {});
+  void CountResponse(int64_t received_micros);
+
+  void Flush();
+  void ResumeSoon();
+  // Stops serving, and closes the connection when its output has been sent.
+  void Drain(absl::Status why);
+  bool IsInTransaction() const;
+
+  Context& context_;
+  const ConnectionId id_;
+  const std::string address_;
+  const int64_t accepted_wall_millis_;
+  Credentials credentials_;
+  Channel channel_;
+  RequestQueue queue_;
+  Traffic traffic_;
+
+  Stage stage_ = Stage::kAccepted;
+  int64_t deadline_micros_;  // It applies in every stage but kServing.
+  std::string command_;
+  absl::Status drain_reason_;
+
+  ConnectResponse session_;
+  bool is_new_session_ = false;
+  bool has_read_only_flag_ = false;
+  znodes::Zxid last_zxid_seen_ = 0;
+  int64_t open_batch_ = 0;
+  int64_t epoch_ = 0;  // This is 0 until the session has been opened, and again after the client has closed it.
+
+  // The syncs are numbered as they arrive. One AwaitFresh covers all that have arrived before it.
+  int64_t last_sync_ = 0;
+  int64_t last_awaited_sync_ = 0;
+  int64_t last_fresh_sync_ = 0;
+
+  bool is_active_ = false;
+  bool is_resume_scheduled_ = false;
+  bool is_shutting_down_ = false;
+};
+
+}  // namespace lockstep::zookeeper
+
+#endif  // LOCKSTEP_SERVER_ZOOKEEPER_CLIENT_CONNECTION_H_

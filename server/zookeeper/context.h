@@ -1,0 +1,57 @@
+// Context holds the parts of a server that its connections share, and lets a connection ask the server for a callback.
+#ifndef LOCKSTEP_SERVER_ZOOKEEPER_CONTEXT_H_
+#define LOCKSTEP_SERVER_ZOOKEEPER_CONTEXT_H_
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "runtime/buffer_budget.h"
+#include "runtime/clock.h"
+#include "runtime/entropy.h"
+#include "server/zookeeper/batcher.h"
+#include "server/zookeeper/options.h"
+#include "server/zookeeper/replica.h"
+#include "server/zookeeper/traffic.h"
+#include "server/zookeeper/watch_table.h"
+
+namespace lockstep::zookeeper {
+
+// None of these methods calls the connection within the call.
+class ConnectionOwner {
+ public:
+  virtual ~ConnectionOwner() = default;
+
+  // Returns why the server opens no sessions now, or an empty string if it does.
+  virtual std::string WhyUnavailable() const = 0;
+  // Returns the output of a four-letter word. Requires: the state is not in a transaction.
+  virtual std::string RunCommand(std::string_view word) = 0;
+
+  // Asks for a call of ClientConnection::Resume in a later task, when the server has its lease again, or when the state
+  // has completed its transaction.
+  virtual void ResumeSoon(ConnectionId connection) = 0;
+  virtual void ResumeWithLease(ConnectionId connection) = 0;
+  virtual void ResumeAfterTransaction(ConnectionId connection) = 0;
+  // Asks for a call of ClientConnection::OnFresh once the state includes everything that is committed now.
+  virtual void AwaitFresh(ConnectionId connection) = 0;
+  // Asks the server to destroy a connection. `why` is OK unless the operator should learn of it.
+  virtual void Remove(ConnectionId connection, const absl::Status& why) = 0;
+};
+
+struct Context {
+  ConnectionOwner& owner;
+  runtime::Clock& clock;
+  runtime::Entropy& entropy;
+  const Replica& replica;
+  const Options options;
+  Batcher batcher;
+  runtime::BufferBudget buffers;
+  WatchTable watches;
+  std::vector<char> read_space;
+  Traffic traffic;
+};
+
+}  // namespace lockstep::zookeeper
+
+#endif  // LOCKSTEP_SERVER_ZOOKEEPER_CONTEXT_H_

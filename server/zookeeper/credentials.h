@@ -1,0 +1,49 @@
+// Credentials holds the identities that one connection has proved. They end with the connection, so a client logs in
+// again after it has reconnected.
+#ifndef LOCKSTEP_SERVER_ZOOKEEPER_CREDENTIALS_H_
+#define LOCKSTEP_SERVER_ZOOKEEPER_CREDENTIALS_H_
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "kvsm/znodes/protocol.h"
+
+namespace lockstep::zookeeper {
+
+class Credentials {
+ public:
+  // Every write carries its connection's identities into the log, so their encoded size is limited.
+  static constexpr size_t kBytesMax = 16 << 10;
+
+  // `address` and `subject` are those of runtime::Connection, and may be empty.
+  Credentials(std::string_view address, std::string_view subject);
+  Credentials(const Credentials&) = delete;
+  Credentials& operator=(const Credentials&) = delete;
+
+  // Handles an auth request. As in ZooKeeper, a digest login with a wrong password succeeds, and yields an identity
+  // that no ACL names. Errors: Unauthenticated if the scheme is unknown or the limit is reached.
+  absl::Status Login(std::string_view scheme, std::string_view secret, std::string_view super_digest);
+
+  // Both results are valid until the next login.
+  znodes::Identities identities() const { return identities_; }
+  std::string_view encoded() const { return encoded_; }
+
+ private:
+  void Add(const znodes::Id& id);
+
+  std::string encoded_;
+  std::vector<znodes::Id> identities_;  // They point into encoded_.
+};
+
+// Returns the host of "host:port", without the brackets of an IPv6 address.
+std::string_view HostOf(std::string_view address);
+
+// Returns the digest identity for "user:password", which is "user:" followed by base64(sha1("user:password")).
+std::string DigestOf(std::string_view user_and_password);
+
+}  // namespace lockstep::zookeeper
+
+#endif  // LOCKSTEP_SERVER_ZOOKEEPER_CREDENTIALS_H_

@@ -1,0 +1,257 @@
+#include "server/zookeeper/four_letter_words.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "runtime/version.h"
+
+namespace lockstep::zookeeper {
+namespace {
+
+using absl::StrAppend;
+using absl::StrAppendFormat;
+
+// Clients choose their features by the number, and monitoring tools expect the date.
+std::string Version() { return absl::StrCat("3.9.0-lockstep-", runtime::kVersion, ", built on 01/01/1970 00:00 UTC"); }
+
+const char* NameOf(Mode mode) {
+  switch (mode) {
+    case Mode::kStandalone:
+      return "standalone";
+    case Mode::kLeader:
+      return "leader";
+    case Mode::kObserver:
+      return "observer";
+    case Mode::kFollower:
+      break;
+  }
+  return "follower";
+}
+
+// Report writes the output of one command.
+class Report {
+ public:
+  Report(Context& context, std::span<const ConnectionSummary> connections, int64_t uptime_millis)
+      : context_(context), state_(context.replica.state()), connections_(connections), uptime_millis_(uptime_millis) {
+    if (state_ != nullptr) statistics_ = state_->statistics();
+    for (const ConnectionSummary& connection : connections) requests_in_flight_ += connection.requests_in_flight;
+  }
+
+  std::string Take() { return std::move(out_); }
+
+  void AreYouOk() { out_ = "imok"; }
+  void IsReadOnly() { out_ = context_.owner.WhyUnavailable().empty() ? "rw" : "null"; }
+  void Unsupported() { out_ = "This command is not supported by Lockstep.\n"; }
+
+  void Environment() {
+    StrAppend(&out_, "Environment:\nzookeeper.version=", Version(), "\nlockstep.version=", runtime::kVersion, "\n");
+  }
+
+  void Configuration() {
+    const Options& options = context_.options;
+    for (const std::string& line : options.configuration_lines) StrAppend(&out_, line, "\n");
+    StrAppend(&out_, "maxClientCnxns=", options.connections_per_address_max, "\n");
+    StrAppend(&out_, "minSessionTimeout=", options.session_timeout_millis_min, "\n");
+    StrAppend(&out_, "maxSessionTimeout=", options.session_timeout_millis_max, "\n");
+    StrAppend(&out_, "serverId=", context_.replica.status().server_id, "\n");
+  }
+
+  void Server() {
+    StrAppend(&out_, "Zookeeper version: ", Version(), "\n");
+    AppendServerFigures();
+  }
+
+  void ServerAndClients() {
+    StrAppend(&out_, "Zookeeper version: ", Version(), "\nClients:\n");
+    AppendConnections(/*is_brief=*/true);
+    AppendServerFigures();
+  }
+
+  void Connections() { AppendConnections(/*is_brief=*/false); }
+
+  void Monitor() {
+    const Traffic& traffic = context_.traffic;
+    const auto line = [this](const char* name, const absl::AlphaNum& value) {
+      StrAppend(&out_, "zk_", name, "\t", value, "\n");
+    };
+    line("version", Version());
+    line("server_state", NameOf(context_.replica.status().mode));
+    line("avg_latency", absl::StrFormat("%.4f", traffic.latency_millis_mean()));
+    line("max_latency", traffic.latency_millis_max);
+    line("min_latency", traffic.latency_millis_min);
+    line("packets_received", traffic.packets_received);
+    line("packets_sent", traffic.packets_sent);
+    line("num_alive_connections", connections_.size());
+    line("outstanding_requests", requests_in_flight_);
+    line("znode_count", statistics_.nodes);
+    line("watch_count", context_.watches.watch_count());
+    line("ephemerals_count", statistics_.ephemerals);
+    line("approximate_data_size", statistics_.bytes);
+    line("global_sessions", statistics_.sessions);
+    line("uptime", uptime_millis_);
+  }
+
+  void ResetServer() {
+    context_.traffic = {};
+    out_ = "Server stats reset.\n";
+  }
+
+  void ResetConnections() {
+    for (const ConnectionSummary& connection : connections_) *connection.traffic = {};
+    out_ = "Connection stats reset.\n";
+  }
+
+  void Dump() {
+    StrAppend(&out_, "SessionTracker dump:\nGlobal Sessions(", statistics_.sessions, "):\n");
+    std::string ephemerals;
+    size_t owners = 0;
+    if (state_ != nullptr) {
+      state_->VisitSessions([&](const znodes::SessionRow& session) {
+        AppendBounded(out_, absl::StrFormat("0x%x\t%dms\n", session.id, session.timeout_millis));
+        bool is_first = true;
+        state_->VisitEphemerals(session.id, [&](std::string_view path) {
+          if (std::exchange(is_first, false)) AppendBounded(ephemerals, absl::StrFormat("0x%x:\n", session.id));
+          AppendPathLine(ephemerals, "\t", path);
+        });
+        owners += is_first ? 0 : 1;
+      });
+    }
+    StrAppend(&out_, "ephemeral nodes dump:\nSessions with Ephemerals (", owners, "):\n");
+    AppendBounded(out_, ephemerals);
+  }
+
+  void WatchSummary() {
+    const WatchTable& watches = context_.watches;
+    StrAppend(&out_, watches.connection_count(), " connections watching ", watches.path_count(),
+              " paths\nTotal watches:", watches.watch_count(), "\n");
+  }
+
+  void WatchesBySession() {
+    std::map<ConnectionId, std::vector<std::string_view>> paths;
+    context_.watches.Visit([&](std::string_view path, ConnectionId id) { paths[id].push_back(path); });
+    for (const auto& [id, watched] : paths) {
+      AppendBounded(out_, absl::StrFormat("0x%x\n", SessionOf(id)));
+      for (const std::string_view path : watched) AppendPathLine(out_, "\t", path);
+    }
+    out_ += "\n";
+  }
+
+  void WatchesByPath() {
+    const char* previous = nullptr;
+    context_.watches.Visit([&](std::string_view path, ConnectionId id) {
+      if (std::exchange(previous, path.data()) != path.data()) AppendPathLine(out_, "", path);
+      AppendBounded(out_, absl::StrFormat("\t0x%x\n", SessionOf(id)));
+    });
+    out_ += "\n";
+  }
+
+ private:
+  // A listing that reaches the response limit ends with a line that says so.
+  void AppendBounded(std::string& listing, const std::string& text) const {
+    if (listing.size() > context_.options.response_bytes_max) return;
+    listing += text;
+    if (listing.size() > context_.options.response_bytes_max) listing += "(truncated at the response size limit)\n";
+  }
+
+  // A watched path is not validated, so it could otherwise forge lines.
+  void AppendPathLine(std::string& listing, const char* indent, std::string_view path) const {
+    std::string text(path);
+    std::ranges::replace_if(
+        text, [](unsigned char c) { return c < ' ' || c == 0x7f; }, '?');
+    AppendBounded(listing, absl::StrCat(indent, text, "\n"));
+  }
+
+  znodes::SessionId SessionOf(ConnectionId id) const {
+    const auto found = std::ranges::lower_bound(connections_, id, {}, &ConnectionSummary::id);
+    return found == connections_.end() || found->id != id ? 0 : found->session;
+  }
+
+  void AppendServerFigures() {
+    const Traffic& traffic = context_.traffic;
+    StrAppendFormat(&out_, "Latency min/avg/max: %d/%.4f/%d\n", traffic.latency_millis_min,
+                    traffic.latency_millis_mean(), traffic.latency_millis_max);
+    StrAppendFormat(&out_, "Received: %d\nSent: %d\nConnections: %d\nOutstanding: %d\n", traffic.packets_received,
+                    traffic.packets_sent, connections_.size(), requests_in_flight_);
+    StrAppendFormat(&out_, "Zxid: 0x%x\nMode: %s\nNode count: %d\n", state_ == nullptr ? 0 : state_->zxid(),
+                    NameOf(context_.replica.status().mode), statistics_.nodes);
+  }
+
+  void AppendConnections(bool is_brief) {
+    for (const ConnectionSummary& connection : connections_) {
+      const Traffic& traffic = *connection.traffic;
+      StrAppendFormat(&out_, " /%s[%d](queued=%d,recved=%d,sent=%d", std::string(connection.address),
+                      connection.session == 0 ? 0 : 1, connection.requests_in_flight, traffic.packets_received,
+                      traffic.packets_sent);
+      if (!is_brief && connection.session != 0) {
+        StrAppendFormat(&out_, ",sid=0x%x,est=%d,to=%d,minlat=%d,avglat=%.0f,maxlat=%d", connection.session,
+                        connection.accepted_wall_millis, connection.timeout_millis, traffic.latency_millis_min,
+                        traffic.latency_millis_mean(), traffic.latency_millis_max);
+      }
+      out_ += ")\n";
+    }
+    out_ += "\n";
+  }
+
+  Context& context_;
+  const znodes::State* const state_;
+  const std::span<const ConnectionSummary> connections_;
+  const int64_t uptime_millis_;
+  znodes::Statistics statistics_;
+  size_t requests_in_flight_ = 0;
+  std::string out_;
+};
+
+struct Command {
+  std::string_view word;
+  void (Report::*run)();
+  bool needs_service;  // The command runs only while the server opens sessions.
+};
+
+constexpr std::array<Command, 18> kCommands = {{
+    {"conf", &Report::Configuration, true},
+    {"cons", &Report::Connections, true},
+    {"crst", &Report::ResetConnections, true},
+    {"dirs", &Report::Unsupported, false},
+    {"dump", &Report::Dump, true},
+    {"envi", &Report::Environment, false},
+    {"gtmk", &Report::Unsupported, false},
+    {"hash", &Report::Unsupported, false},
+    {"isro", &Report::IsReadOnly, false},
+    {"mntr", &Report::Monitor, true},
+    {"ruok", &Report::AreYouOk, false},
+    {"srst", &Report::ResetServer, true},
+    {"srvr", &Report::Server, true},
+    {"stat", &Report::ServerAndClients, true},
+    {"stmk", &Report::Unsupported, false},
+    {"wchc", &Report::WatchesBySession, true},
+    {"wchp", &Report::WatchesByPath, true},
+    {"wchs", &Report::WatchSummary, true},
+}};
+
+}  // namespace
+
+bool IsFourLetterWord(std::string_view word) {
+  return std::ranges::find(kCommands, word, &Command::word) != kCommands.end();
+}
+
+std::string RunFourLetterWord(std::string_view word, Context& context, std::span<const ConnectionSummary> connections,
+                              int64_t uptime_millis) {
+  const auto enables = [word](const std::string& entry) { return entry == word || entry == "*"; };
+  if (word != "srvr" && std::ranges::none_of(context.options.four_letter_words, enables)) {
+    return std::string(word) + " is not executed because it is not in the whitelist.\n";
+  }
+  const Command& command = *std::ranges::find(kCommands, word, &Command::word);
+  if (command.needs_service && !context.owner.WhyUnavailable().empty()) {
+    return "This ZooKeeper instance is not currently serving requests\n";
+  }
+  Report report(context, connections, uptime_millis);
+  (report.*command.run)();
+  return report.Take();
+}
+
+}  // namespace lockstep::zookeeper

@@ -1,0 +1,180 @@
+#include "server/zookeeper/local_requests.h"
+
+#include <optional>
+#include <string_view>
+
+#include "kvsm/znodes/jute.h"
+#include "server/zookeeper/frames.h"
+
+namespace lockstep::zookeeper {
+namespace {
+
+using znodes::Error;
+using znodes::EventType;
+using znodes::JuteWriter;
+using znodes::OpCode;
+
+// Returns 0 for an unknown type.
+WatchModes ModesOfWatcherType(int32_t type) {
+  switch (static_cast<znodes::WatcherType>(type)) {
+    case znodes::WatcherType::kChildren:
+      return kWatchChildren;
+    case znodes::WatcherType::kData:
+      return kWatchData;
+    case znodes::WatcherType::kAny:
+      return kWatchAny;
+    case znodes::WatcherType::kPersistent:
+      return kWatchPersistent;
+    case znodes::WatcherType::kPersistentRecursive:
+      return kWatchRecursive;
+  }
+  return 0;
+}
+
+// Execution holds the arguments of one call of ExecuteLocally.
+class Execution {
+ public:
+  Execution(const Requester& requester, const znodes::State& state, WatchTable& watches, std::string& out)
+      : requester_(requester), state_(state), watches_(watches), out_(out) {}
+
+  bool Run(int32_t xid, const znodes::Request& request) {
+    RestoreWatches(request.watches);
+    const size_t response = BeginResponse(xid, state_.zxid(), out_);
+    EndResponse(response, AppendBody(request), out_);
+    return has_all_watches_;
+  }
+
+ private:
+  Error AppendBody(const znodes::Request& request) {
+    switch (request.op) {
+      case OpCode::kSetWatches:
+      case OpCode::kSetWatches2:
+        return Error::kOk;
+      case OpCode::kSync:
+        JuteWriter(out_).String(request.path);
+        return Error::kOk;
+      case OpCode::kAddWatch:
+        return AddWatch(request);
+      case OpCode::kCheckWatches:
+      case OpCode::kRemoveWatches:
+        return CheckOrRemoveWatches(request);
+      case OpCode::kWhoAmI:
+        return WhoAmI();
+      case OpCode::kMultiRead:
+        return MultiRead(request);
+      default:
+        return Read(request);
+    }
+  }
+
+  void Watch(std::string_view path, WatchModes mode) {
+    has_all_watches_ = has_all_watches_ && watches_.Add(requester_.connection, path, mode);
+  }
+
+  Error Read(const znodes::Operation& read) {
+    const Error error =
+        state_.Read(read, requester_.session, requester_.identities, requester_.response_bytes_max, out_);
+    // Only exists can watch a node that is missing.
+    if (read.watch && (error == Error::kOk || (error == Error::kNoNode && read.op == OpCode::kExists))) {
+      Watch(read.path, read.op == OpCode::kExists || read.op == OpCode::kGetData ? kWatchData : kWatchChildren);
+    }
+    return error;
+  }
+
+  // Each step succeeds or fails alone. As in ZooKeeper, the steps set no watches.
+  Error MultiRead(const znodes::Request& request) {
+    const size_t limit = out_.size() + requester_.response_bytes_max;
+    JuteWriter writer(out_);
+    for (const znodes::Operation& step : request.steps) {
+      const size_t start = out_.size();
+      if (start >= limit) return Error::kMarshallingError;
+      writer.Int(static_cast<int32_t>(step.op)).Bool(false).Int(0);
+      const Error error = state_.Read(step, requester_.session, requester_.identities, limit - start, out_);
+      if (error == Error::kOk) continue;
+      if (error == Error::kMarshallingError) return error;
+      out_.resize(start);
+      const auto code = static_cast<int32_t>(error);
+      writer.Int(static_cast<int32_t>(OpCode::kError)).Bool(false).Int(code).Int(code);
+    }
+    writer.Int(-1).Bool(true).Int(-1);
+    return Error::kOk;
+  }
+
+  Error AddWatch(const znodes::Operation& request) {
+    const auto mode = static_cast<znodes::AddWatchMode>(request.mode);
+    if (mode != znodes::AddWatchMode::kPersistent && mode != znodes::AddWatchMode::kPersistentRecursive) {
+      return Error::kMarshallingError;
+    }
+    Watch(request.path, mode == znodes::AddWatchMode::kPersistent ? kWatchPersistent : kWatchRecursive);
+    JuteWriter(out_).Int(0);
+    return Error::kOk;
+  }
+
+  Error CheckOrRemoveWatches(const znodes::Operation& request) {
+    const WatchModes modes = ModesOfWatcherType(request.mode);
+    if (modes == 0) return Error::kMarshallingError;
+    if (!watches_.Contains(requester_.connection, request.path, modes)) return Error::kNoWatcher;
+    if (request.op == OpCode::kRemoveWatches) watches_.Remove(requester_.connection, request.path, modes);
+    return Error::kOk;
+  }
+
+  Error WhoAmI() {
+    JuteWriter writer(out_);
+    writer.Int(static_cast<int32_t>(requester_.identities.size()));
+    for (const znodes::Id& id : requester_.identities) {
+      writer.String(id.scheme).String(id.scheme == "digest" ? id.id.substr(0, id.id.find(':')) : id.id);
+    }
+    return Error::kOk;
+  }
+
+  // A one-shot watch fires at once if the client has missed its event. Persistent watches do not catch up.
+  void RestoreWatches(const znodes::WatchSet& set) {
+    for (const std::string_view path : set.data) {
+      const std::optional<znodes::NodeInfo> node = state_.Find(path);
+      if (node.has_value() && node->stat.mzxid <= set.relative_zxid) {
+        Watch(path, kWatchData);
+      } else {
+        FireMissed(EventType::kDataChanged, path, node);
+      }
+    }
+    for (const std::string_view path : set.exists) {
+      const std::optional<znodes::NodeInfo> node = state_.Find(path);
+      if (node.has_value()) {
+        FireMissed(EventType::kCreated, path, node);
+      } else {
+        Watch(path, kWatchData);
+      }
+    }
+    for (const std::string_view path : set.children) {
+      const std::optional<znodes::NodeInfo> node = state_.Find(path);
+      if (node.has_value() && node->stat.pzxid <= set.relative_zxid) {
+        Watch(path, kWatchChildren);
+      } else {
+        FireMissed(EventType::kChildrenChanged, path, node);
+      }
+    }
+    for (const std::string_view path : set.persistent) Watch(path, kWatchPersistent);
+    for (const std::string_view path : set.recursive) Watch(path, kWatchRecursive);
+  }
+
+  // Sends an event of `type` if the node exists, and a deletion if it does not.
+  void FireMissed(EventType type, std::string_view path, const std::optional<znodes::NodeInfo>& node) {
+    if (node.has_value() && !znodes::Permits(node->acl, znodes::kPermitRead, requester_.identities)) return;
+    AppendEvent(node.has_value() ? type : EventType::kDeleted, path, kUnknownZxid, out_);
+  }
+
+  const Requester& requester_;
+  const znodes::State& state_;
+  WatchTable& watches_;
+  std::string& out_;
+  bool has_all_watches_ = true;
+};
+
+}  // namespace
+
+bool ExecuteLocally(int32_t xid, const znodes::Request& request, const Requester& requester, const znodes::State& state,
+                    WatchTable& watches, std::string& out) {
+  return Execution(requester, state, watches, out).Run(xid, request);
+}
+
+}  // namespace lockstep::zookeeper

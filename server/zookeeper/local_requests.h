@@ -1,0 +1,32 @@
+// This file executes the requests that a server answers from its own state, without the log: reads, and changes of
+// watches.
+#ifndef LOCKSTEP_SERVER_ZOOKEEPER_LOCAL_REQUESTS_H_
+#define LOCKSTEP_SERVER_ZOOKEEPER_LOCAL_REQUESTS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "kvsm/znodes/request.h"
+#include "kvsm/znodes/state.h"
+#include "server/zookeeper/watch_table.h"
+
+namespace lockstep::zookeeper {
+
+// Requester describes the connection on whose behalf a request is executed.
+struct Requester {
+  ConnectionId connection = 0;
+  znodes::SessionId session = 0;
+  znodes::Identities identities;
+  size_t response_bytes_max = 0;
+};
+
+// Appends the response to `request`, preceded by the events that a setWatches fires at once. Returns false if a watch
+// would exceed the table's limits; the connection must then be closed, because the client would miss events.
+// Requires: the request is a read, a watch request, a whoAmI or a sync that has waited, and `state` is readable.
+bool ExecuteLocally(int32_t xid, const znodes::Request& request, const Requester& requester, const znodes::State& state,
+                    WatchTable& watches, std::string& out);
+
+}  // namespace lockstep::zookeeper
+
+#endif  // LOCKSTEP_SERVER_ZOOKEEPER_LOCAL_REQUESTS_H_

@@ -1,0 +1,50 @@
+// OwnedSessions tracks the sessions that this server owns (kvsm/znodes/batch.h), and finds those whose clients have
+// been silent for their timeout. A session stays here after its connection has closed, until it ends or moves.
+#ifndef LOCKSTEP_SERVER_ZOOKEEPER_OWNED_SESSIONS_H_
+#define LOCKSTEP_SERVER_ZOOKEEPER_OWNED_SESSIONS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+
+#include "absl/functional/function_ref.h"
+#include "kvsm/znodes/protocol.h"
+#include "server/zookeeper/watch_table.h"
+
+namespace lockstep::zookeeper {
+
+class OwnedSessions {
+ public:
+  struct Session {
+    int64_t epoch = 0;
+    int64_t timeout_micros = 0;
+    ConnectionId connection = 0;  // This is the connection that began the epoch. It may have been closed.
+    int64_t deadline_micros = 0;
+    bool is_expiring = false;  // An Expire record has been submitted.
+  };
+
+  bool empty() const { return sessions_.empty(); }
+  // Returns null if this server does not own the session.
+  const Session* Find(znodes::SessionId id) const;
+
+  // Adds a session, or replaces its previous epoch.
+  void Set(znodes::SessionId id, const Session& session) { sessions_[id] = session; }
+  void Remove(znodes::SessionId id) { sessions_.erase(id); }
+  void Clear() { sessions_.clear(); }
+
+  // Gives a session a full timeout from `now_micros`, if `connection` began its current epoch.
+  void Touch(znodes::SessionId id, ConnectionId connection, int64_t now_micros);
+  // Gives every session a full timeout, because its client may have been unable to reach the cluster.
+  void TouchAll(int64_t now_micros);
+
+  // Visits each session whose deadline has passed. It is visited again after `retry_micros` if it is still here.
+  void ExpireDue(int64_t now_micros, int64_t retry_micros,
+                 absl::FunctionRef<void(znodes::SessionId id, const Session& session)> expire);
+
+ private:
+  std::map<znodes::SessionId, Session> sessions_;
+};
+
+}  // namespace lockstep::zookeeper
+
+#endif  // LOCKSTEP_SERVER_ZOOKEEPER_OWNED_SESSIONS_H_

@@ -1,0 +1,63 @@
+#include "server/zookeeper/request_queue.h"
+
+#include <utility>
+
+#include "kvsm/znodes/request.h"
+
+namespace lockstep::zookeeper {
+namespace {
+
+using znodes::OpCode;
+
+size_t BytesOf(const QueuedRequest& request) { return sizeof(request) + request.body.size(); }
+
+// A login changes the identities of later writes. A sync must complete before the reads after it can run. The other two
+// close the connection.
+bool BlocksLaterWrites(const QueuedRequest& request, int64_t last_fresh_sync) {
+  return request.op == OpCode::kAuth || (request.op == OpCode::kSync && request.number > last_fresh_sync) ||
+         request.op == OpCode::kSasl || request.refusal == znodes::Error::kUnimplemented;
+}
+
+}  // namespace
+
+bool QueuedRequest::is_write() const { return refusal == znodes::Error::kOk && znodes::IsWrite(op); }
+
+void RequestQueue::Push(QueuedRequest request) {
+  bytes_ += BytesOf(request);
+  requests_.push_back(std::move(request));
+}
+
+void RequestQueue::Pop() {
+  if (submitted_ > 0) {
+    --submitted_;
+    if (!front().is_write()) --passed_reads_;
+  }
+  bytes_ -= BytesOf(front());
+  requests_.pop_front();
+}
+
+void RequestQueue::SubmitWrites(int64_t last_fresh_sync, Submit submit) {
+  for (size_t next = submitted_; next < requests_.size() && !is_closing_; ++next) {
+    QueuedRequest& request = requests_[next];
+    if (!request.is_write()) {
+      // A read with no write before it has no moment at which it is sure to run.
+      const bool is_passable = submitted_ > 0 && !BlocksLaterWrites(request, last_fresh_sync);
+      if (!is_passable || passed_reads_ + next - submitted_ >= kPassedReadsMax) return;
+      continue;
+    }
+    request.number = ++last_write_number_;
+    request.batch = submit(request);
+    passed_reads_ += next - submitted_;
+    submitted_ = next + 1;
+    is_closing_ = request.op == OpCode::kCloseSession;
+  }
+}
+
+void RequestQueue::Resubmit(int64_t last_lost_batch, Submit submit) {
+  if (submitted_ == 0 || front().batch > last_lost_batch) return;
+  for (size_t i = 0; i < submitted_; ++i) {
+    if (requests_[i].is_write()) requests_[i].batch = submit(requests_[i]);
+  }
+}
+
+}  // namespace lockstep::zookeeper

@@ -1,0 +1,65 @@
+// RequestQueue holds a connection's unanswered requests, and decides when each write may go to the log.
+//
+// Responses leave in the order of the requests. A read sees the session's earlier writes and none of its later ones, so
+// it runs when the write before it has been applied. A later write may be submitted before then, but the read must then
+// run at that very moment, even under backpressure. That costs memory, so writes pass only a few reads.
+#ifndef LOCKSTEP_SERVER_ZOOKEEPER_REQUEST_QUEUE_H_
+#define LOCKSTEP_SERVER_ZOOKEEPER_REQUEST_QUEUE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "kvsm/znodes/protocol.h"
+
+namespace lockstep::zookeeper {
+
+struct QueuedRequest {
+  int32_t xid = 0;
+  znodes::OpCode op = znodes::OpCode::kPing;
+  znodes::Error refusal = znodes::Error::kOk;  // If this is an error, the request is answered with it.
+  std::string body;
+  int64_t received_micros = 0;
+  // A write gets its number when it is first submitted. A sync gets one when it arrives.
+  int64_t number = 0;
+  int64_t batch = 0;  // A write was last submitted in the batch with this sequence number.
+
+  bool is_write() const;
+};
+
+class RequestQueue {
+ public:
+  static constexpr size_t kPassedReadsMax = 32;
+
+  bool empty() const { return requests_.empty(); }
+  size_t size() const { return requests_.size(); }
+  // Returns the memory that the requests take.
+  size_t bytes() const { return bytes_; }
+  const QueuedRequest& front() const { return requests_.front(); }
+  // Returns true if the first request, or one after it, is a write that has been submitted.
+  bool has_submitted() const { return submitted_ > 0; }
+
+  void Push(QueuedRequest request);
+  void Pop();
+
+  // The visitor submits a write, and returns the sequence number of its batch.
+  using Submit = absl::FunctionRef<int64_t(const QueuedRequest& write)>;
+  // Numbers and submits the writes that may go to the log now. The syncs up to `last_fresh_sync` have waited enough.
+  void SubmitWrites(int64_t last_fresh_sync, Submit submit);
+  // Submits all unanswered writes again if the first of them was in a batch up to `last_lost_batch`.
+  void Resubmit(int64_t last_lost_batch, Submit submit);
+
+ private:
+  std::deque<QueuedRequest> requests_;
+  size_t bytes_ = 0;
+  size_t submitted_ = 0;     // This counts the requests up to and including the last submitted write.
+  size_t passed_reads_ = 0;  // This counts those among them that are not writes.
+  int64_t last_write_number_ = 0;
+  bool is_closing_ = false;  // A closeSession has been submitted.
+};
+
+}  // namespace lockstep::zookeeper
+
+#endif  // LOCKSTEP_SERVER_ZOOKEEPER_REQUEST_QUEUE_H_

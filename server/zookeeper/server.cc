@@ -1,0 +1,418 @@
+#include "server/zookeeper/server.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "runtime/lifetime.h"
+#include "server/zookeeper/client_connection.h"
+#include "server/zookeeper/context.h"
+#include "server/zookeeper/four_letter_words.h"
+#include "server/zookeeper/owned_sessions.h"
+
+namespace lockstep::zookeeper {
+namespace {
+
+constexpr size_t kReadBytes = 64 << 10;
+// One task destroys at most this many connections, because each takes a system call.
+constexpr size_t kRemovalsPerTask = 128;
+
+int64_t ToMicros(int32_t millis) { return int64_t{millis} * 1000; }
+
+}  // namespace
+
+class Server::Parts final : public znodes::Observer, private ConnectionOwner {
+ public:
+  Parts(runtime::Clock& clock, runtime::Scheduler& scheduler, runtime::Entropy& entropy, Replica& replica,
+        const Options& options, DropReporter report)
+      : replica_(replica),
+        report_(std::move(report)),
+        started_micros_(clock.ReadMonotonic().micros),
+        context_{.owner = *this,
+                 .clock = clock,
+                 .entropy = entropy,
+                 .replica = replica,
+                 .options = options,
+                 .batcher = Batcher(clock, scheduler, replica, entropy.DrawBetween(1, INT64_MAX), options.lease_millis,
+                                    [this](int64_t sequence) { OnBatchesLost(sequence); }),
+                 .buffers = runtime::BufferBudget(scheduler, options.buffer_bytes_max,
+                                                  std::max(options.buffer_bytes_max / 2, options.response_bytes_max)),
+                 .watches = WatchTable(options.connection_watch_bytes_max, options.watch_bytes_max),
+                 .read_space = std::vector<char>(kReadBytes),
+                 .traffic = {}},
+        resume_timer_(scheduler),
+        fresh_timer_(scheduler),
+        removal_timer_(scheduler),
+        tick_timer_(scheduler) {}
+
+  void Accept(std::unique_ptr<runtime::Connection> connection);
+  void OnStateReplaced();
+  void OnLeaderChanged();
+  void Shutdown();
+  ServerStatistics statistics() const;
+
+  // These implement znodes::Observer.
+  bool OnBatch(const znodes::BatchHeader& header) override;
+  void OnOpen(znodes::OwnerId owner, const znodes::Open& open, int64_t epoch) override;
+  void OnChange(const znodes::Change& change) override;
+  void OnWrite(const znodes::Write& write, znodes::Error error, std::string_view body) override;
+  void OnSessionEnded(znodes::SessionId session) override;
+
+ private:
+  // These implement ConnectionOwner.
+  std::string WhyUnavailable() const override;
+  std::string RunCommand(std::string_view word) override;
+  void ResumeSoon(ConnectionId connection) override;
+  void ResumeWithLease(ConnectionId connection) override { awaiting_lease_.insert(connection); }
+  void ResumeAfterTransaction(ConnectionId connection) override { awaiting_transaction_.insert(connection); }
+  void AwaitFresh(ConnectionId connection) override;
+  void Remove(ConnectionId connection, const absl::Status& why) override;
+
+  int64_t now_micros() const { return context_.clock.ReadMonotonic().micros; }
+  // Returns null if the connection has been destroyed.
+  ClientConnection* Find(ConnectionId id) const;
+  void ResumeAfterTransaction();
+  void DestroyRemoved();
+  void OnBatchesLost(int64_t sequence);
+  void CloseSessionConnections(const absl::Status& why);
+
+  void StartTicking();
+  void Tick();
+  void CheckLease(int64_t now);
+  void ExpireSilentSessions(int64_t now);
+
+  Replica& replica_;
+  const DropReporter report_;
+  const int64_t started_micros_;
+  Context context_;
+  OwnedSessions sessions_;
+  ConnectionId last_connection_ = 0;
+  std::map<ConnectionId, std::unique_ptr<ClientConnection>> connections_;
+  std::map<std::string, size_t, std::less<>> connections_by_host_;
+
+  std::vector<ConnectionId> to_resume_;
+  std::vector<ConnectionId> awaiting_fresh_;
+  std::set<ConnectionId> awaiting_lease_;
+  std::set<ConnectionId> awaiting_transaction_;
+  std::vector<ConnectionId> removed_;
+
+  // If this is set, the server needs its lease and lacks it. It closes its connections at that time.
+  std::optional<int64_t> cut_off_micros_;
+  bool needed_lease_ = false;  // This was the case at the previous tick.
+  bool is_shut_down_ = false;
+  int64_t connections_dropped_ = 0;
+  int64_t sessions_expired_ = 0;
+
+  runtime::Timer resume_timer_;
+  runtime::Timer fresh_timer_;
+  runtime::Timer removal_timer_;
+  runtime::Timer tick_timer_;
+  runtime::Lifetime lifetime_;
+};
+
+// ---- Connections.
+
+void Server::Parts::Accept(std::unique_ptr<runtime::Connection> connection) {
+  if (is_shut_down_) return;
+  const Options& options = context_.options;
+  const std::string address = connection->peer_address();
+  const auto host = connections_by_host_.find(HostOf(address));
+  const bool is_host_full = host != connections_by_host_.end() && host->second == options.connections_per_address_max;
+  if (is_host_full || connections_.size() >= options.connections_max) {
+    ++connections_dropped_;
+    return report_(address,
+                   absl::ResourceExhaustedError(
+                       is_host_full ? absl::StrCat("this address has its limit of ", host->second, " connections")
+                                    : absl::StrCat("the port has its limit of ", connections_.size(), " connections")));
+  }
+  ++connections_by_host_[std::string(HostOf(address))];
+  const ConnectionId id = ++last_connection_;
+  connections_.emplace(id, std::make_unique<ClientConnection>(context_, id, std::move(connection)));
+  StartTicking();
+}
+
+ClientConnection* Server::Parts::Find(ConnectionId id) const {
+  const auto found = connections_.find(id);
+  return found == connections_.end() ? nullptr : found->second.get();
+}
+
+void Server::Parts::ResumeSoon(ConnectionId connection) {
+  to_resume_.push_back(connection);
+  if (resume_timer_.is_set()) return;
+  resume_timer_.Set(0, [this] {
+    for (const ConnectionId id : std::exchange(to_resume_, {})) {
+      if (ClientConnection* const found = Find(id)) found->Resume();
+    }
+  });
+}
+
+void Server::Parts::ResumeAfterTransaction() {
+  for (const ConnectionId id : std::exchange(awaiting_transaction_, {})) {
+    if (ClientConnection* const connection = Find(id)) connection->Resume();
+  }
+}
+
+void Server::Parts::AwaitFresh(ConnectionId connection) {
+  awaiting_fresh_.push_back(connection);
+  if (fresh_timer_.is_set()) return;
+  fresh_timer_.Set(0, [this] {
+    replica_.AwaitFresh(lifetime_.Guard([this, ids = std::exchange(awaiting_fresh_, {})](bool is_fresh) {
+      for (const ConnectionId id : ids) {
+        if (ClientConnection* const found = Find(id)) found->OnFresh(is_fresh);
+      }
+    }));
+  });
+}
+
+void Server::Parts::Remove(ConnectionId connection, const absl::Status& why) {
+  ClientConnection& removed = *Find(connection);
+  if (removed.TakeActivity()) sessions_.Touch(removed.session(), connection, now_micros());
+  if (!why.ok()) {
+    ++connections_dropped_;
+    report_(removed.address(), why);
+  }
+  removed_.push_back(connection);
+  if (!removal_timer_.is_set()) removal_timer_.Set(0, [this] { DestroyRemoved(); });
+}
+
+void Server::Parts::DestroyRemoved() {
+  for (size_t i = 0; i < kRemovalsPerTask && !removed_.empty(); ++i, removed_.pop_back()) {
+    const ConnectionId id = removed_.back();
+    const auto host = connections_by_host_.find(HostOf(Find(id)->address()));
+    if (--host->second == 0) connections_by_host_.erase(host);
+    awaiting_lease_.erase(id);
+    awaiting_transaction_.erase(id);
+    connections_.erase(id);
+  }
+  if (!removed_.empty()) removal_timer_.Set(1, [this] { DestroyRemoved(); });
+}
+
+void Server::Parts::OnBatchesLost(int64_t sequence) {
+  for (const auto& [id, connection] : connections_) connection->OnBatchesLost(sequence);
+}
+
+void Server::Parts::CloseSessionConnections(const absl::Status& why) {
+  for (const auto& [id, connection] : connections_) {
+    if (connection->needs_session() || connection->session() != 0) connection->Close(why);
+  }
+}
+
+void Server::Parts::Shutdown() {
+  is_shut_down_ = true;
+  for (const auto& [id, connection] : connections_) connection->Shutdown();
+}
+
+// ---- What the state applies.
+
+bool Server::Parts::OnBatch(const znodes::BatchHeader& header) {
+  if (header.owner != context_.batcher.owner()) return false;
+  context_.batcher.OnApplied(header.sequence);
+  if ((!cut_off_micros_.has_value() && awaiting_lease_.empty()) || !context_.batcher.has_lease()) return true;
+  if (std::exchange(cut_off_micros_, std::nullopt).has_value()) sessions_.TouchAll(now_micros());
+  for (const ConnectionId id : std::exchange(awaiting_lease_, {})) ResumeSoon(id);
+  return true;
+}
+
+void Server::Parts::OnOpen(znodes::OwnerId owner, const znodes::Open& open, int64_t epoch) {
+  const bool is_own = owner == context_.batcher.owner();
+  if (const OwnedSessions::Session* const previous = epoch == 0 ? nullptr : sessions_.Find(open.session)) {
+    if (ClientConnection* const replaced = Find(previous->connection)) replaced->Close(absl::OkStatus());
+    sessions_.Remove(open.session);
+  }
+  if (!is_own) return;
+  ClientConnection* const connection = Find(open.connection);
+  if (epoch != 0) {
+    // If the client has given this attempt up, it may be using another member, which answers until its lease ends.
+    const bool is_abandoned = connection == nullptr || !connection->needs_session();
+    const int64_t start = now_micros() + (is_abandoned ? ToMicros(context_.options.lease_millis) : 0);
+    sessions_.Set(open.session, {.epoch = epoch,
+                                 .timeout_micros = ToMicros(open.timeout_millis),
+                                 .connection = open.connection,
+                                 .deadline_micros = start + ToMicros(open.timeout_millis)});
+    StartTicking();
+  }
+  if (connection != nullptr) connection->OnOpened(epoch);
+}
+
+void Server::Parts::OnChange(const znodes::Change& change) {
+  for (const ConnectionId id : context_.watches.Trigger(change.type, change.path)) Find(id)->OnWatchFired(change);
+}
+
+void Server::Parts::OnWrite(const znodes::Write& write, znodes::Error error, std::string_view body) {
+  const OwnedSessions::Session* const session = sessions_.Find(write.session);
+  ClientConnection* const connection = session == nullptr ? nullptr : Find(session->connection);
+  if (connection != nullptr) connection->OnWrite(write, error, body);
+}
+
+void Server::Parts::OnSessionEnded(znodes::SessionId session) {
+  if (const OwnedSessions::Session* const owned = sessions_.Find(session)) {
+    ClientConnection* const connection = Find(owned->connection);
+    if (connection != nullptr) connection->OnSessionEnded();
+    if (owned->is_expiring) ++sessions_expired_;
+    sessions_.Remove(session);
+  }
+  // The next slice could end in the next session's transaction, so the waiting reads must run now.
+  ResumeAfterTransaction();
+}
+
+// The server has missed the snapshot's changes, so it cannot send their events or the responses to their writes.
+void Server::Parts::OnStateReplaced() {
+  CloseSessionConnections(absl::UnavailableError("this member fell behind, and has installed a snapshot"));
+  sessions_.Clear();
+  if (const znodes::State* const state = replica_.state()) {
+    const int64_t start = now_micros() + ToMicros(context_.options.lease_millis);
+    state->VisitSessions([&](const znodes::SessionRow& row) {
+      if (row.owner != context_.batcher.owner()) return;
+      const int64_t timeout = ToMicros(row.timeout_millis);
+      sessions_.Set(row.id, {.epoch = row.epoch, .timeout_micros = timeout, .deadline_micros = start + timeout});
+    });
+  }
+  for (const ConnectionId id : std::exchange(awaiting_transaction_, {})) ResumeSoon(id);
+  if (!sessions_.empty()) StartTicking();
+}
+
+void Server::Parts::OnLeaderChanged() {
+  context_.batcher.SuspectAll();
+  sessions_.TouchAll(now_micros());
+}
+
+// ---- Time.
+
+void Server::Parts::StartTicking() {
+  if (tick_timer_.is_set()) return;
+  const int32_t shortest_millis = std::min(context_.options.lease_millis, context_.options.session_timeout_millis_min);
+  tick_timer_.Set(ToMicros(shortest_millis) / 8, [this] { Tick(); });
+}
+
+void Server::Parts::Tick() {
+  const int64_t now = now_micros();
+  bool needs_lease = !sessions_.empty();
+  for (const auto& [id, connection] : connections_) {
+    connection->CheckDeadline(now);
+    if (connection->TakeActivity()) sessions_.Touch(connection->session(), id, now);
+    needs_lease = needs_lease || connection->needs_session();
+  }
+  if (needs_lease) {
+    if (const ReplicaStatus status = replica_.status(); status.is_corrupt) {
+      CloseSessionConnections(absl::DataLossError(status.why_unavailable));
+    }
+    context_.batcher.RenewLease();
+    CheckLease(now);
+  } else {
+    cut_off_micros_.reset();
+  }
+  needed_lease_ = needs_lease;
+  // Without the lease, the silence may be this member's fault. The leader then expires the sessions, if it has to.
+  if (needs_lease && !cut_off_micros_.has_value()) ExpireSilentSessions(now);
+  if (needs_lease || !connections_.empty()) StartTicking();
+}
+
+void Server::Parts::CheckLease(int64_t now) {
+  if (context_.batcher.has_lease()) return;
+  const Options& options = context_.options;
+  if (!cut_off_micros_.has_value()) {
+    // A server that was idle has only just asked for its lease.
+    cut_off_micros_ = now + ToMicros(options.cut_off_millis) + (needed_lease_ ? 0 : ToMicros(options.lease_millis));
+  } else if (now >= *cut_off_micros_) {
+    CloseSessionConnections(absl::UnavailableError(WhyUnavailable()));
+  }
+}
+
+void Server::Parts::ExpireSilentSessions(int64_t now) {
+  const int64_t retry_micros = ToMicros(context_.options.lease_millis);
+  sessions_.ExpireDue(now, retry_micros, [this](znodes::SessionId id, const OwnedSessions::Session& session) {
+    if (ClientConnection* const connection = Find(session.connection)) connection->Close(absl::OkStatus());
+    context_.batcher.Add(znodes::Expire{id, session.epoch});
+  });
+}
+
+// ---- Status.
+
+std::string Server::Parts::WhyUnavailable() const {
+  if (std::string why = replica_.status().why_unavailable; !why.empty()) return why;
+  const bool is_cut_off = cut_off_micros_.has_value() && now_micros() >= *cut_off_micros_;
+  return is_cut_off ? "this member cannot commit to the log: it is cut off from the leader, or far behind" : "";
+}
+
+std::string Server::Parts::RunCommand(std::string_view word) {
+  std::vector<ConnectionSummary> summaries;
+  summaries.reserve(connections_.size());
+  for (const auto& [id, connection] : connections_) {
+    summaries.push_back({.id = id,
+                         .address = connection->address(),
+                         .session = connection->session(),
+                         .timeout_millis = connection->timeout_millis(),
+                         .accepted_wall_millis = connection->accepted_wall_millis(),
+                         .requests_in_flight = connection->requests_in_flight(),
+                         .traffic = &connection->traffic()});
+  }
+  return RunFourLetterWord(word, context_, summaries, (now_micros() - started_micros_) / 1000);
+}
+
+ServerStatistics Server::Parts::statistics() const {
+  ServerStatistics statistics{.connections = static_cast<int64_t>(connections_.size()),
+                              .watches = static_cast<int64_t>(context_.watches.watch_count()),
+                              .buffer_bytes = static_cast<int64_t>(context_.buffers.statistics().bytes),
+                              .packets_received = context_.traffic.packets_received,
+                              .packets_sent = context_.traffic.packets_sent,
+                              .connections_dropped = connections_dropped_,
+                              .sessions_expired = sessions_expired_};
+  for (const auto& [id, connection] : connections_) {
+    statistics.requests_in_flight += static_cast<int64_t>(connection->requests_in_flight());
+  }
+  return statistics;
+}
+
+// ---- Server.
+
+absl::Status CheckOptions(const Options& options) {
+  if (options.session_timeout_millis_min < 1 ||
+      options.session_timeout_millis_max < options.session_timeout_millis_min) {
+    return absl::InvalidArgumentError("the minimum session timeout must be positive and at most the maximum");
+  }
+  if (options.lease_millis < 8 || options.cut_off_millis < 0) {
+    return absl::InvalidArgumentError("the lease must last at least 8 ms, and the cut-off time must not be negative");
+  }
+  if (options.request_bytes_max < 1024 || options.request_bytes_max > INT32_MAX / 2 ||
+      options.response_bytes_max > INT32_MAX / 2) {
+    return absl::InvalidArgumentError(
+        "the request size limit must be at least 1 KiB, and both size limits below 1 GiB");
+  }
+  if (options.requests_in_flight_max == 0) return absl::InvalidArgumentError("the limit of requests in flight is 0");
+  for (const std::string& word : options.four_letter_words) {
+    if (word != "*" && !IsFourLetterWord(word)) {
+      return absl::InvalidArgumentError(absl::StrCat("the whitelist has the unknown four-letter word '", word, "'"));
+    }
+  }
+  const size_t colon = options.super_digest.find(':');
+  if (!options.super_digest.empty() &&
+      (colon == std::string::npos || options.super_digest.size() - colon != DigestOf("").size())) {
+    return absl::InvalidArgumentError("the super digest must have the form user:base64(sha1(user:password))");
+  }
+  return absl::OkStatus();
+}
+
+Server::Server(runtime::Clock& clock, runtime::Scheduler& scheduler, runtime::Entropy& entropy, Replica& replica,
+               const Options& options, DropReporter report)
+    : parts_(std::make_unique<Parts>(clock, scheduler, entropy, replica, options, std::move(report))) {}
+
+Server::~Server() = default;
+
+void Server::Accept(std::unique_ptr<runtime::Connection> connection) { parts_->Accept(std::move(connection)); }
+
+znodes::Observer& Server::observer() { return *parts_; }
+
+void Server::OnStateReplaced() { parts_->OnStateReplaced(); }
+
+void Server::OnLeaderChanged() { parts_->OnLeaderChanged(); }
+
+void Server::Shutdown() { parts_->Shutdown(); }
+
+ServerStatistics Server::statistics() const { return parts_->statistics(); }
+
+}  // namespace lockstep::zookeeper

@@ -1,0 +1,109 @@
+#include "server/zookeeper/watch_table.h"
+
+#include <algorithm>
+
+namespace lockstep::zookeeper {
+namespace {
+
+using znodes::EventType;
+
+// This estimate covers the three map nodes of a watch whose path has no other watcher.
+constexpr size_t kBytesPerWatch = 240;
+
+size_t BytesOf(std::string_view path) { return kBytesPerWatch + path.size(); }
+
+WatchModes ModesFiredBy(EventType type) {
+  if (type == EventType::kDeleted) return kWatchAny;
+  if (type == EventType::kChildrenChanged) return kWatchChildren | kWatchPersistent;
+  return kWatchData | kWatchPersistent | kWatchRecursive;
+}
+
+}  // namespace
+
+bool WatchTable::Add(ConnectionId connection, std::string_view path, WatchModes mode) {
+  if (!Contains(connection, path, kWatchAny)) {
+    const auto existing = watchers_.find(connection);
+    const size_t own_bytes = existing == watchers_.end() ? 0 : existing->second.bytes;
+    if (own_bytes + BytesOf(path) > connection_bytes_max_ || bytes_ + BytesOf(path) > bytes_max_) return false;
+    Watcher& watcher = watchers_[connection];
+    watcher.paths.insert(paths_.try_emplace(std::string(path)).first->first);
+    watcher.bytes += BytesOf(path);
+    bytes_ += BytesOf(path);
+    ++watch_count_;
+  }
+  WatchModes& modes = paths_.find(path)->second[connection];
+  if ((mode & ~modes & kWatchRecursive) != 0) ++recursive_lengths_[path.size()];
+  modes |= mode;
+  return true;
+}
+
+bool WatchTable::Contains(ConnectionId connection, std::string_view path, WatchModes modes) const {
+  const auto watched = paths_.find(path);
+  if (watched == paths_.end()) return false;
+  const auto watch = watched->second.find(connection);
+  return watch != watched->second.end() && (watch->second & modes) != 0;
+}
+
+void WatchTable::Remove(ConnectionId connection, std::string_view path, WatchModes modes) {
+  const auto watched = paths_.find(path);
+  if (watched == paths_.end()) return;
+  const auto watch = watched->second.find(connection);
+  if (watch == watched->second.end()) return;
+  if ((watch->second & modes & kWatchRecursive) != 0 && --recursive_lengths_[path.size()] == 0) {
+    recursive_lengths_.erase(path.size());
+  }
+  watch->second &= static_cast<WatchModes>(~modes);
+  if (watch->second != 0) return;
+
+  const auto watcher = watchers_.find(connection);
+  watcher->second.paths.erase(path);
+  watcher->second.bytes -= BytesOf(path);
+  if (watcher->second.paths.empty()) watchers_.erase(watcher);
+  bytes_ -= BytesOf(path);
+  --watch_count_;
+  // This comes last, because `path` may point into the key.
+  watched->second.erase(watch);
+  if (watched->second.empty()) paths_.erase(watched);
+}
+
+void WatchTable::RemoveAll(ConnectionId connection) {
+  for (auto watcher = watchers_.find(connection); watcher != watchers_.end(); watcher = watchers_.find(connection)) {
+    Remove(connection, *watcher->second.paths.begin(), kWatchAny);
+  }
+}
+
+std::vector<ConnectionId> WatchTable::Trigger(EventType type, std::string_view path) {
+  std::vector<ConnectionId> connections;
+  const WatchModes fired = ModesFiredBy(type);
+  if (const auto watched = paths_.find(path); watched != paths_.end()) {
+    for (const auto& [connection, modes] : watched->second) {
+      if ((modes & fired) != 0) connections.push_back(connection);
+    }
+  }
+  for (const ConnectionId connection : connections) Remove(connection, path, fired & (kWatchData | kWatchChildren));
+  if (type == EventType::kChildrenChanged || recursive_lengths_.empty()) return connections;
+
+  for (const auto& [length, count] : recursive_lengths_) {
+    if (length >= path.size()) break;
+    if (length == 1 || (length > 1 && path[length] == '/')) CollectRecursive(path.substr(0, length), connections);
+  }
+  std::ranges::sort(connections);
+  connections.erase(std::unique(connections.begin(), connections.end()), connections.end());
+  return connections;
+}
+
+void WatchTable::CollectRecursive(std::string_view path, std::vector<ConnectionId>& connections) const {
+  const auto watched = paths_.find(path);
+  if (watched == paths_.end()) return;
+  for (const auto& [connection, modes] : watched->second) {
+    if ((modes & kWatchRecursive) != 0) connections.push_back(connection);
+  }
+}
+
+void WatchTable::Visit(absl::FunctionRef<void(std::string_view path, ConnectionId connection)> visitor) const {
+  for (const auto& [path, watches] : paths_) {
+    for (const auto& [connection, modes] : watches) visitor(path, connection);
+  }
+}
+
+}  // namespace lockstep::zookeeper

@@ -1,0 +1,74 @@
+// WatchTable records which connections watch which paths on this server. Watches are not replicated: a client restores
+// them with setWatches after it has reconnected.
+#ifndef LOCKSTEP_SERVER_ZOOKEEPER_WATCH_TABLE_H_
+#define LOCKSTEP_SERVER_ZOOKEEPER_WATCH_TABLE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "kvsm/znodes/protocol.h"
+
+namespace lockstep::zookeeper {
+
+using ConnectionId = int64_t;
+
+// A connection can have any combination of these modes on one path.
+using WatchModes = uint8_t;
+inline constexpr WatchModes kWatchData = 1;      // It fires once, when the node is created, changed or deleted.
+inline constexpr WatchModes kWatchChildren = 2;  // It fires once, when the node's children change or it is deleted.
+inline constexpr WatchModes kWatchPersistent = 4;
+inline constexpr WatchModes kWatchRecursive = 8;
+inline constexpr WatchModes kWatchAny = 15;
+
+class WatchTable {
+ public:
+  // The limits are for the estimated memory of one connection's watches, and of all watches.
+  WatchTable(size_t connection_bytes_max, size_t bytes_max)
+      : connection_bytes_max_(connection_bytes_max), bytes_max_(bytes_max) {}
+
+  // Returns false, and adds nothing, if the watch would exceed a limit.
+  bool Add(ConnectionId connection, std::string_view path, WatchModes mode);
+  // Returns true if the connection watches `path` in one of the `modes`.
+  bool Contains(ConnectionId connection, std::string_view path, WatchModes modes) const;
+  void Remove(ConnectionId connection, std::string_view path, WatchModes modes);
+  void RemoveAll(ConnectionId connection);
+
+  // Returns the connections that an event must be sent to, each once, and removes the one-shot watches that it fires.
+  std::vector<ConnectionId> Trigger(znodes::EventType type, std::string_view path);
+
+  // Visits each watched path with each of its watchers, in the order of the paths.
+  void Visit(absl::FunctionRef<void(std::string_view path, ConnectionId connection)> visitor) const;
+  size_t path_count() const { return paths_.size(); }
+  size_t connection_count() const { return watchers_.size(); }
+  // Returns the number of pairs of a path and a connection.
+  size_t watch_count() const { return watch_count_; }
+
+ private:
+  using Paths = std::map<std::string, std::map<ConnectionId, WatchModes>, std::less<>>;
+  struct Watcher {
+    std::set<std::string_view> paths;  // They point into the keys of paths_.
+    size_t bytes = 0;
+  };
+
+  void CollectRecursive(std::string_view path, std::vector<ConnectionId>& connections) const;
+
+  const size_t connection_bytes_max_;
+  const size_t bytes_max_;
+  Paths paths_;
+  std::map<ConnectionId, Watcher> watchers_;
+  size_t bytes_ = 0;
+  size_t watch_count_ = 0;
+  // This counts the recursive watches by the length of their path, so that an event looks up few of its ancestors.
+  std::map<size_t, size_t> recursive_lengths_;
+};
+
+}  // namespace lockstep::zookeeper
+
+#endif  // LOCKSTEP_SERVER_ZOOKEEPER_WATCH_TABLE_H_
