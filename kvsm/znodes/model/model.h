@@ -1,0 +1,110 @@
+// Model is ZooKeeper's tree, written as plainly as possible. It is the oracle for znodes::State, and shares no logic
+// with it. It knows nothing of logs or connections: the caller orders the transactions and chooses their zxids.
+#ifndef LOCKSTEP_KVSM_ZNODES_MODEL_MODEL_H_
+#define LOCKSTEP_KVSM_ZNODES_MODEL_MODEL_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kvsm/znodes/model/rules.h"
+#include "kvsm/znodes/protocol.h"
+#include "kvsm/znodes/request.h"
+
+namespace lockstep::znodes::model {
+
+// An Event corresponds to a znodes::Change.
+struct Event {
+  EventType type = EventType::kCreated;
+  std::string path;
+  Zxid zxid = 0;
+  std::vector<Grant> acl;
+
+  friend bool operator==(const Event&, const Event&) = default;
+};
+
+struct Outcome {
+  Error error = Error::kOk;  // This is the error in the response's header.
+  std::string body;          // This is the rest of the response. It is empty unless `error` is kOk.
+  std::vector<Event> events;
+};
+
+// Moment holds the circumstances of one transaction.
+struct Moment {
+  Zxid zxid = 0;
+  int64_t wall_millis = 0;  // This becomes ctime and mtime.
+  int64_t log_millis = 0;   // Only Node::due_millis depends on it.
+  bool no_space = false;
+};
+
+struct Node {
+  std::optional<std::string> data;
+  std::vector<Grant> acl;
+  Stat stat;  // All of its fields are current.
+  int32_t next_sequence = 0;
+  bool is_container = false;
+  int64_t ttl_millis = 0;  // This is 0 unless the node has a TTL.
+  int64_t due_millis = 0;  // The server may remove a removable node after this log time.
+
+  friend bool operator==(const Node&, const Node&) = default;
+};
+
+class Model {
+ public:
+  // Creates the nodes /, /zookeeper, /zookeeper/config and /zookeeper/quota.
+  Model();
+  // Starts from an imported state.
+  Model(std::map<std::string, Node> nodes, std::set<SessionId> sessions, Zxid zxid);
+
+  // ---- Transactions. In the server, each takes the next zxid, even a write that fails. Resuming a session takes none.
+
+  void OpenSession(SessionId session, const Moment& moment);
+  // Deletes the session's ephemeral nodes in the order of their paths.
+  std::vector<Event> EndSession(SessionId session, const Moment& moment);
+  // Executes a request for which IsWrite holds, including kCloseSession. Returns kSessionExpired if `session` is not
+  // open.
+  Outcome Write(SessionId session, Identities identities, const Request& request, const Moment& moment);
+  // Deletes a container or TTL node. Requires: IsRemovable(path).
+  std::vector<Event> Remove(const std::string& path, const Moment& moment);
+  // Replaces the data of /zookeeper/config.
+  std::vector<Event> SetConfig(std::string_view data, const Moment& moment);
+
+  // ---- Reads.
+
+  // Executes exists, getData, getACL, getChildren, getChildren2, getEphemerals or getAllChildrenNumber. Lists of names
+  // are sorted.
+  Outcome Read(SessionId session, Identities identities, const Operation& read) const;
+  // Returns true for a childless node that has a TTL, or that is a container and has had a child.
+  bool IsRemovable(const std::string& path) const;
+
+  const std::map<std::string, Node>& nodes() const { return nodes_; }
+  const std::set<SessionId>& sessions() const { return sessions_; }
+  // Returns the zxid of the last transaction.
+  Zxid zxid() const { return zxid_; }
+
+  friend bool operator==(const Model&, const Model&) = default;
+
+ private:
+  struct Call;
+
+  const Node* Find(std::string_view path) const;
+  Error Execute(const Operation& operation, Call& call);
+  Error Create(const Operation& create, Call& call);
+  Error Delete(const Operation& operation, Call& call);
+  Error SetDataOrCheck(const Operation& operation, Call& call);
+  Error SetAcl(const Operation& operation, Call& call);
+  void Multi(const Request& request, Call& call);
+  void Erase(const std::string& path, const Moment& moment, std::vector<Event>& events);
+
+  std::map<std::string, Node> nodes_;
+  std::set<SessionId> sessions_;
+  Zxid zxid_ = 0;
+};
+
+}  // namespace lockstep::znodes::model
+
+#endif  // LOCKSTEP_KVSM_ZNODES_MODEL_MODEL_H_
