@@ -55,6 +55,12 @@ const std::vector<IncludeRule>& IncludeRules() {
       {"server/common/", kProtocolNeutral, {"absl/", "google/protobuf/"}, {}, false},
       {"server/http/", kProtocolNeutral, {"absl/", "google/protobuf/", "openssl/"}, {}, true},
       {"server/rpc/", kProtocolNeutral, {"absl/", "google/protobuf/"}, {}, false},
+      // The ZooKeeper server knows the znodes, but nothing of etcd's keys or messages.
+      {"server/zookeeper/",
+       {"server/zookeeper/", "server/common/", "runtime/", "core/", "kvsm/znodes/", "kvsm/work.h"},
+       {"absl/", "openssl/"},
+       {},
+       false},
       {"server/",
        {"server/", "runtime/", "core/", "kvsm/", "traces/"},
        {"absl/", "google/protobuf/", "nlohmann/", "openssl/"},

@@ -29,6 +29,7 @@ constexpr auto kLayers = std::to_array<std::string_view>({
     "server/rpc",
     "server/http",
     "server/common",
+    "server/zookeeper",
     "server/telemetry",
     "server/etcd/restore",
     "server/etcd/files",
