@@ -153,6 +153,8 @@ constexpr auto kFlags = std::to_array<Flag>({
      "Restore only: compact at the bumped revision, so that watches from the old cluster fail and clients list again."},
     {"skip-hash-check", kSwitch, "false",
      "Restore only: accept a backup without a valid SHA-256, such as a database copied from etcd's data directory."},
+    {"zookeeper-data-log-dir", kText, "",
+     "Restore only: ZooKeeper's dataLogDir, if the imported dataDir does not contain the transaction log."},
     {"version", kSwitch, "false", "Print the version and exit."},
     {"help", kSwitch, "false", "Print this text and exit."},
     {"wal-dir", kIgnored, "", "The log is always kept in --data-dir."},

@@ -219,7 +219,8 @@ std::string FlagsHelp() {
       "lockstepd: a replicated key-value store that speaks etcd's v3 protocol and ZooKeeper's.\n\n"
       "usage: lockstepd [--FLAG=VALUE ...]\n"
       "       lockstepd restore BACKUP [--FLAG=VALUE ...]   prepares a member of a new cluster from a backup of\n"
-      "                                                     lockstepd or etcd, or an etcd member's data folder\n\n"
+      "                                                     lockstepd or etcd, or from the data directory of\n"
+      "                                                     etcd or ZooKeeper\n\n"
       "Every flag can also be set in the environment: --data-dir as ETCD_DATA_DIR.\n\n";
   const auto add = [&help](const auto& is_wanted) {
     for (const Flag& flag : AllFlags()) {

@@ -10,7 +10,8 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr const char* kRestoreFlags[] = {"bump-revision", "mark-compacted", "skip-hash-check"};
+constexpr const char* kRestoreFlags[] = {"bump-revision", "mark-compacted", "skip-hash-check",
+                                         "zookeeper-data-log-dir"};
 
 // Returns the table's entry for an argument such as "--name" or "-name=value", or null.
 const Flag* FlagOf(std::string_view argument) {
@@ -66,7 +67,8 @@ absl::StatusOr<RestoreOptions> OptionsOf(const FlagValues& flags) {
         "--bump-revision and --mark-compacted go together: the bump makes revisions grow, and the compaction tells "
         "watchers that they have missed events. Give both, with a bump above 0, or neither");
   }
-  return RestoreOptions{static_cast<int64_t>(bump), flags.Switch("skip-hash-check")};
+  return RestoreOptions{static_cast<int64_t>(bump), flags.Switch("skip-hash-check"),
+                        flags.Text("zookeeper-data-log-dir")};
 }
 
 }  // namespace

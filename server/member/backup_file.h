@@ -22,6 +22,8 @@ struct RestoreContext {
   Files& files;
   RestoreProgress& progress;
   const LogLines& log;
+  // This is the field of RestoreOptions.
+  std::string zookeeper_data_log_dir;
 };
 
 // Verifies and opens the backup in `input`. `path` names it in errors. Errors: DataLoss; those of the files.

@@ -3,6 +3,7 @@
 #define LOCKSTEP_SERVER_MEMBER_RESTORE_OPTIONS_H_
 
 #include <cstdint>
+#include <string>
 
 namespace lockstep::runtime {
 
@@ -11,6 +12,8 @@ struct RestoreOptions {
   int64_t bump_revision = 0;
   // Accepts a backup whose SHA-256 is missing or wrong.
   bool skip_hash_check = false;
+  // This is ZooKeeper's dataLogDir, for an import of its dataDir. It is empty if the dataDir has the transaction log.
+  std::string zookeeper_data_log_dir{};
 };
 
 }  // namespace lockstep::runtime

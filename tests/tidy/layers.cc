@@ -36,6 +36,7 @@ constexpr auto kLayers = std::to_array<std::string_view>({
     "server/etcd/service",
     "server/etcd/gateway",
     "server/etcd/history",
+    "server/zookeeper/files",
     "server/member",
     "server/kv",
     // The layers above use the operating system, so the simulator runs only the layers below.

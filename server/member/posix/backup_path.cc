@@ -16,6 +16,8 @@
 #include "server/etcd/restore/staging.h"
 #include "server/member/etcd_advice.h"
 #include "server/member/etcd_replay.h"
+#include "server/member/zookeeper_import.h"
+#include "server/zookeeper/files/snapshot_reader.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -49,6 +51,7 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenFile(const std::string& path
   if (!file.ok()) return file.status();
   auto input = is_regular ? InputOfFile(*std::move(file), path) : Spool(**file, path, context);
   if (!input.ok()) return input.status();
+  if (zookeeper::files::IsSnapshot(*input)) return ReadZooKeeperSnapshot(path, *std::move(input), context);
   return ReadBackup(path, *std::move(input), skip_hash_check, context);
 }
 
@@ -93,6 +96,23 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenEtcdDirectory(const std::str
   return ReplayEtcdWal(**database, replay, context.log);
 }
 
+absl::StatusOr<std::vector<std::string>> ListDirectory(const std::string& directory) {
+  std::vector<std::string> names;
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end;
+       entry.increment(error)) {
+    names.push_back(entry->path().filename());
+  }
+  if (error) return ErrnoStatus(error.value(), directory, "list");
+  return names;
+}
+
+absl::StatusOr<BboltInput> OpenForReading(const std::string& path) {
+  auto file = OpenDescriptor(SystemCalls::Kernel(), path, O_RDONLY);
+  if (!file.ok()) return file.status();
+  return InputOfFile(*std::move(file), path);
+}
+
 }  // namespace
 
 absl::StatusOr<BboltInput> InputOfFile(std::shared_ptr<const Descriptor> file, const std::string& path) {
@@ -109,10 +129,21 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenBackup(const std::string& pa
                                                            const RestoreContext& context) {
   std::error_code error;
   const std::filesystem::file_status status = std::filesystem::status(path, error);
+  const bool is_etcd = std::filesystem::exists(EtcdDatabasePath(path), error);
+  const zookeeper::files::FileSystem file_system{ListDirectory, OpenForReading};
+  if (is_directory(status) && !is_etcd && zookeeper::files::IsDataDirectory(file_system, path)) {
+    return ReadZooKeeperDirectory(file_system, path, skip_hash_check, context);
+  }
+  if (!context.zookeeper_data_log_dir.empty()) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        path, ": --zookeeper-data-log-dir needs ZooKeeper's dataDir, and this is not a directory with snapshots"));
+  }
   if (!is_directory(status)) return OpenFile(path, is_regular_file(status), skip_hash_check, context);
-  if (std::filesystem::exists(EtcdDatabasePath(path), error)) return OpenEtcdDirectory(path, context);
+  if (is_etcd) return OpenEtcdDirectory(path, context);
   return absl::FailedPreconditionError(
-      absl::StrCat(path, ": this folder is no data folder of an etcd member, which has a file member/snap/db"));
+      absl::StrCat(path,
+                   ": this is not a data directory of etcd, which has the file member/snap/db, or of ZooKeeper, which "
+                   "has snapshots or logs in version-2"));
 }
 
 }  // namespace lockstep::runtime

@@ -1,4 +1,5 @@
-// Opens what `lockstepd restore` takes: a backup file, a pipe, or the data directory of a stopped etcd member.
+// Opens what `lockstepd restore` takes: a backup or a ZooKeeper snapshot, as a file or a pipe, or the data directory of
+// a stopped etcd member or ZooKeeper server.
 #ifndef LOCKSTEP_SERVER_MEMBER_POSIX_BACKUP_PATH_H_
 #define LOCKSTEP_SERVER_MEMBER_POSIX_BACKUP_PATH_H_
 

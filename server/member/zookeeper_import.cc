@@ -1,0 +1,91 @@
+#include "server/member/zookeeper_import.h"
+
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "kvsm/image.h"
+#include "server/zookeeper/files/conversion.h"
+
+namespace lockstep::runtime {
+namespace {
+
+// Streams the image of a state that has only znodes.
+class ZnodeImage final : public SnapshotSource {
+ public:
+  explicit ZnodeImage(std::vector<std::pair<std::string, std::string>> rows) : rows_(std::move(rows)) {
+    kvsm::proto::SnapshotHead head;
+    head.set_revision(1);
+    head.set_compact_revision(-1);
+    head.set_has_znodes(true);
+    kvsm::AppendImageHead(output_, head);
+  }
+
+  absl::StatusOr<std::string> Read(size_t bytes_wanted) override {
+    while (next_ < rows_.size() && output_.size() <= bytes_wanted) {
+      // The row is freed now, because the reader of the image builds its own copy of the state.
+      const auto [name, value] = std::move(rows_[next_++]);
+      kvsm::AppendImageZnodeRow(output_, name, value);
+      if (next_ == rows_.size()) kvsm::AppendImageEnd(output_);
+    }
+    return std::exchange(output_, {});
+  }
+
+ private:
+  std::vector<std::pair<std::string, std::string>> rows_;
+  size_t next_ = 0;
+  std::string output_;
+};
+
+// Returns an input that adds its reads to `bytes`, and reports that sum.
+BboltInput ReportingReads(BboltInput input, uint64_t& bytes, RestoreProgress& progress) {
+  input.read = [read = std::move(input.read), &bytes, &progress](uint64_t offset, std::span<char> out) {
+    progress.Report("reading ZooKeeper's files", bytes);
+    bytes += out.size();
+    return read(offset, out);
+  };
+  return input;
+}
+
+absl::StatusOr<std::unique_ptr<SnapshotSource>> ImageOf(absl::StatusOr<zookeeper::files::Recovered> recovered,
+                                                        const LogLines& log) {
+  if (!recovered.ok()) return recovered.status();
+  std::vector<LogLines::Field> fields = {
+      {"snapshot", recovered->snapshot_path.empty() ? "none" : recovered->snapshot_path},
+      {"transactions-from-log", absl::StrCat(recovered->replayed_transactions)},
+      {"last-zxid", zookeeper::files::Hex(recovered->last_zxid)}};
+  auto converted = zookeeper::files::Convert(*std::move(recovered));
+  if (!converted.ok()) return converted.status();
+  for (const std::string& warning : converted->warnings) log.Warn(warning);
+  fields.emplace_back("new-zxid", zookeeper::files::Hex(converted->zxid));
+  fields.emplace_back("nodes", absl::StrCat(converted->nodes));
+  fields.emplace_back("ephemerals", absl::StrCat(converted->ephemerals));
+  fields.emplace_back("sessions", absl::StrCat(converted->sessions));
+  log.Write(LogLevel::kInfo, "read ZooKeeper's data", fields);
+  return std::make_unique<ZnodeImage>(std::move(converted->rows));
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadZooKeeperDirectory(const zookeeper::files::FileSystem& file_system,
+                                                                       const std::string& directory,
+                                                                       bool skip_hash_check,
+                                                                       const RestoreContext& context) {
+  uint64_t bytes = 0;
+  const auto open = [&](const std::string& path) -> absl::StatusOr<BboltInput> {
+    auto input = file_system.open(path);
+    if (!input.ok()) return input;
+    return ReportingReads(*std::move(input), bytes, context.progress);
+  };
+  const zookeeper::files::RecoveryOptions options{directory, context.zookeeper_data_log_dir, skip_hash_check};
+  return ImageOf(zookeeper::files::RecoverDirectory({file_system.list, open}, options), context.log);
+}
+
+absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadZooKeeperSnapshot(const std::string& path, BboltInput input,
+                                                                      const RestoreContext& context) {
+  uint64_t bytes = 0;
+  return ImageOf(zookeeper::files::RecoverSnapshot(path, ReportingReads(std::move(input), bytes, context.progress)),
+                 context.log);
+}
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,28 @@
+// Reads the files of a stopped ZooKeeper server as a stream of an image (kvsm/image.h), for a restore.
+#ifndef LOCKSTEP_SERVER_MEMBER_ZOOKEEPER_IMPORT_H_
+#define LOCKSTEP_SERVER_MEMBER_ZOOKEEPER_IMPORT_H_
+
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "runtime/snapshot_store.h"
+#include "server/member/backup_file.h"
+#include "server/zookeeper/files/recovery.h"
+
+namespace lockstep::runtime {
+
+// Reads ZooKeeper's dataDir, and the dataLogDir that `context` names. It logs a summary and all warnings. Servers that
+// have applied the same transactions yield the same image. Errors: those of RecoverDirectory and Convert.
+absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadZooKeeperDirectory(const zookeeper::files::FileSystem& file_system,
+                                                                       const std::string& directory,
+                                                                       bool skip_hash_check,
+                                                                       const RestoreContext& context);
+
+// Reads one snapshot without the transaction log. Errors: those of RecoverSnapshot and Convert.
+absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadZooKeeperSnapshot(const std::string& path, BboltInput input,
+                                                                      const RestoreContext& context);
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_MEMBER_ZOOKEEPER_IMPORT_H_

@@ -1,0 +1,169 @@
+#include "server/zookeeper/files/conversion.h"
+
+#include <algorithm>
+#include <limits>
+#include <map>
+
+#include "absl/strings/str_cat.h"
+#include "kvsm/znodes/jute.h"
+#include "kvsm/znodes/rows.h"
+
+namespace lockstep::zookeeper::files {
+namespace {
+
+using znodes::NodeKind;
+
+// An ephemeral node whose session is unknown gets a session with the longest timeout that ZooKeeper grants by default.
+constexpr int32_t kUnknownSessionTimeoutMillis = 40'000;
+constexpr std::string_view kKnownSchemes[] = {"world", "digest", "ip", "x509"};
+constexpr std::string_view kLimitsSuffix = "/zookeeper_limits";
+
+// Affected counts the nodes that one warning is about.
+struct Affected {
+  void Add(std::string_view path) {
+    if (count++ == 0) example = path;
+  }
+  void Report(const std::string& warning, std::vector<std::string>& warnings) const {
+    if (count > 0) warnings.push_back(absl::StrCat(warning, " (nodes: ", count, ", for example ", example, ")"));
+  }
+
+  uint64_t count = 0;
+  std::string example;
+};
+
+// Each server updates the usage of a quota without transactions, and counts it again when it starts. So does this.
+Affected RecountQuotas(DataTree::Nodes& nodes) {
+  Affected limited;
+  const std::string root = absl::StrCat(kQuotaPath, "/");
+  for (auto limits = nodes.lower_bound(root); limits != nodes.end() && limits->first.starts_with(root); ++limits) {
+    if (!limits->first.ends_with(kLimitsSuffix)) continue;
+    const std::string quota = limits->first.substr(0, limits->first.size() - kLimitsSuffix.size());
+    const std::string path = quota.substr(root.size() - 1);
+    limited.Add(path);
+    const auto usage = nodes.find(quota + "/zookeeper_stats");
+    if (usage == nodes.end()) continue;
+    uint64_t count = 0;
+    uint64_t bytes = 0;
+    for (auto node = nodes.lower_bound(path); node != nodes.end() && node->first.starts_with(path); ++node) {
+      if (node->first.size() > path.size() && node->first[path.size()] != '/') continue;
+      ++count;
+      if (node->second.data.has_value()) bytes += node->second.data->size();
+    }
+    usage->second.data = absl::StrCat("count=", count, ",bytes=", bytes);
+  }
+  return limited;
+}
+
+// The node lists ZooKeeper's servers, to which clients such as Curator would connect. The new cluster fills it again.
+void ClearConfig(Node& config) {
+  config.data = "";
+  config.stat = {.cversion = config.stat.cversion, .aversion = config.stat.aversion, .pzxid = config.stat.pzxid};
+}
+
+// The files do not say whether extended types were enabled. If they were not, a server with id 255 may have issued
+// session ids that look like TTLs, so a known session takes precedence.
+void DecodeOwner(const DataTree::Sessions& sessions, znodes::NodeRow& row) {
+  const int64_t owner = std::exchange(row.stat.ephemeral_owner, 0);
+  const int64_t mark = owner & ~kTtlMillisMax;
+  if (owner == 0) {
+    row.kind = NodeKind::kPersistent;
+  } else if (owner == kContainerOwner) {
+    row.kind = NodeKind::kContainer;
+  } else if (!sessions.contains(owner) && owner != mark && (mark == kTtlOwnerMark || mark == kContainerOwner)) {
+    // ZooKeeper 3.5.3 marked a TTL with the sign bit alone.
+    row.kind = NodeKind::kTtl;
+    row.ttl_millis = owner & kTtlMillisMax;
+  } else {
+    row.kind = NodeKind::kEphemeral;
+    row.stat.ephemeral_owner = owner;
+  }
+}
+
+absl::StatusOr<znodes::Zxid> NextEpochStart(const Recovered& recovered) {
+  // A server that has elected a leader may name a snapshot after the new epoch's start, although nothing was written.
+  const znodes::Zxid last = recovered.last_zxid;
+  const int64_t epoch = std::max({int64_t{1}, recovered.current_epoch, EpochOf(last) + (CounterOf(last) != 0 ? 1 : 0)});
+  if (epoch >= std::numeric_limits<int32_t>::max()) {
+    return absl::DataLossError(absl::StrCat("no zxids are left in epoch ", epoch));
+  }
+  return epoch << 32;
+}
+
+}  // namespace
+
+znodes::Password PasswordOf(znodes::SessionId session) {
+  // This is java.util.Random::nextBytes, whose algorithm the Java specification fixes.
+  constexpr uint64_t kZooKeeperSecret = 0xB3415C00;
+  constexpr uint64_t kMultiplier = 0x5DEECE66D;
+  constexpr uint64_t kIncrement = 11;
+  uint64_t state = static_cast<uint64_t>(session) ^ kZooKeeperSecret ^ kMultiplier;
+  znodes::Password password;
+  for (size_t i = 0; i < password.size(); ++i) {
+    if (i % 4 == 0) state = state * kMultiplier + kIncrement;
+    password[i] = static_cast<char>(state >> (16 + 8 * (i % 4)));
+  }
+  return password;
+}
+
+absl::StatusOr<Converted> Convert(Recovered recovered) {
+  const auto zxid = NextEpochStart(recovered);
+  if (!zxid.ok()) return zxid.status();
+  Converted result{.zxid = *zxid, .warnings = std::move(recovered.warnings)};
+  const auto add_row = [&result](std::string_view name, std::string_view value) {
+    result.rows.emplace_back(name, value);
+  };
+  znodes::EncodeRows(znodes::HeadRow{.zxid = *zxid}, add_row);
+
+  recovered.tree.AddBuiltInNodes();
+  DataTree::Sessions sessions = recovered.tree.sessions();
+  DataTree::Nodes nodes = std::move(recovered.tree).TakeNodes();
+  ClearConfig(nodes.at(kConfigPath));
+  RecountQuotas(nodes).Report("the quotas below /zookeeper/quota are kept, but not enforced", result.warnings);
+
+  std::map<std::string, Affected> unknown_schemes;
+  Affected orphans;
+  DataTree::Sessions unknown_sessions;
+  // Each node is freed as soon as it has been encoded.
+  for (auto next = nodes.begin(); next != nodes.end(); next = nodes.erase(next)) {
+    const auto& [path, node] = *next;
+    if (node.acl == nullptr) {
+      return absl::DataLossError(absl::StrCat(recovered.snapshot_path, ": the ACL of ", path,
+                                              " is neither in this snapshot nor in the log that follows it. Import "
+                                              "the whole data directory, or that of another ZooKeeper server"));
+    }
+    znodes::NodeRow row{.path = path,
+                        .data = node.data,
+                        .acl = znodes::JuteReader(*node.acl).Acls(),
+                        .stat = node.stat,
+                        .children_created = node.stat.cversion};
+    DecodeOwner(sessions, row);
+    if (row.kind == NodeKind::kEphemeral) {
+      ++result.ephemerals;
+      if (!sessions.contains(row.stat.ephemeral_owner)) {
+        unknown_sessions[row.stat.ephemeral_owner] = kUnknownSessionTimeoutMillis;
+        orphans.Add(path);
+      }
+    }
+    const auto unknown = std::ranges::find_if(
+        row.acl, [](const znodes::Acl& entry) { return std::ranges::count(kKnownSchemes, entry.id.scheme) == 0; });
+    if (unknown != row.acl.end()) unknown_schemes[std::string(unknown->id.scheme)].Add(path);
+    znodes::EncodeRows(row, add_row);
+    ++result.nodes;
+  }
+  for (const auto& [scheme, affected] : unknown_schemes) {
+    affected.Report(absl::StrCat("ACL entries with the scheme '", scheme, "' are kept, but no client can match them"),
+                    result.warnings);
+  }
+  orphans.Report("ephemeral nodes of unknown sessions will be deleted unless their clients reconnect", result.warnings);
+
+  sessions.merge(unknown_sessions);
+  for (const auto& [id, timeout_millis] : sessions) {
+    znodes::EncodeRows(znodes::SessionRow{.id = id, .password = PasswordOf(id), .timeout_millis = timeout_millis},
+                       add_row);
+  }
+  result.sessions = sessions.size();
+  std::ranges::sort(result.rows);
+  return result;
+}
+
+}  // namespace lockstep::zookeeper::files

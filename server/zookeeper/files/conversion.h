@@ -1,0 +1,39 @@
+// Converts a recovered ZooKeeper server to the rows of a znodes::State.
+//
+// The rows depend only on the transactions that the server has applied and on its epoch. Servers of one ensemble
+// therefore yield the same rows, whenever they took their snapshots.
+#ifndef LOCKSTEP_SERVER_ZOOKEEPER_FILES_CONVERSION_H_
+#define LOCKSTEP_SERVER_ZOOKEEPER_FILES_CONVERSION_H_
+
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "kvsm/znodes/protocol.h"
+#include "server/zookeeper/files/recovery.h"
+
+namespace lockstep::zookeeper::files {
+
+struct Converted {
+  // These are the names and values of the rows, in the order of the names.
+  std::vector<std::pair<std::string, std::string>> rows;
+  // This is the start of the epoch after the last transaction. No client of ZooKeeper has seen a higher zxid.
+  znodes::Zxid zxid = 0;
+  uint64_t nodes = 0;
+  uint64_t ephemerals = 0;
+  uint64_t sessions = 0;
+  // These include the warnings of the recovery.
+  std::vector<std::string> warnings;
+};
+
+// Returns the password of a ZooKeeper session. ZooKeeper does not store it, but derives it from the id.
+znodes::Password PasswordOf(znodes::SessionId session);
+
+// Errors: DataLoss if the ACL of a node is unknown, or if no epoch is left.
+absl::StatusOr<Converted> Convert(Recovered recovered);
+
+}  // namespace lockstep::zookeeper::files
+
+#endif  // LOCKSTEP_SERVER_ZOOKEEPER_FILES_CONVERSION_H_

@@ -1,0 +1,486 @@
+#include <filesystem>
+#include <fstream>
+#include <random>
+#include <sstream>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "kvsm/znodes/jute.h"
+#include "kvsm/znodes/state.h"
+#include "server/zookeeper/files/conversion.h"
+#include "server/zookeeper/files/log_reader.h"
+#include "server/zookeeper/files/snapshot_reader.h"
+#include "server/zookeeper/files/testing/ensemble.h"
+#include "server/zookeeper/files/testing/file_writer.h"
+
+namespace lockstep::zookeeper::files {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::Contains;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using znodes::JuteWriter;
+using znodes::Zxid;
+
+constexpr Zxid kEpoch = Zxid{1} << 32;
+const RecoveryOptions kOneDirectory{.data_dir = "data"};
+const RecoveryOptions kTwoDirectories{.data_dir = "data", .data_log_dir = "log"};
+const auto kUsualWarnings = ElementsAre(HasSubstr("not enforced (nodes: 1, for example /queue)"), HasSubstr("'sasl'"));
+
+FileContents TestData(const std::string& name) {
+  const std::filesystem::path root = "server/zookeeper/files/testdata/" + name;
+  FileContents files;
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(root)) {
+    if (!entry.is_regular_file()) continue;
+    std::ostringstream content;
+    content << std::ifstream(entry.path(), std::ios::binary).rdbuf();
+    files[entry.path().lexically_relative(root)] = content.str();
+  }
+  return files;
+}
+
+// Returns the zxids and paths of the files whose names start with `prefix`.
+std::map<Zxid, std::string> Numbered(const FileContents& files, const std::string& prefix) {
+  std::map<Zxid, std::string> found;
+  for (const auto& [path, content] : files) {
+    const size_t at = path.find("/" + prefix);
+    if (at != std::string::npos) found[std::stoll(path.substr(at + 1 + prefix.size()), nullptr, 16)] = path;
+  }
+  return found;
+}
+
+absl::StatusOr<Converted> Import(const FileContents& files, const RecoveryOptions& options = kOneDirectory) {
+  auto recovered = RecoverDirectory(MemoryFileSystem(files), options);
+  if (!recovered.ok()) return recovered.status();
+  return Convert(*std::move(recovered));
+}
+
+std::string ErrorOf(const FileContents& files, const RecoveryOptions& options = kOneDirectory) {
+  return Import(files, options).status().ToString();
+}
+
+// Returns a line in the format of served.txt.
+std::string Line(const std::string& path, std::optional<std::string_view> data, std::span<const znodes::Acl> acl,
+                 const znodes::Stat& s) {
+  std::vector<std::string> entries;
+  for (const znodes::Acl& entry : acl) {
+    entries.push_back(
+        absl::StrCat(std::string(entry.id.scheme), ":", std::string(entry.id.id), ":", entry.permissions));
+  }
+  const std::vector<int64_t> fields = {s.czxid,       s.mzxid,       s.ctime,    s.mtime,
+                                       s.version,     s.cversion,    s.aversion, s.ephemeral_owner,
+                                       s.data_length, s.child_count, s.pzxid};
+  return absl::StrCat("node ", path, " ", data ? "x" + absl::BytesToHexString(std::string(*data)) : "null", " ",
+                      absl::StrJoin(entries, ","), " ", absl::StrJoin(fields, " "), "\n");
+}
+
+std::string SessionLine(znodes::SessionId id, const znodes::Password& password) {
+  return absl::StrCat("session ", id, " ", absl::BytesToHexString({password.data(), password.size()}), "\n");
+}
+
+// Loads the rows, and returns what the state serves in the format of served.txt.
+std::string Served(const absl::StatusOr<Converted>& converted) {
+  if (!converted.ok()) return converted.status().ToString();
+  kvsm::Work work;
+  znodes::State::Loader loader(work);
+  for (const auto& [name, value] : converted->rows) loader.Add(name, value).IgnoreError();
+  const auto state = loader.Finish();
+  if (!state.ok()) return state.status().ToString();
+  const auto read = [&state](znodes::OpCode op, const std::string& path) {
+    const znodes::Id super{"super", ""};
+    std::string body;
+    EXPECT_EQ((*state)->Read({.op = op, .path = path}, 0, {&super, 1}, 1 << 20, body), znodes::Error::kOk);
+    return body;
+  };
+  std::set<std::string> lines;
+  for (std::vector<std::string> paths = {"/"}; !paths.empty();) {
+    const std::string path = paths.back();
+    paths.pop_back();
+    const std::string data = read(znodes::OpCode::kGetData, path);
+    const std::string children = read(znodes::OpCode::kGetChildren, path);
+    const znodes::NodeInfo node = *(*state)->Find(path);
+    if (path != kConfigPath) lines.insert(Line(path, znodes::JuteReader(data).Buffer(), node.acl, node.stat));
+    for (const std::string_view child : znodes::JuteReader(children).Strings()) {
+      paths.push_back((path == "/" ? "/" : path + "/") + std::string(child));
+    }
+  }
+  (*state)->VisitSessions([&](const znodes::SessionRow& row) { lines.insert(SessionLine(row.id, row.password)); });
+  return absl::StrJoin(lines, "");
+}
+
+std::string Served(const Ensemble& ensemble) {
+  std::set<std::string> lines;
+  for (const auto& [path, node] : ensemble.nodes) {
+    if (path != kConfigPath) lines.insert(Line(path, node.data, node.acl, node.stat));
+  }
+  for (const auto& [id, timeout] : ensemble.session_timeouts) lines.insert(SessionLine(id, PasswordOf(id)));
+  return absl::StrJoin(lines, "");
+}
+
+// Returns true if `converted` has exactly the rows of `row`.
+template <typename Row>
+bool HasRows(const Converted& converted, const Row& row) {
+  bool has_all = true;
+  znodes::EncodeRows(row, [&](std::string_view name, std::string_view value) {
+    has_all &= std::ranges::count(converted.rows, std::pair<std::string, std::string>(name, value)) == 1;
+  });
+  return has_all;
+}
+
+// ---- Files that ZooKeeper wrote.
+
+TEST(RealFiles, EverySnapshotAndTheLogAloneYieldWhatZooKeeperServed) {
+  int fuzzy_snapshots = 0;
+  for (const auto& [name, options] : {std::pair("standalone", kOneDirectory), std::pair("ensemble", kTwoDirectories)}) {
+    FileContents files = TestData(name);
+    const auto newest = Import(files, options);
+    ASSERT_EQ(Served(newest), files["served.txt"]);
+    const auto snapshots = Numbered(files, "snapshot.");
+    for (auto snapshot = snapshots.rbegin(); snapshot != snapshots.rend(); ++snapshot) {
+      const auto& [zxid, path] = *snapshot;
+      SCOPED_TRACE(path);
+      fuzzy_snapshots += ReadSnapshot(path, FileInput::Of(files[path]))->newest_zxid > zxid;
+      const auto converted = Import(files, options);
+      ASSERT_EQ(Served(converted), files["served.txt"]);
+      EXPECT_TRUE(converted->rows == newest->rows);
+      EXPECT_THAT(converted->warnings, kUsualWarnings);
+      files.erase(path);
+    }
+    files["data/myid"] = "1";
+    const auto converted = Import(files, options);
+    ASSERT_EQ(Served(converted), files["served.txt"]);
+    EXPECT_TRUE(converted->rows == newest->rows);
+    EXPECT_THAT(converted->warnings, Contains(HasSubstr("no valid snapshot")));
+  }
+  EXPECT_GE(fuzzy_snapshots, 3);
+}
+
+TEST(RealFiles, TheZxidIsAboveEveryEpochThatClientsMayHaveSeen) {
+  EXPECT_EQ(Import(TestData("standalone"))->zxid, kEpoch);
+  FileContents files = TestData("ensemble");
+  EXPECT_EQ(Import(files, kTwoDirectories)->zxid, 3 * kEpoch);
+  files["data/version-2/currentEpoch"] = "2";
+  EXPECT_EQ(Import(files, kTwoDirectories)->zxid, 3 * kEpoch);
+  files["data/version-2/currentEpoch"] = "9";
+  EXPECT_EQ(Import(files, kTwoDirectories)->zxid, 9 * kEpoch);
+  files["data/version-2/currentEpoch"] = "2147483647";
+  EXPECT_THAT(ErrorOf(files, kTwoDirectories), HasSubstr("no zxids are left"));
+  files["data/version-2/currentEpoch"] = "";
+  EXPECT_THAT(ErrorOf(files, kTwoDirectories), HasSubstr("currentEpoch: this file does not hold an epoch"));
+}
+
+TEST(RealFiles, TheOperatorsMistakesAreRefused) {
+  FileContents files = TestData("ensemble");
+  EXPECT_TRUE(IsDataDirectory(MemoryFileSystem(files), "data"));
+  EXPECT_FALSE(IsDataDirectory(MemoryFileSystem(files), "other"));
+  EXPECT_EQ(ErrorOf(files, {"data/version-2", "log/version-2"}), "OK");
+  EXPECT_THAT(ErrorOf(files), HasSubstr("--zookeeper-data-log-dir"));
+  EXPECT_THAT(ErrorOf(files, {"data", "typo"}), HasSubstr("NOT_FOUND: typo"));
+  files["data/version-2/log.1"] = "";
+  EXPECT_THAT(ErrorOf(files, kTwoDirectories), HasSubstr("both data/version-2 and log/version-2 have"));
+  files["log/version-2/log.300000001.gz"] = "";
+  EXPECT_THAT(ErrorOf(files, kTwoDirectories), HasSubstr("log.300000001.gz: this is not the name of"));
+}
+
+TEST(RealFiles, AMissingLogIsRefused) {
+  FileContents files = TestData("standalone");
+  for (const auto& [zxid, path] : Numbered(files, "snapshot.")) files.erase(path);
+  auto logs = Numbered(files, "log.");
+  logs.erase(std::prev(logs.end()));
+  for (const auto& [zxid, path] : logs) {
+    FileContents fewer = files;
+    fewer.erase(path);
+    EXPECT_THAT(ErrorOf(fewer), HasSubstr(zxid == 1 ? "no valid snapshot of the earlier" : "are missing")) << path;
+  }
+}
+
+TEST(RealFiles, TheDigestRevealsThatTheEndOfAnEpochIsMissing) {
+  FileContents files = TestData("ensemble");
+  for (const auto& [zxid, path] : Numbered(files, "snapshot.")) files.erase(path);
+  // This keeps the first record of epoch 2, which is in the same file as the end of epoch 1, or in the next one.
+  const std::string path = std::prev(Numbered(files, "log.").lower_bound(2 * kEpoch))->second;
+  std::string shorter = FileHeader("ZKLG");
+  for (znodes::JuteReader in(std::string_view(files[path]).substr(16)); in.Long() != 0; in.Bool()) {
+    const std::string_view bytes = in.String();
+    const Zxid zxid = DecodeTransaction(bytes)->zxid;
+    if (zxid > 2 * kEpoch || shorter.size() < 1000) shorter += LogRecord(bytes);
+  }
+  files[path] = shorter;
+  EXPECT_THAT(ErrorOf(files, kTwoDirectories), HasSubstr("transactions before zxid 0x200000001 are missing"));
+  EXPECT_THAT(Import(files, {"data", "log", true})->warnings, Contains(HasSubstr("do not match the digests")));
+}
+
+TEST(RealFiles, AnOlderSnapshotReplacesADamagedOneOnlyIfTheLogCoversIt) {
+  FileContents files = TestData("standalone");
+  const auto [zxid, path] = *Numbered(files, "snapshot.").rbegin();
+  files[path].resize(files[path].size() / 2);
+  EXPECT_EQ(Served(Import(files)), files["served.txt"]);
+  EXPECT_THAT(Import(files)->warnings, Contains(AllOf(HasSubstr(path), HasSubstr("snapshot is ignored"))));
+  files["data/version-2/snapshot.10000"] = files[path];
+  EXPECT_THAT(ErrorOf(files), AllOf(HasSubstr("snapshot.10000, "), HasSubstr("log lacks transaction 0x10000")));
+}
+
+TEST(RealFiles, AFuzzySnapshotNeedsItsLogUnlessItIsImportedAlone) {
+  const FileContents files = TestData("standalone");
+  for (const auto& [zxid, path] : Numbered(files, "snapshot.")) {
+    const FileInput input = FileInput::Of(files.at(path));
+    ASSERT_TRUE(IsSnapshot(input));
+    const auto snapshot = ReadSnapshot(path, input);
+    const auto alone = RecoverSnapshot(path, input);
+    EXPECT_EQ(alone->last_zxid, std::max(zxid, snapshot->newest_zxid));
+    EXPECT_THAT(alone->warnings, Contains(HasSubstr("lacks all later writes")));
+    if (snapshot->newest_zxid <= zxid) continue;
+    EXPECT_EQ(alone->warnings.size(), snapshot->matches_digest ? 1 : 2);
+    const FileContents few = {{path, files.at(path)}, {"data/version-2/log.1", FileHeader("ZKLG")}};
+    EXPECT_THAT(ErrorOf(few), HasSubstr("but the log ends at"));
+  }
+  EXPECT_FALSE(IsSnapshot(FileInput::Of(files.at("data/version-2/log.1"))));
+  EXPECT_FALSE(IsSnapshot(FileInput::Of(CompressWithGzip("another file"))));
+}
+
+TEST(RealFiles, NoTruncationOrFlippedBitChangesASnapshotUnnoticed) {
+  FileContents files = TestData("standalone");
+  files.merge(TestData("ensemble"));
+  std::map<std::string, std::string> smallest;  // The key is the compression's suffix.
+  for (const auto& [zxid, path] : Numbered(files, "snapshot.")) {
+    const std::string suffix = path.ends_with(".gz") || path.ends_with(".snappy") ? path.substr(path.rfind('.')) : "";
+    if (zxid > kEpoch || !suffix.empty()) smallest.try_emplace(suffix, files[path]);
+  }
+  ASSERT_EQ(smallest.size(), 3);
+  for (auto& [suffix, bytes] : smallest) {
+    const uint64_t digest = ReadSnapshot("file", FileInput::Of(bytes))->tree.digest();
+    int accepted = 0;
+    const auto check = [&, digest](std::string_view damaged) {
+      const auto snapshot = ReadSnapshot("file", FileInput::Of(damaged));
+      accepted += snapshot.ok();
+      if (snapshot.ok()) return snapshot->tree.digest() == digest;
+      return absl::IsDataLoss(snapshot.status()) && snapshot.status().ToString().find("offset ") != std::string::npos;
+    };
+    for (size_t offset = 0; offset < bytes.size(); ++offset) {
+      ASSERT_TRUE(check(std::string_view(bytes).substr(0, offset))) << suffix << " cut at " << offset;
+      bytes[offset] ^= static_cast<char>(1 << (offset % 8));
+      ASSERT_TRUE(check(bytes)) << suffix << " flipped at " << offset;
+      bytes[offset] ^= static_cast<char>(1 << (offset % 8));
+    }
+    // Only the file without its digest section is valid too. A compressed stream has bits without any meaning.
+    if (suffix.empty()) {
+      EXPECT_EQ(accepted, 1);
+    }
+  }
+}
+
+struct LogResult {
+  absl::StatusOr<LogEnd> end;
+  size_t transactions = 0;
+};
+
+LogResult ReadAll(std::string_view bytes) {
+  LogResult result;
+  result.end = ReadLog("file", FileInput::Of(bytes), [&result](const Transaction&) {
+    ++result.transactions;
+    return absl::OkStatus();
+  });
+  return result;
+}
+
+// Returns the header and the first 30 records of a real log, and sets `ends` to the offsets at which they end.
+std::string ShortLog(std::vector<size_t>& ends) {
+  const std::string log = TestData("ensemble").at("log/version-2/log.100000001");
+  for (ends = {16}; ends.size() <= 30;) {
+    ends.push_back(ends.back() + 13 + static_cast<size_t>(znodes::JuteReader(log.substr(ends.back() + 8, 4)).Int()));
+  }
+  return log.substr(0, ends.back());
+}
+
+TEST(RealFiles, ALogThatIsTornAtAnyOffsetYieldsItsCompleteRecords) {
+  std::vector<size_t> ends;
+  const std::string log = ShortLog(ends);
+  for (size_t offset = 0; offset <= log.size(); ++offset) {
+    const size_t complete = static_cast<size_t>(
+        std::count_if(ends.begin() + 1, ends.end(), [offset](size_t end) { return end <= offset; }));
+    for (const size_t padding : {0, 7, 2000}) {
+      const LogResult result = ReadAll(log.substr(0, offset) + std::string(padding, '\0'));
+      ASSERT_TRUE(result.end.ok()) << offset << result.end.status();
+      ASSERT_EQ(result.transactions, complete) << offset;
+      if (offset == ends[complete]) {
+        ASSERT_EQ(result.end->torn_record_offset, std::nullopt) << offset;
+      } else if (offset >= ends[complete] + 8) {
+        ASSERT_EQ(result.end->torn_record_offset, ends[complete]) << offset;
+      }
+    }
+  }
+}
+
+TEST(RealFiles, EveryFlippedBitOfALogIsReportedWithItsRecord) {
+  std::vector<size_t> ends;
+  std::string log = ShortLog(ends) + std::string(300, '\0');
+  for (size_t offset = 0; offset < ends.back(); ++offset) {
+    if (offset >= 8 && offset < 16) continue;  // ZooKeeper does not use the database id.
+    const size_t record = offset < 16 ? 0 : *std::prev(std::ranges::upper_bound(ends, offset));
+    for (int bit = 0; bit < 8; ++bit) {
+      log[offset] ^= static_cast<char>(1 << bit);
+      ASSERT_THAT(ReadAll(log).end.status().ToString(),
+                  HasSubstr(absl::StrCat("DATA_LOSS: file, offset ", record, ":")))
+          << offset << " " << bit;
+      log[offset] ^= static_cast<char>(1 << bit);
+    }
+  }
+}
+
+TEST(RealFiles, OverwrittenBytesInALogAreNotMistakenForItsEnd) {
+  std::vector<size_t> ends;
+  const std::string log = ShortLog(ends) + std::string(300, '\0');
+  for (size_t offset = 16; offset + 200 < ends[ends.size() - 3]; ++offset) {
+    ASSERT_FALSE(ReadAll(std::string(log).replace(offset, 200, 200, '\0')).end.ok()) << offset;
+  }
+  // The checksum and the length are both wrong, and the record seems to reach beyond the end of the file.
+  EXPECT_FALSE(ReadAll(std::string(log).replace(ends[3] + 4, 8, "junk\x01xyz")).end.ok());
+}
+
+TEST(RealFiles, AFailedReadIsNeitherDamageNorTheEndOfAFile) {
+  const FileContents files = TestData("standalone");
+  for (const char* prefix : {"snapshot.", "log."}) {
+    const std::string failing = Numbered(files, prefix).rbegin()->second;
+    FileSystem file_system = MemoryFileSystem(files);
+    file_system.open = [&](const std::string& path) {
+      FileInput input = FileInput::Of(files.at(path));
+      if (path == failing) input.read = [](uint64_t, std::span<char>) { return absl::UnavailableError("I/O"); };
+      return input;
+    };
+    EXPECT_EQ(RecoverDirectory(file_system, kOneDirectory).status(), absl::UnavailableError("I/O"));
+  }
+}
+
+// ---- Files that the test writes.
+
+TEST(WrittenFiles, AllServersOfAnEnsembleYieldItsStateAndTheSameRows) {
+  std::map<std::string, int> warnings;
+  for (uint64_t seed = 0; seed < 300; ++seed) {
+    SCOPED_TRACE(seed);
+    std::mt19937_64 random(seed);
+    const Ensemble ensemble = DrawEnsemble(3, [&random](uint64_t bound) { return random() % bound; });
+    const auto first = Import(ensemble.servers[0].contents, ensemble.servers[0].options);
+    for (const ServerFiles& server : ensemble.servers) {
+      const auto converted = Import(server.contents, server.options);
+      ASSERT_EQ(Served(converted), Served(ensemble));
+      ASSERT_TRUE(converted->rows == first->rows);
+      ASSERT_GE(converted->zxid, ensemble.zxid);
+      for (const std::string& warning : converted->warnings) {
+        for (const char* kind : {"record is incomplete", "snapshot is ignored", "no valid snapshot", "digests"}) {
+          warnings[kind] += warning.find(kind) != std::string::npos;
+        }
+      }
+    }
+    for (const auto& [path, node] : ensemble.nodes) {
+      if (!node.is_container && node.ttl_millis == 0) continue;
+      const auto kind = node.is_container ? znodes::NodeKind::kContainer : znodes::NodeKind::kTtl;
+      ASSERT_TRUE(HasRows(
+          *first, znodes::NodeRow{path, node.data, node.acl, kind, node.stat, node.children_created, node.ttl_millis}));
+    }
+    for (const auto& [id, timeout] : ensemble.session_timeouts) {
+      ASSERT_TRUE(HasRows(*first, znodes::SessionRow{id, PasswordOf(id), timeout}));
+    }
+  }
+  EXPECT_GT(warnings["record is incomplete"], 0);
+  EXPECT_GT(warnings["snapshot is ignored"], 0);
+  EXPECT_GT(warnings["no valid snapshot"], 0);
+  EXPECT_EQ(warnings["digests"], 0);
+}
+
+// Returns a log of failed requests with these zxids.
+std::string LogOf(const std::vector<Zxid>& zxids) {
+  std::string log = FileHeader("ZKLG");
+  for (const Zxid zxid : zxids) log += LogRecord(TransactionHeader(1, zxid, -1) + "code");
+  return log;
+}
+
+TEST(WrittenFiles, ZxidsMustBeConsecutiveWithinAnEpoch) {
+  EXPECT_EQ(ErrorOf({{"data/log.1", LogOf({1, 2, 3 * kEpoch + 1, 3 * kEpoch + 2})}}), "OK");
+  EXPECT_THAT(ErrorOf({{"data/log.1", LogOf({1, 3})}}), HasSubstr("offset 65: the transactions between zxids 0x1 and"));
+  EXPECT_THAT(ErrorOf({{"data/log.1", LogOf({1, kEpoch + 2})}}), HasSubstr("are missing"));
+  EXPECT_THAT(ErrorOf({{"data/log.1", LogOf({1, kEpoch + 1, 2})}}), HasSubstr("0x2 is out of order"));
+  EXPECT_THAT(ErrorOf({{"data/log.1", LogOf({1})}, {"data/log.3", ""}}), HasSubstr("log.3: the transactions between"));
+  EXPECT_THAT(ErrorOf({{"data/log.500000001", LogOf({5 * kEpoch + 1})}}), HasSubstr("no valid snapshot"));
+  EXPECT_THAT(Import({{"data/log.1", LogOf({1, 2})}, {"data/log.2", LogOf({2, 3})}})->warnings,
+              Contains(HasSubstr("in the log twice")));
+}
+
+TEST(WrittenFiles, ATransactionThatIsNotUnderstoodIsRefused) {
+  const auto error = [](int32_t type, const std::string& body) {
+    return ErrorOf({{"data/log.1", FileHeader("ZKLG") + LogRecord(TransactionHeader(1, 1, type) + body)}});
+  };
+  EXPECT_THAT(error(99, ""), HasSubstr("data/log.1, offset 16: transaction type 99 is unknown"));
+  std::string multi;
+  JuteWriter(multi).Int(2).Int(-1).String("code").Int(98).String("");
+  EXPECT_THAT(error(14, multi), HasSubstr("type 98 is unknown"));
+  EXPECT_THAT(error(-1, "code and more"), HasSubstr("is malformed"));
+  for (const char* path : {"", "/", "a", "/a/", "/a//b"}) {
+    std::string body;
+    JuteWriter(body).String(path);
+    EXPECT_THAT(error(2, body), HasSubstr("is malformed")) << path;
+  }
+}
+
+TEST(WrittenFiles, ACreateOfZooKeeper33CountsInItsParent) {
+  std::string create = TransactionHeader(1, 1, 1);
+  JuteWriter(create).String("/a").String("").Acls({}).Bool(false);
+  EXPECT_THAT(
+      Served(Import({{"data/log.1", FileHeader("ZKLG") + LogRecord(create)}})),
+      AllOf(HasSubstr("node / x world:anyone:31 0 0 0 0 0 0 0 0 0 2 1\n"), HasSubstr("node /a x world:anyone")));
+}
+
+// Returns a snapshot of ZooKeeper 3.4 with one session, and one node besides the root.
+std::string SnapshotWith(znodes::SessionId session, int64_t owner, int64_t acl = -1, const std::string& data = "") {
+  std::string snapshot = FileHeader("ZKSN");
+  JuteWriter(snapshot).Int(1).Long(session).Int(5000).Int(0);
+  AppendSnapshotNode(snapshot, "/", "", -1, {});
+  AppendSnapshotNode(snapshot, "/a", data, acl, {.ephemeral_owner = owner});
+  JuteWriter(snapshot).String("/");
+  AppendSeal(snapshot);
+  return snapshot;
+}
+
+absl::StatusOr<Converted> ImportAlone(const std::string& snapshot) {
+  auto recovered = RecoverSnapshot("backup", FileInput::Of(snapshot));
+  if (!recovered.ok()) return recovered.status();
+  recovered->warnings.clear();
+  return Convert(*std::move(recovered));
+}
+
+TEST(WrittenFiles, AnOwnerIsASessionAContainerOrATtl) {
+  znodes::NodeRow ttl{"/a", "", {{znodes::kPermitAll, {"world", "anyone"}}}, znodes::NodeKind::kTtl};
+  ttl.ttl_millis = 500;
+  EXPECT_TRUE(HasRows(*ImportAlone(SnapshotWith(7, kTtlOwnerMark | 500)), ttl));
+  EXPECT_TRUE(HasRows(*ImportAlone(SnapshotWith(7, kContainerOwner | 500)), ttl));
+
+  const auto of_server_255 = ImportAlone(SnapshotWith(kTtlOwnerMark | 500, kTtlOwnerMark | 500));
+  EXPECT_EQ(of_server_255->ephemerals, 1);
+  EXPECT_THAT(of_server_255->warnings, IsEmpty());
+
+  const auto orphan = ImportAlone(SnapshotWith(7, 8));
+  EXPECT_THAT(Served(orphan), AllOf(HasSubstr("session 7 "), HasSubstr("session 8 "), HasSubstr("/zookeeper/quota")));
+  EXPECT_THAT(orphan->warnings, ElementsAre(HasSubstr("unknown sessions")));
+}
+
+TEST(WrittenFiles, ANodeWhoseAclIsUnknownIsRefused) {
+  EXPECT_THAT(ImportAlone(SnapshotWith(7, 0, 5)).status().ToString(), HasSubstr("backup: the ACL of /a is neither"));
+}
+
+TEST(WrittenFiles, AFieldMaySpanManyPiecesOfAStream) {
+  std::mt19937_64 random(1);
+  std::string data;
+  while (data.size() < 3 << 19) absl::StrAppend(&data, random());
+  const std::string snapshot = SnapshotWith(7, 0, -1, data);
+  for (const std::string& file : {snapshot, CompressWithGzip(snapshot), CompressWithSnappy(snapshot, 32 << 10)}) {
+    EXPECT_TRUE(ReadSnapshot("file", FileInput::Of(file))->tree.nodes().at("/a").data == data);
+  }
+  EXPECT_FALSE(ReadSnapshot("file", FileInput::Of(CompressWithGzip(snapshot) + "more")).ok());
+}
+
+}  // namespace
+}  // namespace lockstep::zookeeper::files

@@ -1,0 +1,318 @@
+#include "server/zookeeper/files/recovery.h"
+
+#include <algorithm>
+#include <charconv>
+#include <compare>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "server/zookeeper/files/log_reader.h"
+#include "server/zookeeper/files/snapshot_reader.h"
+
+namespace lockstep::zookeeper::files {
+namespace {
+
+using znodes::Zxid;
+
+constexpr std::string_view kSnapshotPrefix = "snapshot.";
+constexpr std::string_view kLogPrefix = "log.";
+constexpr const char* kEpochFile = "currentEpoch";
+constexpr const char* kUseAnotherServer = ". Import the files of another ZooKeeper server";
+
+// The name of a snapshot has the last zxid before it was begun, and that of a log has its first zxid.
+struct NumberedFile {
+  Zxid zxid = 0;
+  std::string name;
+
+  friend auto operator<=>(const NumberedFile&, const NumberedFile&) = default;
+};
+
+struct Listing {
+  std::string PathOf(const std::string& name) const { return absl::StrCat(directory, "/", name); }
+
+  std::string directory;
+  std::vector<NumberedFile> snapshots;  // Both lists are in ascending order.
+  std::vector<NumberedFile> logs;
+  std::vector<std::string> unknown_logs;
+  bool has_epoch_file = false;
+};
+
+std::optional<Zxid> ZxidInName(std::string_view name, std::string_view prefix) {
+  if (!name.starts_with(prefix)) return std::nullopt;
+  Zxid zxid = 0;
+  const char* const end = name.data() + name.size();
+  const auto [next, error] = std::from_chars(name.data() + prefix.size(), end, zxid, 16);
+  const std::string_view suffix(next, end);
+  const bool is_compressed = prefix == kSnapshotPrefix && (suffix == ".gz" || suffix == ".snappy");
+  if (error != std::errc() || zxid < 0 || !(suffix.empty() || is_compressed)) return std::nullopt;
+  return zxid;
+}
+
+absl::StatusOr<Listing> List(const FileSystem& file_system, const std::string& directory) {
+  Listing listing{.directory = directory};
+  auto names = file_system.list(directory);
+  if (names.ok() && std::ranges::count(*names, "version-2") > 0) {
+    listing.directory += directory.ends_with('/') ? "version-2" : "/version-2";
+    names = file_system.list(listing.directory);
+  }
+  if (!names.ok()) return names.status();
+  for (const std::string& name : *names) {
+    if (const auto zxid = ZxidInName(name, kSnapshotPrefix)) {
+      listing.snapshots.push_back({*zxid, name});
+    } else if (const auto first = ZxidInName(name, kLogPrefix)) {
+      listing.logs.push_back({*first, name});
+    } else if (name.starts_with(kLogPrefix)) {
+      listing.unknown_logs.push_back(name);
+    }
+    listing.has_epoch_file |= name == kEpochFile;
+  }
+  std::ranges::sort(listing.snapshots);
+  std::ranges::sort(listing.logs);
+  return listing;
+}
+
+absl::Status CheckListings(const Listing& data, const Listing& log) {
+  if (!log.unknown_logs.empty()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(log.PathOf(log.unknown_logs.front()),
+                     ": this is not the name of a transaction log. Give the file its original name, or move it away"));
+  }
+  if (log.logs.empty()) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        log.directory,
+        " has no transaction log, so the latest writes would be missing. Give ZooKeeper's dataLogDir as "
+        "--zookeeper-data-log-dir. To import a snapshot without the log, restore the snapshot file itself"));
+  }
+  if (!std::ranges::includes(log.logs, data.logs)) {
+    return absl::FailedPreconditionError(absl::StrCat("both ", data.directory, " and ", log.directory,
+                                                      " have transaction logs. Put all of them in one directory"));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<int64_t> ReadCurrentEpoch(const FileSystem& file_system, const Listing& data) {
+  if (!data.has_epoch_file) return 0;
+  const std::string path = data.PathOf(kEpochFile);
+  auto input = file_system.open(path);
+  if (!input.ok()) return input.status();
+  Stream stream = Stream::Plain(*std::move(input));
+  const std::string text(stream.Take(64));
+  if (!stream.status().ok()) return stream.status();
+  int32_t epoch = 0;
+  if (absl::SimpleAtoi(text, &epoch) && epoch >= 0) return epoch;
+  return absl::DataLossError(absl::StrCat(path, ": this file does not hold an epoch", kUseAnotherServer));
+}
+
+// Recovery reads the snapshot and replays the log, and checks that no transaction is missing.
+class Recovery {
+ public:
+  Recovery(const FileSystem& file_system, const RecoveryOptions& options)
+      : file_system_(file_system), options_(options) {}
+
+  absl::Status LoadNewestValidSnapshot(const Listing& data) {
+    for (auto file = data.snapshots.rbegin(); file != data.snapshots.rend(); ++file) {
+      const std::string path = data.PathOf(file->name);
+      auto input = file_system_.open(path);
+      if (!input.ok()) return input.status();
+      auto snapshot = ReadSnapshot(path, *std::move(input));
+      if (absl::IsDataLoss(snapshot.status())) {
+        damaged_.push_back({file->zxid, std::string(snapshot.status().message())});
+        continue;
+      }
+      if (!snapshot.ok()) return snapshot.status();
+      result_.tree = std::move(snapshot->tree);
+      result_.snapshot_path = path;
+      result_.last_zxid = snapshot_zxid_ = file->zxid;
+      newest_snapshot_zxid_ = snapshot->newest_zxid;
+      matches_digest_ = snapshot->matches_digest;
+      break;
+    }
+    if (result_.snapshot_path.empty()) {
+      result_.tree.AddBuiltInNodes();
+      matches_digest_ = true;
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status ReplayLogs(const Listing& log) {
+    size_t first = 0;
+    while (first + 1 < log.logs.size() && log.logs[first + 1].zxid - 1 <= snapshot_zxid_) ++first;
+    for (const NumberedFile& file : std::span(log.logs).subspan(first)) {
+      const std::string path = log.PathOf(file.name);
+      // Even an empty file proves that the transactions before its zxid existed.
+      if (absl::Status status = CheckNoGapBefore(file.zxid); !status.ok()) {
+        return Explain(absl::StrCat(path, ": ", status.message()));
+      }
+      auto input = file_system_.open(path);
+      if (!input.ok()) return input.status();
+      const auto end = ReadLog(path, *std::move(input), [this](const Transaction& next) { return Replay(next); });
+      if (absl::IsDataLoss(end.status())) return Explain(std::string(end.status().message()));
+      if (!end.ok()) return end.status();
+      if (end->torn_record_offset.has_value()) {
+        Warn(absl::StrCat(path, ", offset ", *end->torn_record_offset,
+                          ": the last record is incomplete, and is ignored. This is normal if ZooKeeper was killed"));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<Recovered> Finish() && {
+    const Zxid last = result_.last_zxid;
+    for (const DamagedSnapshot& snapshot : damaged_) {
+      // A snapshot from the start of an epoch has a zxid that belongs to no transaction.
+      const bool is_covered = snapshot.zxid == snapshot_zxid_ ||
+                              (CounterOf(snapshot.zxid) == 0 ? last > snapshot.zxid : WasReplayed(snapshot.zxid));
+      if (!is_covered) {
+        return absl::DataLossError(absl::StrCat(snapshot.error, ". The log lacks transaction ", Hex(snapshot.zxid),
+                                                ", so no older snapshot can replace this one", kUseAnotherServer));
+      }
+      Warn(absl::StrCat(snapshot.error, ". This snapshot is ignored, because the log has its transactions"));
+    }
+    if (newest_snapshot_zxid_ > last) {
+      return Explain(absl::StrCat(result_.snapshot_path, " has changes up to zxid ", Hex(newest_snapshot_zxid_),
+                                  ", but the log ends at ", Hex(last)));
+    }
+    if (result_.snapshot_path.empty()) {
+      Warn("there is no valid snapshot, so the whole log was replayed");
+    } else if (last_logged_zxid_ != 0 && last_logged_zxid_ < snapshot_zxid_ && CounterOf(snapshot_zxid_) != 0) {
+      Warn(absl::StrCat("the log ends at zxid ", Hex(last_logged_zxid_), ", before ", result_.snapshot_path,
+                        ". Unless this server had just received that snapshot from its leader, log files are missing"));
+    }
+    if (repeated_ > 0) Warn(absl::StrCat(repeated_, " transactions are in the log twice, and were applied once"));
+    if (mismatch_since_.has_value()) {
+      Warn(absl::StrCat("the nodes do not match the digests that ZooKeeper logged from zxid ", Hex(*mismatch_since_),
+                        " on. This server may have diverged from its leader, so compare the imported data"));
+    }
+    return std::move(result_);
+  }
+
+ private:
+  struct DamagedSnapshot {
+    Zxid zxid = 0;
+    std::string error;
+  };
+
+  void Warn(std::string warning) { result_.warnings.push_back(std::move(warning)); }
+
+  absl::Status Explain(const std::string& error) const {
+    const std::string cause =
+        damaged_.empty() ? "" : absl::StrCat(" (the newest snapshot is damaged: ", damaged_.front().error, ")");
+    return absl::DataLossError(absl::StrCat(error, cause, kUseAnotherServer));
+  }
+
+  bool WasReplayed(Zxid zxid) const {
+    const auto last = last_of_epoch_.find(EpochOf(zxid));
+    return zxid > snapshot_zxid_ && last != last_of_epoch_.end() && zxid <= last->second;
+  }
+
+  absl::Status CheckNoGapBefore(Zxid zxid) const {
+    const Zxid last = result_.last_zxid;
+    if (zxid - 1 <= last) return absl::OkStatus();
+    if (last == 0 && result_.snapshot_path.empty()) {
+      if (CounterOf(zxid) == 1 && EpochOf(zxid) == 1) return absl::OkStatus();
+      return absl::DataLossError(absl::StrCat("the log starts at zxid ", Hex(zxid),
+                                              ", and ZooKeeper's dataDir has no valid snapshot of the earlier state"));
+    }
+    if (CounterOf(zxid) == 1 && EpochOf(zxid) > EpochOf(last)) return absl::OkStatus();
+    return absl::DataLossError(
+        absl::StrCat("the transactions between zxids ", Hex(last), " and ", Hex(zxid), " are missing"));
+  }
+
+  absl::Status Replay(const Transaction& transaction) {
+    const Zxid zxid = transaction.zxid;
+    const Zxid previous = result_.last_zxid;
+    last_logged_zxid_ = std::max(last_logged_zxid_, zxid);
+    if (zxid <= snapshot_zxid_) return absl::OkStatus();
+    if (zxid <= previous) {
+      // Some versions of ZooKeeper log transactions again when a follower synchronizes with a new leader.
+      ++repeated_;
+      if (WasReplayed(zxid)) return absl::OkStatus();
+      return absl::DataLossError(absl::StrCat("transaction ", Hex(zxid), " is out of order after ", Hex(previous)));
+    }
+    if (absl::Status status = CheckNoGapBefore(zxid); !status.ok()) return status;
+    result_.tree.Apply(transaction);
+    result_.last_zxid = last_of_epoch_[EpochOf(zxid)] = zxid;
+    ++result_.replayed_transactions;
+    if (zxid - 1 != previous) epoch_start_ = zxid;
+    return CheckDigest(transaction);
+  }
+
+  // A zxid does not reveal that the end of the previous epoch is missing, but a digest that stops matching there does.
+  // Other mismatches are no errors: they are normal while the tree is fuzzy, and ZooKeeper itself only logs the rest.
+  absl::Status CheckDigest(const Transaction& transaction) {
+    if (!transaction.digest.has_value()) {
+      if (!transaction.changes.empty() || transaction.closes_session) matches_digest_ = false;
+      return absl::OkStatus();
+    }
+    const std::optional<Zxid> epoch_start = std::exchange(epoch_start_, std::nullopt);
+    const bool matched = std::exchange(matches_digest_, *transaction.digest == result_.tree.digest());
+    if (matches_digest_) {
+      mismatch_since_.reset();
+    } else if (matched && epoch_start.has_value() && !options_.skip_digest_check) {
+      return absl::DataLossError(absl::StrCat("ZooKeeper's digest shows that transactions before zxid ",
+                                              Hex(*epoch_start), " are missing (--skip-hash-check accepts this)"));
+    } else if (!mismatch_since_.has_value()) {
+      mismatch_since_ = transaction.zxid;
+    }
+    return absl::OkStatus();
+  }
+
+  const FileSystem& file_system_;
+  const RecoveryOptions& options_;
+  Recovered result_;
+  std::vector<DamagedSnapshot> damaged_;  // The newest one is first.
+  Zxid snapshot_zxid_ = 0;
+  Zxid newest_snapshot_zxid_ = 0;
+  Zxid last_logged_zxid_ = 0;
+  std::map<int64_t, Zxid> last_of_epoch_;
+  uint64_t repeated_ = 0;
+  bool matches_digest_ = false;
+  std::optional<Zxid> epoch_start_;  // It is set from the start of an epoch until the next digest.
+  std::optional<Zxid> mismatch_since_;
+};
+
+}  // namespace
+
+bool IsDataDirectory(const FileSystem& file_system, const std::string& directory) {
+  const auto listing = List(file_system, directory);
+  // If the directory cannot be listed, RecoverDirectory reports why.
+  return listing.ok() ? !listing->snapshots.empty() || !listing->logs.empty() : !absl::IsNotFound(listing.status());
+}
+
+absl::StatusOr<Recovered> RecoverDirectory(const FileSystem& file_system, const RecoveryOptions& options) {
+  const auto data = List(file_system, options.data_dir);
+  if (!data.ok()) return data.status();
+  const auto log = options.data_log_dir.empty() ? data : List(file_system, options.data_log_dir);
+  if (!log.ok()) return log.status();
+  if (absl::Status status = CheckListings(*data, *log); !status.ok()) return status;
+  const auto current_epoch = ReadCurrentEpoch(file_system, *data);
+  if (!current_epoch.ok()) return current_epoch.status();
+
+  Recovery recovery(file_system, options);
+  if (absl::Status status = recovery.LoadNewestValidSnapshot(*data); !status.ok()) return status;
+  if (absl::Status status = recovery.ReplayLogs(*log); !status.ok()) return status;
+  auto result = std::move(recovery).Finish();
+  if (result.ok()) result->current_epoch = *current_epoch;
+  return result;
+}
+
+absl::StatusOr<Recovered> RecoverSnapshot(const std::string& path, FileInput input) {
+  auto snapshot = ReadSnapshot(path, std::move(input));
+  if (!snapshot.ok()) return snapshot.status();
+  const Zxid named = ZxidInName(std::string_view(path).substr(path.rfind('/') + 1), kSnapshotPrefix).value_or(0);
+  Recovered result{.tree = std::move(snapshot->tree),
+                   .last_zxid = std::max(named, snapshot->newest_zxid),
+                   .snapshot_path = path,
+                   .warnings = {"a snapshot without the log lacks all later writes"}};
+  if (!snapshot->matches_digest && snapshot->newest_zxid != named) {
+    result.warnings.push_back(
+        "ZooKeeper may have applied writes while it wrote this snapshot. The snapshot can then contain a write, or a "
+        "part of a multi, without the earlier ones");
+  }
+  return result;
+}
+
+}  // namespace lockstep::zookeeper::files

@@ -1,0 +1,54 @@
+// Recovers the state of a stopped ZooKeeper server from its files: the newest valid snapshot, and then the log.
+#ifndef LOCKSTEP_SERVER_ZOOKEEPER_FILES_RECOVERY_H_
+#define LOCKSTEP_SERVER_ZOOKEEPER_FILES_RECOVERY_H_
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "kvsm/znodes/protocol.h"
+#include "server/zookeeper/files/data_tree.h"
+#include "server/zookeeper/files/stream.h"
+
+namespace lockstep::zookeeper::files {
+
+// FileSystem gives read-only access to ZooKeeper's files. Its errors name their path.
+struct FileSystem {
+  // Returns the names in a directory, in any order. Errors: NotFound if there is no such directory.
+  std::function<absl::StatusOr<std::vector<std::string>>(const std::string& directory)> list;
+  std::function<absl::StatusOr<FileInput>(const std::string& path)> open;
+};
+
+struct RecoveryOptions {
+  // These are ZooKeeper's dataDir and dataLogDir, or their subdirectories version-2. The second may be empty.
+  std::string data_dir;
+  std::string data_log_dir;
+  // If this is set, a digest that reveals missing transactions causes only a warning.
+  bool skip_digest_check = false;
+};
+
+struct Recovered {
+  DataTree tree;
+  znodes::Zxid last_zxid = 0;
+  // This is the epoch of the last leader that the server knew. Clients may have seen it, even if it has no transaction.
+  int64_t current_epoch = 0;
+  std::string snapshot_path;  // It is empty if no snapshot was used.
+  uint64_t replayed_transactions = 0;
+  std::vector<std::string> warnings;
+};
+
+// Returns true if `directory` or its subdirectory version-2 has a file with the name of a snapshot or a log.
+bool IsDataDirectory(const FileSystem& file_system, const std::string& directory);
+
+// Errors: DataLoss if a file is damaged or transactions are missing; FailedPrecondition if the directories are not
+// those of one server; those of `file_system`.
+absl::StatusOr<Recovered> RecoverDirectory(const FileSystem& file_system, const RecoveryOptions& options);
+
+// Reads a snapshot without the log. The file may have any name. Errors: those of ReadSnapshot.
+absl::StatusOr<Recovered> RecoverSnapshot(const std::string& path, FileInput input);
+
+}  // namespace lockstep::zookeeper::files
+
+#endif  // LOCKSTEP_SERVER_ZOOKEEPER_FILES_RECOVERY_H_

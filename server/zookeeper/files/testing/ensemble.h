@@ -1,0 +1,51 @@
+// Draws the history of a ZooKeeper ensemble, and writes the files that each of its servers has after it was killed.
+//
+// All servers have logged the same transactions. They differ in when they took snapshots, in how many changes overtook
+// each snapshot, in compression, in what they purged, and in what they were writing when they were killed.
+#ifndef LOCKSTEP_SERVER_ZOOKEEPER_FILES_TESTING_ENSEMBLE_H_
+#define LOCKSTEP_SERVER_ZOOKEEPER_FILES_TESTING_ENSEMBLE_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "kvsm/znodes/protocol.h"
+#include "server/zookeeper/files/testing/memory_file_system.h"
+
+namespace lockstep::zookeeper::files {
+
+// Returns a number below `bound`.
+using DrawBelow = std::function<uint64_t(uint64_t bound)>;
+
+// This is a node as ZooKeeper's clients see it.
+struct ServedNode {
+  std::optional<std::string> data;
+  std::vector<znodes::Acl> acl;  // The strings are literals.
+  znodes::Stat stat;
+  int32_t children_created = 0;
+  bool is_container = false;
+  int64_t ttl_millis = 0;
+};
+
+struct ServerFiles {
+  FileContents contents;
+  RecoveryOptions options;
+  std::string last_log;  // This file has at least one complete record.
+};
+
+struct Ensemble {
+  std::vector<ServerFiles> servers;
+  std::map<std::string, ServedNode> nodes;
+  std::map<znodes::SessionId, int32_t> session_timeouts;
+  // This is the highest zxid that a client may have seen.
+  znodes::Zxid zxid = 0;
+};
+
+Ensemble DrawEnsemble(size_t servers, const DrawBelow& below);
+
+}  // namespace lockstep::zookeeper::files
+
+#endif  // LOCKSTEP_SERVER_ZOOKEEPER_FILES_TESTING_ENSEMBLE_H_

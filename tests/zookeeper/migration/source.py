@@ -1,0 +1,186 @@
+"""Runs Debian's ZooKeeper on loopback, fills it with every kind of node, and dumps the tree that a server serves."""
+
+import collections
+import logging
+import random
+import socket
+import subprocess
+import time
+
+from kazoo.client import KazooClient
+from kazoo.exceptions import KazooException
+from kazoo.protocol import serialization
+from kazoo.security import OPEN_ACL_UNSAFE, make_acl, make_digest_acl, make_digest_acl_credential
+
+CLASS_PATH = "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar"
+SUPER_LOGIN = "super:secret"
+SUPER_DIGEST = make_digest_acl_credential(*SUPER_LOGIN.split(":"))
+TIMEOUT = 120
+
+# kazoo warns about every attempt to reconnect.
+logging.getLogger("kazoo").setLevel(logging.ERROR)
+
+
+def free_ports(count):
+    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
+    ports = [each.getsockname()[1] for each in sockets]
+    for each in sockets:
+        each.close()
+    return ports
+
+
+def wait_until(what, condition):
+    deadline = time.monotonic() + TIMEOUT
+    while not condition():
+        if time.monotonic() > deadline:
+            raise TimeoutError(f"timed out waiting until {what}")
+        time.sleep(0.1)
+
+
+def mode_of(port):
+    """Returns "leader", "follower" or "standalone", or None if the server does not serve clients."""
+    try:
+        with socket.create_connection(("127.0.0.1", port), timeout=5) as connection:
+            connection.sendall(b"srvr")
+            lines = connection.makefile().read().splitlines()
+    except OSError:
+        return None
+    return next((line.split()[1] for line in lines if line.startswith("Mode:")), None)
+
+
+class Server:
+    """One ZooKeeper server. Its dataDir is `home`/data, and a member of an ensemble has the dataLogDir `home`/log."""
+
+    def __init__(self, home, port, number=None, ensemble=()):
+        self.home, self.port, self.process = home, port, None
+        (home / "data").mkdir(parents=True)
+        lines = ["tickTime=2000", "initLimit=30", "syncLimit=30", f"dataDir={home}/data", "admin.enableServer=false"]
+        if number is None:
+            lines += [f"clientPort={port}", "clientPortAddress=127.0.0.1"]
+        else:
+            (home / "data" / "myid").write_text(f"{number}\n")
+            lines += [f"dataLogDir={home}/log", "reconfigEnabled=true", *ensemble]
+        (home / "zoo.cfg").write_text("\n".join(lines) + "\n")
+
+    def start(self, *java_options):
+        command = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dfile.encoding=UTF-8",
+                   "-Dzookeeper.extendedTypesEnabled=true", "-Dzookeeper.preAllocSize=8", "-Dzookeeper.snapCount=150",
+                   "-Dzookeeper.forceSync=no", "-Dznode.container.checkIntervalMs=300",
+                   f"-Dzookeeper.DigestAuthenticationProvider.superDigest={SUPER_DIGEST}",
+                   "-Dzookeeper.authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
+                   *java_options, "-cp", CLASS_PATH, "org.apache.zookeeper.server.quorum.QuorumPeerMain",
+                   str(self.home / "zoo.cfg")]
+        with open(self.home / "output", "ab") as output:
+            self.process = subprocess.Popen(command, stdout=output, stderr=output)
+
+    def wait(self):
+        wait_until(f"ZooKeeper serves port {self.port}", lambda: mode_of(self.port))
+
+    def kill(self):
+        if self.process is not None:
+            self.process.kill()
+            self.process.wait()
+
+
+def make_ensemble(home):
+    """Returns three servers that have not been started, and their server.N lines."""
+    ports = free_ports(9)
+    lines = [f"server.{i + 1}=127.0.0.1:{ports[3 + i]}:{ports[6 + i]};127.0.0.1:{ports[i]}" for i in range(3)]
+    return [Server(home / f"zk{i + 1}", ports[i], i + 1, lines) for i in range(3)], lines
+
+
+def connect(ports):
+    client = KazooClient(",".join(f"127.0.0.1:{port}" for port in ports), timeout=40,
+                         auth_data=[("digest", SUPER_LOGIN)], connection_retry={"max_tries": -1, "max_delay": 0.5})
+    client.start(TIMEOUT)
+    return client
+
+
+def disconnect(client):
+    client.stop()
+    client.close()
+
+
+class ExtendedCreate(collections.namedtuple("ExtendedCreate", "type path flags ttl")):
+    """The requests createContainer and createTTL, which kazoo 2.8 lacks."""
+
+    def serialize(self):
+        body = serialization.Create(self.path, b"extended", OPEN_ACL_UNSAFE, self.flags).serialize()
+        return body + (serialization.long_struct.pack(self.ttl) if self.ttl else b"")
+
+    deserialize = serialization.Create2.deserialize
+
+
+def create_extended(client, path, ttl_millis=0):
+    """Creates a TTL node, or a container if there is no TTL."""
+    result = client.handler.async_result()
+    client._call(ExtendedCreate(21, path, 5, ttl_millis) if ttl_millis else ExtendedCreate(19, path, 4, 0), result)
+    result.get(TIMEOUT)
+
+
+def fill(client):
+    """Creates nodes of every kind, and has ZooKeeper log every type of transaction except reconfig and closeSession."""
+    client.set("/", b"root")
+    client.create("/null", None)
+    client.create("/empty", b"", include_data=True)
+    client.create("/unicode-\u00e9\u4e16", bytes(range(256)))
+    client.create("/acl", acl=[make_digest_acl("user", "password", all=True), make_acl("ip", "10.0.0.0/8", read=True)])
+    client.create("/acl/sasl")
+    client.set_acls("/acl/sasl", [make_acl("sasl", "kafka", all=True), make_acl("world", "anyone", read=True)])
+    create_extended(client, "/container")
+    client.create("/container/child")
+    create_extended(client, "/ttl", 30 * 365 * 86400 * 1000)
+    create_extended(client, "/emptied")
+    client.delete(client.create("/emptied/child"))
+    wait_until("the empty container is deleted", lambda: not client.exists("/emptied"))
+    client.create("/queue")
+    client.create("/zookeeper/quota/queue/zookeeper_limits", b"count=1000,bytes=-1", makepath=True)
+    client.create("/zookeeper/quota/queue/zookeeper_stats", b"count=0,bytes=0")
+    items = [client.create("/queue/item-", b"item", sequence=True) for _ in range(4)]
+    client.delete(items[1])
+    for version in (0, 7):  # The second multi fails.
+        multi = client.transaction()
+        multi.create(f"/multi{version}", b"first")
+        multi.set_data(f"/multi{version}", b"second")
+        multi.check("/null", version)
+        multi.delete(items[version % 4])
+        multi.commit()
+
+
+def churn(client, seed, count):
+    """Pipelines random writes below /churn, so that they are applied while ZooKeeper writes a snapshot."""
+    draw = random.Random(seed)
+    client.ensure_path("/churn")
+    results = []
+    for i in range(count):
+        path = "/churn/" + "/".join(draw.choices("abcd", k=draw.choice((1, 2, 2, 3))))
+        acl = [make_acl("world", "anyone", all=True), make_acl("ip", f"10.0.{seed}.{i % 7}", read=True)]
+        choice = draw.randrange(10)
+        if choice < 5:
+            results.append(client.create_async(path, b"%d" % i, acl=acl if choice == 0 else None))
+        elif choice < 7:
+            results.append(client.delete_async(path))
+        elif choice < 9:
+            results.append(client.set_async(path, b"%d" % i))
+        else:
+            results.append(client.set_acls_async(path, acl))
+    for result in results:
+        result.wait(TIMEOUT)
+        if not result.successful() and not isinstance(result.exception, KazooException):
+            raise RuntimeError(f"a write failed: {result.exception!r}")
+
+
+def dump(client):
+    """Returns one line for each node, sorted. /zookeeper/config is left out, because it describes the servers."""
+    client.sync("/")
+    lines, paths = [], ["/"]
+    while paths:
+        path = paths.pop()
+        if path == "/zookeeper/config":
+            continue
+        data, stat = client.get(path)
+        acl = ",".join(f"{entry.id.scheme}:{entry.id.id}:{entry.perms}" for entry in client.get_acls(path)[0])
+        fields = " ".join(map(str, stat))
+        lines.append(f"node {path} {'null' if data is None else 'x' + data.hex()} {acl} {fields}")
+        paths += [f"{path.rstrip('/')}/{child}" for child in client.get_children(path)]
+    return sorted(lines)
