@@ -1,0 +1,481 @@
+#include "server/zookeeper/server.h"
+
+#include <random>
+
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "kvsm/znodes/jute.h"
+#include "server/zookeeper/credentials.h"
+#include "server/zookeeper/testing/test_server.h"
+
+namespace lockstep::zookeeper {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using znodes::Error;
+using znodes::OpCode;
+using znodes::Request;
+
+Request Make(OpCode op, std::string_view path = "", std::optional<std::string_view> data = std::nullopt) {
+  Request request;
+  request.op = op;
+  request.path = path;
+  request.data = data;
+  request.acl = {{znodes::kPermitAll, {"world", "anyone"}}};
+  return request;
+}
+
+template <typename Mode>
+Request WithMode(Request request, Mode mode) {
+  request.mode = static_cast<int32_t>(mode);
+  return request;
+}
+
+Request Watching(OpCode op, std::string_view path) {
+  Request request = Make(op, path);
+  request.watch = true;
+  return request;
+}
+
+Request Ephemeral(std::string_view path) {
+  return WithMode(Make(OpCode::kCreate, path), znodes::CreateMode::kEphemeral);
+}
+
+Request Login(std::string_view scheme, std::string_view secret) {
+  Request request = Make(OpCode::kAuth, "", secret);
+  request.scheme = scheme;
+  return request;
+}
+
+// Returns each frame as "XID:ERROR", or as "event TYPE PATH".
+std::vector<std::string> Received(TestClient& client) {
+  std::vector<std::string> lines;
+  for (const TestResponse& response : client.TakeResponses()) {
+    if (response.xid != znodes::kEventXid) {
+      lines.push_back(std::to_string(response.xid) + ":" + std::to_string(static_cast<int>(response.error)));
+      continue;
+    }
+    znodes::JuteReader in(response.body);
+    const int32_t type = in.Int();
+    in.Int();
+    lines.push_back("event " + std::to_string(type) + " " + std::string(in.String()));
+  }
+  return lines;
+}
+
+std::string DataOf(const TestResponse& response) { return std::string(znodes::JuteReader(response.body).String()); }
+
+std::string Command(TestServer& test, std::string_view word) {
+  const auto client = test.Connect();
+  client->Send(word);
+  test.Run();
+  EXPECT_EQ(client->handler, nullptr);
+  return client->received;
+}
+
+TEST(ZooKeeperServerTest, NegotiatesTimeoutAndEchoesTheReadOnlyFlag) {
+  TestServer test;
+  EXPECT_EQ(test.Open({.timeout_millis = 1})->session.timeout_millis, 4000);
+  EXPECT_EQ(test.Open({.timeout_millis = 900'000})->session.timeout_millis, 40'000);
+  for (const bool has_flag : {false, true}) {
+    const auto client = test.Connect();
+    for (const char byte : ConnectFrame({}, 0, has_flag)) client->Send(std::string(1, byte));
+    test.Run();
+    EXPECT_EQ(client->TakeFrame().value_or("").size(), has_flag ? 37u : 36u);
+  }
+}
+
+TEST(ZooKeeperServerTest, ResumesOnlyWithThePasswordAndClosesTheOldConnection) {
+  TestServer test;
+  const auto first = test.Open();
+  ConnectResponse wrong = first->session;
+  ++wrong.password[15];
+  const auto impostor = test.Open(wrong);
+  EXPECT_EQ(impostor->session.timeout_millis, 0);
+  EXPECT_EQ(impostor->handler, nullptr);
+  EXPECT_NE(first->handler, nullptr);
+
+  const auto second = test.Open(first->session);
+  EXPECT_EQ(second->session.session, first->session.session);
+  EXPECT_EQ(first->handler, nullptr);
+  second->Send(Make(OpCode::kCloseSession));
+  second->Send(Make(OpCode::kCreate, "/late"));
+  test.Run();
+  EXPECT_THAT(Received(*second), ElementsAre("1:0"));
+  EXPECT_EQ(second->handler, nullptr);
+  EXPECT_FALSE(test.tree.Find("/late").has_value());
+  EXPECT_EQ(test.Open(first->session)->session.session, 0);
+}
+
+TEST(ZooKeeperServerTest, RefusesWithoutLeaderAndClientsFromTheFuture) {
+  TestServer test;
+  const auto ahead = test.Connect();
+  ahead->Send(ConnectFrame({}, 1000));
+  test.Run();
+  test.replica_status.why_unavailable = "no leader";
+  const auto refused = test.Open();
+  for (const auto& client : {ahead, refused}) {
+    EXPECT_EQ(client->handler, nullptr);
+    EXPECT_EQ(client->received, "");
+  }
+  EXPECT_EQ(test.batches_applied, 0);
+  EXPECT_EQ(test.drops.size(), 2u);
+}
+
+// Property: however batches are lost, delayed or reordered, each write takes effect once and in order, and each read
+// sees exactly the writes before it.
+TEST(ZooKeeperServerTest, PipelinedRequestsKeepTheirOrderOnAnUnreliableLog) {
+  for (uint32_t seed = 1; seed <= 40; ++seed) {
+    SCOPED_TRACE(seed);
+    std::mt19937 random(seed);
+    TestServer test;
+    const auto client = test.Open();
+    client->Send(Make(OpCode::kCreate, "/a", "0"));
+    test.Run();
+    client->TakeResponses();
+
+    test.is_cut_off = true;
+    int writes = 0;
+    std::vector<std::optional<int>> expected;  // A read expects the number of writes before it.
+    for (int step = 0; step < 400; ++step) {
+      const uint32_t choice = random() % 10;
+      if (choice < 3) {
+        client->Send(Make(OpCode::kSetData, "/a", std::to_string(++writes)));
+        expected.emplace_back();
+      } else if (choice < 6) {
+        client->Send(Make(OpCode::kGetData, "/a"));
+        expected.emplace_back(writes);
+      } else if (choice == 6) {
+        test.Run();
+      } else if (!test.submitted.empty()) {
+        const auto chosen = test.submitted.begin() + static_cast<ptrdiff_t>(random() % test.submitted.size());
+        const TestServer::Submission submission = *chosen;
+        test.submitted.erase(chosen);
+        if (random() % 3 != 0) test.Apply(submission.batch);
+        if (random() % 4 == 0) submission.done(false);
+      }
+    }
+    test.is_cut_off = false;
+    test.Run(1500);
+
+    const std::vector<TestResponse> responses = client->TakeResponses();
+    ASSERT_EQ(responses.size(), expected.size());
+    for (size_t i = 0; i < responses.size(); ++i) {
+      ASSERT_EQ(responses[i].xid, static_cast<int32_t>(i) + 2);
+      ASSERT_EQ(responses[i].error, Error::kOk);
+      ASSERT_TRUE(!expected[i].has_value() || DataOf(responses[i]) == std::to_string(*expected[i])) << i;
+    }
+    EXPECT_EQ(test.tree.Find("/a")->stat.version, writes);
+  }
+}
+
+TEST(ZooKeeperServerTest, WritesOfOneIterationShareALogEntryAndPingsNeedNone) {
+  TestServer test;
+  const auto first = test.Open(), second = test.Open();
+  const int before = test.batches_applied;
+  for (const auto& client : {first, second}) {
+    for (int i = 0; i < 50; ++i) client->Send(Make(OpCode::kPing));
+    client->Send(Make(OpCode::kCreate, "/a"));
+    client->Send(Make(OpCode::kExists, "/a"));
+    client->Send(Make(OpCode::kDelete, "/a"));
+  }
+  test.Run();
+  EXPECT_EQ(test.batches_applied, before + 1);
+  EXPECT_EQ(second->TakeResponses().size(), 53u);
+}
+
+TEST(ZooKeeperServerTest, SyncHoldsLaterRequestsUntilTheStateIsFresh) {
+  TestServer test;
+  const auto client = test.Open();
+  test.is_cut_off = true;
+  client->Send(Make(OpCode::kSync, "/"));
+  client->Send(Make(OpCode::kCreate, "/a"));
+  test.Run();
+  // This one arrives after the first AwaitFresh, so it needs another.
+  client->Send(Make(OpCode::kSync, "/"));
+  test.Run();
+  EXPECT_THAT(Received(*client), IsEmpty());
+  EXPECT_THAT(test.submitted, IsEmpty());
+  std::exchange(test.awaiting_fresh, {}).at(0)(true);
+  test.Run();
+  test.Apply(test.submitted.at(0).batch);
+  EXPECT_THAT(Received(*client), ElementsAre("1:0", "2:0"));
+  std::exchange(test.awaiting_fresh, {}).at(0)(false);
+  test.Run();
+  EXPECT_THAT(Received(*client), IsEmpty());
+  EXPECT_EQ(client->handler, nullptr);
+}
+
+TEST(ZooKeeperServerTest, AnyRequestKeepsASessionAliveAndSilenceEndsIt) {
+  TestServer test;
+  const auto client = test.Open();
+  client->Send(Ephemeral("/e"));
+  for (int i = 0; i < 5; ++i) {
+    test.Run(3900);
+    client->Send(Make(OpCode::kExists, "/e"));
+  }
+  client->handler->OnClosed(absl::UnavailableError("reset"));
+  test.Run(3999);
+  EXPECT_TRUE(test.tree.Find("/e").has_value());
+  test.Run(600);
+  EXPECT_FALSE(test.tree.Find("/e").has_value());
+  EXPECT_EQ(test.server.statistics().sessions_expired, 1);
+  // A server without sessions leaves the log alone.
+  const int batches = test.batches_applied;
+  test.Run(10'000);
+  EXPECT_EQ(test.batches_applied, batches);
+}
+
+TEST(ZooKeeperServerTest, HoldsResponsesWithoutItsLeaseAndSurvivesAnElection) {
+  TestServer test;
+  const auto client = test.Open();
+  test.is_cut_off = true;
+  client->Send(Make(OpCode::kCreate, "/a"));
+  test.Run(2200);
+  test.submitted.clear();
+  test.server.OnLeaderChanged();
+  test.is_cut_off = false;
+  test.Run();
+  EXPECT_THAT(Received(*client), ElementsAre("1:0"));
+
+  test.is_cut_off = true;
+  test.Run(2000);
+  client->Send(Make(OpCode::kPing));
+  test.Run(300);
+  EXPECT_THAT(Received(*client), IsEmpty());
+  test.is_cut_off = false;
+  test.Run();
+  EXPECT_THAT(Received(*client), ElementsAre("2:0"));
+}
+
+TEST(ZooKeeperServerTest, CutOffMemberDropsItsConnectionsAndLaterGivesAFullTimeout) {
+  TestServer test;
+  const auto client = test.Open();
+  test.Run(1000);
+  test.is_cut_off = true;
+  test.Run(3500);
+  EXPECT_EQ(client->handler, nullptr);
+  EXPECT_EQ(test.Open()->handler, nullptr);
+  test.Run(20'000);
+  test.is_cut_off = false;
+  test.Run(3900);
+  EXPECT_TRUE(test.tree.FindSession(client->session.session).has_value());
+  test.Run(1000);
+  EXPECT_FALSE(test.tree.FindSession(client->session.session).has_value());
+}
+
+TEST(ZooKeeperServerTest, SnapshotClosesConnectionsAndTheirSessionsStillExpire) {
+  TestServer test;
+  const auto client = test.Open();
+  test.server.OnStateReplaced();
+  test.Run(4000);
+  EXPECT_EQ(client->handler, nullptr);
+  EXPECT_EQ(test.tree.statistics().sessions, 1);
+  test.Run(2500);
+  EXPECT_EQ(test.tree.statistics().sessions, 0);
+}
+
+TEST(ZooKeeperServerTest, ReadsNeverSeeHalfASessionEndWhilePingsGoOn) {
+  TestServer test;
+  const auto owner = test.Open(), reader = test.Open(), pinger = test.Open();
+  for (int i = 0; i < 3000; ++i) owner->Send(Ephemeral("/e" + std::to_string(i)));
+  test.Run();
+  test.work.SetSlice(100);
+  int slices = 0;
+  test.between_slices = [&] {
+    if (!test.tree.is_in_transaction()) return;
+    ++slices;
+    reader->Send(Make(OpCode::kExists, "/e999"));
+    pinger->Send(Make(OpCode::kPing));
+    EXPECT_EQ(pinger->TakeResponses().size(), 1u);
+  };
+  owner->Send(Make(OpCode::kCloseSession));
+  test.Run();
+  const std::vector<TestResponse> responses = reader->TakeResponses();
+  ASSERT_GT(slices, 1);
+  ASSERT_EQ(responses.size(), static_cast<size_t>(slices));
+  for (const TestResponse& response : responses) EXPECT_EQ(response.error, Error::kNoNode);
+}
+
+TEST(ZooKeeperServerTest, EventsPrecedeTheResponseAndOneShotWatchesFireOnce) {
+  TestServer test;
+  const auto client = test.Open();
+  client->Send(Watching(OpCode::kGetData, "/a"));
+  client->Send(Watching(OpCode::kExists, "/a"));
+  client->Send(Make(OpCode::kCreate, "/a"));
+  client->Send(Make(OpCode::kSetData, "/a"));
+  client->Send(Watching(OpCode::kGetData, "/a"));
+  client->Send(Watching(OpCode::kGetChildren, "/a"));
+  client->Send(Make(OpCode::kDelete, "/a"));
+  test.Run();
+  EXPECT_THAT(Received(*client),
+              ElementsAre("1:-101", "2:-101", "event 1 /a", "3:0", "4:0", "5:0", "6:0", "event 2 /a", "7:0"));
+  EXPECT_EQ(test.server.statistics().watches, 0);
+}
+
+TEST(ZooKeeperServerTest, RecursiveWatchesCoverDescendantsOnlyAndAreRemovedByMode) {
+  TestServer test;
+  const auto watcher = test.Open(), writer = test.Open();
+  watcher->Send(WithMode(Make(OpCode::kAddWatch, "/a"), znodes::AddWatchMode::kPersistentRecursive));
+  watcher->Send(WithMode(Make(OpCode::kAddWatch, "/a/b"), znodes::AddWatchMode::kPersistent));
+  watcher->Send(WithMode(Make(OpCode::kRemoveWatches, "/a"), znodes::WatcherType::kData));
+  for (const char* path : {"/a", "/ab", "/a/b", "/a/b/c"}) writer->Send(Make(OpCode::kCreate, path));
+  test.Run();
+  watcher->Send(WithMode(Make(OpCode::kRemoveWatches, "/a"), znodes::WatcherType::kAny));
+  writer->Send(Make(OpCode::kSetData, "/a/b/c"));
+  test.Run();
+  EXPECT_THAT(Received(*watcher), ElementsAre("1:0", "2:0", "3:-121", "event 1 /a", "event 1 /a/b", "event 1 /a/b/c",
+                                              "event 4 /a/b", "4:0"));
+}
+
+TEST(ZooKeeperServerTest, SetWatchesFiresWhatTheClientMissed) {
+  TestServer test;
+  const auto client = test.Open();
+  client->Send(Make(OpCode::kCreate, "/old"));
+  test.Run();
+  Request restore = Make(OpCode::kSetWatches);
+  restore.watches = {test.tree.zxid(), {"/old", "/new", "/gone"}, {"/new", "/gone"}, {"/old", "/"}, {}, {}};
+  client->Send(Make(OpCode::kCreate, "/new"));
+  client->Send(restore);
+  test.Run();
+  EXPECT_THAT(Received(*client),
+              ElementsAre("1:0", "2:0", "event 3 /new", "event 2 /gone", "event 1 /new", "event 4 /", "3:0"));
+  EXPECT_EQ(test.server.statistics().watches, 2);
+}
+
+TEST(ZooKeeperServerTest, LoginsApplyFromTheirPlaceInThePipelineAndGuardEvents) {
+  TestServer test({.super_digest = DigestOf("root:key")});
+  const auto client = test.Open(), stranger = test.Open(), root = test.Open();
+  stranger->Send(Watching(OpCode::kExists, "/a"));
+  Request create = Make(OpCode::kCreate, "/a");
+  create.acl = {{znodes::kPermitAll, {"auth", ""}}};
+  client->Send(create);
+  client->Send(Login("digest", "user:secret"));
+  client->Send(create);
+  test.Run();
+  EXPECT_THAT(Received(*client), ElementsAre("1:-114", "2:0", "3:0"));
+
+  stranger->Send(Login("digest", "user:wrong"));
+  stranger->Send(Make(OpCode::kGetData, "/a"));
+  stranger->Send(Login("super", ""));
+  stranger->Send(Make(OpCode::kGetData, "/a"));
+  root->Send(Login("digest", "root:key"));
+  root->Send(Make(OpCode::kGetData, "/a"));
+  test.Run();
+  EXPECT_THAT(Received(*stranger), ElementsAre("1:-101", "2:0", "3:-102", "4:-115"));
+  EXPECT_EQ(stranger->handler, nullptr);
+  EXPECT_THAT(Received(*root), ElementsAre("1:0", "2:0"));
+  // This value is from `printf user:secret | openssl sha1 -binary | base64`.
+  EXPECT_EQ(DigestOf("user:secret"), "user:5w9W4eL3797Y4Wq8AcKUPPk8ha4=");
+}
+
+TEST(ZooKeeperServerTest, BadFramesAndRefusedFeaturesNeverReachTheLog) {
+  TestServer test;
+  const auto malformed = test.Open(), oversized = test.Open(), sasl = test.Open();
+  const int batches = test.batches_applied;
+  std::string frame = RequestFrame(1, Make(OpCode::kCreate, "/a"));
+  znodes::JuteWriter(frame).PatchInt(12, 1000);
+  malformed->Send(frame);
+  malformed->Send(RequestFrame(2, Make(OpCode::kReconfig)));
+  malformed->Send(RequestFrame(3, Make(static_cast<OpCode>(77))));
+  malformed->Send(RequestFrame(4, Make(OpCode::kCreate, "/a")));
+  oversized->Send(std::string("\x00\x10\x00\x00", 4));
+  sasl->Send(Make(OpCode::kSasl));
+  test.Run();
+  EXPECT_THAT(Received(*malformed), ElementsAre("1:-5", "2:-123", "3:-6"));
+  EXPECT_THAT(Received(*sasl), ElementsAre("1:-115"));
+  EXPECT_EQ(test.server.statistics().connections, 0);
+  EXPECT_EQ(test.drops.size(), 3u);
+  EXPECT_EQ(test.batches_applied, batches);
+}
+
+TEST(ZooKeeperServerTest, AClientThatDoesNotReadGetsBackpressure) {
+  TestServer test({.requests_in_flight_max = 100});
+  const auto client = test.Open();
+  client->Send(Make(OpCode::kCreate, "/a", std::string(100'000, 'x')));
+  test.Run();
+  client->reads = false;
+  for (int i = 0; i < 200; ++i) client->Send(Make(OpCode::kGetData, "/a"));
+  test.Run();
+  EXPECT_LT(client->unread.size(), 500'000u);
+  EXPECT_TRUE(client->is_read_paused);
+  size_t responses = 0;
+  for (int round = 0; round < 200; ++round) {
+    client->StartReading();
+    client->reads = false;
+    responses += client->TakeResponses().size();
+  }
+  EXPECT_EQ(responses, 201u);
+  EXPECT_FALSE(client->is_read_paused);
+}
+
+TEST(ZooKeeperServerTest, ClosesConnectionsThatExceedALimit) {
+  TestServer test({.response_bytes_max = 100'000,
+                   .buffer_bytes_max = 1 << 20,
+                   .connection_watch_bytes_max = 10'000,
+                   .connections_per_address_max = 4});
+  const auto writer = test.Open({.timeout_millis = 40'000}), deaf = test.Open(), greedy = test.Open();
+  const auto mute = test.Connect();
+  EXPECT_EQ(test.Connect()->handler, nullptr);
+
+  for (int i = 0; i < 100; ++i) greedy->Send(Watching(OpCode::kExists, "/w" + std::to_string(i)));
+  deaf->Send(WithMode(Make(OpCode::kAddWatch, "/"), znodes::AddWatchMode::kPersistentRecursive));
+  deaf->reads = false;
+  const std::string path = "/" + std::string(5000, 'p');
+  writer->Send(Make(OpCode::kCreate, path));
+  for (int i = 0; i < 300; ++i) {
+    writer->Send(Make(OpCode::kSetData, path));
+    test.Run();
+  }
+  EXPECT_EQ(greedy->handler, nullptr);
+  EXPECT_EQ(deaf->handler, nullptr);
+  EXPECT_LT(deaf->unread.size(), 1u << 20);
+  EXPECT_EQ(test.server.statistics().watches, 0);
+  test.Run(10'500);
+  EXPECT_EQ(mute->handler, nullptr);
+  EXPECT_NE(writer->handler, nullptr);
+}
+
+TEST(ZooKeeperServerTest, ShutdownAnswersWhatHasArrivedAndKeepsSessions) {
+  TestServer test;
+  const auto client = test.Open();
+  client->Send(Ephemeral("/e"));
+  test.server.Shutdown();
+  EXPECT_EQ(test.Connect()->handler, nullptr);
+  test.Run();
+  EXPECT_THAT(Received(*client), ElementsAre("1:0"));
+  EXPECT_EQ(client->handler, nullptr);
+  EXPECT_TRUE(test.tree.Find("/e").has_value());
+}
+
+TEST(ZooKeeperServerTest, FourLetterWordsFollowTheWhitelist) {
+  TestServer restricted;
+  EXPECT_THAT(Command(restricted, "srvr"), HasSubstr("Mode: follower\nNode count: 4\n"));
+  EXPECT_EQ(Command(restricted, "ruok"), "ruok is not executed because it is not in the whitelist.\n");
+  EXPECT_EQ(Command(restricted, "what"), "");
+
+  TestServer test({.four_letter_words = {"*"}});
+  const auto client = test.Open();
+  client->Send(Ephemeral("/e"));
+  client->Send(Watching(OpCode::kExists, "/x\nforged"));
+  test.Run();
+  EXPECT_EQ(Command(test, "ruok\n"), "imok");
+  EXPECT_THAT(Command(test, "mntr"), HasSubstr("zk_watch_count\t1\nzk_ephemerals_count\t1\n"));
+  EXPECT_THAT(Command(test, "dump"), HasSubstr(":\n\t/e\n"));
+  EXPECT_THAT(Command(test, "wchp"), HasSubstr("/x?forged\n\t0x"));
+  EXPECT_THAT(Command(test, "cons"), HasSubstr(" /10.0.0.1:4000[1](queued=0,recved=3,sent=3,sid=0x"));
+  test.replica_status.why_unavailable = "no leader";
+  EXPECT_THAT(Command(test, "stat"), HasSubstr("not currently serving requests"));
+}
+
+TEST(ZooKeeperServerTest, ChecksItsOptions) {
+  EXPECT_TRUE(CheckOptions({.four_letter_words = {"ruok", "*"}, .super_digest = DigestOf("a:b")}).ok());
+  EXPECT_FALSE(CheckOptions({.session_timeout_millis_min = 50'000}).ok());
+  EXPECT_FALSE(CheckOptions({.four_letter_words = {"nope"}}).ok());
+  EXPECT_FALSE(CheckOptions({.super_digest = "root:password"}).ok());
+}
+
+}  // namespace
+}  // namespace lockstep::zookeeper

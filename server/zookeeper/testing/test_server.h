@@ -1,0 +1,98 @@
+// TestServer runs a Server on a log that the test controls, and TestClient is the other end of one of its connections.
+#ifndef LOCKSTEP_SERVER_ZOOKEEPER_TESTING_TEST_SERVER_H_
+#define LOCKSTEP_SERVER_ZOOKEEPER_TESTING_TEST_SERVER_H_
+
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kvsm/work.h"
+#include "kvsm/znodes/request.h"
+#include "kvsm/znodes/state.h"
+#include "runtime/memory/memory_clock.h"
+#include "runtime/memory/memory_entropy.h"
+#include "server/zookeeper/frames.h"
+#include "server/zookeeper/server.h"
+
+namespace lockstep::zookeeper {
+
+struct TestResponse {
+  int32_t xid = 0;
+  znodes::Zxid zxid = 0;
+  znodes::Error error = znodes::Error::kOk;
+  std::string body;
+};
+
+// Returns the frame of a request, with its length.
+std::string RequestFrame(int32_t xid, const znodes::Request& request);
+std::string ConnectFrame(const ConnectResponse& session, znodes::Zxid last_zxid_seen = 0, bool has_flag = true);
+
+struct TestClient {
+  // Sends bytes in pieces that fit the server's read buffer. It ignores `is_read_paused`.
+  void Send(std::string_view bytes);
+  // Sends a request with the next xid, counting from 1.
+  void Send(const znodes::Request& request) { Send(RequestFrame(++last_xid, request)); }
+  // Removes the next frame from `received`, and returns it without its length.
+  std::optional<std::string> TakeFrame();
+  std::optional<ConnectResponse> TakeConnectResponse();
+  std::vector<TestResponse> TakeResponses();
+  // Receives what the server has written while `reads` was false, and sets `reads`.
+  void StartReading();
+
+  runtime::ConnectionHandler* handler = nullptr;  // It is null once the server has closed the connection.
+  std::string address = "10.0.0.1:4000";
+  std::string subject;
+  bool reads = true;
+  bool is_read_paused = false;
+  std::string unread;
+  std::string received;
+  int32_t last_xid = 0;
+  ConnectResponse session;  // TestServer::Open sets it.
+};
+
+class TestServer final : private Replica {
+ public:
+  struct Submission {
+    std::string batch;
+    std::function<void(bool)> done;
+  };
+
+  explicit TestServer(const Options& options = {});
+
+  // Accepts a connection from `client`, or from a new client if it is null.
+  std::shared_ptr<TestClient> Connect(std::shared_ptr<TestClient> client = nullptr);
+  // Connects, asks for `session`, and runs until the server has responded.
+  std::shared_ptr<TestClient> Open(const ConnectResponse& session = {.timeout_millis = 4000});
+
+  // Lets time pass. Unless `is_cut_off` is set, it commits the submitted batches and answers AwaitFresh.
+  void Run(int64_t millis = 1);
+  // Applies a batch to the state, and runs the server's tasks between the slices.
+  void Apply(std::string_view batch);
+
+  runtime::MemoryClock clock;
+  kvsm::Work work;
+  znodes::State tree{work};
+  ReplicaStatus replica_status;
+  bool is_cut_off = false;
+  std::deque<Submission> submitted;
+  std::vector<std::function<void(bool)>> awaiting_fresh;
+  int batches_applied = 0;
+  std::function<void()> between_slices;
+  std::vector<absl::Status> drops;
+  runtime::MemoryEntropy entropy{1};
+  Server server;
+
+ private:
+  const znodes::State* state() const override { return &tree; }
+  ReplicaStatus status() const override { return replica_status; }
+  void Submit(std::string batch, std::function<void(bool)> done) override;
+  void AwaitFresh(std::function<void(bool)> done) override { awaiting_fresh.push_back(std::move(done)); }
+};
+
+}  // namespace lockstep::zookeeper
+
+#endif  // LOCKSTEP_SERVER_ZOOKEEPER_TESTING_TEST_SERVER_H_
