@@ -10,15 +10,16 @@
 namespace lockstep::zookeeper {
 namespace {
 
-constexpr size_t kUnsentBytesMax = 256 << 10;
+constexpr size_t kBackedUpBytes = 256 << 10;
 
 }  // namespace
 
-Channel::Channel(std::unique_ptr<runtime::Connection> connection, std::span<char> read_space, size_t frame_bytes_max,
+Channel::Channel(std::unique_ptr<runtime::Connection> connection, std::span<char> read_space, const Options& options,
                  runtime::BufferBudget& budget, Handler& handler)
     : connection_(std::move(connection)),
       read_space_(read_space),
-      frame_bytes_max_(frame_bytes_max),
+      frame_bytes_max_(options.request_bytes_max),
+      unsent_bytes_max_(kBackedUpBytes + options.response_bytes_max + budget.share_bytes()),
       handler_(handler),
       account_(budget.OpenAccount([this] {
         handler_.OnBroken(absl::ResourceExhaustedError("the client held buffer memory that other clients needed"));
@@ -73,11 +74,12 @@ void Channel::Flush() {
   flushed_bytes_ = connection_->unsent_bytes();
 }
 
-bool Channel::is_backed_up() const { return unsent_bytes() >= kUnsentBytesMax || account_->is_congested(); }
+bool Channel::is_backed_up() const { return unsent_bytes() >= kBackedUpBytes || account_->is_congested(); }
 
 bool Channel::Charge(size_t request_bytes) {
   const size_t unsent = unsent_bytes();
-  if (charge_.TrySet(partial_frame_.size() + request_bytes + unsent, unsent)) return true;
+  if (unsent <= unsent_bytes_max_ && charge_.TrySet(partial_frame_.size() + request_bytes + unsent, unsent))
+    return true;
   handler_.OnBroken(
       absl::ResourceExhaustedError(absl::StrCat("the client buffers are full, and this client has ", unsent,
                                                 " bytes of responses and events that it has not read")));

@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "runtime/buffer_budget.h"
 #include "runtime/network.h"
+#include "server/zookeeper/options.h"
 
 namespace lockstep::zookeeper {
 
@@ -32,8 +33,8 @@ class Channel final : private runtime::ConnectionHandler {
     virtual void OnBroken(const absl::Status& why) = 0;
   };
 
-  // All channels of a server can share `read_space`. It, the budget and the handler must outlive the channel.
-  Channel(std::unique_ptr<runtime::Connection> connection, std::span<char> read_space, size_t frame_bytes_max,
+  // All channels of a server can share `read_space`. All references must outlive the channel.
+  Channel(std::unique_ptr<runtime::Connection> connection, std::span<char> read_space, const Options& options,
           runtime::BufferBudget& budget, Handler& handler);
   ~Channel() override;
 
@@ -46,7 +47,7 @@ class Channel final : private runtime::ConnectionHandler {
   bool is_backed_up() const;
 
   // Charges the channel's buffers and the owner's `request_bytes` to the budget. Returns false, after calling OnBroken,
-  // if they do not fit.
+  // if they do not fit, or if the output exceeds the largest response by more than a connection's share of the budget.
   bool Charge(size_t request_bytes);
   void SetReadPaused(bool paused) { connection_->SetReadPaused(paused); }
   // Discards all further input.
@@ -65,6 +66,7 @@ class Channel final : private runtime::ConnectionHandler {
   const std::unique_ptr<runtime::Connection> connection_;
   const std::span<char> read_space_;
   const size_t frame_bytes_max_;
+  const size_t unsent_bytes_max_;
   Handler& handler_;
   const std::shared_ptr<runtime::BufferAccount> account_;
   runtime::BufferCharge charge_;

@@ -40,7 +40,7 @@ ClientConnection::ClientConnection(Context& context, ConnectionId id, std::uniqu
       address_(connection->peer_address()),
       accepted_wall_millis_(context.clock.ReadWallMillis()),
       credentials_(address_, connection->peer_subject()),
-      channel_(std::move(connection), context.read_space, context.options.request_bytes_max, context.buffers, *this),
+      channel_(std::move(connection), context.read_space, context.options, context.buffers, *this),
       deadline_micros_(context.clock.ReadMonotonic().micros + kDeadlineMicros) {}
 
 ClientConnection::~ClientConnection() { context_.watches.RemoveAll(id_); }
