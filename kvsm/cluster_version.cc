@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "kvsm/command.pb.h"
 #include "kvsm/parse.h"
+#include "kvsm/znodes/batch.h"
 
 namespace lockstep::kvsm {
 namespace {
@@ -39,7 +40,10 @@ absl::Status CheckSupportedCommand(std::string_view bytes) {
     return Unsupported(
         absl::StrCat("the log holds an unknown command (kind ", static_cast<int>(PlainKind(first)), ")"));
   }
-  // A body that does not parse has a defined meaning in every version: the command is refused.
+  if (command->kind == CommandKind::kZnodes && !znodes::IsWellFormedBatch(command->body)) {
+    return Unsupported("the log holds an unknown record of a ZooKeeper client");
+  }
+  // For the other kinds, a body that does not parse has a defined meaning in every version: the command is refused.
   if (command->kind == CommandKind::kSetClusterVersion) {
     proto::SetClusterVersion request;
     if (Parse(command->body, request)) return CheckSupportedVersion(request.version());

@@ -2,8 +2,10 @@
 
 #include <utility>
 
+#include "kvsm/cluster_version.h"
 #include "kvsm/varint.h"
 #include "kvsm/znode_host.h"
+#include "kvsm/znode_reader.h"
 
 namespace lockstep::kvsm {
 namespace {
@@ -74,7 +76,7 @@ void AppendImageVersion(std::string& image, const VersionView& version, bool is_
 void AppendImageEnd(std::string& image) { image.push_back(kEndTag); }
 
 Image::Image(const std::shared_ptr<Machine>& machine)
-    : leases_(machine->leases().Freeze()), versions_(machine, machine->revision()) {
+    : leases_(machine->leases().Freeze()), znodes_(ZnodeReader::Open(machine, ZnodeReader::Source::kEngineIfPersistent)), versions_(machine, machine->revision()) {
   proto::SnapshotHead head;
   machine->SaveHead(head);
   AppendImageHead(next_, head);
@@ -92,6 +94,13 @@ bool Image::AddLeases() {
   return true;
 }
 
+bool Image::AddZnodes() {
+  if (znodes_ == nullptr) return false;
+  const auto add = [this](std::string_view name, std::string_view value) { AppendImageZnodeRow(next_, name, value); };
+  if (!znodes_->ReadSome(add)) znodes_ = nullptr;
+  return true;
+}
+
 bool Image::AddVersions(size_t bytes_wanted) {
   return versions_.Read([&](const VersionView& version, bool is_base) {
     AppendImageVersion(next_, version, is_base);
@@ -101,7 +110,7 @@ bool Image::AddVersions(size_t bytes_wanted) {
 
 bool Image::Seek() {
   if (!next_.empty() || ended_) return false;
-  if (AddLeases() || AddVersions(1)) return next_.empty();
+  if (AddLeases() || AddZnodes() || AddVersions(1)) return next_.empty();
   AppendImageEnd(next_);
   ended_ = true;
   return false;
@@ -110,7 +119,7 @@ bool Image::Seek() {
 std::string Image::Read(size_t bytes_wanted) {
   while (Seek()) {
   }
-  if (!ended_ && next_.size() < bytes_wanted && !AddLeases()) AddVersions(bytes_wanted);
+  if (!ended_ && next_.size() < bytes_wanted && !AddLeases() && znodes_ == nullptr) AddVersions(bytes_wanted);
   return std::exchange(next_, {});
 }
 
@@ -242,7 +251,10 @@ ImageReader::~ImageReader() = default;
 
 absl::Status ImageReader::OnHead(const proto::SnapshotHead& head) {
   machine_->RestoreHead(head);
-  return absl::OkStatus();
+  if (!head.has_znodes()) return absl::OkStatus();
+  znodes_ = std::make_unique<ZnodeLoader>(machine_->store_.engine());
+  // The rows of a newer version may look damaged.
+  return CheckSupportedVersion(head.cluster_version());
 }
 
 absl::Status ImageReader::OnLease(LeaseId id, int64_t ttl_seconds, int64_t deadline_millis) {
@@ -251,7 +263,7 @@ absl::Status ImageReader::OnLease(LeaseId id, int64_t ttl_seconds, int64_t deadl
   return absl::OkStatus();
 }
 
-absl::Status ImageReader::OnZnodeRow(std::string_view, std::string_view) { return Damaged("it has znodes"); }
+absl::Status ImageReader::OnZnodeRow(std::string_view name, std::string_view value) { return znodes_->Add(name, value); }
 
 absl::Status ImageReader::OnVersion(const VersionView& version, bool is_base) {
   machine_->store_.RestoreVersion(version, is_base);
@@ -261,7 +273,8 @@ absl::Status ImageReader::OnVersion(const VersionView& version, bool is_base) {
 absl::StatusOr<std::unique_ptr<Machine>> ImageReader::Finish() {
   if (absl::Status complete = parser_.Finish(); !complete.ok()) return complete;
   Machine& machine = *machine_;
-  absl::Status status;
+  absl::Status status = znodes_ == nullptr ? absl::OkStatus() : znodes_->Finish(*machine.znodes_);
+  if (!status.ok()) return status;
   const absl::Status loaded = machine.store_.engine().EndLoad([&](const VersionView& version) {
     if (version.lease == 0) return true;
     if (machine.leases_.Find(version.lease) == nullptr) {

@@ -1,6 +1,10 @@
-// Machine persists its state in the engine's rows and recovers it here, except for versions and leases (leases.cc).
+// Machine persists its state in the engine's rows and recovers it here, except for versions, leases (leases.cc) and
+// znodes (znode_host.cc).
+#include <algorithm>
+
 #include "kvsm/cluster_version.h"
 #include "kvsm/machine.h"
+#include "kvsm/znode_host.h"
 
 namespace lockstep::kvsm {
 namespace {
@@ -36,6 +40,7 @@ void Machine::SaveHead(proto::SnapshotHead& head, Auth::Tokens tokens) const {
   auth_.Save(head, tokens);
   head.set_cluster_version(recorded_version_);
   head.set_is_downgraded(is_downgraded_);
+  head.set_has_znodes(znodes() != nullptr);
 }
 
 void Machine::RestoreHead(const proto::SnapshotHead& head) {
@@ -44,7 +49,7 @@ void Machine::RestoreHead(const proto::SnapshotHead& head) {
   leases_granted_ = head.leases_granted();
   members_.Restore(head);
   auth_.Restore(head);
-  recorded_version_ = head.cluster_version();
+  recorded_version_ = std::max(head.cluster_version(), head.has_znodes() ? kClusterVersionZnodes : 0);
   is_downgraded_ = head.is_downgraded();
   for (const auto& alarm : head.alarms()) alarms_.emplace(alarm.memberid(), alarm.alarm());
 }
@@ -75,6 +80,10 @@ absl::StatusOr<std::unique_ptr<Machine>> Machine::Open(std::unique_ptr<Engine> e
     return absl::DataLossError("key-value store: corrupt lease row");
   }
   machine->leases_.KeepIn(&machine->store_.engine());
+  // The rows of a newer version may look damaged, so the caller's check of the version must come first.
+  if (head.has_znodes() && head.cluster_version() <= kClusterVersionMax) {
+    if (absl::Status status = machine->znodes_->Open(); !status.ok()) return status;
+  }
   return machine;
 }
 

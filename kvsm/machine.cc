@@ -10,6 +10,7 @@
 #include "kvsm/range_request.h"
 #include "kvsm/txn.h"
 #include "kvsm/znode_host.h"
+#include "kvsm/znodes/batch.h"
 
 namespace lockstep::kvsm {
 namespace {
@@ -133,7 +134,40 @@ class Machine::LeasesRest final : public Rest {
   std::optional<Lease> lease_;  // The one that is ending.
 };
 
-Machine::Machine(std::unique_ptr<Engine> engine) : store_(std::move(engine), leases_), znodes_(std::make_unique<ZnodeHost>()) {
+// Ends leases, and then the ZooKeeper sessions and znodes whose time is over.
+class Machine::ExpiryRest final : public Rest {
+ public:
+  explicit ExpiryRest(std::vector<LeaseId> ids) : leases_(std::move(ids)) {}
+  bool Step(Machine& machine, const Slice& slice) override {
+    if (leases_.Step(machine, slice)) return true;
+    ZnodeHost& host = *machine.znodes_;
+    if (host.state() == nullptr) return false;
+    is_expiring_ = is_expiring_ && host.state()->ExpireSome(machine.log_millis_, slice, host.observer());
+    return is_expiring_ || host.SaveSome(slice);
+  }
+
+ private:
+  LeasesRest leases_;
+  bool is_expiring_ = true;
+};
+
+// Applies a batch of ZooKeeper requests.
+class Machine::ZnodesRest final : public Rest {
+ public:
+  ZnodesRest(std::string_view batch, bool no_space) : batch_(batch), no_space_(no_space) {}
+  bool Step(Machine& machine, const Slice& slice) override {
+    ZnodeHost& host = *machine.znodes_;
+    is_applying_ = is_applying_ && host.state()->ApplySome(batch_, machine.log_millis_, no_space_, slice, host.observer());
+    return is_applying_ || host.SaveSome(slice);
+  }
+
+ private:
+  const std::string batch_;
+  const bool no_space_;
+  bool is_applying_ = true;
+};
+
+Machine::Machine(std::unique_ptr<Engine> engine) : store_(std::move(engine), leases_), znodes_(std::make_unique<ZnodeHost>(store_.engine())) {
   leases_.UseThresholdsOf(work());
   if (store_.engine().lasts()) leases_.KeepIn(&store_.engine());
 }
@@ -176,6 +210,7 @@ bool Machine::ApplySome(std::string_view bytes, const Slice& slice, std::string&
 }
 
 bool Machine::Dismantle(const Slice& slice) {
+  if (znodes_->state() != nullptr && znodes_->state()->Dismantle(slice)) return true;
   return leases_.Dismantle(slice, work()) || store_.engine().Dismantle(slice);
 }
 
@@ -211,7 +246,7 @@ Error Machine::Run(const Command& command, std::string& reply) {
       if (recorded_version_ == 0) RecordClusterVersion(kClusterVersionChecks, /*is_downgraded=*/false);
       return Error::kNone;
     case CommandKind::kZnodes:
-      return Error::kClusterVersionUnavailable;
+      return RunZnodes(command);
   }
   return kMalformed;
 }
@@ -316,7 +351,9 @@ Error Machine::RunKeepAlive(const Command& command, std::string& reply) {
   return Error::kNone;
 }
 
-Error Machine::RunExpireLeases(const Command&) {
+Error Machine::RunExpireLeases(const Command& command) {
+  // Only a new leader, whose log clock has not started, proposes this command without a time.
+  if (command.log_millis == 0 && znodes_->state() != nullptr) znodes_->state()->ExtendLeases(log_millis_);
   auth_.Expire(log_millis_, kExpiredMax);
   proto::ExpireLeasesReply response;
   response.set_log_millis(log_millis_);
@@ -324,10 +361,32 @@ Error Machine::RunExpireLeases(const Command&) {
   response.set_more(expired.size() > kExpiredMax);
   if (expired.size() > kExpiredMax) expired.resize(kExpiredMax);
   for (const LeaseId id : expired) response.add_lease_ids(id);
-  rest_ = std::make_unique<LeasesRest>(std::move(expired));
+  rest_ = std::make_unique<ExpiryRest>(std::move(expired));
   response.AppendToString(&rest_->body.End());
   return Error::kNone;
 }
+
+// ---- Znodes.
+
+Error Machine::RunZnodes(const Command& command) {
+  // A downgrade may have overtaken the batch. It then has no effect at all, as on a member that skips it.
+  if (recorded_version_ < kClusterVersionZnodes) return Error::kClusterVersionUnavailable;
+  log_millis_ = std::max(log_millis_, command.log_millis);
+  if (HasAlarm(AlarmType::CORRUPT)) return Error::kCorrupt;
+  if (znodes_->state() == nullptr) {
+    if (!znodes::IsWellFormedBatch(command.body)) return kMalformed;
+    znodes_->Create();
+    is_cluster_saved_ = false;
+  }
+  // A restore replaces the members without a command.
+  znodes_->FollowMembers(members_);
+  rest_ = std::make_unique<ZnodesRest>(command.body, HasAlarm(AlarmType::NOSPACE));
+  return Error::kNone;
+}
+
+const znodes::State* Machine::znodes() const { return znodes_->state(); }
+
+void Machine::SetZnodeObserver(znodes::Observer* observer) { znodes_->SetObserver(observer); }
 
 // ---- Alarms, members, users.
 
@@ -378,6 +437,10 @@ Error Machine::RunChangeMember(const Command& command, std::string& reply) {
   proto::ChangeMemberReply response;
   const Error error = members_.Change(request, *response.mutable_member());
   if (error != Error::kNone) return error;
+  if (znodes_->state() != nullptr) {
+    znodes_->FollowMembers(members_);
+    znodes_->SaveSome(Slice::Whole(work()));
+  }
   for (const auto& [id, member] : members_.all()) *response.add_members() = member;
   response.AppendToString(&reply);
   return Error::kNone;
@@ -399,6 +462,8 @@ uint32_t Machine::cluster_version() const {
 Error Machine::RunSetClusterVersion(const Command& command) {
   proto::SetClusterVersion request;
   if (!Parse(command.body, request)) return kMalformed;
+  // The first batch may have overtaken a downgrade that the leader had accepted.
+  if (znodes() != nullptr && request.version() < kClusterVersionZnodes) return Error::kInvalidDowngradeTargetVersion;
   RecordClusterVersion(request.version(), request.is_downgraded());
   return Error::kNone;
 }
@@ -413,10 +478,11 @@ void Machine::RecordClusterVersion(uint32_t version, bool is_downgraded) {
 // ---- Questions.
 
 bool Machine::HasExpired(int64_t log_millis) const {
-  return !leases_.Expired(log_millis, 1).empty() || auth_.HasExpired(log_millis);
+  if (!leases_.Expired(log_millis, 1).empty() || auth_.HasExpired(log_millis)) return true;
+  return znodes() != nullptr && !znodes()->is_in_transaction() && znodes()->HasExpired(log_millis);
 }
 
-int64_t Machine::bytes() const { return store_.engine().bytes(); }
+int64_t Machine::bytes() const { return store_.engine().bytes() + (znodes() == nullptr ? 0 : znodes()->statistics().bytes); }
 
 Error Machine::Range(const etcdserverpb::RangeRequest& request, etcdserverpb::RangeResponse& response) const {
   if (HasAlarm(AlarmType::CORRUPT)) return Error::kCorrupt;

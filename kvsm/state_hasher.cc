@@ -2,12 +2,12 @@
 
 #include <string>
 
-#include "kvsm/znode_host.h"
+#include "kvsm/znode_reader.h"
 
 namespace lockstep::kvsm {
 
 StateHasher::StateHasher(const std::shared_ptr<Machine>& machine)
-    : work_(machine->work()), leases_(machine->leases().Freeze()), versions_(machine, machine->revision()) {
+    : work_(machine->work()), leases_(machine->leases().Freeze()), znodes_(ZnodeReader::Open(machine, ZnodeReader::Source::kTree)), versions_(machine, machine->revision()) {
   proto::SnapshotHead head;
   machine->SaveHead(head, Auth::Tokens::kOmit);
   head.clear_cluster_version();
@@ -15,6 +15,12 @@ StateHasher::StateHasher(const std::shared_ptr<Machine>& machine)
   hash_.Mix(head.SerializeAsString());
   hash_.Mix(static_cast<uint64_t>(machine->key_count()));
   hash_.Mix(machine->leases().all().size());
+  if (const znodes::State* const state = machine->znodes()) {
+    const znodes::Statistics statistics = state->statistics();
+    for (const int64_t number : {state->zxid(), statistics.nodes, statistics.sessions, statistics.bytes}) {
+      hash_.Mix(static_cast<uint64_t>(number));
+    }
+  }
   summary_ = hash_.value();
 }
 
@@ -27,6 +33,14 @@ bool StateHasher::Step(const Slice& slice) {
     hash_.Mix(static_cast<uint64_t>(lease->deadline_millis));
     work_.Spend(1);
     if (slice.is_over()) return true;
+  }
+  if (znodes_ != nullptr) {
+    const auto mix = [this](std::string_view name, std::string_view value) {
+      hash_.Mix(name);
+      hash_.Mix(value);
+    };
+    if (!znodes_->ReadSome(mix, slice.left())) znodes_ = nullptr;
+    return true;
   }
   return versions_.Read([&](const VersionView& version, bool is_base) {
     hash_.Add(version, is_base);

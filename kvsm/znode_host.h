@@ -1,12 +1,72 @@
-// ZnodeHost keeps the znodes of a Machine.
+// ZnodeHost keeps the znodes of a Machine. It creates or loads their state, keeps /zookeeper/config in line with the
+// member table, and copies changed rows to a persistent engine.
 #ifndef LOCKSTEP_KVSM_ZNODE_HOST_H_
 #define LOCKSTEP_KVSM_ZNODE_HOST_H_
 
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "kvsm/engine.h"
+#include "kvsm/members.h"
+#include "kvsm/znodes/state.h"
+
 namespace lockstep::kvsm {
 
-class ZnodeHost {};
-class ZnodeLoader {};
-class ZnodeReader {};
+// Returns a "server.N=host:port:0:participant" line for each voter, and an "observer" line for each learner. The port
+// is that of the first peer URL. The second port, ZooKeeper's for elections, is 0 because its parser refuses two equal
+// ones. The lines name no client address, so clients that follow the configuration keep the addresses that they have.
+std::string ZooKeeperServerLines(const Members& members);
+
+class ZnodeHost {
+ public:
+  // `engine` must outlive this object.
+  explicit ZnodeHost(Engine& engine) : engine_(engine) {}
+
+  // Returns null until Create, Open or Adopt has been called.
+  znodes::State* state() const { return state_.get(); }
+  znodes::Observer* observer() const { return observer_; }
+  void SetObserver(znodes::Observer* observer) { observer_ = observer; }
+
+  // Creates the initial state.
+  void Create();
+  // Loads the state from the engine's bulk rows. Errors: DataLoss.
+  absl::Status Open();
+  // Takes the state that `loader` has built from rows that the engine has too. Errors: DataLoss.
+  absl::Status Adopt(znodes::State::Loader& loader);
+
+  // The remaining methods require a state.
+
+  // Updates /zookeeper/config if it does not describe `members`.
+  void FollowMembers(const Members& members);
+  // Passes changed rows to a persistent engine until `slice` is over. Returns true if more remain. Every command that
+  // changes the state must end with this.
+  bool SaveSome(const Slice& slice);
+
+ private:
+  Engine& engine_;
+  std::unique_ptr<znodes::State> state_;
+  znodes::Observer* observer_ = nullptr;
+  std::optional<uint64_t> followed_changes_;  // This was Members::changes() at the last call of FollowMembers.
+};
+
+// ZnodeLoader builds the znodes of an image, and stores their rows in the engine as they arrive.
+class ZnodeLoader {
+ public:
+  // `engine` must outlive the loader and its result.
+  explicit ZnodeLoader(Engine& engine) : engine_(engine), loader_(engine.work()) {}
+
+  // Errors: DataLoss.
+  absl::Status Add(std::string_view name, std::string_view value);
+  absl::Status Finish(ZnodeHost& host) { return host.Adopt(loader_); }
+
+ private:
+  Engine& engine_;
+  znodes::State::Loader loader_;
+};
 
 }  // namespace lockstep::kvsm
 

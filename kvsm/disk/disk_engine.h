@@ -34,6 +34,8 @@ class DiskEngine final : public Engine {
  public:
   // The format version of the stored records.
   static constexpr const char* kFormat = "3";
+  // A state with bulk rows has this version instead, so that programs that would ignore those rows refuse it.
+  static constexpr const char* kFormatWithBulkRows = "4";
 
   DiskEngine(std::shared_ptr<DiskDatabase> database, StateNumber state);
   ~DiskEngine() override;
@@ -73,10 +75,14 @@ class DiskEngine final : public Engine {
   bool lasts() const override { return database_->lasts(); }
   void SetRow(std::string_view name, std::string_view value) override;
   void ScanRows(std::string_view begin, RowVisitor visitor) const override { rows_.Scan(begin, visitor); }
+  void SetBulkRow(std::string_view name, std::string_view value) override;
+  std::unique_ptr<RowCursor> FreezeBulkRows() override;
   absl::Status EndTurn() override;
   std::unique_ptr<Engine> Freeze() const override;
 
  private:
+  class BulkCursor;
+
   // Turn holds the changes that have not been written to the database yet.
   struct Turn {
     rocksdb::WriteBatch batch;
@@ -141,6 +147,8 @@ class DiskEngine final : public Engine {
   // Adds the engine's own metadata rows and the caller's rows to the batch.
   void AddRows();
   void SetCountRows();
+  // Changes the stored format to kFormatWithBulkRows with the next commit.
+  void MarkHasBulkRows();
   // Loads the engine's metadata rows. Returns false if one is corrupt.
   bool LoadRows();
   // Removes the versions of a batch that was never committed.
@@ -154,6 +162,7 @@ class DiskEngine final : public Engine {
   const std::unique_ptr<Turn> turn_;
   Rows rows_;
   bool is_active_ = false;          // True for the active state, which a restart recovers.
+  bool has_bulk_rows_ = false;
   std::unique_ptr<Loader> loader_;  // Set between BeginLoad and EndLoad.
   KeyCounts counts_;
   int64_t bytes_ = 0;

@@ -83,6 +83,10 @@ void DiskEngine::SetCountRows() {
   });
 }
 
+void DiskEngine::MarkHasBulkRows() {
+  if (!std::exchange(has_bulk_rows_, true) && is_active_) rows_.Set(kFormatRow, kFormatWithBulkRows);
+}
+
 void DiskEngine::AddRows() {
   SetCountRows();
   garbage_.TakeChanged([this](int64_t bucket, std::optional<int64_t> bytes) {
@@ -96,7 +100,7 @@ void DiskEngine::AddRows() {
          RowOf({bytes_, compacted_, last_change_.revision, last_change_.sub, collector_->changes_begin()}));
   rows_.Write();
   if (is_active_) return;
-  rows_.WriteOne(kFormatRow, kFormat);
+  rows_.WriteOne(kFormatRow, has_bulk_rows_ ? kFormatWithBulkRows : kFormat);
   database_->SetServing(state_, turn_->batch);
 }
 
@@ -107,16 +111,18 @@ absl::Status DiskEngine::Load() {
   const std::string& folder = database_->options_.folder;
   std::string format = "1";
   ScanRows(kFormatRow, [&format](std::string_view, std::string_view row) { format = row; });
-  if (format != "2" && format != kFormat) {
+  if (format != "2" && format != kFormat && format != kFormatWithBulkRows) {
     return absl::FailedPreconditionError(absl::StrCat(
-        folder, ": the keys lie there in format ", format, ", and this program knows formats 2 and ", kFormat,
+        folder, ": the keys lie there in format ", format, ", and this program knows formats 2 to ", kFormatWithBulkRows,
         ": start the program that wrote them, or remove this member and add it again with an empty folder"));
   }
   if (!rows_.Undo()) return absl::DataLossError(folder + ": an undo record is damaged");
   Flush();
   if (!LoadRows()) return absl::DataLossError(folder + ": its numbers are damaged");
   RemoveUnended();
-  if (format != kFormat) WeighAll();
+  // Undo may have rolled the format back.
+  ScanRows(kFormatRow, [this](std::string_view, std::string_view row) { has_bulk_rows_ = row == kFormatWithBulkRows; });
+  if (format == "2") WeighAll();
   return absl::OkStatus();
 }
 

@@ -18,6 +18,7 @@
 #include "server/member/refusals.h"
 #include "server/member/service_options.h"
 #include "server/member/space_guard.h"
+#include "server/member/zookeeper_port.h"
 #include "server/rpc/reflection.h"
 
 namespace lockstep::runtime {
@@ -34,8 +35,6 @@ constexpr std::string_view kForMembers =
 constexpr uint32_t kElectionSpreadPercent = 50;
 
 }  // namespace
-
-class ZooKeeperPort {};
 
 // Made once there is a node and clients are listened for; gone before the node is.
 struct Daemon::Parts {
@@ -59,7 +58,8 @@ struct Daemon::Parts {
                  .node_watch = daemon.node_watch_,
                  .clients = daemon.clients_,
                  .certificates = certificates,
-                 .health = health}),
+                 .health = health,
+                 .zookeeper = daemon.zookeeper_.get()}),
         pages(daemon.env_, daemon.settings_, daemon.book_, *daemon.node_, health, metrics) {}
 
   MemberWatch members;
@@ -92,6 +92,7 @@ absl::StatusOr<std::unique_ptr<Daemon>> Daemon::Start(MemberEnvironment& env, co
     log.Info("opened", {{"last-term", absl::StrCat(last.term)}, {"last-index", absl::StrCat(last.index)}});
   }
   if (status.ok()) status = daemon->clients_.Listen();
+  if (status.ok()) status = daemon->OpenZooKeeperPort();
   if (status.ok()) status = daemon->data_->FinishStart();
   if (!status.ok()) return status;
   for (const absl::Status& why : daemon->running_->exposed_directories()) warn(why);
@@ -187,6 +188,7 @@ Daemon::~Daemon() {
   clients_.Close();
   publication_.Stop();
   parts_.reset();
+  zookeeper_.reset();
   node_ = nullptr;
   running_.reset();
 }
@@ -241,6 +243,14 @@ absl::Status Daemon::OpenNode() {
   return absl::OkStatus();
 }
 
+absl::Status Daemon::OpenZooKeeperPort() {
+  if (!settings_.zookeeper.is_enabled()) return absl::OkStatus();
+  auto port = ZooKeeperPort::Open({env_, settings_, seldom_, machine_, services_, *space_guard_, publication_}, clients_);
+  if (!port.ok()) return port.status();
+  zookeeper_ = *std::move(port);
+  return absl::OkStatus();
+}
+
 std::string Daemon::WriteMetrics() const { return parts_->metrics.Write(); }
 
 void Daemon::RememberLog() {
@@ -278,6 +288,7 @@ void Daemon::Shutdown(std::function<void()> done) {
   const auto go_on = [this, done = std::move(done), told = std::make_shared<bool>(false)] {
     if (std::exchange(*told, true)) return;
     clients_.Shutdown();
+    if (zookeeper_ != nullptr) zookeeper_->Shutdown();
     // Members that have not heard of the new leader yet may still pass requests on: they are told.
     env_.scheduler().RunAfter(kHeartbeatsAfterHandOver * settings_.heartbeat_micros, lifetime_.Guard([this, done] {
       Drain(done, env_.clock().ReadMonotonic().micros + kDrainMicros);
@@ -291,7 +302,8 @@ void Daemon::Shutdown(std::function<void()> done) {
 }
 
 void Daemon::Drain(std::function<void()> done, int64_t until_micros) {
-  if (clients_.connections() == 0 || env_.clock().ReadMonotonic().micros >= until_micros) return done();
+  const bool has_zookeeper_clients = zookeeper_ != nullptr && zookeeper_->statistics().connections > 0;
+  if ((clients_.connections() == 0 && !has_zookeeper_clients) || env_.clock().ReadMonotonic().micros >= until_micros) return done();
   env_.scheduler().RunAfter(
       kDrainStepMicros, lifetime_.Guard([this, done = std::move(done), until_micros] { Drain(done, until_micros); }));
 }

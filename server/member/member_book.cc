@@ -17,6 +17,15 @@ absl::Status MemberBook::KeepHasUsers() {
   return RecordFlags(env_, settings_.data_dir, record_);
 }
 
+absl::Status MemberBook::KeepHasZnodes() {
+  if (record_.has_znodes) return absl::OkStatus();
+  MemberRecord record = record_;
+  record.has_znodes = true;
+  absl::Status status = WriteMemberFile(env_, settings_.data_dir, record);
+  record_.has_znodes = status.ok();
+  return status;
+}
+
 absl::Status MemberBook::KeepHasLog() {
   if (std::exchange(record_.has_log, true)) return absl::OkStatus();
   return RecordFlags(env_, settings_.data_dir, record_);

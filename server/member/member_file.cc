@@ -14,6 +14,10 @@ constexpr const char* kName = "member.json";
 // These are the empty files that RecordFlags falls back on, with the flags that they stand for.
 constexpr std::pair<const char*, bool MemberRecord::*> kMarkers[] = {{"has-users", &MemberRecord::has_users},
                                                                      {"has-log", &MemberRecord::has_log}};
+// Programs that do not know znodes would skip their commands in the log. They require the first key, so the file has
+// the second one instead once the state has znodes.
+constexpr const char* kClusterKey = "cluster_id";
+constexpr const char* kClusterKeyWithZnodes = "cluster_id_with_znodes";
 
 std::string PathIn(const std::string& folder) { return absl::StrCat(folder, "/", kName); }
 
@@ -30,7 +34,8 @@ absl::StatusOr<std::optional<MemberRecord>> ReadMemberFile(MemberEnvironment& en
   try {
     const Json json = Json::parse(*text);
     MemberRecord record;
-    record.cluster_id = json.at("cluster_id").get<uint64_t>();
+    record.has_znodes = json.contains(kClusterKeyWithZnodes);
+    record.cluster_id = json.at(record.has_znodes ? kClusterKeyWithZnodes : kClusterKey).get<uint64_t>();
     record.self = NodeIdOf(json.at("member"));
     record.name = json.at("name").get<std::string>();
     record.is_founder = json.at("founder").get<bool>();
@@ -58,7 +63,7 @@ absl::Status WriteMemberFile(MemberEnvironment& env, const std::string& folder, 
   for (const auto& [id, address] : record.addresses) {
     addresses.push_back({{"member", ToJson(id)}, {"address", address}});
   }
-  Json json = {{"cluster_id", record.cluster_id},
+  Json json = {{record.has_znodes ? kClusterKeyWithZnodes : kClusterKey, record.cluster_id},
                {"member", ToJson(record.self)},
                {"name", record.name},
                {"founder", record.is_founder},

@@ -10,6 +10,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "kvsm/members.h"
+#include "kvsm/znodes/state.h"
+#include "server/member/zookeeper_port.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -40,6 +42,7 @@ std::string MetricsPage::Write() const {
   AddServer(metrics);
   AddStorage(metrics);
   AddNetwork(metrics);
+  AddZooKeeper(metrics);
   from_.env.AddProcessMetrics(metrics);
   return metrics.text();
 }
@@ -111,6 +114,36 @@ void MetricsPage::AddServer(MetricsText& metrics) const {
   metrics.Gauge("lockstep_founders_awaited", "Founders that must be met before this member takes part.",
                 static_cast<double>(status.awaited.size()));
   metrics.Gauge("lockstep_storage_ok", "Whether the disk works.", status.storage.ok());
+}
+
+void MetricsPage::AddZooKeeper(MetricsText& metrics) const {
+  const auto gauge = [&metrics](const char* name, const char* help, int64_t value) {
+    metrics.Gauge(name, help, static_cast<double>(value));
+  };
+  const auto counter = [&metrics](const char* name, const char* help, int64_t value) {
+    metrics.Counter(name, help, static_cast<double>(value));
+  };
+  const znodes::State* const state = from_.machine.state()->znodes();
+  if (state == nullptr && from_.zookeeper == nullptr) return;
+  const znodes::Statistics tree = state == nullptr ? znodes::Statistics() : state->statistics();
+  gauge("lockstep_zookeeper_znodes", "Znodes.", tree.nodes);
+  gauge("lockstep_zookeeper_ephemerals", "Ephemeral znodes.", tree.ephemerals);
+  gauge("lockstep_zookeeper_sessions", "ZooKeeper sessions in the cluster.", tree.sessions);
+  gauge("lockstep_zookeeper_data_bytes", "The size of the znodes that counts against the quota.", tree.bytes);
+  if (from_.zookeeper == nullptr) return;
+  const zookeeper::ServerStatistics server = from_.zookeeper->statistics();
+  gauge("lockstep_zookeeper_serving", "Whether this member accepts ZooKeeper sessions.",
+        from_.zookeeper->status().why_unavailable.empty() ? 1 : 0);
+  gauge("lockstep_zookeeper_connections", "Open ZooKeeper connections.", server.connections);
+  gauge("lockstep_zookeeper_requests_in_flight", "Unanswered ZooKeeper requests.", server.requests_in_flight);
+  gauge("lockstep_zookeeper_watches", "ZooKeeper watches on this member.", server.watches);
+  gauge("lockstep_zookeeper_buffer_bytes", "Memory in the buffers of ZooKeeper connections.", server.buffer_bytes);
+  counter("lockstep_zookeeper_packets_received_total", "ZooKeeper packets received.", server.packets_received);
+  counter("lockstep_zookeeper_packets_sent_total", "ZooKeeper packets sent.", server.packets_sent);
+  counter("lockstep_zookeeper_connections_dropped_total", "ZooKeeper connections that this member has closed for a reason that it logs.",
+          server.connections_dropped);
+  counter("lockstep_zookeeper_sessions_expired_total", "ZooKeeper sessions that this member has expired.",
+          server.sessions_expired);
 }
 
 // Of --storage-engine=disk.

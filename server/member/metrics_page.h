@@ -19,6 +19,8 @@
 
 namespace lockstep::runtime {
 
+class ZooKeeperPort;
+
 class MetricsPage {
  public:
   // The objects from which the metrics are read.
@@ -33,6 +35,7 @@ class MetricsPage {
     const ClientServers& clients;
     const CertificateWatch& certificates;
     const HealthPages& health;
+    const ZooKeeperPort* zookeeper = nullptr;  // It is null if the member has no ZooKeeper address.
   };
 
   // All sources must outlive this object.
@@ -45,6 +48,7 @@ class MetricsPage {
   void AddStorage(MetricsText& metrics) const;
   void AddNetwork(MetricsText& metrics) const;
   void AddCalls(MetricsText& metrics) const;
+  void AddZooKeeper(MetricsText& metrics) const;
 
   const Sources from_;
 };

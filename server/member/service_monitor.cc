@@ -1,6 +1,7 @@
 #include "server/member/service_monitor.h"
 
 #include "absl/strings/str_cat.h"
+#include "kvsm/cluster_version.h"
 #include "server/etcd/service/member_id.h"
 
 namespace lockstep::runtime {
@@ -10,14 +11,14 @@ void ServiceMonitor::OnAlarm(uint64_t member, const std::string& type, bool is_a
   const std::string name = member == 0 ? "unknown" : book_.NameOf(NodeOf(member));
   if (!is_active) return log_.Info("alarm cleared", {{"alarm", type}, {"member", id}, {"name", name}});
   const char* const remedy = type == "CORRUPT" ? "replace the member, then run 'etcdctl alarm disarm'"
-                                               : "delete keys and compact, or raise --quota-backend-bytes, then run "
+                                               : "delete znodes, delete keys and compact, or raise --quota-backend-bytes, then run "
                                                  "'etcdctl alarm disarm'";
   log_.Warn("alarm raised", {{"alarm", type}, {"member", id}, {"name", name}, {"remedy", remedy}});
 }
 
 void ServiceMonitor::OnClusterVersion(uint32_t version, bool is_downgraded) {
   if (!is_downgraded) return log_.Info("cluster version", {{"version", absl::StrCat(version)}});
-  log_.Warn("the cluster is downgraded, and members do not compare their states until the downgrade is cancelled",
+  log_.Warn(version >= kvsm::kClusterVersionChecks ? "the cluster is downgraded" : "the cluster is downgraded, and members do not compare their states until the downgrade is cancelled",
             {{"version", absl::StrCat(version)}});
 }
 
@@ -29,6 +30,13 @@ void ServiceMonitor::OnHasUsers() {
   const absl::Status status = book_.KeepHasUsers();
   if (status.ok()) return;
   log_.Warn("cannot record that the cluster has users; after a restart, status requests may be served without login",
+            {{"why", std::string(status.message())}});
+}
+
+void ServiceMonitor::OnHasZnodes() {
+  const absl::Status status = book_.KeepHasZnodes();
+  if (status.ok()) return;
+  log_.Warn("cannot record that the cluster has znodes; never start an older release on this data directory",
             {{"why", std::string(status.message())}});
 }
 

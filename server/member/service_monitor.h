@@ -23,6 +23,7 @@ class ServiceMonitor final : public ServiceObserver {
   void OnClusterVersion(uint32_t version, bool is_downgraded) override;
   void OnStatesDiffer(const std::string& description) override;
   void OnHasUsers() override;
+  void OnHasZnodes() override;
   void OnUnsupportedCommand(const absl::Status& why) override { stop_(why); }
 
  private:

@@ -1,5 +1,7 @@
 #include "server/etcd/service/cluster_versions.h"
 
+#include <algorithm>
+
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "kvsm/api/maintenance.pb.h"
@@ -131,6 +133,11 @@ void ClusterVersions::Downgrade(const kvsm::Asker& asker, std::string_view bytes
   uint32_t target = context_.options.cluster_version_max;
   if (cancels) {
     if (!keys.is_downgraded()) return refuse(Error::kNoInflightDowngrade);
+  } else if (keys.znodes() != nullptr) {
+    return done({RpcCode::kFailedPrecondition,
+                 absl::StrCat("lockstep: the cluster holds ZooKeeper data, which needs cluster version ",
+                              kvsm::kClusterVersionZnodes, ", so it cannot be downgraded")},
+                "");
   } else {
     const uint32_t lowest = keys.auth().was_used() ? kvsm::kClusterVersionAuth : kvsm::kClusterVersionFirst;
     if (!absl::SimpleAtoi(request.version(), &target) || target < lowest || target >= keys.cluster_version()) {
@@ -138,7 +145,7 @@ void ClusterVersions::Downgrade(const kvsm::Asker& asker, std::string_view bytes
     }
   }
   // A member that missed the downgrade would keep refusing the older peers that could tell it.
-  if (const std::optional<NodeId> member = FindMemberBelow(kvsm::kClusterVersionChecks); member.has_value()) {
+  if (const std::optional<NodeId> member = FindMemberBelow(std::max(target, kvsm::kClusterVersionChecks)); member.has_value()) {
     return done({RpcCode::kFailedPrecondition,
                  absl::StrCat("lockstep: member ", absl::Hex(MemberOf(*member)),
                               " is not connected or runs an older release: start it with this release, or remove it")},

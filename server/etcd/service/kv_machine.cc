@@ -56,6 +56,12 @@ KvMachine::KvMachine(std::shared_ptr<kvsm::Storage> storage)
 
 void KvMachine::SetSlice(uint64_t units) { state()->work().SetSlice(units); }
 
+void KvMachine::SetZnodeObserver(znodes::Observer* observer, std::function<void()> replaced) {
+  znode_observer_ = observer;
+  replaced_ = std::move(replaced);
+  state_->SetZnodeObserver(observer);
+}
+
 void KvMachine::Apply(std::span<const Command> commands, std::vector<std::string>& replies) {
   for (size_t applied = 0; applied < commands.size();) {
     applied += ApplySome(commands.subspan(applied), replies);
@@ -64,7 +70,8 @@ void KvMachine::Apply(std::span<const Command> commands, std::vector<std::string
 }
 
 bool KvMachine::HaltsAt(const Command& command) {
-  if (is_halted_ || unsupported_ == nullptr) return is_halted_;
+  // A command that is half applied has passed the check already.
+  if (is_halted_ || unsupported_ == nullptr || state_->is_applying()) return is_halted_;
   const absl::Status status = kvsm::CheckSupportedCommand(command.bytes);
   if (status.ok()) return false;
   is_halted_ = true;
@@ -184,8 +191,10 @@ void KvMachine::OnRestored() {
   if (restored_ == nullptr) return;
   if (restored_storage_ != nullptr) retired_.Add(std::exchange(storage_, std::move(restored_storage_)));
   restored_->work().GoOnFrom(state_->work());
+  restored_->SetZnodeObserver(znode_observer_);
   old_.push_back(std::exchange(state_, std::exchange(restored_, nullptr)));
   ++restores_;
+  if (replaced_) replaced_();
   if (applied_) applied_();
 }
 

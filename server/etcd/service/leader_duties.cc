@@ -1,6 +1,7 @@
 #include "server/etcd/service/leader_duties.h"
 
 #include "kvsm/command.pb.h"
+#include "kvsm/znodes/state.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -36,11 +37,21 @@ void LeaderDuties::Begin() {
 
 void LeaderDuties::Tick() {
   tick_.Set(kTickMicros, [this] { Tick(); });
+  Expire();
+}
+
+void LeaderDuties::Expire() {
   const int64_t millis = log_clock_.Millis(consensus_->state());
   if (expiring_ || millis == 0 || !machine_.state()->HasExpired(millis)) return;
   expiring_ = true;
   submitter_.Submit({}, kvsm::CommandKind::kExpireLeases, "",
-                    [this](const RpcStatus&, const kvsm::Reply&) { expiring_ = false; });
+                    [this](const RpcStatus& status, const kvsm::Reply&) {
+    expiring_ = false;
+    // One command ends a bounded number of ZooKeeper sessions, and a member's crash can leave thousands.
+    const kvsm::Machine& machine = *machine_.state();
+    const bool is_behind = status.ok() && machine.znodes() != nullptr && machine.HasExpired(machine.log_millis());
+    if (is_behind && term_ != 0) tick_.Set(0, [this] { Tick(); });
+  });
 }
 
 }  // namespace lockstep::runtime

@@ -34,6 +34,7 @@ class LeaderDuties {
  private:
   void Begin();
   void Tick();
+  void Expire();
 
   const KvMachine& machine_;
   LogClock& log_clock_;

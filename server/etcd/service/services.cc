@@ -3,7 +3,9 @@
 #include <utility>
 #include <variant>
 
+#include "kvsm/cluster_version.h"
 #include "kvsm/fields.h"
+#include "kvsm/znodes/batch.h"
 #include "server/etcd/service/auth_service.h"
 #include "server/etcd/service/cluster_service.h"
 #include "server/etcd/service/cluster_versions.h"
@@ -16,6 +18,7 @@
 #include "server/etcd/service/maintenance_service.h"
 #include "server/etcd/service/watch_hub.h"
 #include "server/etcd/service/watch_service.h"
+#include "server/etcd/service/znode_quota.h"
 
 namespace lockstep::runtime {
 
@@ -33,10 +36,13 @@ struct Services::Parts {
         versions(context),
         corruption(context),
         auth(context, versions),
-        tell_members(context.scheduler) {}
+        znode_quota(context),
+        tell_members(context.scheduler),
+        tell_leader(context.scheduler) {}
 
   void OnApplied();
   void ReportAlarms();
+  void ReportLeader();
 
   ServiceContext context;
   WatchHub hub;
@@ -50,13 +56,18 @@ struct Services::Parts {
   ClusterVersions versions;
   CorruptionCheck corruption;
   AuthService auth;
+  ZnodeQuota znode_quota;
   bool has_reported_users = false;
+  bool has_reported_znodes = false;
   kvsm::Machine::Alarms reported_alarms;
   std::function<void()> members_changed;
   uint64_t members_told = 0;  // Of kvsm::Members::changes.
   // The state, and kvsm::Auth::changes.
   std::pair<uint64_t, uint64_t> auth_told;
   Timer tell_members;
+  std::function<void()> leader_changed;
+  Term leader_told = 0;  // This is the term of the last leader that was reported.
+  Timer tell_leader;
 };
 
 // Alarms that come and go while the log is replayed are not reported again.
@@ -75,8 +86,16 @@ void Services::Parts::ReportAlarms() {
   reported_alarms = alarms;
 }
 
+void Services::Parts::ReportLeader() {
+  if (context.consensus == nullptr || !context.has_leader()) return;
+  const Term term = context.consensus->state().current_term;
+  if (std::exchange(leader_told, term) != term && leader_changed) leader_changed();
+}
+
 void Services::Parts::OnApplied() {
   if (context.keys().auth().was_used() && !std::exchange(has_reported_users, true)) context.observer.OnHasUsers();
+  if (context.keys().znodes() != nullptr && !std::exchange(has_reported_znodes, true)) context.observer.OnHasZnodes();
+  znode_quota.OnApplied();
   ReportAlarms();
   versions.Update();
   hub.OnApplied();
@@ -154,6 +173,7 @@ void Services::Attach(Consensus& consensus, SideChannel& channel, uint64_t start
 void Services::OnRoleChanged() {
   parts_->context.OnRoleChanged();
   parts_->cluster.OnChanged();
+  if (parts_->leader_changed) parts_->tell_leader.Set(0, [this] { parts_->ReportLeader(); });
 }
 
 void Services::Compact(int64_t revision) {
@@ -176,6 +196,25 @@ void Services::ReceiveFromPeer(NodeId source, std::string_view bytes) {
 }
 
 void Services::SetMembersChanged(std::function<void()> changed) { parts_->members_changed = std::move(changed); }
+
+void Services::SubmitZnodes(std::string_view batch, std::function<void(bool is_applied)> done) {
+  ServiceContext& context = parts_->context;
+  // A malformed batch would stop every member, and so would a batch that a member's release does not know.
+  if (context.keys().cluster_version() < kvsm::kClusterVersionZnodes || !znodes::IsWellFormedBatch(batch)) {
+    context.scheduler.RunAfter(0, [done = std::move(done)] { done(false); });
+    return;
+  }
+  context.submitter.Submit({}, kvsm::CommandKind::kZnodes, batch,
+                           [done = std::move(done)](const RpcStatus& status, const kvsm::Reply&) { done(status.ok()); });
+}
+
+void Services::AwaitFresh(std::function<void(bool is_fresh)> done) {
+  parts_->context.reads.Await([done = std::move(done)](const RpcStatus& status) { done(status.ok()); });
+}
+
+bool Services::is_open() const { return parts_->context.access.is_open(); }
+
+void Services::SetLeaderChanged(std::function<void()> changed) { parts_->leader_changed = std::move(changed); }
 
 const std::map<uint64_t, etcdserverpb::Member>& Services::members() const {
   return parts_->context.keys().members().all();

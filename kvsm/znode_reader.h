@@ -1,0 +1,42 @@
+// ZnodeReader reads the rows of a machine's znodes (znodes/rows.h) in slices, while later commands are applied.
+#ifndef LOCKSTEP_KVSM_ZNODE_READER_H_
+#define LOCKSTEP_KVSM_ZNODE_READER_H_
+
+#include <cstdint>
+#include <memory>
+
+#include "kvsm/engine.h"
+#include "kvsm/machine.h"
+#include "kvsm/znodes/state.h"
+
+namespace lockstep::kvsm {
+
+class ZnodeReader {
+ public:
+  enum class Source : uint8_t {
+    // The rows come from the tree in memory, so the reader must stay on the machine's thread.
+    kTree,
+    // The rows come from the engine if that is persistent, and the reader may then move to another thread.
+    kEngineIfPersistent,
+  };
+
+  // Returns a reader of the current rows, or null if the machine has no znodes. Requires: no command is half applied.
+  static std::unique_ptr<ZnodeReader> Open(const std::shared_ptr<Machine>& machine, Source source);
+
+  // Visits the next rows in the order of their names, for at most one slice and about `units_max` units of work.
+  // Returns true if more remain.
+  bool ReadSome(Engine::RowVisitor visitor, uint64_t units_max = UINT64_MAX);
+
+ private:
+  ZnodeReader(const std::shared_ptr<Machine>& machine, Source source);
+
+  const std::shared_ptr<Machine> machine_;
+  const uint64_t slice_;  // It is a copy, since another thread must not read the machine's Work.
+  // Exactly one of these two is set.
+  std::unique_ptr<znodes::State::Frozen> tree_;
+  std::unique_ptr<Engine::RowCursor> stored_;
+};
+
+}  // namespace lockstep::kvsm
+
+#endif  // LOCKSTEP_KVSM_ZNODE_READER_H_

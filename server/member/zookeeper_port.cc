@@ -1,0 +1,109 @@
+#include "server/member/zookeeper_port.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "kvsm/cluster_version.h"
+
+namespace lockstep::runtime {
+namespace {
+
+// The lease of a server's sessions outlasts an election, and its connections outlast several.
+constexpr int64_t kElectionTimeoutsPerLease = 2;
+constexpr int64_t kElectionTimeoutsPerCutOff = 4;
+
+int32_t ElectionTimeoutsInMillis(const Settings& settings, int64_t count) {
+  return static_cast<int32_t>(std::clamp<int64_t>(settings.election_timeout_micros / 1000 * count, 1, INT32_MAX));
+}
+
+zookeeper::Options ServerOptionsOf(const Settings& settings) {
+  zookeeper::Options options = settings.zookeeper.options;
+  options.lease_millis = std::max(options.lease_millis, ElectionTimeoutsInMillis(settings, kElectionTimeoutsPerLease));
+  options.cut_off_millis = ElectionTimeoutsInMillis(settings, kElectionTimeoutsPerCutOff);
+  return options;
+}
+
+// Returns the port of a "host:port", or "-1", as ZooKeeper prints it, if the address is empty.
+std::string PortOrNone(const std::string& address) {
+  return address.empty() ? "-1" : address.substr(address.rfind(':') + 1);
+}
+
+zookeeper::Mode ModeOf(const State& state) {
+  const Configuration& configuration = state.configuration();
+  if (configuration.learners.contains(state.id)) return zookeeper::Mode::kObserver;
+  if (state.role != Role::kLeader) return zookeeper::Mode::kFollower;
+  const bool is_alone = configuration.voters.size() == 1 && configuration.learners.empty();
+  return is_alone ? zookeeper::Mode::kStandalone : zookeeper::Mode::kLeader;
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<ZooKeeperPort>> ZooKeeperPort::Open(const Member& member, ClientServers& clients) {
+  zookeeper::Options options = ServerOptionsOf(member.settings);
+  if (absl::Status status = zookeeper::CheckOptions(options); !status.ok()) return status;
+  std::unique_ptr<ZooKeeperPort> port(new ZooKeeperPort(member));
+  // Connections arrive in later tasks, when the server exists.
+  const auto accept = [raw = port.get()](std::unique_ptr<Connection> connection) {
+    raw->server_->Accept(std::move(connection));
+  };
+  if (absl::Status status = clients.ListenForZooKeeper(accept); !status.ok()) return status;
+  options.configuration_lines.insert(
+      options.configuration_lines.begin(),
+      {"clientPort=" + PortOrNone(clients.zookeeper_address()),
+       "secureClientPort=" + PortOrNone(clients.secure_zookeeper_address()), "dataDir=" + member.settings.data_dir});
+  port->StartServer(options);
+  return port;
+}
+
+void ZooKeeperPort::StartServer(const zookeeper::Options& options) {
+  const auto report = [&seldom = member_.seldom](std::string_view address, const absl::Status& why) {
+    seldom.Warn("closed a ZooKeeper connection",
+                {{"client", std::string(address)}, {"why", std::string(why.message())}});
+  };
+  MemberEnvironment& env = member_.env;
+  server_ = std::make_unique<zookeeper::Server>(env.clock(), env.scheduler(), env.entropy(), *this, options, report);
+  member_.machine.SetZnodeObserver(&server_->observer(), [this] { server_->OnStateReplaced(); });
+  member_.services.SetLeaderChanged([this] { server_->OnLeaderChanged(); });
+}
+
+ZooKeeperPort::~ZooKeeperPort() {
+  lifetime_.End();
+  member_.services.SetLeaderChanged(nullptr);
+  member_.machine.SetZnodeObserver(nullptr, nullptr);
+  server_.reset();
+}
+
+std::string ZooKeeperPort::WhyUnavailable() const {
+  const kvsm::Machine& machine = *member_.machine.state();
+  if (machine.HasAlarm(etcdserverpb::CORRUPT)) {
+    return "the CORRUPT alarm is active: replace the corrupt member, then run 'etcdctl alarm disarm'";
+  }
+  if (member_.node.state().leader == kNoNode) return "this member has no leader";
+  if (!member_.publication.is_done() || !member_.services.is_open()) return "this member is catching up";
+  if (machine.cluster_version() >= kvsm::kClusterVersionZnodes) return "";
+  return absl::StrCat("ZooKeeper's protocol needs cluster version ", kvsm::kClusterVersionZnodes,
+                      ", but the cluster is at version ", machine.cluster_version(),
+                      machine.is_downgraded() ? ": cancel the downgrade"
+                                              : ": upgrade and start every member, or remove those that are gone");
+}
+
+zookeeper::ReplicaStatus ZooKeeperPort::status() const {
+  const State& state = member_.node.state();
+  return {.why_unavailable = WhyUnavailable(),
+          .is_corrupt = member_.machine.state()->HasAlarm(etcdserverpb::CORRUPT),
+          .mode = ModeOf(state),
+          .server_id = state.id.number};
+}
+
+void ZooKeeperPort::Submit(std::string batch, std::function<void(bool is_applied)> done) {
+  member_.services.SubmitZnodes(batch, lifetime_.Guard(std::move(done)));
+}
+
+void ZooKeeperPort::AwaitFresh(std::function<void(bool is_fresh)> done) {
+  member_.services.AwaitFresh(lifetime_.Guard(std::move(done)));
+}
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,71 @@
+// ZooKeeperPort runs a member's ZooKeeper server (server/zookeeper), and connects it to the member's log and state.
+//
+// Every member applies the commands of ZooKeeper's clients. Only a member with a ZooKeeper address has this object.
+#ifndef LOCKSTEP_SERVER_MEMBER_ZOOKEEPER_PORT_H_
+#define LOCKSTEP_SERVER_MEMBER_ZOOKEEPER_PORT_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "runtime/driver/consensus.h"
+#include "runtime/lifetime.h"
+#include "server/etcd/service/kv_machine.h"
+#include "server/etcd/service/services.h"
+#include "server/member/client_servers.h"
+#include "server/member/environment.h"
+#include "server/member/publication.h"
+#include "server/member/settings.h"
+#include "server/telemetry/log_lines.h"
+#include "server/zookeeper/replica.h"
+#include "server/zookeeper/server.h"
+
+namespace lockstep::runtime {
+
+class ZooKeeperPort final : public zookeeper::Replica {
+ public:
+  // These parts of the member must outlive the port.
+  struct Member {
+    MemberEnvironment& env;
+    const Settings& settings;
+    SeldomLines& seldom;
+    KvMachine& machine;
+    Services& services;
+    const Consensus& node;
+    const Publication& publication;
+  };
+
+  // Listens on the ZooKeeper addresses of the settings. `clients` keeps the sockets, and must be closed before the port
+  // is destroyed. Errors: InvalidArgument for the options; those of the addresses.
+  static absl::StatusOr<std::unique_ptr<ZooKeeperPort>> Open(const Member& member, ClientServers& clients);
+  // Closes all connections. Their sessions stay alive.
+  ~ZooKeeperPort() override;
+  ZooKeeperPort(const ZooKeeperPort&) = delete;
+  ZooKeeperPort& operator=(const ZooKeeperPort&) = delete;
+
+  // Refuses new connections, and closes each existing one once its requests are answered.
+  void Shutdown() { server_->Shutdown(); }
+  zookeeper::ServerStatistics statistics() const { return server_->statistics(); }
+
+  // zookeeper::Replica implementation.
+  const znodes::State* state() const override { return member_.machine.state()->znodes(); }
+  zookeeper::ReplicaStatus status() const override;
+  void Submit(std::string batch, std::function<void(bool is_applied)> done) override;
+  void AwaitFresh(std::function<void(bool is_fresh)> done) override;
+
+ private:
+  explicit ZooKeeperPort(const Member& member) : member_(member) {}
+
+  void StartServer(const zookeeper::Options& options);
+  // Returns the reason why new connections are refused, or an empty string.
+  std::string WhyUnavailable() const;
+
+  const Member member_;
+  Lifetime lifetime_;
+  std::unique_ptr<zookeeper::Server> server_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_MEMBER_ZOOKEEPER_PORT_H_
