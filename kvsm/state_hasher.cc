@@ -7,7 +7,10 @@
 namespace lockstep::kvsm {
 
 StateHasher::StateHasher(const std::shared_ptr<Machine>& machine)
-    : work_(machine->work()), leases_(machine->leases().Freeze()), znodes_(ZnodeReader::Open(machine, ZnodeReader::Source::kTree)), versions_(machine, machine->revision()) {
+    : work_(machine->work()),
+      leases_(machine->leases().Freeze()),
+      znodes_(ZnodeReader::Open(machine, ZnodeReader::Source::kTree)),
+      versions_(machine, machine->revision()) {
   proto::SnapshotHead head;
   machine->SaveHead(head, Auth::Tokens::kOmit);
   head.clear_cluster_version();

@@ -161,7 +161,7 @@ class DiskEngine final : public Engine {
   std::shared_ptr<const rocksdb::Snapshot> snapshot_;  // Set only in a frozen engine.
   const std::unique_ptr<Turn> turn_;
   Rows rows_;
-  bool is_active_ = false;          // True for the active state, which a restart recovers.
+  bool is_active_ = false;  // True for the active state, which a restart recovers.
   bool has_bulk_rows_ = false;
   std::unique_ptr<Loader> loader_;  // Set between BeginLoad and EndLoad.
   KeyCounts counts_;

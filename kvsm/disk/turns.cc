@@ -113,7 +113,8 @@ absl::Status DiskEngine::Load() {
   ScanRows(kFormatRow, [&format](std::string_view, std::string_view row) { format = row; });
   if (format != "2" && format != kFormat && format != kFormatWithBulkRows) {
     return absl::FailedPreconditionError(absl::StrCat(
-        folder, ": the keys lie there in format ", format, ", and this program knows formats 2 to ", kFormatWithBulkRows,
+        folder, ": the keys lie there in format ", format, ", and this program knows formats 2 to ",
+        kFormatWithBulkRows,
         ": start the program that wrote them, or remove this member and add it again with an empty folder"));
   }
   if (!rows_.Undo()) return absl::DataLossError(folder + ": an undo record is damaged");

@@ -10,15 +10,18 @@ void ServiceMonitor::OnAlarm(uint64_t member, const std::string& type, bool is_a
   const std::string id = absl::StrCat(absl::Hex(member));
   const std::string name = member == 0 ? "unknown" : book_.NameOf(NodeOf(member));
   if (!is_active) return log_.Info("alarm cleared", {{"alarm", type}, {"member", id}, {"name", name}});
-  const char* const remedy = type == "CORRUPT" ? "replace the member, then run 'etcdctl alarm disarm'"
-                                               : "delete znodes, delete keys and compact, or raise --quota-backend-bytes, then run "
-                                                 "'etcdctl alarm disarm'";
+  const char* const remedy = type == "CORRUPT"
+                                 ? "replace the member, then run 'etcdctl alarm disarm'"
+                                 : "delete znodes, delete keys and compact, or raise --quota-backend-bytes, then run "
+                                   "'etcdctl alarm disarm'";
   log_.Warn("alarm raised", {{"alarm", type}, {"member", id}, {"name", name}, {"remedy", remedy}});
 }
 
 void ServiceMonitor::OnClusterVersion(uint32_t version, bool is_downgraded) {
   if (!is_downgraded) return log_.Info("cluster version", {{"version", absl::StrCat(version)}});
-  log_.Warn(version >= kvsm::kClusterVersionChecks ? "the cluster is downgraded" : "the cluster is downgraded, and members do not compare their states until the downgrade is cancelled",
+  log_.Warn(version >= kvsm::kClusterVersionChecks
+                ? "the cluster is downgraded"
+                : "the cluster is downgraded, and members do not compare their states until the downgrade is cancelled",
             {{"version", absl::StrCat(version)}});
 }
 

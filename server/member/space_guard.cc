@@ -7,6 +7,7 @@
 
 #include "kvsm/api/kv.pb.h"
 #include "kvsm/command.h"
+#include "server/member/full_disk_batch.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -33,6 +34,15 @@ bool AddsData(std::string_view bytes) {
          txn.ParseFromArray(command->body.data(), static_cast<int>(command->body.size())) && HasPut(txn);
 }
 
+// Returns the command that replaces a batch of ZooKeeper requests that adds data, or nothing for any other command.
+std::optional<std::string> ReplaceZnodeWrites(std::string_view bytes) {
+  const std::optional<kvsm::Command> command = kvsm::DecodeCommand(bytes);
+  if (!command.has_value() || command->kind != kvsm::CommandKind::kZnodes) return std::nullopt;
+  const std::optional<std::string> batch = RefuseNewData(command->body);
+  if (!batch.has_value()) return std::nullopt;
+  return kvsm::EncodeCommand(command->kind, command->log_millis, *batch);
+}
+
 }  // namespace
 
 absl::Status CheckSpace(const Group& node, const KvMachine& machine) {
@@ -52,10 +62,15 @@ SpaceGuard::SpaceGuard(MemberEnvironment& env, const LogLines& log, Group& node,
 }
 
 absl::StatusOr<RequestId> SpaceGuard::Propose(SharedBytes command, AnswerDone done) {
-  if (state().role != Role::kLeader || CheckSpace(node_, machine_).ok() || !AddsData(command.view())) {
+  if (state().role != Role::kLeader || CheckSpace(node_, machine_).ok()) {
     return node_.Propose(std::move(command), std::move(done));
   }
+  std::optional<std::string> replacement = ReplaceZnodeWrites(command.view());
+  if (!replacement.has_value() && !AddsData(command.view())) return node_.Propose(std::move(command), std::move(done));
   MaybeHandOver();
+  if (replacement.has_value() && !is_handing_over_) {
+    return node_.Propose(SharedBytes(*std::move(replacement)), std::move(done));
+  }
   Answer answer{absl::OkStatus(), effect::Reason::kNone, state().leader, 0, ""};
   if (is_handing_over_) {
     // The services retry such a command, with the next leader if there is one.

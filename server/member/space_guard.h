@@ -4,6 +4,8 @@
 // linearizable reads. So a leader stops accepting commands that add data while its log still has room for elections,
 // deletions and lease renewals. It first tries to hand leadership over; if that does not help, the writer is told that
 // the disk is full. Writes resume by themselves once there is space.
+//
+// A batch of ZooKeeper requests is never refused as a whole; only its requests that add data are (full_disk_batch.h).
 #ifndef LOCKSTEP_SERVER_MEMBER_SPACE_GUARD_H_
 #define LOCKSTEP_SERVER_MEMBER_SPACE_GUARD_H_
 

@@ -5,6 +5,7 @@
 
 #include "core/check.h"
 #include "kvsm/encoded.h"
+#include "kvsm/varint.h"
 #include "server/etcd/files/etcd_files.pb.h"
 #include "server/etcd/files/etcd_form.h"
 
@@ -88,6 +89,8 @@ EtcdBackup::EtcdBackup(std::shared_ptr<kvsm::Machine> machine, size_t index_byte
       log_millis_(machine_->log_millis()),
       index_bytes_max_(index_bytes_max),
       frozen_(machine_->leases().Freeze()),
+      znodes_to_plan_(kvsm::ZnodeReader::Open(machine_, kvsm::ZnodeReader::Source::kTree)),
+      znodes_to_write_(kvsm::ZnodeReader::Open(machine_, kvsm::ZnodeReader::Source::kTree)),
       next_change_{compacted_, 0} {
   const auto add = [this](std::string_view name, Entries entries) {
     std::sort(entries.begin(), entries.end());
@@ -125,6 +128,11 @@ void EtcdBackup::Step() {
   switch (part_) {
     case Part::kPlanLeases:
       if (ForLeases(slice, [this](auto key, auto value) { leases_.Plan(key, value.size()); })) return;
+      if (znodes_to_plan_ == nullptr) return BeginWindow(Place(), Part::kPlanBase);
+      part_ = Part::kPlanZnodes;
+      return;
+    case Part::kPlanZnodes:
+      if (ForZnodes(znodes_to_plan_, [this](auto key, auto value) { znodes_.Plan(key, value.size()); })) return;
       return BeginWindow(Place(), Part::kPlanBase);
     case Part::kGatherBase:
       return GatherBase();
@@ -144,7 +152,14 @@ void EtcdBackup::Step() {
       if (ForLeases(slice, [this](auto key, auto value) { leases_.Write(key, value, next_); })) return;
       while (leases_.Finish(next_)) {
       }
-      part_ = Part::kWriteBase;
+      part_ = znodes_to_write_ == nullptr ? Part::kWriteBase : Part::kWriteZnodes;
+      return;
+    case Part::kWriteZnodes:
+      if (ForZnodes(znodes_to_write_, [this](auto key, auto value) { znodes_.Write(key, value, next_); })) return;
+      part_ = Part::kWriteZnodeBranches;
+      return;
+    case Part::kWriteZnodeBranches:
+      if (!WriteBranches(znodes_, slice)) part_ = Part::kWriteBase;
       return;
     case Part::kWriteBase:
       return WriteBase(slice);
@@ -159,16 +174,32 @@ void EtcdBackup::Step() {
       return;
     }
     case Part::kWriteBranches:
-      while (!slice.is_over()) {
-        machine_->work().SpendBytes(kBboltPageBytes);
-        if (keys_.Finish(next_)) continue;
-        part_ = Part::kEnd;
-        return;
-      }
+      if (!WriteBranches(keys_, slice)) part_ = Part::kEnd;
       return;
     case Part::kEnd:
       return;
   }
+}
+
+bool EtcdBackup::WriteBranches(BboltTree& tree, const kvsm::Slice& slice) {
+  while (!slice.is_over()) {
+    machine_->work().SpendBytes(kBboltPageBytes);
+    if (!tree.Finish(next_)) return false;
+  }
+  return true;
+}
+
+bool EtcdBackup::ForZnodes(std::unique_ptr<kvsm::ZnodeReader>& rows, kvsm::Engine::RowVisitor visit) {
+  if (next_znode_entry_ == 0) visit(Big(next_znode_entry_++), Big(static_cast<uint64_t>(log_millis_)));
+  const bool more = rows->ReadSome([&](std::string_view name, std::string_view value) {
+    record_.clear();
+    kvsm::AppendSized(record_, name);
+    visit(Big(next_znode_entry_++), record_.append(value));
+  });
+  if (more) return true;
+  rows = nullptr;
+  next_znode_entry_ = 0;
+  return false;
 }
 
 // Leases are visited in the byte order of their keys, in which negative ids come last.
@@ -303,11 +334,15 @@ void EtcdBackup::WriteFront() {
     for (const auto& [key, value] : bucket.entries) bucket.tree.Plan(key, value.size());
     trees.emplace_back(bucket.name, &bucket.tree);
   }
+  const bool has_znodes = znodes_to_write_ != nullptr;
+  if (has_znodes) trees.emplace_back(etcd::kZnodes, &znodes_);
   std::sort(trees.begin(), trees.end());
   // The root tree fits into one page, so the buckets can be placed before it is planned.
   uint64_t next = kBboltFirstPage + 1;
   for (Bucket& bucket : buckets_) next = bucket.tree.Place(next);
-  next = keys_.Place(leases_.Place(next));
+  next = leases_.Place(next);
+  if (has_znodes) next = znodes_.Place(next);
+  next = keys_.Place(next);
   for (const auto& [name, tree] : trees) root.Plan(name, BboltBucket(tree->root()).size());
   LOCKSTEP_CHECK(root.Place(kBboltFirstPage) == kBboltFirstPage + 1);
   next_ += BboltHeaders(root.root(), next);

@@ -4,7 +4,7 @@
 // etcd orders all versions by revision, but the state machine orders the base (the versions that survive compaction) by
 // key, so an index in memory maps revisions to keys. If the whole base does not fit into that index, it is handled in
 // windows of consecutive revisions, and each window costs two scans of the base. Leases are stored with their remaining
-// time. Members and auth tokens are not included.
+// time. Znodes get a bucket that etcd ignores. Members and auth tokens are not included.
 #ifndef LOCKSTEP_SERVER_ETCD_FILES_ETCD_BACKUP_H_
 #define LOCKSTEP_SERVER_ETCD_FILES_ETCD_BACKUP_H_
 
@@ -19,6 +19,7 @@
 
 #include "kvsm/machine.h"
 #include "kvsm/version_reader.h"
+#include "kvsm/znode_reader.h"
 #include "runtime/snapshot_store.h"
 #include "server/etcd/files/bbolt_writer.h"
 
@@ -42,11 +43,14 @@ class EtcdBackup final : public SnapshotSource {
  private:
   enum class Part : uint8_t {
     kPlanLeases,
+    kPlanZnodes,
     kGatherBase,
     kSortBase,
     kPlanBase,
     kPlanChanges,
     kWriteLeases,
+    kWriteZnodes,
+    kWriteZnodeBranches,
     kWriteBase,
     kWriteChanges,
     kWriteBranches,
@@ -90,6 +94,10 @@ class EtcdBackup final : public SnapshotSource {
   bool ForChanges(const kvsm::Slice& slice, Visit visit);
   // Like ForChanges, but visits the entries of the lease bucket.
   bool ForLeases(const kvsm::Slice& slice, absl::FunctionRef<void(std::string_view key, std::string_view value)> visit);
+  // Like ForChanges, but visits the entries of the znode bucket. It resets `rows` after the last one.
+  bool ForZnodes(std::unique_ptr<kvsm::ZnodeReader>& rows, kvsm::Engine::RowVisitor visit);
+  // Writes the remaining branch pages of `tree` until the slice is over. Returns true if more remain.
+  bool WriteBranches(BboltTree& tree, const kvsm::Slice& slice);
   // Writes the headers, the root tree and the small buckets. Requires: all entries are planned.
   void WriteFront();
 
@@ -100,11 +108,16 @@ class EtcdBackup final : public SnapshotSource {
   const size_t index_bytes_max_;
   std::vector<Bucket> buckets_;
   BboltTree leases_;
+  BboltTree znodes_;
   BboltTree keys_;
 
   Part part_ = Part::kPlanLeases;
   kvsm::FrozenLeases frozen_;
   bool at_negative_ids_ = false;
+  // Each pass has its own reader. Both are null if there are no znodes.
+  std::unique_ptr<kvsm::ZnodeReader> znodes_to_plan_;
+  std::unique_ptr<kvsm::ZnodeReader> znodes_to_write_;
+  uint64_t next_znode_entry_ = 0;
   std::unique_ptr<kvsm::VersionReader> reader_;  // Null if there is no base, or once it is written.
   // The current window. It is gathered as a max-heap, so that the last entry can be evicted, and then heapsorted, which
   // can pause after any step.

@@ -9,6 +9,7 @@
 #include "kvsm/api/permission.pb.h"
 #include "kvsm/fields.h"
 #include "kvsm/image.h"
+#include "kvsm/varint.h"
 #include "server/etcd/files/etcd_files.pb.h"
 #include "server/etcd/files/etcd_form.h"
 
@@ -74,7 +75,7 @@ absl::Status EtcdState::Load(BboltInput database) {
   file_ = *std::move(file);
   head_.set_compact_revision(-1);
   for (const auto read : {&EtcdState::ReadMeta, &EtcdState::ReadLeases, &EtcdState::ReadAuth, &EtcdState::ReadAlarms,
-                          &EtcdState::ReadKeys}) {
+                          &EtcdState::ReadKeys, &EtcdState::BeginZnodes}) {
     if (absl::Status status = (this->*read)(); !status.ok()) return status;
   }
   return absl::OkStatus();
@@ -191,6 +192,35 @@ absl::Status EtcdState::ReadKeys() {
   return cursor.status();
 }
 
+// ---- Znodes.
+
+absl::Status EtcdState::BeginZnodes() {
+  constexpr uint64_t kLogMillisMax = uint64_t{1} << 53;  // A command cannot carry a later time.
+  BboltReader::Cursor& cursor = znodes_.emplace(file_->Bucket(etcd::kZnodes));
+  if (!cursor.Next()) return cursor.status();
+  if (cursor.key() != std::string(8, '\0') || cursor.value().size() != 8 ||
+      etcd::LoadBig(cursor.value()) > kLogMillisMax) {
+    return Damaged(etcd::kZnodes, cursor.key());
+  }
+  head_.set_has_znodes(true);
+  head_.set_log_millis(static_cast<int64_t>(etcd::LoadBig(cursor.value())));
+  return absl::OkStatus();
+}
+
+absl::Status EtcdState::AppendZnodeRow(std::string& image) {
+  if (!znodes_->Next()) {
+    part_ = Part::kBase;
+    return znodes_->status();
+  }
+  std::string_view name;
+  std::string_view value = znodes_->value();
+  if (znodes_->key().size() != 8 || etcd::LoadBig(znodes_->key()) != ++znode_rows_ || !kvsm::TakeSized(value, name)) {
+    return Damaged(etcd::kZnodes, znodes_->key());
+  }
+  kvsm::AppendImageZnodeRow(image, name, value);
+  return absl::OkStatus();
+}
+
 // ---- The image.
 
 void EtcdState::Append(VersionView version, bool is_base, std::string& image) const {
@@ -206,9 +236,12 @@ absl::StatusOr<std::string> EtcdState::Read(size_t bytes_wanted) {
   if (part_ == Part::kHead) {
     kvsm::AppendImageHead(image, head_);
     for (const auto& [id, seconds] : leases_) {
-      kvsm::AppendImageLease(image, id, seconds.first, seconds.second * 1000);
+      kvsm::AppendImageLease(image, id, seconds.first, head_.log_millis() + seconds.second * 1000);
     }
-    part_ = Part::kBase;
+    part_ = head_.has_znodes() ? Part::kZnodes : Part::kBase;
+  }
+  while (part_ == Part::kZnodes && image.size() < bytes_wanted) {
+    if (absl::Status status = AppendZnodeRow(image); !status.ok()) return status;
   }
   while (part_ == Part::kBase && image.size() < bytes_wanted) {
     VersionView version;

@@ -6,6 +6,7 @@
 //     auth...   users and roles                         the same, without tokens
 //     alarm     alarms                                  the same
 //     meta      compacted revision, applied index
+//     lockstep.znodes, which only Lockstep writes       the znodes and their sessions, and the log time
 //
 // Members are not imported, because the caller of a restore specifies them.
 //
@@ -45,7 +46,7 @@ class EtcdState final : public SnapshotSource {
   absl::StatusOr<std::string> Read(size_t bytes_wanted) override;
 
  private:
-  enum class Part : uint8_t { kHead, kBase, kChanges, kEnd };
+  enum class Part : uint8_t { kHead, kZnodes, kBase, kChanges, kEnd };
 
   explicit EtcdState(SpillOptions spill) : base_(std::move(spill)) {}
   absl::Status Load(BboltInput database);
@@ -54,6 +55,10 @@ class EtcdState final : public SnapshotSource {
   absl::Status ReadAuth();
   absl::Status ReadAlarms();
   absl::Status ReadKeys();
+  // Reads the log time, and leaves znodes_ at that entry, if the database has znodes.
+  absl::Status BeginZnodes();
+  // Appends the next row of the znodes to `image`, or ends that part.
+  absl::Status AppendZnodeRow(std::string& image);
   // Parses an entry of the "key" bucket.
   absl::Status ParseVersion(std::string_view place, std::string_view record, kvsm::VersionView& version) const;
   void Append(kvsm::VersionView version, bool is_base, std::string& image) const;
@@ -70,6 +75,8 @@ class EtcdState final : public SnapshotSource {
   absl::btree_map<std::string, std::pair<kvsm::Revision, uint32_t>, std::less<>> leaseless_;
 
   Part part_ = Part::kHead;
+  std::optional<BboltReader::Cursor> znodes_;
+  uint64_t znode_rows_ = 0;  // This many rows have been appended.
   std::optional<BboltReader::Cursor> changes_;
 };
 

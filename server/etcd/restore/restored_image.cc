@@ -21,7 +21,10 @@ absl::Status RestoredImage::ParsePiece(size_t bytes_wanted) {
   if (!piece.ok()) return piece.status();
   if (!piece->empty()) return parser_.Take(*piece);
   phase_ = Phase::kMerging;
-  return parser_.Finish();
+  absl::Status status = parser_.Finish();
+  if (status.ok() && znodes_.has_value()) status = znodes_->Finish().status();
+  znodes_.reset();
+  return status;
 }
 
 absl::Status RestoredImage::MergeKey() {
@@ -41,6 +44,7 @@ absl::Status RestoredImage::OnHead(const kvsm::proto::SnapshotHead& old_head) {
   if (absl::Status status = kvsm::CheckSupportedVersion(old_head.cluster_version()); !status.ok()) return status;
   kvsm::proto::SnapshotHead head = old_head;
   head.clear_is_downgraded();
+  if (head.has_znodes()) znodes_.emplace(work_);
   if (bump_revision_ > 0) {
     if (head.revision() > kRevisionMax - bump_revision_) {
       return absl::InvalidArgumentError(absl::StrCat("--bump-revision=", bump_revision_, " would raise revision ",
@@ -78,7 +82,21 @@ absl::Status RestoredImage::OnLease(kvsm::LeaseId id, int64_t ttl_seconds, int64
 }
 
 absl::Status RestoredImage::OnZnodeRow(std::string_view name, std::string_view value) {
-  kvsm::AppendImageZnodeRow(output_, name, value);
+  if (absl::Status status = znodes_->Add(name, value); !status.ok()) return status;
+  const auto append = [this](std::string_view row_name, std::string_view row_value) {
+    kvsm::AppendImageZnodeRow(output_, row_name, row_value);
+  };
+  std::optional<znodes::HeadRow> head = bump_revision_ > 0 ? znodes::DecodeHeadRow(name, value) : std::nullopt;
+  if (!head.has_value()) {
+    append(name, value);
+    return absl::OkStatus();
+  }
+  if (head->zxid > kRevisionMax - bump_revision_) {
+    return absl::InvalidArgumentError(absl::StrCat("--bump-revision=", bump_revision_, " would raise zxid ", head->zxid,
+                                                   " above the limit of ", kRevisionMax));
+  }
+  head->zxid += bump_revision_;
+  znodes::EncodeRows(*head, append);
   return absl::OkStatus();
 }
 

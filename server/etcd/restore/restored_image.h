@@ -1,17 +1,20 @@
 // RestoredImage turns the image of a backup (kvsm/image.h) into the first snapshot of a new cluster, as a stream.
 //
 // It validates the records, replaces the members and drops the auth tokens. With a revision bump it also raises the
-// revision and compacts the state there, so that only the newest version of each key remains.
+// revision and compacts the state there, so that only the newest version of each key remains. The zxid rises by
+// the same amount. Znodes are validated by building their tree, which takes as much memory as in a running member.
 #ifndef LOCKSTEP_SERVER_ETCD_RESTORE_RESTORED_IMAGE_H_
 #define LOCKSTEP_SERVER_ETCD_RESTORE_RESTORED_IMAGE_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "kvsm/image.h"
+#include "kvsm/znodes/state.h"
 #include "runtime/snapshot_store.h"
 #include "server/etcd/restore/latest_versions.h"
 #include "server/etcd/restore/plan.h"
@@ -20,7 +23,7 @@ namespace lockstep::runtime {
 
 class RestoredImage final : public SnapshotSource, private kvsm::ImageParser::Handler {
  public:
-  // A bump must leave the revision at or below this, so that later writes cannot overflow it.
+  // A bump must leave the revision and the zxid at or below this, so that later writes cannot overflow it.
   static constexpr int64_t kRevisionMax = int64_t{1} << 62;
 
   // `backup` must outlive this object. Requires: `bump_revision` is not negative.
@@ -48,6 +51,8 @@ class RestoredImage final : public SnapshotSource, private kvsm::ImageParser::Ha
   const int64_t bump_revision_;
   kvsm::ImageParser parser_{*this};
   LatestVersions latest_;  // Stays empty without a bump.
+  kvsm::Work work_;
+  std::optional<znodes::State::Loader> znodes_;  // It is set while an image with znodes is parsed.
   Phase phase_ = Phase::kParsing;
   int64_t revision_ = 0;
   std::string output_;

@@ -145,7 +145,8 @@ void ClusterVersions::Downgrade(const kvsm::Asker& asker, std::string_view bytes
     }
   }
   // A member that missed the downgrade would keep refusing the older peers that could tell it.
-  if (const std::optional<NodeId> member = FindMemberBelow(std::max(target, kvsm::kClusterVersionChecks)); member.has_value()) {
+  if (const std::optional<NodeId> member = FindMemberBelow(std::max(target, kvsm::kClusterVersionChecks));
+      member.has_value()) {
     return done({RpcCode::kFailedPrecondition,
                  absl::StrCat("lockstep: member ", absl::Hex(MemberOf(*member)),
                               " is not connected or runs an older release: start it with this release, or remove it")},

@@ -44,13 +44,12 @@ void LeaderDuties::Expire() {
   const int64_t millis = log_clock_.Millis(consensus_->state());
   if (expiring_ || millis == 0 || !machine_.state()->HasExpired(millis)) return;
   expiring_ = true;
-  submitter_.Submit({}, kvsm::CommandKind::kExpireLeases, "",
-                    [this](const RpcStatus& status, const kvsm::Reply&) {
+  submitter_.Submit({}, kvsm::CommandKind::kExpireLeases, "", [this](const RpcStatus& status, const kvsm::Reply&) {
     expiring_ = false;
     // One command ends a bounded number of ZooKeeper sessions, and a member's crash can leave thousands.
     const kvsm::Machine& machine = *machine_.state();
     const bool is_behind = status.ok() && machine.znodes() != nullptr && machine.HasExpired(machine.log_millis());
-    if (is_behind && term_ != 0) tick_.Set(0, [this] { Tick(); });
+    if (is_behind && has_begun()) tick_.Set(0, [this] { Tick(); });
   });
 }
 

@@ -1,0 +1,18 @@
+// A leader whose disk is full must still log the batches of ZooKeeper's clients, which also carry heartbeats and
+// deletions. This file makes such a batch harmless to the space that the log has in reserve.
+#ifndef LOCKSTEP_SERVER_MEMBER_FULL_DISK_BATCH_H_
+#define LOCKSTEP_SERVER_MEMBER_FULL_DISK_BATCH_H_
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace lockstep::runtime {
+
+// Returns a batch (kvsm/znodes/batch.h) in which every create and setData fails with kQuotaExceeded and has lost its
+// data, and all other records are unchanged. Returns nothing if `batch` has no such request or is malformed.
+std::optional<std::string> RefuseNewData(std::string_view batch);
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_MEMBER_FULL_DISK_BATCH_H_
