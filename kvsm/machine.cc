@@ -370,13 +370,14 @@ Error Machine::RunExpireLeases(const Command& command) {
 
 Error Machine::RunZnodes(const Command& command) {
   // A downgrade may have overtaken the batch. It then has no effect at all, as on a member that skips it.
-  if (recorded_version_ < kClusterVersionZnodes) return Error::kClusterVersionUnavailable;
+  if (is_downgraded_ && recorded_version_ < kClusterVersionZnodes) return Error::kClusterVersionUnavailable;
   log_millis_ = std::max(log_millis_, command.log_millis);
   if (HasAlarm(AlarmType::CORRUPT)) return Error::kCorrupt;
   if (znodes_->state() == nullptr) {
     if (!znodes::IsWellFormedBatch(command.body)) return kMalformed;
     znodes_->Create();
-    is_cluster_saved_ = false;
+    // Otherwise the batch implies its version, which a member forgets if an older release rewrites its state.
+    RecordClusterVersion(std::max(recorded_version_, kClusterVersionZnodes), is_downgraded_);
   }
   // A restore replaces the members without a command.
   znodes_->FollowMembers(members_);

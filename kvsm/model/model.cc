@@ -197,8 +197,7 @@ Error Model::Run(const Command& command, std::string& body) {
     case CommandKind::kCheckState:
       return Error::kNone;
     case CommandKind::kZnodes:
-      // Tapes never reach the cluster version of znodes, which have their own model (kvsm/znodes/model).
-      return Error::kClusterVersionUnavailable;
+      break;  // Tapes have no batches, since znodes have their own model (kvsm/znodes/model).
   }
   return Error::kEmptyKey;
 }

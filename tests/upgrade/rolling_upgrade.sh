@@ -65,7 +65,7 @@ downgrade() { # REQUEST
 expect_upgraded() {
   local number
   for number in 1 2 3; do
-    await "m$number is at cluster version 3" '[3]' metric "$number" lockstep_cluster_version
+    await "m$number is at cluster version 4" '[4]' metric "$number" lockstep_cluster_version
     await "m$number passes a corruption check" 'not [0]' metric "$number" lockstep_state_checks_passed_total
   done
   expect 'there is no alarm' 'not CORRUPT' ctl 1 alarm list

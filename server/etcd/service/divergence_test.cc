@@ -108,11 +108,11 @@ TEST_F(DivergenceTest, ADowngradeHoldsUntilItIsCancelled) {
   StartAll();
   EXPECT_EQ(Downgrade(DowngradeRequest::CANCEL), "etcdserver: no inflight downgrade job");
   EXPECT_EQ(AddRole(1), "");
-  for (const char* const version : {"1", "3", "3.4", ""}) {
+  for (const char* const version : {"1", "4", "3.4", ""}) {
     EXPECT_EQ(Downgrade(DowngradeRequest::ENABLE, version), "etcdserver: invalid downgrade target version") << version;
   }
   EXPECT_EQ(Downgrade(DowngradeRequest::VALIDATE, "2"), "");
-  EXPECT_EQ(VersionAt(2), 3u);
+  EXPECT_EQ(VersionAt(2), kvsm::kClusterVersionMax);
   EXPECT_EQ(Downgrade(DowngradeRequest::ENABLE, "2"), "");
   EXPECT_EQ(VersionAt(2), 2u);
 
@@ -123,7 +123,7 @@ TEST_F(DivergenceTest, ADowngradeHoldsUntilItIsCancelled) {
   cluster_.clock().Advance(10 * kSecond);
   EXPECT_EQ(VersionAt(3), 2u);
   EXPECT_EQ(Downgrade(DowngradeRequest::CANCEL), "");
-  EXPECT_EQ(VersionAt(3), 3u);
+  EXPECT_EQ(VersionAt(3), kvsm::kClusterVersionMax);
 }
 
 TEST(UnknownCommandTest, TheMachineStopsBeforeIt) {
@@ -152,7 +152,7 @@ TEST(UnknownCommandTest, ASnapshotOfANewerVersionIsRefused) {
   KvMachine newer;
   std::string reply;
   newer.state()->Apply(kvsm::EncodeCommand(CommandKind::kSetClusterVersion, 0, raise.SerializeAsString()), reply);
-  EXPECT_THAT(std::string(KvMachine().Restore(*newer.Freeze()).message()), HasSubstr("the cluster is at version 4"));
+  EXPECT_THAT(std::string(KvMachine().Restore(*newer.Freeze()).message()), HasSubstr("the cluster is at version 5"));
 }
 
 TEST_F(DivergenceTest, EqualStatesPassEveryCheck) {
