@@ -190,7 +190,6 @@ bool EtcdBackup::WriteBranches(BboltTree& tree, const kvsm::Slice& slice) {
 }
 
 bool EtcdBackup::ForZnodes(std::unique_ptr<kvsm::ZnodeReader>& rows, kvsm::Engine::RowVisitor visit) {
-  if (next_znode_entry_ == 0) visit(Big(next_znode_entry_++), Big(static_cast<uint64_t>(log_millis_)));
   const bool more = rows->ReadSome([&](std::string_view name, std::string_view value) {
     record_.clear();
     kvsm::AppendSized(record_, name);

@@ -19,8 +19,8 @@ inline constexpr std::string_view kMembers = "members";
 inline constexpr std::string_view kMembersRemoved = "members_removed";
 inline constexpr std::string_view kMeta = "meta";
 // Only Lockstep writes and reads this bucket, and only if there are znodes. Its keys count from 0, in 8 bytes, because
-// a path may be longer than a bbolt key. Entry 0 is the log time, in 8 bytes, in which sessions expire. Each further
-// entry is a row (kvsm/znodes/rows.h): the size of its name as a varint, the name, and the value.
+// a path may be longer than a bbolt key. Each entry is a row (kvsm/znodes/rows.h): the size of its name as a varint,
+// the name, and the value.
 inline constexpr std::string_view kZnodes = "lockstep.znodes";
 
 inline constexpr std::string_view kAuthEnabled = "authEnabled";

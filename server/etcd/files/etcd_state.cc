@@ -75,7 +75,7 @@ absl::Status EtcdState::Load(BboltInput database) {
   file_ = *std::move(file);
   head_.set_compact_revision(-1);
   for (const auto read : {&EtcdState::ReadMeta, &EtcdState::ReadLeases, &EtcdState::ReadAuth, &EtcdState::ReadAlarms,
-                          &EtcdState::ReadKeys, &EtcdState::BeginZnodes}) {
+                          &EtcdState::ReadKeys, &EtcdState::DetectZnodes}) {
     if (absl::Status status = (this->*read)(); !status.ok()) return status;
   }
   return absl::OkStatus();
@@ -194,17 +194,11 @@ absl::Status EtcdState::ReadKeys() {
 
 // ---- Znodes.
 
-absl::Status EtcdState::BeginZnodes() {
-  constexpr uint64_t kLogMillisMax = uint64_t{1} << 53;  // A command cannot carry a later time.
-  BboltReader::Cursor& cursor = znodes_.emplace(file_->Bucket(etcd::kZnodes));
-  if (!cursor.Next()) return cursor.status();
-  if (cursor.key() != std::string(8, '\0') || cursor.value().size() != 8 ||
-      etcd::LoadBig(cursor.value()) > kLogMillisMax) {
-    return Damaged(etcd::kZnodes, cursor.key());
-  }
-  head_.set_has_znodes(true);
-  head_.set_log_millis(static_cast<int64_t>(etcd::LoadBig(cursor.value())));
-  return absl::OkStatus();
+absl::Status EtcdState::DetectZnodes() {
+  BboltReader::Cursor probe = file_->Bucket(etcd::kZnodes);
+  head_.set_has_znodes(probe.Next());
+  znodes_ = file_->Bucket(etcd::kZnodes);
+  return probe.status();
 }
 
 absl::Status EtcdState::AppendZnodeRow(std::string& image) {
@@ -214,7 +208,7 @@ absl::Status EtcdState::AppendZnodeRow(std::string& image) {
   }
   std::string_view name;
   std::string_view value = znodes_->value();
-  if (znodes_->key().size() != 8 || etcd::LoadBig(znodes_->key()) != ++znode_rows_ || !kvsm::TakeSized(value, name)) {
+  if (znodes_->key().size() != 8 || etcd::LoadBig(znodes_->key()) != znode_rows_++ || !kvsm::TakeSized(value, name)) {
     return Damaged(etcd::kZnodes, znodes_->key());
   }
   kvsm::AppendImageZnodeRow(image, name, value);
@@ -236,7 +230,7 @@ absl::StatusOr<std::string> EtcdState::Read(size_t bytes_wanted) {
   if (part_ == Part::kHead) {
     kvsm::AppendImageHead(image, head_);
     for (const auto& [id, seconds] : leases_) {
-      kvsm::AppendImageLease(image, id, seconds.first, head_.log_millis() + seconds.second * 1000);
+      kvsm::AppendImageLease(image, id, seconds.first, seconds.second * 1000);
     }
     part_ = head_.has_znodes() ? Part::kZnodes : Part::kBase;
   }

@@ -6,7 +6,7 @@
 //     auth...   users and roles                         the same, without tokens
 //     alarm     alarms                                  the same
 //     meta      compacted revision, applied index
-//     lockstep.znodes, which only Lockstep writes       the znodes and their sessions, and the log time
+//     lockstep.znodes, which only Lockstep writes       the znodes and their sessions
 //
 // Members are not imported, because the caller of a restore specifies them.
 //
@@ -55,8 +55,7 @@ class EtcdState final : public SnapshotSource {
   absl::Status ReadAuth();
   absl::Status ReadAlarms();
   absl::Status ReadKeys();
-  // Reads the log time, and leaves znodes_ at that entry, if the database has znodes.
-  absl::Status BeginZnodes();
+  absl::Status DetectZnodes();
   // Appends the next row of the znodes to `image`, or ends that part.
   absl::Status AppendZnodeRow(std::string& image);
   // Parses an entry of the "key" bucket.

@@ -31,7 +31,6 @@ class ChangedPaths final : public znodes::Observer {
   void OnOpen(znodes::OwnerId, const znodes::Open&, int64_t) override {}
   void OnChange(const znodes::Change& change) override { paths.emplace_back(change.path); }
   void OnWrite(const znodes::Write&, znodes::Error, std::string_view) override {}
-  void OnWriteSkipped(const znodes::Write&) override {}
   void OnSessionEnded(znodes::SessionId) override {}
 
   std::vector<std::string> paths;
