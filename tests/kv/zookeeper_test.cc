@@ -1,0 +1,204 @@
+// The embedded server's ZooKeeper ports, with real sockets and TLS.
+#include <gmock/gmock.h>
+
+#include <array>
+#include <optional>
+#include <thread>
+
+#include "kvsm/znodes/jute.h"
+#include "kvsm/znodes/request.h"
+#include "runtime/posix/tcp_network.h"
+#include "tests/kv/support.h"
+
+namespace lockstep::kv {
+namespace {
+
+using testing::HasSubstr;
+using testing::UnorderedElementsAre;
+using znodes::Error;
+using znodes::JuteReader;
+using znodes::JuteWriter;
+using znodes::OpCode;
+
+// ZooKeeperClient has one session, and one request in flight.
+class ZooKeeperClient final : private runtime::ConnectionHandler {
+ public:
+  // It uses TLS if `tls.ca_file` is set, and shows a certificate if `tls.cert_file` is.
+  explicit ZooKeeperClient(const std::string& address, const TlsOptions& tls = {})
+      : network_(loop_, LoadContext(tls)), connection_(network_.Connect(address, *this)) {
+    std::string handshake;
+    JuteWriter(handshake).Int(0).Long(0).Int(40'000).Long(0).String(std::string(16, '\0'));
+    has_session_ = Exchange(handshake).has_value();
+  }
+
+  bool has_session() const { return has_session_; }
+
+  // Stores the response's body in `body`, if that is not null.
+  Error Call(const znodes::Operation& operation, std::string* body = nullptr) {
+    std::string request;
+    JuteWriter(request).Int(++xid_).Int(static_cast<int32_t>(operation.op));
+    znodes::EncodeRequest({operation}, request);
+    const std::string response = Exchange(request).value();
+    JuteReader in(response);
+    EXPECT_EQ(in.Int(), xid_);
+    in.Long();
+    const auto error = static_cast<Error>(in.Int());
+    if (body != nullptr) *body = in.rest();
+    return error;
+  }
+
+  Error Create(std::string_view path, znodes::Id owner) {
+    return Call({.op = OpCode::kCreate, .path = path, .acl = {{znodes::kPermitAll, owner}}});
+  }
+  Error Read(std::string_view path) { return Call({.op = OpCode::kGetData, .path = path}); }
+
+  // Returns the connection's identities as "scheme:id".
+  std::vector<std::string> WhoAmI() {
+    std::string body;
+    EXPECT_EQ(Call({.op = OpCode::kWhoAmI}, &body), Error::kOk);
+    std::vector<std::string> identities;
+    for (const znodes::Id& id : JuteReader(body).Ids()) {
+      identities.push_back(std::string(id.scheme) + ":" + std::string(id.id));
+    }
+    return identities;
+  }
+
+ private:
+  static std::shared_ptr<runtime::TlsContext> LoadContext(const TlsOptions& tls) {
+    if (tls.ca_file.empty()) return nullptr;
+    // Only a gRPC client may lack a certificate. It offers HTTP/2, which the port must ignore.
+    return Must(runtime::TlsContext::Load({tls.cert_file, tls.key_file, tls.ca_file, ""},
+                                          {.checks_host = true, .is_grpc_client = tls.cert_file.empty()}));
+  }
+
+  // Sends a frame and returns the next one, or nullopt if the connection is closed first.
+  std::optional<std::string> Exchange(const std::string& payload) {
+    std::string frame;
+    JuteWriter(frame).String(payload);
+    connection_->Write({runtime::SharedBytes(std::move(frame))});
+    while (!is_closed_) {
+      JuteReader in(received_);
+      const std::string response(in.String());
+      if (in.ok()) {
+        received_ = std::string(in.rest());
+        return response;
+      }
+      loop_.Run();
+    }
+    return std::nullopt;
+  }
+
+  void OnConnected() override {}
+  std::span<char> SpaceForBytes() override { return space_; }
+  void OnBytes(size_t count) override {
+    received_.append(space_.data(), count);
+    loop_.Stop();
+  }
+  void OnProgress() override {}
+  void OnClosed(const absl::Status&) override {
+    is_closed_ = true;
+    loop_.Stop();
+  }
+
+  runtime::EventLoop loop_;
+  runtime::TcpNetwork network_;
+  const std::unique_ptr<runtime::Connection> connection_;
+  std::array<char, 4096> space_{};
+  std::string received_;
+  int32_t xid_ = 0;
+  bool is_closed_ = false;
+  bool has_session_ = false;
+};
+
+// Retries for at most kPatience, because a new cluster refuses sessions until it has agreed on its version.
+std::unique_ptr<ZooKeeperClient> OpenSession(const std::string& address, const TlsOptions& tls = {}) {
+  constexpr std::chrono::milliseconds kPause(50);
+  for (std::chrono::milliseconds left = kPatience; left.count() > 0; left -= kPause) {
+    auto client = std::make_unique<ZooKeeperClient>(address, tls);
+    if (client->has_session()) return client;
+    std::this_thread::sleep_for(kPause);
+  }
+  throw std::runtime_error(address + " grants no session");
+}
+
+ServerOptions WithZooKeeperPort() {
+  ServerOptions options = QuietOptions();
+  options.zookeeper_address = "127.0.0.1:0";
+  // A loaded machine should not close connections.
+  options.election_timeout = std::chrono::seconds(2);
+  return options;
+}
+
+TEST(ZooKeeperPortTest, ZnodesSurviveARestartAndOnlyTheOptionOpensThePort) {
+  ServerOptions options = WithZooKeeperPort();
+  auto server = Must(Server::Start(options));
+  const std::string address = server->zookeeper_address();
+  EXPECT_THAT(address, testing::MatchesRegex("127.0.0.1:[1-9][0-9]*"));
+  EXPECT_EQ(server->secure_zookeeper_address(), "");
+  EXPECT_EQ(OpenSession(address)->Create("/kept", {"world", "anyone"}), Error::kOk);
+
+  ServerOptions other = QuietOptions();
+  other.zookeeper_address = address;
+  EXPECT_THAT(Server::Start(other).status().ToString(), HasSubstr("cannot open the port for ZooKeeper clients"));
+
+  server.reset();
+  server = Must(Server::Start(options));
+  EXPECT_EQ(OpenSession(server->zookeeper_address())->Read("/kept"), Error::kOk);
+
+  server.reset();
+  options.zookeeper_address = "";
+  EXPECT_EQ(Must(Server::Start(options))->zookeeper_address(), "");
+}
+
+TEST(ZooKeeperPortTest, ACertificateGivesAnX509Identity) {
+  ServerOptions options = WithZooKeeperPort();
+  options.secure_zookeeper_address = "127.0.0.1:0";
+  const TlsOptions tls = options.client_tls = NewCertificates();
+  const auto server = Must(Server::Start(options));
+  const std::string secure_address = server->secure_zookeeper_address();
+  const auto secure = OpenSession(secure_address, tls);
+  const auto plain = OpenSession(server->zookeeper_address());
+  EXPECT_THAT(secure->WhoAmI(), UnorderedElementsAre("ip:127.0.0.1", "x509:CN=root"));
+  EXPECT_THAT(plain->WhoAmI(), UnorderedElementsAre("ip:127.0.0.1"));
+
+  EXPECT_EQ(plain->Create("/ours", {"x509", "CN=root"}), Error::kOk);
+  EXPECT_EQ(plain->Create("/theirs", {"x509", "CN=other"}), Error::kOk);
+  EXPECT_EQ(plain->Create("/local", {"ip", "127.0.0.0/8"}), Error::kOk);
+  EXPECT_EQ(secure->Read("/ours"), Error::kOk);
+  EXPECT_EQ(secure->Read("/theirs"), Error::kNoAuth);
+  EXPECT_EQ(secure->Read("/local"), Error::kOk);
+  EXPECT_EQ(plain->Read("/ours"), Error::kNoAuth);
+
+  TlsOptions of_another_authority = NewCertificates();
+  of_another_authority.ca_file = tls.ca_file;
+  EXPECT_FALSE(ZooKeeperClient(secure_address, of_another_authority).has_session());
+  EXPECT_FALSE(ZooKeeperClient(secure_address, {.ca_file = tls.ca_file}).has_session());
+  EXPECT_FALSE(ZooKeeperClient(secure_address).has_session());
+}
+
+TEST(ZooKeeperPortTest, WithoutAnAuthorityTlsGivesNoIdentity) {
+  ServerOptions options = WithZooKeeperPort();
+  options.secure_zookeeper_address = std::exchange(options.zookeeper_address, "");
+  const TlsOptions tls = NewCertificates();
+  options.client_tls = {.cert_file = tls.cert_file, .key_file = tls.key_file};
+  const auto server = Must(Server::Start(options));
+  EXPECT_EQ(server->zookeeper_address(), "");
+  for (const TlsOptions& client_tls : {tls, TlsOptions{.ca_file = tls.ca_file}}) {
+    EXPECT_THAT(OpenSession(server->secure_zookeeper_address(), client_tls)->WhoAmI(),
+                UnorderedElementsAre("ip:127.0.0.1"));
+  }
+}
+
+TEST(ZooKeeperPortTest, AnErrorNamesTheOption) {
+  for (const char* address : {"2181", "localhost", "http://localhost:2181", "localhost:1,localhost:2"}) {
+    ServerOptions options = QuietOptions();
+    options.zookeeper_address = address;
+    EXPECT_THAT(Server::Start(options).status().ToString(), HasSubstr("ServerOptions::zookeeper_address")) << address;
+  }
+  ServerOptions options = QuietOptions();
+  options.secure_zookeeper_address = "127.0.0.1:0";
+  EXPECT_THAT(Server::Start(options).status().ToString(), HasSubstr("ServerOptions::client_tls"));
+}
+
+}  // namespace
+}  // namespace lockstep::kv

@@ -1,0 +1,56 @@
+// These are the workloads of the ZooKeeper load generator. Each returns its results as one line of NAME=VALUE fields,
+// and throws std::runtime_error if a server fails or responds wrongly.
+#ifndef LOCKSTEP_TESTS_LOAD_ZOOKEEPER_WORKLOADS_H_
+#define LOCKSTEP_TESTS_LOAD_ZOOKEEPER_WORKLOADS_H_
+
+#include <sys/types.h>
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kvsm/znodes/request.h"
+
+namespace lockstep::zookeeper_load {
+
+struct LoadOptions {
+  std::vector<std::string> servers;
+  std::vector<pid_t> pids;  // The CPU time of these processes is reported.
+  size_t clients = 1;
+  size_t depth = 1;  // Each client keeps this many operations in flight.
+  size_t znodes = 10'000;
+  size_t bytes = 256;
+  double seconds = 1;
+  int32_t timeout_millis = 30'000;  // This is the session timeout.
+};
+
+// Creates `znodes` nodes of `bytes` bytes, in directories of a thousand.
+std::string Fill(const LoadOptions& options);
+// Waits for at most `seconds` until every server returns the last node of Fill after a sync.
+std::string AwaitServers(const LoadOptions& options);
+
+enum class Access : uint8_t { kSet, kGet, kSyncAndGet };
+// Accesses random nodes of Fill in a closed loop for `seconds`, after a tenth of that time as a warm-up.
+std::string MeasureRate(const LoadOptions& options, Access access);
+
+// Opens `clients` sessions with ten ephemeral nodes each. Half of them then fall silent at once, while the others ping.
+std::string MeasureExpiry(const LoadOptions& options);
+
+// Checks that each session's pipelined writes and reads take effect in order, for `seconds` or until `stop` is true.
+// Prints "started" once all sessions are open. A session whose connection is closed is counted and replaced.
+std::string CheckOrder(const LoadOptions& options, const std::atomic<bool>& stop);
+
+// Returns a request to create a node that everyone may access. It points into `path` and `data`.
+znodes::Request CreateRequest(std::string_view path, std::string_view data,
+                              znodes::CreateMode mode = znodes::CreateMode::kPersistent);
+// Returns a top-level path that no other run uses.
+std::string UniquePath(std::string_view prefix);
+// Returns the smallest of `nanos` that `fraction` of them do not exceed, in milliseconds, or 0 if there are none.
+double PercentileMillis(std::vector<int64_t>& nanos, double fraction);
+
+}  // namespace lockstep::zookeeper_load
+
+#endif  // LOCKSTEP_TESTS_LOAD_ZOOKEEPER_WORKLOADS_H_
