@@ -272,6 +272,8 @@ void TcpConnection::Sent(size_t bytes) {
 
 void TcpConnection::End(const absl::Status& why) {
   if (stage_ == Stage::kEnded) return;
+  // The other side may have closed only its sending half, and still wait for what it has asked for.
+  if (flush_scheduled_ && stage_ == Stage::kUp) WriteAll().IgnoreError();
   stage_ = Stage::kEnded;
   CloseSocket();
   out_.clear();

@@ -1,9 +1,12 @@
 #include "runtime/posix/tcp_network.h"
 
 #include <gtest/gtest.h>
+#include <sys/socket.h>
 
 #include <array>
+#include <utility>
 
+#include "runtime/posix/tcp_connection.h"
 #include "runtime/posix/testing/test_certificates.h"
 
 namespace lockstep::runtime {
@@ -149,6 +152,32 @@ TEST_P(TcpNetworkTest, ClosingIsTold) {
   RunUntil([&] { return !at_one.closed.ok(); });
   connection->Write({SharedBytes("to nobody")});
   connection.reset();
+}
+
+// This is how "echo request | nc -N" behaves.
+TEST_P(TcpNetworkTest, AClientThatClosesItsSendingHalfGetsItsResponse) {
+  std::array<int, 2> sockets{};
+  ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, sockets.data()), 0);
+  TcpConnection client(loop, &at_one);
+  TcpConnection server(loop, &at_two);
+  std::unique_ptr<TlsSession> client_tls = GetParam() ? tls_one->Client(sockets[0], "127.0.0.1:1") : nullptr;
+  TlsSession* const session = client_tls.get();
+  client.Begin(sockets[0], std::move(client_tls), nullptr);
+  server.Begin(sockets[1], GetParam() ? tls_two->Server(sockets[1]) : nullptr, nullptr);
+  RunUntil([this] { return at_one.connected && at_two.connected; });
+  if (session != nullptr) {
+    ASSERT_TRUE(session->Write("request").ok());
+    session->Close();
+  } else {
+    ASSERT_EQ(send(sockets[0], "request", 7, 0), 7);
+  }
+  ASSERT_EQ(shutdown(sockets[0], SHUT_WR), 0);
+  bool has_responded = false;
+  RunUntil([&] {
+    if (!at_two.received.empty() && !std::exchange(has_responded, true)) server.Write({SharedBytes("response")});
+    return !at_one.closed.ok();
+  });
+  EXPECT_EQ(at_one.received, "response");
 }
 
 TEST_P(TcpNetworkTest, NobodyAnswers) {

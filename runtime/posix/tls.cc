@@ -203,6 +203,7 @@ absl::StatusOr<TlsProgress> TlsSession::Read(std::span<char> out) {
 
 absl::StatusOr<TlsProgress> TlsSession::Write(std::string_view bytes) {
   if (!refused_.ok()) return refused_;
+  if (is_broken_) return absl::UnavailableError("TLS: cannot write: the connection has ended");
   ERR_clear_error();
   return Result(SSL_write(session_, bytes.data(), static_cast<int>(std::min<size_t>(bytes.size(), INT_MAX))), "write");
 }
