@@ -1,18 +1,17 @@
 #include "server/lockstepd/zookeeper_flags.h"
 
-#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "runtime/codec/frame.h"
 #include "runtime/posix/socket_address.h"
 #include "server/member/posix/memory_limit.h"
+#include "server/zookeeper/server.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -96,12 +95,8 @@ absl::Status ReadZooKeeperRequestLimit(const FlagValues& flags, Settings& settin
 
 absl::Status ReadFourLetterWords(const FlagValues& flags, zookeeper::Options& options) {
   options.four_letter_words = flags.List("zookeeper-4lw-commands-whitelist");
-  for (const std::string& word : options.four_letter_words) {
-    if (word == "*" || (word.size() == 4 && std::ranges::all_of(word, absl::ascii_islower))) continue;
-    return BadZooKeeperFlag("zookeeper-4lw-commands-whitelist",
-                            absl::StrCat("'", word, "' is not a four-letter word, such as ruok, or *"));
-  }
-  return absl::OkStatus();
+  const absl::Status status = zookeeper::CheckOptions({.four_letter_words = options.four_letter_words});
+  return status.ok() ? status : BadZooKeeperFlag("zookeeper-4lw-commands-whitelist", std::string(status.message()));
 }
 
 // The error does not repeat the value, which may be a password.

@@ -8,7 +8,7 @@
 
 namespace lockstep::runtime {
 
-// Requires: the client TLS, the election timeout and the memory limits of `settings` have their final values.
+// Requires: the client TLS and the memory limits of `settings` have their final values.
 // Errors: InvalidArgument, which names the flag.
 absl::Status ReadZooKeeperFlags(const FlagValues& flags, Settings& settings);
 

@@ -7,6 +7,7 @@
 
 #include "server/lockstepd/flag_settings.h"
 #include "server/lockstepd/flags.h"
+#include "server/zookeeper/server.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -27,7 +28,6 @@ TEST(ZooKeeperFlagsTest, ThePortsAreOffByDefaultAndTheDefaultsAreTheServers) {
   EXPECT_EQ(options.session_timeout_millis_max, defaults.session_timeout_millis_max);
   EXPECT_EQ(options.request_bytes_max, defaults.request_bytes_max);
   EXPECT_EQ(options.connections_per_address_max, defaults.connections_per_address_max);
-  EXPECT_EQ(options.cut_off_millis, defaults.cut_off_millis);
   EXPECT_EQ(options.super_digest, "");
 }
 
@@ -74,19 +74,20 @@ TEST(ZooKeeperFlagsTest, AFileAndTheEnvironmentSetThem) {
 
 TEST(ZooKeeperFlagsTest, LimitsFollowTheMembersOtherFlags) {
   const zookeeper::Options options =
-      SettingsOfArguments({"--max-client-buffer-bytes=40000000", "--max-watch-bytes=5000000",
-                           "--max-response-bytes=900000000", "--election-timeout=1000"})
+      SettingsOfArguments(
+          {"--max-client-buffer-bytes=40000000", "--max-watch-bytes=5000000", "--max-response-bytes=900000000"})
           .value()
           .zookeeper.options;
   EXPECT_EQ(options.buffer_bytes_max, 40'000'000u);
   EXPECT_EQ(options.response_bytes_max, 10'000'000u);
   EXPECT_EQ(options.watch_bytes_max, 5'000'000u);
   EXPECT_EQ(options.connection_watch_bytes_max, 5'000'000u);
-  EXPECT_EQ(options.cut_off_millis, 4000);
 
   const auto large_nodes =
       SettingsOfArguments({"--max-response-bytes=2000000", "--zookeeper-max-request-bytes=3000000"});
   EXPECT_GT(large_nodes.value().zookeeper.options.response_bytes_max, 3'000'000u);
+  const auto huge = SettingsOfArguments({"--max-response-bytes=2000000000", "--max-client-buffer-bytes=20000000000"});
+  EXPECT_EQ(zookeeper::CheckOptions(huge.value().zookeeper.options), absl::OkStatus());
 }
 
 TEST(ZooKeeperFlagsTest, AFlagWithoutAPortIsReported) {
@@ -116,6 +117,7 @@ TEST(ZooKeeperFlagsTest, AnErrorNamesTheFlag) {
       {"--max-client-buffer-bytes=16777216", "--zookeeper-max-request-bytes=4194305"},
       {"--zookeeper-max-client-connections=-1"},
       {"--zookeeper-4lw-commands-whitelist=ruok mntr"},
+      {"--zookeeper-4lw-commands-whitelist=ruok,rouk"},
       {"--zookeeper-super-digest=super"},
       {"--zookeeper-super-digest=super:D/InIHSb7yEEbrWz8b9l71RjZJU"},
       {"--zookeeper-super-digest=super:hunter22"},

@@ -54,4 +54,13 @@ for what in --single ''; do
   stop
   set +m
 done
+# The connect string names a port that speaks ZooKeeper's protocol.
+port="$(free_port)"
+set -m
+start zookeeper --single --zookeeper=$((port + 2))
+grep -q "connect string is 127.0.0.1:$((port + 2))$" "$folder/out" || fail 'no connect string'
+exec 3<>"/dev/tcp/127.0.0.1/$((port + 2))"
+printf ruok >&3
+[[ $(cat <&3) == imok ]] || fail 'no response to ruok'
+stop
 echo PASS

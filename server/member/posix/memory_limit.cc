@@ -61,13 +61,9 @@ void DeriveZooKeeperLimits(Settings& settings) {
   options.connections_max = settings.client_connections_max;
   options.watch_bytes_max = settings.watch_bytes_max;
   options.connection_watch_bytes_max = std::min<uint64_t>(defaults.connection_watch_bytes_max, options.watch_bytes_max);
-  // Any single znode must be readable.
-  options.response_bytes_max = std::max<uint64_t>(
-      std::min(settings.response_bytes_max, settings.client_buffer_bytes_max / 4), options.request_bytes_max + 1024);
-  // Connections must survive an election that takes a few rounds.
-  constexpr int64_t kElectionTimeouts = 4;
-  options.cut_off_millis = static_cast<int32_t>(std::clamp<int64_t>(
-      settings.election_timeout_micros / 1000 * kElectionTimeouts, defaults.cut_off_millis, INT32_MAX));
+  // Any single znode must be readable, and the server allows no response of 1 GiB.
+  const uint64_t wanted = std::min(settings.response_bytes_max, settings.client_buffer_bytes_max / 4);
+  options.response_bytes_max = std::clamp<uint64_t>(wanted, options.request_bytes_max + 1024, INT32_MAX / 2);
 }
 
 }  // namespace lockstep::runtime

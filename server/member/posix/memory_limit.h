@@ -21,8 +21,8 @@ inline constexpr uint64_t kClientBufferBytesMin = 16 << 20;
 // Requires: `settings.request_bytes_max` has its final value.
 void ScaleLimitsToMemory(Settings& settings);
 
-// Derives the ZooKeeper server's memory budgets from those of etcd's API, and its cut-off time from the election
-// timeout. Requires: those settings and the ZooKeeper server's request limit have their final values.
+// Derives the ZooKeeper server's memory budgets from those of etcd's API.
+// Requires: those budgets and the ZooKeeper server's request limit have their final values.
 void DeriveZooKeeperLimits(Settings& settings);
 
 }  // namespace lockstep::runtime
