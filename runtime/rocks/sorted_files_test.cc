@@ -3,11 +3,60 @@
 #include <gtest/gtest.h>
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
+#include <rocksdb/file_system.h>
 
 #include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
 
 namespace lockstep::runtime {
 namespace {
+
+enum class ReadFault { kError, kFlippedBit, kShortRead };
+
+// An in-memory disk on which one read of a file that waits for ingestion goes wrong.
+class FlakyDisk final : public rocksdb::FileSystemWrapper {
+ public:
+  explicit FlakyDisk(std::shared_ptr<rocksdb::Env> memory)
+      : FileSystemWrapper(memory->GetFileSystem()), memory_(std::move(memory)) {}
+  const char* Name() const override { return "FlakyDisk"; }
+
+  rocksdb::IOStatus NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions& options,
+                                        std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
+                                        rocksdb::IODebugContext* debug) override {
+    rocksdb::IOStatus status = target()->NewRandomAccessFile(path, options, file, debug);
+    if (status.ok() && !path.ends_with(".sst")) *file = std::make_unique<FlakyFile>(*this, std::move(*file));
+    return status;
+  }
+
+  ReadFault fault = ReadFault::kError;
+  int reads_before_fault = -1;  // It is negative once the fault has struck.
+
+ private:
+  struct FlakyFile final : rocksdb::FSRandomAccessFileOwnerWrapper {
+    FlakyFile(FlakyDisk& on, std::unique_ptr<FSRandomAccessFile> base)
+        : FSRandomAccessFileOwnerWrapper(std::move(base)), disk(on) {}
+    rocksdb::IOStatus Read(uint64_t offset, size_t size, const rocksdb::IOOptions& options, rocksdb::Slice* result,
+                           char* scratch, rocksdb::IODebugContext* debug) const override {
+      rocksdb::IOStatus status = target()->Read(offset, size, options, result, scratch, debug);
+      if (disk.reads_before_fault-- != 0) return status;
+      if (disk.fault == ReadFault::kError) return rocksdb::IOStatus::IOError("the device failed");
+      const size_t half = result->ToString().copy(scratch, size) / 2;
+      if (disk.fault == ReadFault::kFlippedBit) scratch[half] ^= 1;
+      *result = rocksdb::Slice(scratch, disk.fault == ReadFault::kShortRead ? half : result->size());
+      return status;
+    }
+    // Like a real disk, it reads ahead by itself.
+    rocksdb::IOStatus Prefetch(uint64_t, size_t, const rocksdb::IOOptions&, rocksdb::IODebugContext*) override {
+      return rocksdb::IOStatus::OK();
+    }
+    FlakyDisk& disk;
+  };
+
+  const std::shared_ptr<rocksdb::Env> memory_;
+};
 
 class SortedFilesTest : public testing::Test {
  protected:
@@ -36,7 +85,8 @@ class SortedFilesTest : public testing::Test {
     return std::any_of(names.begin(), names.end(), [](const std::string& name) { return name.starts_with("unfin"); });
   }
 
-  const std::shared_ptr<rocksdb::Env> memory_ = MakeFilesInMemory();
+  const std::shared_ptr<FlakyDisk> disk_ = std::make_shared<FlakyDisk>(MakeFilesInMemory());
+  const std::shared_ptr<rocksdb::Env> memory_ = rocksdb::NewCompositeEnv(disk_);
   std::unique_ptr<StateFiles> files_;
 };
 
@@ -65,6 +115,32 @@ TEST_F(SortedFilesTest, ARowOutOfItsOrderIsAnErrorAndLeavesNoFile) {
     EXPECT_TRUE(HasUnfinished());
   }
   EXPECT_FALSE(HasUnfinished());
+}
+
+// Each read of an ingestion fails in turn. The tables have one block, a few, and several index partitions.
+TEST_F(SortedFilesTest, AFaultyReadFailsTheIngestionOrLosesNoRow) {
+  for (const ReadFault fault : {ReadFault::kError, ReadFault::kFlippedBit, ReadFault::kShortRead}) {
+    for (const int count : {1, 10, 300}) {
+      int failures = 0;
+      for (int reads = 0; disk_->reads_before_fault < 0; ++reads) {
+        SCOPED_TRACE(testing::Message() << "fault " << static_cast<int>(fault) << ", rows " << count << ", read "
+                                        << reads);
+        const StateNumber state = files_->MakeState();
+        const auto key = [](int row) { return std::string(100, 'k') + std::to_string(1000 + row); };
+        const std::string value(4000, 'v');
+        SortedFiles rows(*files_, 1);
+        for (int row = 0; row < count; ++row) rows.Put(StatePrefix(state) + key(row), value);
+        disk_->fault = fault;
+        disk_->reads_before_fault = reads;
+        const bool is_ingested = rows.Ingest().ok();
+        ASSERT_TRUE(is_ingested || disk_->reads_before_fault < 0);
+        failures += is_ingested ? 0 : 1;
+        for (const int row : {0, count / 2, count - 1}) ASSERT_EQ(Get(state, key(row)) == value, is_ingested) << row;
+      }
+      disk_->reads_before_fault = -1;
+      EXPECT_GT(failures, 0);
+    }
+  }
 }
 
 // Ingested rows are durable immediately, while the rest of their state is lost.

@@ -14,6 +14,7 @@
 
 #include "runtime/rocks/background_work.h"
 #include "runtime/rocks/deferring_file_system.h"
+#include "runtime/rocks/ingestion_file_system.h"
 #include "runtime/rocks/rocksdb_options.h"
 #include "runtime/rocks/rocksdb_versions.h"
 #include "runtime/rocks/state_copy.h"
@@ -93,7 +94,7 @@ StateFiles::StateFiles(const StateFilesOptions& options, const std::vector<State
       folder_number_(folder_number),
       folder_(StateFolder(options.folder, folder_number)),
       disk_(std::make_shared<DeferringFileSystem>(options.environment)),
-      disk_env_(options.environment->MakeEnv(disk_)),
+      disk_env_(options.environment->MakeEnv(MakeIngestionFileSystem(disk_, *options.environment))),
       background_(std::make_shared<BackgroundWork>(disk_)) {}
 
 rocksdb::Env& StateFiles::env() const { return options_.environment->env(); }

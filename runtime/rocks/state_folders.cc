@@ -86,6 +86,8 @@ std::string UnfinishedPath(const std::string& state, uint64_t number) {
   return state + "/" + std::string(kUnfinished) + std::to_string(number);
 }
 
+bool IsUnfinishedPath(std::string_view path) { return path.substr(path.rfind('/') + 1).starts_with(kUnfinished); }
+
 std::string CopyFolder(const std::string& state, uint64_t number) {
   return state + "/" + std::string(kCopy) + std::to_string(number);
 }

@@ -13,6 +13,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "absl/status/statusor.h"
 #include "runtime/checkpoint.h"
@@ -25,6 +26,8 @@ std::string StateFolder(const std::string& root, uint64_t number);
 std::string CopyFolder(const std::string& state, uint64_t number);
 // Returns the path of a table that is written beside the database in `state`, before it is ingested.
 std::string UnfinishedPath(const std::string& state, uint64_t number);
+// Returns true if `path` is a result of UnfinishedPath.
+bool IsUnfinishedPath(std::string_view path);
 
 struct FoundDatabase {
   bool exists = false;

@@ -1,0 +1,111 @@
+#include "runtime/rocks/ingestion_file_system.h"
+
+#include <rocksdb/env.h>
+#include <rocksdb/iterator.h>
+#include <rocksdb/options.h>
+#include <rocksdb/sst_file_reader.h>
+#include <rocksdb/table.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "runtime/rocks/rocksdb_options.h"
+#include "runtime/rocks/state_folders.h"
+
+namespace lockstep::runtime {
+namespace {
+
+using rocksdb::FileOptions;
+using rocksdb::FSRandomAccessFile;
+using rocksdb::IODebugContext;
+using rocksdb::IOOptions;
+using rocksdb::IOStatus;
+
+// The results of reads, by offset and size. They comprise a table's index, its filter and a few data blocks.
+using ReadResults = std::map<std::pair<uint64_t, size_t>, std::string>;
+
+// A file on which a read that has succeeded once always returns the same bytes. It is not thread-safe.
+class RepeatableFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
+ public:
+  RepeatableFile(std::unique_ptr<FSRandomAccessFile> base, std::shared_ptr<ReadResults> results)
+      : FSRandomAccessFileOwnerWrapper(std::move(base)), results_(std::move(results)) {}
+
+  IOStatus Read(uint64_t offset, size_t size, const IOOptions& options, rocksdb::Slice* result, char* scratch,
+                IODebugContext* debug) const override {
+    if (const auto known = results_->find({offset, size}); known != results_->end()) {
+      *result = rocksdb::Slice(scratch, known->second.copy(scratch, size));
+      return IOStatus::OK();
+    }
+    IOStatus status = target()->Read(offset, size, options, result, scratch, debug);
+    if (status.ok()) results_->emplace(std::pair(offset, size), result->ToString());
+    return status;
+  }
+  // RocksDB reads ahead by itself if a file cannot. This way it reads each data block with a call of its own.
+  IOStatus Prefetch(uint64_t, size_t, const IOOptions&, IODebugContext*) override { return IOStatus::OK(); }
+
+ private:
+  const std::shared_ptr<ReadResults> results_;
+};
+
+// Opens one table any number of times, as RepeatableFiles that share their results.
+class RepeatableTable final : public rocksdb::FileSystemWrapper {
+ public:
+  using FileSystemWrapper::FileSystemWrapper;
+
+  const char* Name() const override { return "lockstep.RepeatableTable"; }
+  IOStatus NewRandomAccessFile(const std::string& path, const FileOptions& options,
+                               std::unique_ptr<FSRandomAccessFile>* file, IODebugContext* debug) override {
+    IOStatus status = target()->NewRandomAccessFile(path, options, file, debug);
+    if (status.ok()) *file = std::make_unique<RepeatableFile>(std::move(*file), results_);
+    return status;
+  }
+
+ private:
+  const std::shared_ptr<ReadResults> results_ = std::make_shared<ReadResults>();
+};
+
+class IngestionFileSystem final : public rocksdb::FileSystemWrapper {
+ public:
+  IngestionFileSystem(const std::shared_ptr<rocksdb::FileSystem>& base, StorageEnvironment& environment)
+      : FileSystemWrapper(base), environment_(environment) {}
+
+  const char* Name() const override { return "lockstep.IngestionFileSystem"; }
+  IOStatus NewRandomAccessFile(const std::string& path, const FileOptions& options,
+                               std::unique_ptr<FSRandomAccessFile>* file, IODebugContext* debug) override {
+    if (!IsUnfinishedPath(path)) return target()->NewRandomAccessFile(path, options, file, debug);
+    const auto table = std::make_shared<RepeatableTable>(target_);
+    IOStatus status = rocksdb::status_to_io_status(SeekToBothEnds(table, path));
+    return status.ok() ? table->NewRandomAccessFile(path, options, file, debug) : status;
+  }
+
+ private:
+  rocksdb::Status SeekToBothEnds(const std::shared_ptr<RepeatableTable>& table, const std::string& path) const {
+    const std::unique_ptr<rocksdb::Env> env = environment_.MakeEnv(table);
+    rocksdb::BlockBasedTableOptions uncached;
+    uncached.no_block_cache = true;
+    rocksdb::Options options(MakeDatabaseOptions(environment_), {});
+    options.env = env.get();
+    options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(uncached));
+    rocksdb::SstFileReader reader(options);
+    if (rocksdb::Status status = reader.Open(path); !status.ok()) return status;
+    const std::unique_ptr<rocksdb::Iterator> rows(reader.NewIterator({}));
+    rows->SeekToFirst();
+    if (rows->Valid()) rows->SeekToLast();
+    if (rows->Valid() || !rows->status().ok()) return rows->status();
+    return rocksdb::Status::Corruption(path, "the table has no rows");
+  }
+
+  StorageEnvironment& environment_;
+};
+
+}  // namespace
+
+std::shared_ptr<rocksdb::FileSystem> MakeIngestionFileSystem(const std::shared_ptr<rocksdb::FileSystem>& base,
+                                                             StorageEnvironment& environment) {
+  return std::make_shared<IngestionFileSystem>(base, environment);
+}
+
+}  // namespace lockstep::runtime
