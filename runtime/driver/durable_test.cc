@@ -6,6 +6,7 @@
 #include "runtime/driver/testing/memory_cluster.h"
 #include "runtime/group/save_snapshot.h"
 #include "runtime/machine/file_machine.h"
+#include "runtime/machine/forwarding_machine.h"
 #include "runtime/memory/memory_entropy.h"
 
 namespace lockstep::runtime {
@@ -66,6 +67,45 @@ class FullMachine final : public StateMachine, private DurableMachine {
   int& refusals_;
 };
 
+// Takes checkpoints. While `stall` is kAfterCopy, the next one makes it refuse commits as if the disk were full.
+class StallingMachine final : public ForwardingMachine, private DurableMachine {
+ public:
+  enum class Stall { kNo, kAfterCopy, kYes };
+
+  explicit StallingMachine(std::unique_ptr<StateMachine> inner) : ForwardingMachine(*inner), owned_(std::move(inner)) {}
+  void Apply(std::span<const Command> commands, std::vector<std::string>& replies) override {
+    inner_.Apply(commands, replies);
+  }
+  size_t ApplySome(std::span<const Command> commands, std::vector<std::string>& replies) override {
+    return inner_.ApplySome(commands, replies);
+  }
+  std::unique_ptr<SnapshotSource> Freeze() override { return inner_.Freeze(); }
+  absl::Status Restore(SnapshotSource& source) override { return inner_.Restore(source); }
+  DurableMachine* durable() override { return this; }
+
+  Stall stall = Stall::kNo;
+
+ private:
+  absl::StatusOr<LogPosition> Open(std::vector<Note>& notes) override { return inner_.durable()->Open(notes); }
+  absl::Status Commit(LogPosition last, std::span<const Note> notes) override {
+    return stall == Stall::kYes ? absl::ResourceExhaustedError("no space left") : inner_.durable()->Commit(last, notes);
+  }
+  std::function<absl::Status()> Sync() override { return inner_.durable()->Sync(); }
+  absl::Status Restore(LogPosition last, std::span<const Note> notes, SnapshotSource& source) override {
+    return inner_.durable()->Restore(last, notes, source);
+  }
+  std::string checkpoint_form() const override { return inner_.durable()->checkpoint_form(); }
+  std::function<absl::StatusOr<Copied>()> Copy() override {
+    if (stall == Stall::kAfterCopy) stall = Stall::kYes;
+    return inner_.durable()->Copy();
+  }
+  absl::Status RestoreFiles(LogPosition last, const Checkpoint& files, std::vector<Note>& notes) override {
+    return inner_.durable()->RestoreFiles(last, files, notes);
+  }
+
+  const std::unique_ptr<StateMachine> owned_;
+};
+
 class DurableTest : public testing::Test {
  protected:
   // The nodes in `in_memory` keep their state in memory.
@@ -81,7 +121,9 @@ class DurableTest : public testing::Test {
       if (in_memory_.contains(starting_)) return probe;
       inner_.push_back(std::move(probe));
       if (starting_ == full_) return std::make_unique<FullMachine>(files, *inner_.back(), refusals_);
-      return std::make_unique<FileMachine>(files, "state", *inner_.back());
+      auto machine = std::make_unique<FileMachine>(files, "state", *inner_.back());
+      if (may_stall_) return std::make_unique<StallingMachine>(std::move(machine));
+      return machine;
     };
     for (uint32_t number = 1; number <= founders; ++number) ASSERT_TRUE(Start(number).ok());
   }
@@ -112,6 +154,7 @@ class DurableTest : public testing::Test {
   std::unique_ptr<MemoryCluster> cluster;
   std::map<uint32_t, Probe*> probes;
   uint32_t full_ = 0;  // The node whose restores fail with a full disk.
+  bool may_stall_ = false;
   int refusals_ = 0;
   std::set<uint32_t> in_memory_;
 
@@ -301,6 +344,36 @@ TEST_F(DurableTest, AFullDiskMakesTheStateOfASnapshotWait) {
   ExpectAllEqual();
   EXPECT_EQ(refusals_, 0);
   EXPECT_TRUE(cluster->driver(3).storage().ok());
+}
+
+// A finished checkpoint waits until the state machine is idle. By then its node may be installing a newer snapshot.
+TEST_F(DurableTest, AFormerLeadersCheckpointDoesNotReplaceTheSnapshotThatItInstalls) {
+  may_stall_ = true;
+  Make(3);
+  const uint32_t leader = Put(5);
+  cluster->cut_off = {leader % 3 + 1};
+  ASSERT_EQ(Put(35, "w"), leader);
+
+  // The follower returns and needs a checkpoint. A command is applied while the slow disk writes it, and stalls.
+  auto& machine = dynamic_cast<StallingMachine&>(cluster->state_machine(leader));
+  machine.stall = StallingMachine::Stall::kAfterCopy;
+  cluster->disk(leader).delay = 5000;
+  cluster->cut_off.clear();
+  for (int i = 0; i < 2000 && cluster->driver(leader).storage().ok(); ++i) {
+    ASSERT_TRUE(cluster->driver(leader).Propose(SharedBytes("a=1"), [](const Answer&) {}).ok());
+    cluster->clock().Advance(1000);
+  }
+  ASSERT_FALSE(cluster->driver(leader).storage().ok());
+
+  cluster->cut_off = {leader};
+  ASSERT_NE(Put(35, "x"), leader);
+  cluster->cut_off.clear();
+  cluster->clock().Advance(3'000'000);
+  ASSERT_TRUE(HasImage(leader)) << "it has received a snapshot";
+  machine.stall = StallingMachine::Stall::kNo;
+  cluster->clock().Advance(3'000'000);
+  ASSERT_EQ(cluster->driver(leader).stopped(), absl::OkStatus());
+  ExpectAllEqual();
 }
 
 TEST_F(DurableTest, CommandsArePrefetchedBeforeApply) {

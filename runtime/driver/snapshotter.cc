@@ -129,13 +129,15 @@ void Snapshotter::OfferCheckpoint() {
   const DurableMachine::Copied copied = *std::exchange(copied_, std::nullopt);
   // A received snapshot is current from its verification on, and must stay so until the state is restored from it.
   const auto configuration = installing_.has_value() ? std::nullopt : callbacks_.covers(copied.last);
-  if (!configuration.has_value()) {
-    // Meanwhile there is another state here, or another member: the core asks again.
-    taking_ = false;
-    waiting_.clear();
-    return callbacks_.input(input::SnapshotTaken{copied.last.index, 0, false});
+  if (configuration.has_value()) {
+    // The store keeps a newer snapshot, which an installation that failed halfway may have left.
+    const Snapshot current = host_.snapshots.Offer(copied.last, *configuration, copied.files);
+    if (current.last_included == copied.last) return EndTaking(copied.last, current.bytes);
   }
-  EndTaking(copied.last, host_.snapshots.Offer(copied.last, *configuration, copied.files).bytes);
+  // Meanwhile there is another state here, or another member: the core asks again.
+  taking_ = false;
+  waiting_.clear();
+  callbacks_.input(input::SnapshotTaken{copied.last.index, 0, false});
 }
 
 void Snapshotter::WriteImage(LogPosition last_included, const ConfigurationEntry& configuration,

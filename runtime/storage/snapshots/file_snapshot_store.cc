@@ -240,8 +240,10 @@ void FileSnapshotStore::EndTaking(absl::StatusOr<Snapshot> result) {
   done(std::move(result));
 }
 
+// Returns the snapshot that is current afterwards. A newer one stays: it may be the only copy of its state here.
 Snapshot FileSnapshotStore::Offer(LogPosition last_included, const ConfigurationEntry& configuration,
                                   std::shared_ptr<const Checkpoint> checkpoint) {
+  if (current_.has_value() && current_->last_included.index > last_included.index) return *current_;
   Snapshot snapshot{last_included, configuration, 0};
   const auto image = std::make_shared<CheckpointImage>(HeaderOf(snapshot), std::move(checkpoint));
   snapshot.bytes = image->bytes();

@@ -200,6 +200,20 @@ TEST_F(CheckpointTest, FilesArriveAsTheyAreHoweverTheyAreCut) {
   }
 }
 
+TEST_F(CheckpointTest, AnOlderCheckpointDoesNotReplaceAReceivedSnapshot) {
+  const auto newer = other.Take(9, std::make_unique<TextSource>("newer"));
+  ASSERT_TRUE(newer.ok());
+  other.SendTo(node, *newer, 5000);
+  ASSERT_TRUE(node.Install(*newer).ok());
+  EXPECT_EQ(node.store->Offer({8, 2}, {1, Members(3)}, files), *newer);
+  EXPECT_EQ(node.Content().value_or(""), "newer");
+  RunAll();
+  node.Open();
+  EXPECT_EQ(node.store->current(), *newer);
+  EXPECT_EQ(node.store->Offer({10, 2}, {1, Members(3)}, files).last_included.index, 10u);
+  EXPECT_EQ(node.Files(), texts);
+}
+
 TEST_F(CheckpointTest, DamageOnTheWayIsNoticed) {
   files->Damage(2);
   absl::Status status;
