@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "runtime/group/new_cluster.h"
+#include "runtime/machine/rest_of_source.h"
 #include "runtime/machine/sessions.h"
 #include "runtime/storage/snapshots/image.h"
 
@@ -17,7 +18,7 @@ constexpr const char* kBackupName = "backup";
 constexpr const char* kPartialBackupName = "backup.part";
 
 std::string BackupLine(MachineKind kind) {
-  return absl::StrCat("lockstep backup, format 1: ", kind == MachineKind::kSessions ? "sessions" : "plain", "\n");
+  return absl::StrCat("lockstep backup, format 1: ", std::string(ToString(kind)), "\n");
 }
 
 class BackupSink final : public StateSink {
@@ -50,22 +51,6 @@ class BackupSink final : public StateSink {
   const uint64_t group_;
   const MachineKind kind_;
   std::optional<ImageWriter> writer_;
-};
-
-// This source yields `first`, and then the rest of a backup.
-class BackupContent final : public SnapshotSource {
- public:
-  BackupContent(std::string first, std::unique_ptr<ImageReader> rest)
-      : first_(std::move(first)), rest_(std::move(rest)) {}
-
-  absl::StatusOr<std::string> Read(size_t bytes_wanted) override {
-    if (!first_.empty()) return std::exchange(first_, {});
-    return rest_->Read(bytes_wanted);
-  }
-
- private:
-  std::string first_;
-  const std::unique_ptr<ImageReader> rest_;
 };
 
 // Replaces the first line of a backup by what a machine of `kind` expects there.
@@ -107,7 +92,7 @@ absl::Status RestoreBackup(Files& backup, Files& directory, Entropy& entropy, co
   return MakeClusterFromSnapshot(
       directory, entropy,
       {.identity = {options.cluster, options.group, options.id}, .segment_bytes = options.segment_bytes},
-      header.last_included, std::make_unique<BackupContent>(*std::move(first), *std::move(reader)),
+      header.last_included, std::make_unique<RestOfSource>(*std::move(first), **reader),
       [kind](Files& staged) { return RecordMachineKind(staged, kind); });
 }
 

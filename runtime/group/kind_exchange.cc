@@ -10,8 +10,6 @@ namespace {
 // Notes can be lost, so each announcement is repeated.
 constexpr int kAnnouncements = 3;
 
-std::string_view KindNote(MachineKind kind) { return kind == MachineKind::kSessions ? "sessions" : "plain"; }
-
 }  // namespace
 
 KindExchange::KindExchange(const PartHost& host, MachineKind kind) : host_(host), kind_(kind), timer_(host.scheduler) {
@@ -35,12 +33,12 @@ void KindExchange::Announce() {
 }
 
 void KindExchange::Send(NodeId dest) {
-  host_.peers.SendNote(host_.options.group, Topic::kMachineKind, dest, KindNote(kind_));
+  host_.peers.SendNote(host_.options.group, Topic::kMachineKind, dest, ToString(kind_));
 }
 
 void KindExchange::Receive(NodeId source, std::string_view bytes) {
   const State& state = host_.driver.state();
-  if (bytes == KindNote(kind_)) return;
+  if (bytes == ToString(kind_)) return;
   if (state.role == Role::kLeader && kind_ == MachineKind::kPlain) return Send(source);
   if (source != state.leader || !host_.options.checks_machine_kind) return;
   host_.driver.Stop(absl::FailedPreconditionError(

@@ -20,7 +20,7 @@ constexpr size_t kInspectedCommandsMax = 4096;
 constexpr uint64_t kInspectedBytesMax = 64 << 20;
 
 std::string KindText(MachineKind kind) {
-  return absl::StrCat("lockstep machine, format 1: ", kind == MachineKind::kSessions ? "sessions" : "plain", "\n");
+  return absl::StrCat("lockstep machine, format 1: ", std::string(ToString(kind)), "\n");
 }
 
 absl::StatusOr<std::optional<MachineKind>> ReadKind(Files& files) {
@@ -102,6 +102,8 @@ absl::Status CheckLogHasSessions(DataDirectory& data) {
 }
 
 }  // namespace
+
+std::string_view ToString(MachineKind kind) { return kind == MachineKind::kSessions ? "sessions" : "plain"; }
 
 absl::Status CheckRecordedKind(Files& files, MachineKind kind) {
   const auto recorded = ReadKind(files);

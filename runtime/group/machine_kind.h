@@ -7,6 +7,7 @@
 #define LOCKSTEP_RUNTIME_GROUP_MACHINE_KIND_H_
 
 #include <cstdint>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -17,6 +18,9 @@
 namespace lockstep::runtime {
 
 enum class MachineKind : uint8_t { kPlain, kSessions };
+
+// Returns the name of `kind` in files and messages to peers.
+std::string_view ToString(MachineKind kind);
 
 inline MachineKind MachineKindOf(StateMachine& machine) {
   return machine.session_machine() != nullptr ? MachineKind::kSessions : MachineKind::kPlain;

@@ -5,14 +5,21 @@
 
 #include "absl/strings/str_cat.h"
 #include "runtime/little_endian.h"
+#include "runtime/machine/rest_of_source.h"
+#include "runtime/machine/session_format.h"
 
 namespace lockstep::runtime {
 namespace {
 
-enum class Kind : uint8_t { kPlain = 1, kRegister, kCommand, kEnd };
-enum class Verdict : uint8_t { kDone = 1, kNoSession, kForgotten, kTooMany, kMalformed };
+using session_format::BodyBytes;
+using session_format::kHeadBytes;
+using session_format::Kind;
+using session_format::KindOf;
+using session_format::MillisOf;
+using session_format::Reply;
+using session_format::Verdict;
+using session_format::VersionOf;
 
-constexpr size_t kHeadBytes = 9;  // Kind and time.
 constexpr int64_t kTtlMillisMax = int64_t{1} << 40;
 
 // Of notes: the log's time; each session, with its number behind this.
@@ -20,55 +27,10 @@ constexpr std::string_view kTimeKey = "sessions/time";
 constexpr std::string_view kSessionKey = "sessions/of/";
 constexpr std::string_view kVersionKey = "sessions/version";
 
-// The encoders put this mark above the time. It makes the field negative, so a release that does not know the mark
-// ignores the time. The leader overwrites the whole field.
-constexpr int kTimeBits = 44;
-constexpr int64_t kMillisMax = (int64_t{1} << kTimeBits) - 1;
-constexpr uint64_t kMark = 0xC5E55;
-
-// A version command is a head of this kind, this text and the version. The text keeps malformed commands in old logs
-// from being read as one.
-constexpr auto kVersionKind = static_cast<Kind>(5);
-constexpr std::string_view kVersionText = "cluster version";
-
 // A table of format 1 ends after its sessions. Format 2 appends this number and the cluster version, and is written
 // only once that version is above 0.
 constexpr uint64_t kTableFormat = 2;
 constexpr uint64_t kTableBytesMax = uint64_t{1} << 40;
-
-// Between the head and the inner machine's command, or all there is.
-size_t BodyBytes(Kind kind) { return kind == Kind::kCommand ? 24 : kind == Kind::kPlain ? 0 : 8; }
-
-// Nothing: nobody has sent this.
-std::optional<Kind> KindOf(std::string_view command) {
-  const auto kind = command.empty() ? Kind{} : static_cast<Kind>(command[0]);
-  if (kind < Kind::kPlain || kind > Kind::kEnd || command.size() < kHeadBytes + BodyBytes(kind)) return std::nullopt;
-  return kind;
-}
-
-std::string Head(Kind kind, int64_t millis) {
-  std::string bytes(1, static_cast<char>(kind));
-  AppendLittle(bytes, kMark << kTimeBits | static_cast<uint64_t>(std::clamp<int64_t>(millis, 0, kMillisMax)));
-  return bytes;
-}
-
-int64_t MillisOf(uint64_t field) {
-  return static_cast<int64_t>(field >> kTimeBits == kMark ? field & kMillisMax : field);
-}
-
-std::optional<uint32_t> VersionOf(std::string_view command) {
-  const bool is_version = command.size() == kHeadBytes + kVersionText.size() + 4 &&
-                          static_cast<Kind>(command[0]) == kVersionKind &&
-                          command.substr(kHeadBytes).starts_with(kVersionText);
-  if (!is_version) return std::nullopt;
-  return LoadLittle<uint32_t>(command.data() + kHeadBytes + kVersionText.size());
-}
-
-std::string Reply(Verdict verdict, std::string_view reply = "") {
-  std::string bytes(1, static_cast<char>(verdict));
-  bytes += reply;
-  return bytes;
-}
 
 // Takes a number off the front of `in`. Requires: it is there.
 uint64_t TakeNumber(std::string_view& in) {
@@ -94,70 +56,7 @@ class PrefixedSource final : public SnapshotSource {
   const std::unique_ptr<SnapshotSource> rest_;
 };
 
-// What is left of a source of which a part has been read.
-class RestOfSource final : public SnapshotSource {
- public:
-  RestOfSource(std::string first, SnapshotSource& rest) : first_(std::move(first)), rest_(rest) {}
-  absl::StatusOr<std::string> Read(size_t bytes_wanted) override {
-    if (!first_.empty()) return std::exchange(first_, {});
-    return rest_.Read(bytes_wanted);
-  }
-
- private:
-  std::string first_;
-  SnapshotSource& rest_;
-};
-
 }  // namespace
-
-std::string EncodePlainCommand(int64_t millis, std::string_view command) {
-  std::string bytes = Head(Kind::kPlain, millis);
-  bytes += command;
-  return bytes;
-}
-
-std::string EncodeRegisterSession(int64_t millis, int64_t ttl_millis) {
-  std::string bytes = Head(Kind::kRegister, millis);
-  AppendLittle(bytes, static_cast<uint64_t>(ttl_millis));
-  return bytes;
-}
-
-std::string EncodeSessionCommand(int64_t millis, SessionId session, uint64_t sequence, uint64_t first_open,
-                                 std::string_view command) {
-  std::string bytes = Head(Kind::kCommand, millis);
-  AppendLittle(bytes, session);
-  AppendLittle(bytes, sequence);
-  AppendLittle(bytes, first_open);
-  bytes += command;
-  return bytes;
-}
-
-std::string EncodeEndSession(int64_t millis, SessionId session) {
-  std::string bytes = Head(Kind::kEnd, millis);
-  AppendLittle(bytes, session);
-  return bytes;
-}
-
-std::string EncodeClusterVersion(uint32_t version) {
-  std::string bytes = Head(kVersionKind, 0).append(kVersionText);
-  AppendLittle(bytes, version);
-  return bytes;
-}
-
-bool IsSessionCommand(std::string_view bytes) { return KindOf(bytes).has_value(); }
-
-bool IsMarkedSessionCommand(std::string_view bytes) {
-  return IsSessionCommand(bytes) && LoadLittle<uint64_t>(bytes.data() + 1) >> kTimeBits == kMark;
-}
-
-SessionId SessionOfCommand(std::string_view bytes) {
-  const std::optional<Kind> kind = KindOf(bytes);
-  return kind == Kind::kCommand || kind == Kind::kEnd ? LoadLittle<uint64_t>(bytes.data() + kHeadBytes) : 0;
-}
-
-bool RegistersSession(std::string_view bytes) {
-  return KindOf(bytes) == Kind::kRegister && bytes.size() == kHeadBytes + BodyBytes(Kind::kRegister);
-}
 
 std::string EmptySessionTable() {
   constexpr uint64_t kEmptyTableBytes = 16;  // The time and the number of sessions are both 0.
@@ -168,33 +67,6 @@ std::string EmptySessionTable() {
 
 bool HasSessionNotes(std::span<const Note> notes) {
   return std::ranges::any_of(notes, [](const Note& note) { return note.key == kTimeKey; });
-}
-
-absl::StatusOr<std::string> DecodeSessionReply(std::string_view reply) {
-  const auto verdict = reply.empty() ? Verdict::kMalformed : static_cast<Verdict>(reply[0]);
-  switch (verdict) {
-    case Verdict::kDone:
-      return std::string(reply.substr(1));
-    case Verdict::kNoSession:
-      return absl::NotFoundError("the session has ended: what was open in it may have happened, or not");
-    case Verdict::kForgotten:
-      return absl::AlreadyExistsError("it has happened, and its reply was said to be no longer wanted");
-    case Verdict::kTooMany:
-      return absl::ResourceExhaustedError("too many sessions, or commands of this one, are open");
-    case Verdict::kMalformed:
-      break;
-  }
-  return absl::InvalidArgumentError("no command that this state machine knows");
-}
-
-uint64_t SessionClient::Begin() {
-  open_.insert(++last_);
-  return last_;
-}
-
-std::string SessionClient::Encode(uint64_t sequence, int64_t millis, std::string_view command) const {
-  const uint64_t first_open = open_.empty() ? sequence : *open_.begin();
-  return EncodeSessionCommand(millis, session_, sequence, first_open, command);
 }
 
 std::string SessionMachine::ProposedAt(int64_t millis, std::string_view command) const {

@@ -1,0 +1,35 @@
+// This internal header describes the encoding of SessionMachine's commands and replies.
+//
+// A command is a head (its kind and a time), a fixed body that depends on the kind, and the inner machine's command if
+// there is one. A reply is a verdict followed by the inner machine's reply. sessions.h declares the public encoders.
+#ifndef LOCKSTEP_RUNTIME_MACHINE_SESSION_FORMAT_H_
+#define LOCKSTEP_RUNTIME_MACHINE_SESSION_FORMAT_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace lockstep::runtime::session_format {
+
+enum class Kind : uint8_t { kPlain = 1, kRegister, kCommand, kEnd };
+enum class Verdict : uint8_t { kDone = 1, kNoSession, kForgotten, kTooMany, kMalformed };
+
+inline constexpr size_t kHeadBytes = 9;
+
+// Returns the size of the fixed body that follows the head.
+constexpr size_t BodyBytes(Kind kind) { return kind == Kind::kCommand ? 24 : kind == Kind::kPlain ? 0 : 8; }
+
+// Returns the kind of `command`, or nullopt if the kind is unknown or the command is too short for it.
+std::optional<Kind> KindOf(std::string_view command);
+// Returns the time in a head's time field, without the encoders' mark.
+int64_t MillisOf(uint64_t field);
+// Returns the version in a command of EncodeClusterVersion, or nullopt for any other bytes.
+std::optional<uint32_t> VersionOf(std::string_view command);
+// Encodes a reply.
+std::string Reply(Verdict verdict, std::string_view reply = "");
+
+}  // namespace lockstep::runtime::session_format
+
+#endif  // LOCKSTEP_RUNTIME_MACHINE_SESSION_FORMAT_H_
