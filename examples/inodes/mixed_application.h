@@ -26,8 +26,11 @@ class MixedApplication final : public InodeApplication {
   lockstep::sim::Operation Draw(lockstep::sim::Choices& choices) override {
     using lockstep::sim::Operation;
     switch (choices.Below(8)) {
-      case 5:
-        return Operation::Command("createmany " + DrawPath(choices) + "\n" + DrawNames(choices));
+      case 5: {
+        // Two draws in one expression would happen in an order that depends on the compiler.
+        const std::string names = DrawNames(choices);
+        return Operation::Command("createmany " + DrawPath(choices) + "\n" + names);
+      }
       case 6:
         return Operation::Question("stat " + DrawPath(choices));
       case 7:

@@ -221,8 +221,9 @@ void AuthService::GiveToken(const std::string& user, uint64_t since, const Call&
     return call->Reply(context_.Headed(context_.keys().revision(), response));
   }
   Entropy& entropy = *context_.options.entropy;
-  const std::string token =
-      absl::StrCat(absl::Hex(entropy.Draw(), absl::kZeroPad16), absl::Hex(entropy.Draw(), absl::kZeroPad16));
+  const uint64_t low = entropy.Draw();
+  const uint64_t high = entropy.Draw();
+  const std::string token = absl::StrCat(absl::Hex(high, absl::kZeroPad16), absl::Hex(low, absl::kZeroPad16));
   ChangeAuth change;
   kvsm::proto::AuthToken& given = *change.mutable_add_token();
   given.set_hash(Access::HashOf(token));
