@@ -14,7 +14,7 @@
 namespace lockstep::znodes {
 namespace {
 
-using std::string_view_literals::operator""sv;
+using namespace std::string_view_literals;
 
 TEST(Jute, WritesBigEndianWithLengths) {
   std::string bytes;

@@ -11,7 +11,7 @@
 namespace lockstep::znodes {
 namespace {
 
-using std::string_view_literals::operator""sv;
+using namespace std::string_view_literals;
 using Names = std::vector<std::string_view>;
 
 class ZnodeRequests : public testing::Test, public TestState {
@@ -186,6 +186,16 @@ TEST_F(ZnodeRequests, MultiStepsSeeEachOtherAndReportTheirOwnMoment) {
   out.Int(13).Bool(false).Int(0);
   out.Int(-1).Bool(true).Int(-1);
   EXPECT_EQ(body, expected);
+}
+
+TEST_F(ZnodeRequests, AMultiCanDeleteAndRecreateASubtree) {
+  Multi({CreateOp("/p"), CreateOp("/p/a")});
+  Multi({{.op = OpCode::kDelete, .path = "/p/a"},
+         {.op = OpCode::kDelete, .path = "/p"},
+         CreateOp("/p"),
+         CreateOp("/p/", CreateMode::kPersistentSequential)});
+  Read(OpCode::kGetChildren, "/p");
+  EXPECT_EQ(JuteReader(body).Strings(), Names{"0000000000"});
 }
 
 TEST_F(ZnodeRequests, AFailedMultiLeavesNothing) {

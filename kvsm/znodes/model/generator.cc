@@ -7,7 +7,7 @@
 namespace lockstep::znodes::model {
 namespace {
 
-using std::string_view_literals::operator""sv;
+using namespace std::string_view_literals;
 
 // The characters around the slash sort before and after it, and the last name is also a sequence number.
 constexpr std::array kNames = {"a"sv, "b"sv, "c"sv, "a-"sv, "a0"sv, "\xc3\xa9"sv, "0000000001"sv};
@@ -105,6 +105,12 @@ Request Generator::NextWrite(const Model* tree) {
       if (IsCreate(step.op) && Chance(60)) step.path = Keep(std::string(step.path) + "/a");
     }
     request.steps.push_back(std::move(step));
+    // Deleting the parent succeeds only if the multi has just emptied it.
+    const std::string_view path = request.steps.back().path;
+    const size_t slash = path.rfind('/');
+    if (slash != std::string_view::npos && slash > options_.root.size() && Chance(15)) {
+      request.steps.push_back({.op = OpCode::kDelete, .path = path.substr(0, slash)});
+    }
   }
   return request;
 }

@@ -160,6 +160,10 @@ class Comparison {
         AppendRecord(znodes::Expire{id, mostly(session.epoch)}, record);
       } else {
         Request request = random.Chance(1) ? random.NextRead() : random.NextWrite(&ahead.tree());
+        // Sessions need several ephemeral nodes, so that slices interrupt their ends.
+        if (request.op == OpCode::kCreate && random.Chance(50)) {
+          request.mode = static_cast<int32_t>(CreateMode::kEphemeralSequential);
+        }
         if (random.Chance(1)) request.op = OpCode::kCloseSession;
         std::string body;
         std::string identities;
@@ -319,7 +323,7 @@ RC_GTEST_PROP(ZnodeModel, AgreesOnDamagedBatches, (uint64_t seed)) {
 TEST(ZnodeModel, RandomCommandsReachEveryErrorAndInterruptTransactions) {
   std::set<Error> errors;
   int interrupted = 0;
-  for (uint64_t seed = 0; seed < 10; ++seed) {
+  for (uint64_t seed = 0; seed < 20; ++seed) {
     Comparison comparison(seed);
     for (uint64_t step = 0; step < 200; ++step) comparison.Step(seed * 1000 + step);
     comparison.Finish();
@@ -329,7 +333,7 @@ TEST(ZnodeModel, RandomCommandsReachEveryErrorAndInterruptTransactions) {
   EXPECT_EQ(errors, (std::set{Error::kOk, Error::kUnimplemented, Error::kBadArguments, Error::kNoNode, Error::kNoAuth,
                               Error::kBadVersion, Error::kNoChildrenForEphemerals, Error::kNodeExists, Error::kNotEmpty,
                               Error::kInvalidAcl, Error::kQuotaExceeded}));
-  EXPECT_GT(interrupted, 0);
+  EXPECT_GE(interrupted, 5);
 }
 
 // Returns a concatenation of up to `count_max` of the `pieces`.
