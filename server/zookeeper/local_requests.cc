@@ -157,9 +157,9 @@ class Execution {
     for (const std::string_view path : set.recursive) Watch(path, kWatchRecursive);
   }
 
-  // Sends an event of `type` if the node exists, and a deletion if it does not.
+  // Sends an event of `type` if the node exists, and a deletion if it does not. As in ZooKeeper, this needs no
+  // permission, because a client may log in after it has restored its watches.
   void FireMissed(EventType type, std::string_view path, const std::optional<znodes::NodeInfo>& node) {
-    if (node.has_value() && !znodes::Permits(node->acl, znodes::kPermitRead, requester_.identities)) return;
     AppendEvent(node.has_value() ? type : EventType::kDeleted, path, kUnknownZxid, out_);
   }
 

@@ -337,7 +337,9 @@ TEST(ZooKeeperServerTest, SetWatchesFiresWhatTheClientMissed) {
   test.Run();
   Request restore = Make(OpCode::kSetWatches);
   restore.watches = {test.tree.zxid(), {"/old", "/new", "/gone"}, {"/new", "/gone"}, {"/old", "/"}, {}, {}};
-  client->Send(Make(OpCode::kCreate, "/new"));
+  Request unreadable = Make(OpCode::kCreate, "/new");
+  unreadable.acl[0].permissions = znodes::kPermitWrite;
+  client->Send(unreadable);
   client->Send(restore);
   test.Run();
   EXPECT_THAT(Received(*client),
