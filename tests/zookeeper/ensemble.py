@@ -1,0 +1,150 @@
+"""Starts lockstepd with its ZooKeeper port, and Debian's ZooKeeper as a reference. Both listen only on loopback."""
+
+import contextlib
+import os
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any, Optional
+
+from wire import Address, Connection, digest, four_letter_word
+
+sys.path.append(str(Path(__file__).parents[1] / "differential"))
+from servers import Addresses, Cluster, Failure, Server, wait_until  # noqa: E402
+
+# kazoo's tests expect this password.
+SUPER_LOGIN = "super:test"
+JARS = Path("/usr/share/java")
+# These options minimize the CPU time of a short-lived JVM.
+JVM_OPTIONS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m"]
+
+
+def open_session(address: Address, **fields: Any) -> Connection:
+    """Connects and sends a connect request, repeatedly until the server answers it."""
+    connections: list[Connection] = []
+
+    def attempt() -> bool:
+        with contextlib.suppress(ConnectionRefusedError):
+            connection = Connection(address)
+            if connection.connect(**fields) is None:
+                connection.close()
+            else:
+                connections.append(connection)
+        return bool(connections)
+
+    wait_until(f"{address} answers a connect request", attempt)
+    return connections[0]
+
+
+def is_serving(address: Address) -> bool:
+    try:
+        # A ZooKeeper that is still starting may never close the connection.
+        return "Mode: " in four_letter_word(address, "srvr", timeout=2)
+    except (ConnectionError, TimeoutError):
+        return False
+
+
+class Ensemble(Cluster):
+    """A cluster of lockstepd whose members serve ZooKeeper's protocol."""
+
+    def __init__(self, directory: Path, engines: Sequence[str], flags: dict[str, str]) -> None:
+        addresses = Addresses()
+        super().__init__(os.path.abspath(os.environ["LOCKSTEPD"]), directory, addresses, engines)
+        self.directory = directory
+        self.host = addresses.host
+        self.next_port = addresses.next_port
+        for member in self.members:
+            member.flags.update({
+                "zookeeper-client-port": str(addresses.next_port()),
+                "zookeeper-client-address": self.host,
+                "zookeeper-4lw-commands-whitelist": "*",
+                "zookeeper-super-digest": digest(SUPER_LOGIN),
+                "snapshot-count": "2000",
+                # etcd's timeouts prevent needless elections on a loaded machine.
+                "heartbeat-interval": "100",
+                "election-timeout": "1000",
+                **flags,
+            })
+
+    def address(self, member: Server) -> Address:
+        return self.host, int(member.flags["zookeeper-client-port"])
+
+    @property
+    def addresses(self) -> list[Address]:
+        return [self.address(member) for member in self.members]
+
+    def hosts(self, *members: Server) -> str:
+        """Returns the connection string for `members`, or for all members."""
+        return ",".join("%s:%d" % self.address(member) for member in members or self.members)
+
+    def start_all(self) -> None:
+        super().start_all()
+        wait_until("all members serve ZooKeeper clients", lambda: all(map(is_serving, self.addresses)))
+
+    def followers(self) -> list[Server]:
+        leader = self.leader()
+        return [member for member in self.running() if member is not leader]
+
+    def restart_leader(self) -> None:
+        """Kills the leader, and starts it again after the others have elected a new one."""
+        self.leader().kill()
+        self.running()[0].revision()
+        self.start_all()
+
+    def transfer_leadership(self, target: Server) -> None:
+        member_id = target.call_until_answered("maintenance/status", {})["header"]["member_id"]
+
+        def attempt() -> bool:
+            if (leader := self.leader()) is not target:
+                leader.call("maintenance/transfer-leadership", {"targetID": member_id})
+            return leader is target
+
+        wait_until(f"{target} is the leader", attempt)
+
+
+@contextlib.contextmanager
+def lockstep(engines: Sequence[str] = ("memory", "disk", "memory"), flags: Optional[dict[str, str]] = None,
+             start: bool = True) -> Iterator[Ensemble]:
+    """Runs the program $LOCKSTEPD once for each of `engines`. Fails at the end if a member has exited by itself."""
+    with tempfile.TemporaryDirectory(prefix="lockstep-zookeeper-", dir=os.environ.get("TEST_TMPDIR")) as directory:
+        ensemble = Ensemble(Path(directory), engines, flags or {})
+        try:
+            if start:
+                ensemble.start_all()
+            yield ensemble
+            for member in ensemble.members:
+                member.check_alive()
+        finally:
+            ensemble.kill_all()
+
+
+@contextlib.contextmanager
+def process(command: Sequence[object], **options: Any) -> Iterator[subprocess.Popen]:
+    """Runs a command in the background, and kills it at the end."""
+    with subprocess.Popen(list(map(str, command)), **options) as child:
+        try:
+            yield child
+        finally:
+            child.kill()
+
+
+@contextlib.contextmanager
+def zookeeper() -> Iterator[Address]:
+    """Runs a standalone server of Debian's ZooKeeper."""
+    addresses = Addresses()
+    address = addresses.host, addresses.next_port()
+    with tempfile.TemporaryDirectory(prefix="zookeeper-") as directory:
+        config = Path(directory, "zoo.cfg")
+        config.write_text(f"tickTime=2000\ndataDir={directory}\nclientPortAddress={address[0]}\n"
+                          f"clientPort={address[1]}\nadmin.enableServer=false\nmaxClientCnxns=0\nforceSync=no\n"
+                          "4lw.commands.whitelist=*\nextendedTypesEnabled=true\n"
+                          f"DigestAuthenticationProvider.superDigest={digest(SUPER_LOGIN)}\n")
+        command = ["java", *JVM_OPTIONS, "-cp", f"{JARS}/zookeeper.jar:{JARS}/slf4j-nop.jar",
+                   "org.apache.zookeeper.server.ZooKeeperServerMain", config]
+        with process(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as java:
+            wait_until("ZooKeeper has started", lambda: java.poll() is not None or is_serving(address))
+            if java.poll() is not None:
+                raise Failure(f"ZooKeeper exited with status {java.returncode}")
+            yield address
