@@ -121,6 +121,10 @@ class Server:
         self._process = None
         self._connection.close()
 
+    def send_signal(self, number: int) -> None:
+        assert self._process is not None
+        self._process.send_signal(number)
+
     def check_alive(self) -> None:
         if self._process is not None and self._process.poll() is not None:
             tail = "\n".join(self.log.read_text(errors="replace").splitlines()[-15:])

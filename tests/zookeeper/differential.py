@@ -74,7 +74,8 @@ class Run:
         is_closed = expected[-1] == CLOSED
         for other in self._reference.connections:
             if (other == slot and not is_closed) or (other != slot and any(r.op in WRITES for r in requests)):
-                theirs, ours = (side.describe(side.exchange(other, [SYNC])) for side in (self._reference, self._lockstep))
+                theirs, ours = (side.describe(side.exchange(other, [SYNC]))
+                                for side in (self._reference, self._lockstep))
                 if requests[-1].op == Op.CLOSE:
                     theirs, ours = sorted(theirs, key=repr), sorted(ours, key=repr)
                 self._compare(f"session {other} after session {slot} has sent {requests}", theirs, ours)

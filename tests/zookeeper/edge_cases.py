@@ -117,13 +117,15 @@ def permissions() -> Iterator[list[Request]]:
 
 
 def logins() -> Iterator[list[Request]]:
-    for scheme, data in [*(("digest", data) for data in (b"ann:1", b"ann:1", b"ann:2", b"ann", b"ann:", b":1", b"a:b:c",
-                                                         "é:é".encode(), b"super:wrong", b"super:test", b"", b":", None)),
+    secrets = [b"ann:1", b"ann:1", b"ann:2", b"ann", b"ann:", b":1", b"a:b:c", "é:é".encode(), b"super:wrong",
+               b"super:test", b"", b":", None]
+    for scheme, data in [*(("digest", data) for data in secrets),
                          ("ip", b""), ("ip", None), ("ip", b"10.0.0.1"), ("world", b"anyone"), ("auth", b""),
                          ("super", b""), ("x509", b""), ("sasl", b""), ("", b""), (None, b""), ("Digest", b"ann:1")]:
         yield [Request(Op.AUTH, scheme=scheme, data=data)]
-        yield [Request(Op.WHO_AM_I), Request(Op.GET_DATA, "/locked"), Request(Op.CREATE, "/a/l", acl=[(31, "auth", "")]),
-               Request(Op.GET_ACL, "/a/l"), Request(Op.DELETE, "/a/l")]
+        yield [Request(Op.WHO_AM_I), Request(Op.GET_DATA, "/locked"),
+               Request(Op.CREATE, "/a/l", acl=[(31, "auth", "")]), Request(Op.GET_ACL, "/a/l"),
+               Request(Op.DELETE, "/a/l")]
 
 
 def frames() -> Iterator[list[Request]]:

@@ -5,14 +5,17 @@ import os
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any, Optional
 
+from kazoo.client import KazooClient
+
 from wire import Address, Connection, digest, four_letter_word
 
-sys.path.append(str(Path(__file__).parents[1] / "differential"))
-from servers import Addresses, Cluster, Failure, Server, wait_until  # noqa: E402
+TESTS = Path(__file__).resolve().parents[1]
+sys.path.append(str(TESTS / "differential"))
+from servers import PATIENCE_SECONDS, Addresses, Cluster, Failure, Server, wait_until  # noqa: E402
 
 # kazoo's tests expect this password.
 SUPER_LOGIN = "super:test"
@@ -36,6 +39,18 @@ def open_session(address: Address, **fields: Any) -> Connection:
 
     wait_until(f"{address} answers a connect request", attempt)
     return connections[0]
+
+
+@contextlib.contextmanager
+def kazoo(hosts: str, timeout: float = 40, **options: Any) -> Iterator[KazooClient]:
+    retry = {"max_tries": -1, "max_delay": 0.5, "deadline": PATIENCE_SECONDS}
+    client = KazooClient(hosts, timeout, connection_retry=retry, command_retry=retry, **options)
+    client.start(PATIENCE_SECONDS)
+    try:
+        yield client
+    finally:
+        client.stop()
+        client.close()
 
 
 def is_serving(address: Address) -> bool:
@@ -87,11 +102,29 @@ class Ensemble(Cluster):
         leader = self.leader()
         return [member for member in self.running() if member is not leader]
 
-    def restart_leader(self) -> None:
-        """Kills the leader, and starts it again after the others have elected a new one."""
-        self.leader().kill()
-        self.running()[0].revision()
-        self.start_all()
+    def run_through_leader_kills(self, step: Callable[[], object], kills: int = 3) -> None:
+        """Calls `step` before the first kill, at once after each kill, and after the last member has restarted."""
+        step()
+        for _ in range(kills):
+            self.leader().kill()
+            step()
+            self.start_all()
+        step()
+
+    def enable_tls(self) -> Path:
+        """Adds TLS ports. Returns a directory with ca.pem, and NAME.pem and NAME.key for ann and bob."""
+        directory = self.directory / "tls"
+        script = 'source "$0"; make_authority "$1"; make_certificate "$1" server "IP:$2"; for name in ann bob; do ' \
+                 'make_certificate "$1" "$name"; done'
+        subprocess.run(["bash", "-ec", script, TESTS / "etcdctl/certificates.sh", directory, self.host], check=True)
+        for member in self.members:
+            member.flags.update({
+                "zookeeper-secure-client-port": str(self.next_port()), "cert-file": f"{directory}/server.pem",
+                "key-file": f"{directory}/server.key", "trusted-ca-file": f"{directory}/ca.pem"})
+        return directory
+
+    def secure_hosts(self) -> str:
+        return ",".join(f"{self.host}:{member.flags['zookeeper-secure-client-port']}" for member in self.members)
 
     def transfer_leadership(self, target: Server) -> None:
         member_id = target.call_until_answered("maintenance/status", {})["header"]["member_id"]
@@ -140,6 +173,7 @@ def zookeeper() -> Iterator[Address]:
         config.write_text(f"tickTime=2000\ndataDir={directory}\nclientPortAddress={address[0]}\n"
                           f"clientPort={address[1]}\nadmin.enableServer=false\nmaxClientCnxns=0\nforceSync=no\n"
                           "4lw.commands.whitelist=*\nextendedTypesEnabled=true\n"
+                          "authProvider.x509=org.apache.zookeeper.server.auth.X509AuthenticationProvider\n"
                           f"DigestAuthenticationProvider.superDigest={digest(SUPER_LOGIN)}\n")
         command = ["java", *JVM_OPTIONS, "-cp", f"{JARS}/zookeeper.jar:{JARS}/slf4j-nop.jar",
                    "org.apache.zookeeper.server.ZooKeeperServerMain", config]

@@ -78,7 +78,7 @@ class Workload:
 
     def _create(self) -> Request:
         path, mode = self._path(), self._pick([0, 0, 0, 0, 0, 0, 1, 1, 2, 3, 4, 5, 6])
-        if path and CONTAINER_NAME not in path and self._chance(0.15):
+        if path and CONTAINER_NAME not in path and "quota" not in path and self._chance(0.15):
             path += self._pick(["/", "/n-", "-"])
         request = Request(self._pick([Op.CREATE, Op.CREATE2]), path, self._data(), self._acl(), mode)
         if mode == CONTAINER:
@@ -126,7 +126,8 @@ class Workload:
 
     def _add_watch(self, watches: Watches) -> list[Request]:
         path = self._path()
-        removal = self._remove_watches(watches, path, ANY_WATCH) if path in watches.one_shot | watches.persistent else []
+        is_watched = path in watches.one_shot or path in watches.persistent
+        removal = self._remove_watches(watches, path, ANY_WATCH) if is_watched else []
         watches.persistent.add(path)
         return [*removal, Request(Op.ADD_WATCH, path, mode=self._pick([0, 1]))]
 
