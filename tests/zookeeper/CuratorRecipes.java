@@ -131,7 +131,7 @@ public class CuratorRecipes {
     leader.latch.close();
     leader.joinElection();
     await("another session leads", () -> sessions.stream().anyMatch(s -> s != leader && s.latch.hasLeadership()));
-    // Curator replaces its connection string with the addresses in /zookeeper/config.
+    // Curator watches /zookeeper/config, which must not make it forget a server.
     check(client.getZookeeperClient().getCurrentConnectionString().split(",").length == 3, "three servers are known");
   }
 

@@ -2,6 +2,7 @@
 
 import dataclasses
 import itertools
+import re
 from collections.abc import Iterator
 
 from wire import (ANY_WATCH, CREATES, EPHEMERAL, FRAME_BYTES_MAX, LAYOUTS, OPEN_ACL, SEQUENTIAL, WITH_TTL, Op, Request,
@@ -11,6 +12,8 @@ from wire import (ANY_WATCH, CREATES, EPHEMERAL, FRAME_BYTES_MAX, LAYOUTS, OPEN_
 ODD_NAMES = ["", ".", "..", "...", ".x", "x.", " ", "x y", "x\0", "\1", "\x1f", "~", "\x7f", "\x9f", "\xa0", "é", "名",
              "\ud7ff", "\ue000", "\uf8ff", "\uf900", "\uffef", "\ufff0", "\uffff", "\U0001f600", "\udcff", "\udcc3",
              "\udcc0\udcaf", "\udced\udca0\udc80", "n" * 300]
+# ZooKeeper garbles these characters when it echoes a path. No node can have them in its name.
+GARBLED = re.compile("[\ud800-\udfff\ufffd\U00010000-\U0010ffff]+")
 ODD_PATHS = [None, "", " ", "/", " / ", "//", "a", "a/b", "//a", "/a/", "/a//", "/a//b", "/a/./b", "/a/../a", "/\0/b",
              "/zookeeper", "/zookeeper/", "/zookeeper/quota", "/zookeeper/config", "/zookeeper/config/x", "/zookeeper2",
              *(f"/a/{name}" for name in ODD_NAMES)]

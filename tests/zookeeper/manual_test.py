@@ -55,7 +55,8 @@ class ManualTest(unittest.TestCase):
         self.assertEqual(output.strip(), digest("super:test"))
 
     def test_page_names_existing_flags_and_all_zookeeper_flags(self):
-        known = set(re.findall(r"--[\w-]+", subprocess.check_output([os.environ["LOCKSTEPD"], "--help"], text=True)))
+        usage = subprocess.check_output([os.environ["LOCKSTEPD"], "--help"], text=True)
+        known = set(re.findall(r"^ +(--[\w-]+)", usage, re.MULTILINE))
         named = {span.text.split("=")[0] for span in read_page("zookeeper.md").spans if span.text.startswith("--")}
         self.assertEqual(named - known, set())
         self.assertEqual({flag for flag in known if flag.startswith("--zookeeper-")} - named, set())
@@ -142,4 +143,4 @@ class RecipesTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(warnings="ignore")

@@ -50,9 +50,9 @@ class ClusterTest(unittest.TestCase):
 
     def test_config_lists_the_members(self):
         with ensemble.kazoo(self.cluster.hosts()) as client:
+            peers = [member.peer_url.removeprefix("http://").encode() for member in self.cluster.members]
             wait_until("the configuration is complete", lambda: all(
-                f";{host}:{port}\n".encode() in client.get("/zookeeper/config")[0]
-                for host, port in self.cluster.addresses))
+                b"=%s:0:participant\n" % peer in client.get("/zookeeper/config")[0] for peer in peers))
 
 
 class MemberTest(unittest.TestCase):
@@ -164,4 +164,4 @@ class MemberTest(unittest.TestCase):
 
 if __name__ == "__main__":
     logging.getLogger("kazoo").setLevel(logging.ERROR)
-    unittest.main()
+    unittest.main(warnings="ignore")

@@ -7,9 +7,10 @@ import time
 from collections.abc import Sequence
 from typing import Any, Optional
 
+from edge_cases import GARBLED
 from ensemble import open_session
-from wire import (MARSHALLING_ERROR, NO_AUTH, NO_WATCHER, UNIMPLEMENTED, WRITES, Acl, Address, Connection, Op, Reply,
-                  Request, Stat)
+from wire import (MARSHALLING_ERROR, NO_AUTH, UNIMPLEMENTED, WRITES, Acl, Address, Connection, Op, Reply, Request,
+                  Stat)
 
 CLOSED = "the connection is closed"
 
@@ -88,7 +89,7 @@ class Side:
         for reply in replies:
             if reply is not None and reply.request is None:
                 self._check_event(reply)
-                events.append(Line(None, reply.error, None, reply.value))
+                events.append(Line(None, reply.error, None, self._value(reply.value, None)))
                 continue
             # A session's ephemeral nodes are deleted in no defined order.
             is_close = reply is not None and reply.request.op == Op.CLOSE
@@ -120,6 +121,8 @@ class Side:
                 owner=self._session_numbers.get(value.owner, f"the unknown session {value.owner}"))
         if isinstance(value, tuple):
             return tuple(self._value(part, path) for part in value)
+        if isinstance(value, str):
+            return GARBLED.sub("?", value)
         # A standalone ZooKeeper lists no servers.
         return b"" if isinstance(value, bytes) and path == "/zookeeper/config" else value
 
@@ -175,7 +178,7 @@ class Reference(Side):
             if replies[-1] is None:
                 break
             # checkWatches ignores other connections' watches (ZOOKEEPER-4472), so it agrees with removeWatches.
-            if request.op == Op.REMOVE_WATCHES and replies[-1].error == NO_WATCHER and len(replies) > 1:
+            if request.op == Op.REMOVE_WATCHES and len(replies) > 1:
                 if replies[-2].request == dataclasses.replace(request, op=Op.CHECK_WATCHES):
-                    replies[-2].error = replies[-2].error or NO_WATCHER
+                    replies[-2].error = replies[-1].error
         return replies

@@ -5,13 +5,16 @@ import random
 from collections.abc import Sequence
 from typing import Any, Optional
 
-from edge_cases import LONG_TTL, MODES, ODD_ACLS, ODD_PATHS, remove_watches
+from edge_cases import GARBLED, LONG_TTL, ODD_ACLS, ODD_PATHS, remove_watches
 from ensemble import SUPER_LOGIN
 from wire import ANY_WATCH, CONTAINER, CREATES, OPEN_ACL, WITH_TTL, Acl, Op, Reply, Request, Stat, digest
 
 LOGINS = ["ann:1", "ann:1", "bob:2", "ann:wrong", SUPER_LOGIN]
 PRINCIPALS = [("world", "anyone"), ("auth", ""), ("digest", digest("ann:1")), ("digest", digest("bob:2")),
               ("ip", "127.0.0.1"), ("ip", "127.0.0.0/8"), ("ip", "10.0.0.0/8"), ("x509", "CN=ann")]
+# The edge cases cover the null strings and garbled names, for which ZooKeeper's error depends on its internals.
+RANDOM_PATHS = [path for path in ODD_PATHS if path is not None and not GARBLED.search(path)]
+RANDOM_ACLS = [acl for acl in ODD_ACLS if all(name is not None or scheme == "auth" for _, scheme, name in acl or ())]
 # The two servers would remove an emptied container at different times, so a container has this name and no children.
 CONTAINER_NAME = "box"
 # These nodes keep their ACL, because the whole tree depends on the first, and the second differs between the servers.
@@ -25,15 +28,15 @@ class Watches:
     """
 
     def __init__(self) -> None:
-        self.one_shot: set[Optional[str]] = set()
-        self.persistent: set[Optional[str]] = set()
+        self.one_shot: set[str] = set()
+        self.persistent: set[str] = set()
 
 
 class Workload:
     def __init__(self, seed: int) -> None:
         self._random = random.Random(seed)
         self._nodes: list[str] = []  # These nodes have been created recently.
-        self._stats: dict[Optional[str], Stat] = {}
+        self._stats: dict[str, Stat] = {}
         self._watches: dict[int, Watches] = {}
 
     def _chance(self, probability: float) -> bool:
@@ -55,9 +58,9 @@ class Workload:
         elif isinstance(reply.value, Stat):
             self._stats[reply.request.path] = reply.value
 
-    def _path(self) -> Optional[str]:
+    def _path(self) -> str:
         if self._chance(0.04):
-            return self._pick(ODD_PATHS)
+            return self._pick(RANDOM_PATHS)
         if self._nodes and self._chance(0.4):
             return self._pick(self._nodes)
         return "/" + "/".join(self._pick(["a", "b", "ab"]) for _ in range(self._pick([0, 1, 1, 1, 2, 2, 2, 2, 3, 3])))
@@ -69,25 +72,25 @@ class Workload:
         if self._chance(0.8):
             return OPEN_ACL
         if self._chance(0.1):
-            return self._pick(ODD_ACLS)
+            return self._pick(RANDOM_ACLS)
         return [(self._pick([31, self._random.randrange(32)]), *self._pick(PRINCIPALS))
                 for _ in range(self._random.randint(1, 4))]
 
-    def _version(self, path: Optional[str], field: str = "version") -> int:
+    def _version(self, path: str, field: str = "version") -> int:
         return self._pick([-1, -1, -1, 0, 1, *[getattr(self._stats.get(path), field, 0)] * 3])
 
     def _create(self) -> Request:
         path, mode = self._path(), self._pick([0, 0, 0, 0, 0, 0, 1, 1, 2, 3, 4, 5, 6])
-        if path and CONTAINER_NAME not in path and "quota" not in path and self._chance(0.15):
+        if CONTAINER_NAME not in path and "quota" not in path and self._chance(0.15):
             path += self._pick(["/", "/n-", "-"])
         request = Request(self._pick([Op.CREATE, Op.CREATE2]), path, self._data(), self._acl(), mode)
         if mode == CONTAINER:
-            parent = (path or "").rpartition("/")[0]
+            parent = path.rpartition("/")[0]
             return dataclasses.replace(request, op=Op.CREATE_CONTAINER, path=f"{parent}/{CONTAINER_NAME}")
         if mode >= WITH_TTL:
             return dataclasses.replace(request, op=Op.CREATE_TTL, ttl=self._pick([LONG_TTL] * 9 + [0]))
         if self._chance(0.01):
-            return dataclasses.replace(request, mode=self._pick([mode for mode in MODES if mode != CONTAINER]))
+            return dataclasses.replace(request, mode=self._pick([-1, 7, 256]))
         return request
 
     def _write(self, *ops: int) -> Request:
@@ -117,7 +120,7 @@ class Workload:
             watches.one_shot.add(path)
         return Request(op, path, watch=watch)
 
-    def _remove_watches(self, watches: Watches, path: Optional[str], mode: int) -> list[Request]:
+    def _remove_watches(self, watches: Watches, path: str, mode: int) -> list[Request]:
         if mode == ANY_WATCH or path in watches.persistent:
             watches.one_shot.discard(path)
             watches.persistent.discard(path)
@@ -133,10 +136,10 @@ class Workload:
 
     def _set_watches(self, watches: Watches) -> Request:
         op = self._pick([Op.SET_WATCHES, Op.SET_WATCHES2])
-        lists: list[list[Optional[str]]] = [[] for _ in range(3 if op == Op.SET_WATCHES else 5)]
+        lists: list[list[str]] = [[] for _ in range(3 if op == Op.SET_WATCHES else 5)]
         for _ in range(self._random.randrange(12)):
             index, path = self._random.randrange(len(lists)), self._path()
-            if path is not None and path not in watches.persistent and (index < 3 or path not in watches.one_shot):
+            if path not in watches.persistent and (index < 3 or path not in watches.one_shot):
                 lists[index].append(path)
                 (watches.one_shot if index < 3 else watches.persistent).add(path)
         return Request(op, lists=lists, zxid=-self._pick([1, 1, 2, 3, 5, 10, 30, 1000]))
