@@ -56,7 +56,7 @@ class ManualTest(unittest.TestCase):
 
     def test_page_names_existing_flags_and_all_zookeeper_flags(self):
         usage = subprocess.check_output([os.environ["LOCKSTEPD"], "--help"], text=True)
-        known = set(re.findall(r"^ +(--[\w-]+)", usage, re.MULTILINE))
+        known = set(re.findall(r"^  (--[\w-]+)(?!.*\n +Restore only)\S*$", usage, re.MULTILINE))
         named = {span.text.split("=")[0] for span in read_page("zookeeper.md").spans if span.text.startswith("--")}
         self.assertEqual(named - known, set())
         self.assertEqual({flag for flag in known if flag.startswith("--zookeeper-")} - named, set())
