@@ -10,6 +10,7 @@ import sys
 import unittest
 
 from members import MemberTest, encode, files_below, wait_for
+from znodes import QUOTA_EXCEEDED, Op, connect, resume, tree, with_zookeeper
 
 NAMESPACE = ['unshare', '--map-root-user', '--mount']
 VALUE_BYTES = 500_000
@@ -87,6 +88,28 @@ class DiskSpaceTest(MemberTest):
 
     def test_the_log_meets_the_full_disk(self):
         self.check_full_disk('memory', [])
+
+    def test_zookeeper_clients_meet_the_full_disk(self):
+        disk = self.mount('disk', 400)
+        member = with_zookeeper(self.member('disk', flags=[SMALL_CACHE], parent=disk))
+        self.start_on(disk, [member])
+        with connect(member) as session:
+            def create(number):
+                return session.call(Op.CREATE, f'/large{number}', data=os.urandom(VALUE_BYTES)).error
+            self.assertEqual(create(0), 0)
+            self.fill_disk(disk)
+            written = next(number for number in range(1, 1000) if create(number))
+            # Together these exceed the reserve of the log.
+            self.assertEqual([create(written) for _ in range(50)], [QUOTA_EXCEEDED] * 50)
+            self.assertEqual(session.call(Op.DELETE, '/large0').error, 0)
+            connect(member).close()
+            (disk / 'filler').unlink()
+            wait_for(lambda: create(written) == 0, 'writes to resume')
+            expected = tree(session)
+        self.assertEqual(len(expected), written)
+        member.kill()
+        with resume(member.start(), session.handshake) as resumed:
+            self.assertTrue(tree(resumed) == expected)
 
     def test_a_leader_with_a_full_disk_hands_over(self):
         disk = self.mount('disk', 200)

@@ -114,6 +114,33 @@ for engine in memory disk; do
   roll_back_and_forth "$second" 2
 done
 
+# Opens a ZooKeeper session, and prints the size of the response.
+connect_zookeeper() { # PORT
+  local socket
+  exec {socket}<>"/dev/tcp/127.0.0.1/$1"
+  {
+    printf '\0\0\0\x2c'
+    head -c 24 /dev/zero
+    printf '\0\0\0\x10'
+    head -c 16 /dev/zero
+  } >&"$socket"
+  head -c 40 <&"$socket" | wc -c
+}
+
+# The released daemons would skip the commands of ZooKeeper's clients.
+begin with-znodes "$current"
+zookeeper_port="$(free_port)"
+stop_member 1
+start_member 1 --zookeeper-client-port="$zookeeper_port"
+await 'a ZooKeeper client connects' 40 connect_zookeeper "$zookeeper_port"
+write_and_verify 'with znodes'
+expect 'a downgrade is refused' 'holds ZooKeeper data' downgrade '{"action":"ENABLE","version":"2"}'
+for release in "$first" "$second"; do
+  replace 3 "$release"
+  await 'a release refuses a directory with znodes' "key 'cluster_id' not found" log_of 3
+done
+roll 'upgraded again' "$current" 3
+
 # Under the released daemons, m3 skips every authenticated write. The upgrade must find that.
 begin already-diverged "$first"
 roll 'second release' "$second" 1 2

@@ -1,0 +1,140 @@
+#!/usr/bin/env -S python3 -B
+"""Znodes and their sessions survive what operators do: restarts, engine switches, new members, backups and recovery."""
+import json
+import shutil
+import subprocess
+import unittest
+
+from members import BEYOND_THE_LOG, HOST, PROGRAM, MemberTest, peer_url, wait_for
+from znodes import EPHEMERAL, QUOTA_EXCEEDED, Op, Request, connect, resume, srvr, tree, try_connect, with_zookeeper
+
+NODES = 200
+
+
+class ZnodesTest(MemberTest):
+    def start(self, engine, **options):
+        return with_zookeeper(self.member(engine, **options)).start()
+
+    def fill(self, member):
+        """Creates znodes, one of them ephemeral. Returns their session's handshake, and the tree."""
+        with connect(member) as session:
+            requests = [Request(Op.CREATE, f'/node{number}', data=bytes(number)) for number in range(NODES)]
+            replies = session.exchange(*requests, Request(Op.CREATE, '/ephemeral', mode=EPHEMERAL))
+            self.assertEqual([reply.error for reply in replies], [0] * (NODES + 1))
+            return session.handshake, tree(session)
+
+    def assert_tree(self, member, handshake, expected):
+        with resume(member, handshake) as session:
+            self.assertEqual(tree(session), expected)
+
+    def etcdctl(self, member, *arguments):
+        subprocess.run(['etcdctl', f'--endpoints=http://{HOST}:{member.port}', '--command-timeout=90s', *arguments],
+                       check=True, capture_output=True, cwd=self.scratch)
+
+    def test_restarts_and_engine_switches(self):
+        member = self.start('memory')
+        identity = member.directory / 'member.json'
+        self.assertIn('cluster_id', json.loads(identity.read_text()))
+        handshake, expected = self.fill(member)
+        # The released programs require this key.
+        self.assertNotIn('cluster_id', json.loads(identity.read_text()))
+        for engine in 'memory', 'disk', 'disk', 'memory', 'disk':
+            member.kill()
+            member.engine = engine
+            with resume(member.start(), handshake) as session:
+                self.assertEqual(tree(session), expected, engine)
+                session.call(Op.SET_DATA, '/node0', data=engine.encode())
+                expected = tree(session)
+        refusal = member.call('maintenance/downgrade', action='ENABLE', version='2')
+        self.assertIn('holds ZooKeeper data', refusal['message'])
+
+    def test_new_members_get_the_znodes_and_one_goes_on_alone(self):
+        first = self.start('disk', flags=['--election-timeout=1000'])
+        handshake, expected = self.fill(first)
+        first.fill(BEYOND_THE_LOG + 500)
+        # The first learner is sent a checkpoint, and the second an image.
+        for number, engine in (2, 'disk'), (3, 'memory'):
+            request = {'peerURLs': [peer_url(number)], 'isLearner': True}
+            wait_for(lambda: 'header' in first.call('cluster/member/add', **request), 'member add')
+            new = self.start(engine, number=number, cluster=range(1, number + 1),
+                             flags=['--initial-cluster-state=existing'])
+            with resume(new, handshake) as session:
+                self.assertEqual(tree(session), expected)
+                self.assertIn('Mode: observer', srvr(new))
+                config = session.call(Op.GET_DATA, '/zookeeper/config').value[0].decode()
+                self.assertIn(f'server.{number}={peer_url(number).removeprefix("http://")}:0:observer\n', config)
+            wait_for(lambda: 'header' in first.call('cluster/member/promote', ID=new.id()), 'member promote')
+            if number == 2:
+                survivor = new
+        self.assertTrue((survivor.directory / 'keys/state-1/CURRENT').exists())
+        self.assertNotIn('alarms', first.must('maintenance/alarm'))
+
+        for member in first, new, survivor:
+            member.kill()
+        survivor.flags.append('--force-new-cluster')
+        with resume(survivor.start(), handshake) as session:
+            self.assertEqual(tree(session), expected)
+            self.assertEqual(session.call(Op.GET_DATA, '/zookeeper/config').value[0].count(b'server.'), 1)
+
+    def check_backup(self, form, engine):
+        member = self.start(engine, flags=[f'--backup-format={form}'])
+        handshake, expected = self.fill(member)
+        with connect(member, timeout=4000) as abandoned:
+            abandoned.call(Op.CREATE, '/abandoned', mode=EPHEMERAL)
+            self.etcdctl(member, 'snapshot', 'save', 'backup')
+        with resume(member, handshake) as session:
+            seen = [session.call(Op.SET_DATA, '/node0', data=b'lost').zxid for _ in range(50)][-1]
+
+        def restore(*flags):
+            member.kill()
+            shutil.rmtree(member.directory)
+            subprocess.run([PROGRAM, 'restore', self.scratch / 'backup', '--name=m1', f'--data-dir={member.directory}',
+                            f'--initial-cluster=m1={peer_url(1)}', f'--initial-advertise-peer-urls={peer_url(1)}',
+                            *flags], check=True, capture_output=True)
+            connect(member.start()).close()
+
+        restore()
+        self.assertIsNone(try_connect(member, session=handshake.session, password=handshake.password, zxid=seen))
+        restore('--bump-revision=1000', '--mark-compacted')
+        with resume(member, handshake, zxid=seen) as session:
+            wait_for(lambda: session.call(Op.EXISTS, '/abandoned').error, 'a restored session to expire')
+            self.assertEqual(tree(session), expected)
+        return member
+
+    def test_a_backup_in_etcds_form(self):
+        member = self.check_backup('etcd', 'disk')
+        # etcd's tools verify the file, and ignore the znodes.
+        self.etcdctl(member, 'snapshot', 'status', 'backup')
+        self.etcdctl(member, 'snapshot', 'restore', 'backup', '--data-dir=etcd')
+
+    def test_a_backup_in_locksteps_form(self):
+        self.check_backup('lockstep', 'memory')
+
+    def test_the_quota(self):
+        member = self.start('memory', flags=['--quota-backend-bytes=100000'])
+        with connect(member) as session:
+            self.assertEqual(session.call(Op.CREATE, '/large', data=bytes(200_000)).error, 0)
+            self.assertGreater(int(member.must('maintenance/status')['dbSize']), 200_000)
+            alarm = wait_for(lambda: member.must('maintenance/alarm').get('alarms'), 'the alarm')[0]
+            self.assertEqual(session.call(Op.CREATE, '/small').error, QUOTA_EXCEEDED)
+            self.assertEqual(session.call(Op.DELETE, '/large').error, 0)
+            member.must('maintenance/alarm', action='DEACTIVATE', **alarm)
+            self.assertEqual(session.call(Op.CREATE, '/small').error, 0)
+
+    def test_a_downgrade_and_the_corrupt_alarm_close_the_port(self):
+        member = self.start('memory')
+        wait_for(lambda: 'header' in member.call('maintenance/downgrade', action='ENABLE', version='3'), 'a downgrade')
+        self.assertIsNone(try_connect(member))
+        wait_for(lambda: 'needs cluster version 4' in member.log(), 'the reason in the log')
+        member.must('maintenance/downgrade', action='CANCEL')
+        with connect(member) as session:
+            member.must('maintenance/alarm', action='ACTIVATE', alarm='CORRUPT')
+            self.assertIsNone(session.receive())
+        self.assertIn('not currently serving', srvr(member))
+        self.assertIsNone(try_connect(member))
+        member.must('maintenance/alarm', action='DEACTIVATE', alarm='CORRUPT')
+        connect(member).close()
+
+
+if __name__ == '__main__':
+    unittest.main()
