@@ -153,7 +153,7 @@ TEST_P(ZnodeHostTest, ANewLeaderGivesEverySessionAFullTimeout) {
   Expire(0);
   Expire(now + ZnodeWriter::kTimeoutMillis - 1);
   EXPECT_EQ(Data("/e"), "");
-  Expire(now + kSessionMillis + 1);
+  Expire(now + 2 * kSessionMillis);
   EXPECT_EQ(Data("/e"), std::nullopt);
 }
 

@@ -173,9 +173,10 @@ TEST_F(ZnodeStorageTest, AnImageFromDiskIsFrozenAndIncludesUncommittedCommands) 
   ApplyTo(*disk_, uncommitted);
   ApplyTo(memory_, uncommitted);
   const std::string expected = ImageOf(memory_);
-  const std::unique_ptr<SnapshotSource> frozen = disk_->Freeze();
+  std::unique_ptr<SnapshotSource> frozen = disk_->Freeze();
   ApplyAndCommit(writer_.Set("/p1", "newer").Close().Command());
   EXPECT_TRUE(TextOf(*frozen) == expected);
+  frozen = nullptr;
   Restart();
   ExpectSameState();
 }
