@@ -152,7 +152,8 @@ constexpr auto kFlags = std::to_array<Flag>({
     {"mark-compacted", kSwitch, "false",
      "Restore only: compact at the bumped revision, so that watches from the old cluster fail and clients list again."},
     {"skip-hash-check", kSwitch, "false",
-     "Restore only: accept a backup without a valid SHA-256, such as a database copied from etcd's data directory."},
+     "Restore only: accept a backup without a valid SHA-256, such as a database copied from etcd's data directory, "
+     "and ZooKeeper's log despite its digests."},
     {"zookeeper-data-log-dir", kText, "",
      "Restore only: ZooKeeper's dataLogDir, if the imported dataDir does not contain the transaction log."},
     {"version", kSwitch, "false", "Print the version and exit."},

@@ -19,6 +19,7 @@ KAZOO_SELECTION = "not (TestClientConstructor or TestSessionCallbacks or TestRec
 SUITES = {
     "differential": [f"{HERE}/differential_test.py", "--capture=no"],
     "faults": [f"{HERE}/faults_test.py"],
+    "migration": [f"{HERE}/migration_test.py"],
     "kazoo": ["-p", "kazoo_plugin", "-k", KAZOO_SELECTION, "--pyargs",
               *(f"kazoo.tests.test_{name}" for name in KAZOO_MODULES)],
     "tooz": ["-p", "tooz_plugin", "-k", "not bad_host", "--pyargs", "tooz.tests.test_coordination::TestAPI"],

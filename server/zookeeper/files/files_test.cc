@@ -215,6 +215,27 @@ TEST(RealFiles, TheDigestRevealsThatTheEndOfAnEpochIsMissing) {
   EXPECT_THAT(Import(files, {"data", "log", true})->warnings, Contains(HasSubstr("do not match the digests")));
 }
 
+TEST(RealFiles, AGapWithinALogIsAcceptedOnlyIfALaterDigestMatches) {
+  const FileContents files = TestData("ensemble");
+  const std::string path = "log/version-2/log.100000001";
+  const auto without = [&](Zxid zxid) {
+    FileContents fewer = {{"data/myid", "1"}, {path, FileHeader("ZKLG")}};
+    for (znodes::JuteReader in(std::string_view(files.at(path)).substr(16)); in.Long() != 0; in.Bool()) {
+      const std::string_view bytes = in.String();
+      if (DecodeTransaction(bytes)->zxid != zxid) fewer[path] += LogRecord(bytes);
+    }
+    return fewer;
+  };
+  // These are the multi that created /multi0, and the one that failed.
+  const Zxid effective = kEpoch + 26;
+  const Zxid failed = kEpoch + 27;
+  const auto converted = Import(without(failed), kTwoDirectories);
+  EXPECT_EQ(Served(converted), Served(Import(without(0), kTwoDirectories)));
+  EXPECT_THAT(converted->warnings, Contains(HasSubstr("skips zxids in 1 places")));
+  EXPECT_THAT(ErrorOf(without(effective), kTwoDirectories), HasSubstr("0x100000019 and 0x10000001b are missing"));
+  EXPECT_THAT(Import(without(effective), {"data", "log", true})->warnings, Contains(HasSubstr("are missing")));
+}
+
 TEST(RealFiles, AnOlderSnapshotReplacesADamagedOneOnlyIfTheLogCoversIt) {
   FileContents files = TestData("standalone");
   const auto [zxid, path] = *Numbered(files, "snapshot.").rbegin();
@@ -401,7 +422,7 @@ std::string LogOf(const std::vector<Zxid>& zxids) {
 
 TEST(WrittenFiles, ZxidsMustBeConsecutiveWithinAnEpoch) {
   EXPECT_EQ(ErrorOf({{"data/log.1", LogOf({1, 2, 3 * kEpoch + 1, 3 * kEpoch + 2})}}), "OK");
-  EXPECT_THAT(ErrorOf({{"data/log.1", LogOf({1, 3})}}), HasSubstr("offset 65: the transactions between zxids 0x1 and"));
+  EXPECT_THAT(ErrorOf({{"data/log.1", LogOf({1, 3})}}), HasSubstr("log.1: the transactions between zxids 0x1 and"));
   EXPECT_THAT(ErrorOf({{"data/log.1", LogOf({1, kEpoch + 2})}}), HasSubstr("are missing"));
   EXPECT_THAT(ErrorOf({{"data/log.1", LogOf({1, kEpoch + 1, 2})}}), HasSubstr("0x2 is out of order"));
   EXPECT_THAT(ErrorOf({{"data/log.1", LogOf({1})}, {"data/log.3", ""}}), HasSubstr("log.3: the transactions between"));

@@ -20,6 +20,7 @@ using znodes::Zxid;
 constexpr std::string_view kSnapshotPrefix = "snapshot.";
 constexpr std::string_view kLogPrefix = "log.";
 constexpr const char* kEpochFile = "currentEpoch";
+constexpr const char* kSkipAdvice = " (--skip-hash-check accepts this)";
 constexpr const char* kUseAnotherServer = ". Import the files of another ZooKeeper server";
 
 // The name of a snapshot has the last zxid before it was begun, and that of a log has its first zxid.
@@ -148,7 +149,10 @@ class Recovery {
       }
       auto input = file_system_.open(path);
       if (!input.ok()) return input.status();
-      const auto end = ReadLog(path, *std::move(input), [this](const Transaction& next) { return Replay(next); });
+      bool is_first = true;
+      const auto end = ReadLog(path, *std::move(input), [&](const Transaction& transaction) {
+        return Replay(transaction, path, std::exchange(is_first, false));
+      });
       if (absl::IsDataLoss(end.status())) return Explain(std::string(end.status().message()));
       if (!end.ok()) return end.status();
       if (end->torn_record_offset.has_value()) {
@@ -170,6 +174,13 @@ class Recovery {
                                                 ", so no older snapshot can replace this one", kUseAnotherServer));
       }
       Warn(absl::StrCat(snapshot.error, ". This snapshot is ignored, because the log has its transactions"));
+    }
+    if (unexplained_gap_.has_value()) {
+      if (!options_.skip_digest_check) return Explain(*unexplained_gap_ + kSkipAdvice);
+      Warn(*unexplained_gap_);
+    } else if (gaps_in_files_ > 0) {
+      Warn(absl::StrCat("the log skips zxids in ", gaps_in_files_,
+                        " places. ZooKeeper's digests show that no node is affected"));
     }
     if (newest_snapshot_zxid_ > last) {
       return Explain(absl::StrCat(result_.snapshot_path, " has changes up to zxid ", Hex(newest_snapshot_zxid_),
@@ -221,7 +232,7 @@ class Recovery {
         absl::StrCat("the transactions between zxids ", Hex(last), " and ", Hex(zxid), " are missing"));
   }
 
-  absl::Status Replay(const Transaction& transaction) {
+  absl::Status Replay(const Transaction& transaction, const std::string& path, bool is_first_in_file) {
     const Zxid zxid = transaction.zxid;
     const Zxid previous = result_.last_zxid;
     last_logged_zxid_ = std::max(last_logged_zxid_, zxid);
@@ -232,11 +243,17 @@ class Recovery {
       if (WasReplayed(zxid)) return absl::OkStatus();
       return absl::DataLossError(absl::StrCat("transaction ", Hex(zxid), " is out of order after ", Hex(previous)));
     }
-    if (absl::Status status = CheckNoGapBefore(zxid); !status.ok()) return status;
+    if (absl::Status status = CheckNoGapBefore(zxid); !status.ok()) {
+      // ZooKeeper uses up a zxid without logging it if a multi has a null path. A later digest can show that a gap
+      // between two records of a file is of that kind.
+      if (is_first_in_file) return status;
+      ++gaps_in_files_;
+      if (!unexplained_gap_.has_value()) unexplained_gap_ = absl::StrCat(path, ": ", status.message());
+    }
     result_.tree.Apply(transaction);
     result_.last_zxid = last_of_epoch_[EpochOf(zxid)] = zxid;
     ++result_.replayed_transactions;
-    if (zxid - 1 != previous) epoch_start_ = zxid;
+    if (zxid - 1 != previous && EpochOf(zxid) != EpochOf(previous)) epoch_start_ = zxid;
     return CheckDigest(transaction);
   }
 
@@ -251,9 +268,10 @@ class Recovery {
     const bool matched = std::exchange(matches_digest_, *transaction.digest == result_.tree.digest());
     if (matches_digest_) {
       mismatch_since_.reset();
+      unexplained_gap_.reset();
     } else if (matched && epoch_start.has_value() && !options_.skip_digest_check) {
       return absl::DataLossError(absl::StrCat("ZooKeeper's digest shows that transactions before zxid ",
-                                              Hex(*epoch_start), " are missing (--skip-hash-check accepts this)"));
+                                              Hex(*epoch_start), " are missing", kSkipAdvice));
     } else if (!mismatch_since_.has_value()) {
       mismatch_since_ = transaction.zxid;
     }
@@ -269,6 +287,8 @@ class Recovery {
   Zxid last_logged_zxid_ = 0;
   std::map<int64_t, Zxid> last_of_epoch_;
   uint64_t repeated_ = 0;
+  uint64_t gaps_in_files_ = 0;
+  std::optional<std::string> unexplained_gap_;  // This describes the first gap after the last matching digest.
   bool matches_digest_ = false;
   std::optional<Zxid> epoch_start_;  // It is set from the start of an epoch until the next digest.
   std::optional<Zxid> mismatch_since_;

@@ -25,7 +25,7 @@ struct RecoveryOptions {
   // These are ZooKeeper's dataDir and dataLogDir, or their subdirectories version-2. The second may be empty.
   std::string data_dir;
   std::string data_log_dir;
-  // If this is set, a digest that reveals missing transactions causes only a warning.
+  // If this is set, the result of the digests causes only a warning at a new epoch, and at a gap within a log file.
   bool skip_digest_check = false;
 };
 

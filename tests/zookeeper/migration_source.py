@@ -3,78 +3,50 @@
 import collections
 import logging
 import random
-import socket
 import subprocess
-import time
 
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 from kazoo.protocol import serialization
-from kazoo.security import OPEN_ACL_UNSAFE, make_acl, make_digest_acl, make_digest_acl_credential
+from kazoo.security import OPEN_ACL_UNSAFE, make_acl, make_digest_acl
 
-CLASS_PATH = "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar"
-SUPER_LOGIN = "super:secret"
-SUPER_DIGEST = make_digest_acl_credential(*SUPER_LOGIN.split(":"))
-TIMEOUT = 120
+from ensemble import JARS, JVM_OPTIONS, PATIENCE_SECONDS, SUPER_LOGIN, is_serving, wait_until
+from wire import digest, four_letter_word
 
 # kazoo warns about every attempt to reconnect.
 logging.getLogger("kazoo").setLevel(logging.ERROR)
 
 
-def free_ports(count):
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [each.getsockname()[1] for each in sockets]
-    for each in sockets:
-        each.close()
-    return ports
-
-
-def wait_until(what, condition):
-    deadline = time.monotonic() + TIMEOUT
-    while not condition():
-        if time.monotonic() > deadline:
-            raise TimeoutError(f"timed out waiting until {what}")
-        time.sleep(0.1)
-
-
-def mode_of(port):
-    """Returns "leader", "follower" or "standalone", or None if the server does not serve clients."""
-    try:
-        with socket.create_connection(("127.0.0.1", port), timeout=5) as connection:
-            connection.sendall(b"srvr")
-            lines = connection.makefile().read().splitlines()
-    except OSError:
-        return None
-    return next((line.split()[1] for line in lines if line.startswith("Mode:")), None)
-
-
 class Server:
     """One ZooKeeper server. Its dataDir is `home`/data, and a member of an ensemble has the dataLogDir `home`/log."""
 
-    def __init__(self, home, port, number=None, ensemble=()):
-        self.home, self.port, self.process = home, port, None
+    def __init__(self, home, address, number=None, ensemble=()):
+        self.home, self.address, self.process = home, address, None
         (home / "data").mkdir(parents=True)
         lines = ["tickTime=2000", "initLimit=30", "syncLimit=30", f"dataDir={home}/data", "admin.enableServer=false"]
         if number is None:
-            lines += [f"clientPort={port}", "clientPortAddress=127.0.0.1"]
+            lines += [f"clientPortAddress={address[0]}", f"clientPort={address[1]}"]
         else:
             (home / "data" / "myid").write_text(f"{number}\n")
             lines += [f"dataLogDir={home}/log", "reconfigEnabled=true", *ensemble]
         (home / "zoo.cfg").write_text("\n".join(lines) + "\n")
 
     def start(self, *java_options):
-        command = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dfile.encoding=UTF-8",
+        command = ["java", *JVM_OPTIONS, "-Dfile.encoding=UTF-8",
                    "-Dzookeeper.extendedTypesEnabled=true", "-Dzookeeper.preAllocSize=8", "-Dzookeeper.snapCount=150",
                    "-Dzookeeper.forceSync=no", "-Dznode.container.checkIntervalMs=300",
-                   f"-Dzookeeper.DigestAuthenticationProvider.superDigest={SUPER_DIGEST}",
+                   f"-Dzookeeper.DigestAuthenticationProvider.superDigest={digest(SUPER_LOGIN)}",
                    "-Dzookeeper.authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
-                   *java_options, "-cp", CLASS_PATH, "org.apache.zookeeper.server.quorum.QuorumPeerMain",
-                   str(self.home / "zoo.cfg")]
+                   *java_options, "-cp", f"{JARS}/zookeeper.jar:{JARS}/slf4j-simple.jar",
+                   "org.apache.zookeeper.server.quorum.QuorumPeerMain", str(self.home / "zoo.cfg")]
         with open(self.home / "output", "ab") as output:
             self.process = subprocess.Popen(command, stdout=output, stderr=output)
 
     def wait(self):
-        wait_until(f"ZooKeeper serves port {self.port}", lambda: mode_of(self.port))
+        wait_until(f"ZooKeeper serves {self.address}", lambda: is_serving(self.address))
+
+    def is_leader(self):
+        return "Mode: leader" in four_letter_word(self.address, "srvr")
 
     def kill(self):
         if self.process is not None:
@@ -82,17 +54,17 @@ class Server:
             self.process.wait()
 
 
-def make_ensemble(home):
-    """Returns three servers that have not been started, and their server.N lines."""
-    ports = free_ports(9)
-    lines = [f"server.{i + 1}=127.0.0.1:{ports[3 + i]}:{ports[6 + i]};127.0.0.1:{ports[i]}" for i in range(3)]
-    return [Server(home / f"zk{i + 1}", ports[i], i + 1, lines) for i in range(3)], lines
+def make_ensemble(home, addresses, next_port):
+    """Returns a server for each client address, and their server.N lines. The servers have not been started."""
+    numbered = list(enumerate(addresses, 1))
+    lines = [f"server.{number}={host}:{next_port()}:{next_port()};{host}:{port}" for number, (host, port) in numbered]
+    return [Server(home / f"zk{number}", address, number, lines) for number, address in numbered], lines
 
 
-def connect(ports):
-    client = KazooClient(",".join(f"127.0.0.1:{port}" for port in ports), timeout=40,
+def connect(addresses):
+    client = KazooClient(",".join("%s:%d" % address for address in addresses), timeout=40,
                          auth_data=[("digest", SUPER_LOGIN)], connection_retry={"max_tries": -1, "max_delay": 0.5})
-    client.start(TIMEOUT)
+    client.start(PATIENCE_SECONDS)
     return client
 
 
@@ -115,7 +87,7 @@ def create_extended(client, path, ttl_millis=0):
     """Creates a TTL node, or a container if there is no TTL."""
     result = client.handler.async_result()
     client._call(ExtendedCreate(21, path, 5, ttl_millis) if ttl_millis else ExtendedCreate(19, path, 4, 0), result)
-    result.get(TIMEOUT)
+    result.get(PATIENCE_SECONDS)
 
 
 def fill(client):
@@ -165,7 +137,7 @@ def churn(client, seed, count):
         else:
             results.append(client.set_acls_async(path, acl))
     for result in results:
-        result.wait(TIMEOUT)
+        result.wait(PATIENCE_SECONDS)
         if not result.successful() and not isinstance(result.exception, KazooException):
             raise RuntimeError(f"a write failed: {result.exception!r}")
 

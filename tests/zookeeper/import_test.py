@@ -1,0 +1,74 @@
+#!/usr/bin/env -S /usr/bin/python3 -B
+"""Tests `$LOCKSTEPD restore` with files that ZooKeeper 3.8.0 wrote. It needs no Java."""
+
+import os
+import shutil
+import subprocess
+import unittest
+from pathlib import Path
+
+import ensemble
+import migration_source as source
+
+DATA = Path(__file__).resolve().parents[2] / "server/zookeeper/files/testdata"
+
+
+def restore(member, path, *flags):
+    """Returns the exit status and the output of the command."""
+    command = [os.environ["LOCKSTEPD"], "restore", path, *flags, f"--name={member.name}", f"--data-dir={member.data}",
+               f"--initial-cluster={member.flags['initial-cluster']}",
+               f"--initial-advertise-peer-urls={member.peer_url}"]
+    result = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False,
+                            timeout=ensemble.PATIENCE_SECONDS)
+    return result.returncode, result.stdout
+
+
+class ImportTest(unittest.TestCase):
+    def test_a_cluster_serves_the_nodes_and_sessions_of_zookeeper(self):
+        served = (DATA / "ensemble/served.txt").read_text(encoding="utf-8").splitlines()
+        with ensemble.lockstep(start=False) as cluster:
+            for member, suffix in zip(cluster.members, ("", "/", "/version-2")):
+                status, output = restore(member, f"{DATA}/ensemble/data{suffix}",
+                                         f"--zookeeper-data-log-dir={DATA}/ensemble/log{suffix}")
+                self.assertEqual(status, 0, output)
+                self.assertIn("the scheme 'sasl'", output)
+                self.assertIn('"new-zxid":"0x300000000","nodes":"45","ephemerals":"2","sessions":"2"', output)
+            cluster.start_all()
+            for _, session, password in (line.split() for line in served if line.startswith("session")):
+                resumed = self.enterContext(ensemble.open_session(
+                    cluster.addresses[0], session=int(session), password=bytes.fromhex(password), zxid=3 << 32))
+                self.assertEqual(resumed.handshake.session, int(session))
+            with ensemble.kazoo(cluster.hosts(), auth_data=[("digest", ensemble.SUPER_LOGIN)]) as client:
+                self.assertEqual(source.dump(client), [line for line in served if line.startswith("node")])
+                path, stat = client.create("/queue/item-", sequence=True, include_data=True)
+                self.assertEqual((path, stat.czxid >> 32), ("/queue/item-0000000008", 3))
+
+    def test_mistakes_and_damage_leave_no_directory(self):
+        with ensemble.lockstep(["memory"], start=False) as cluster:
+            member = cluster.members[0]
+            damaged = shutil.copytree(DATA / "ensemble/log", cluster.directory / "log", copy_function=shutil.copyfile)
+            with open(damaged / "version-2/log.200000002", "r+b") as log:
+                log.seek(40)
+                log.write(b"damage")
+            snapshot = DATA / "standalone/data/version-2/snapshot.361.snappy"
+            for arguments, message in [
+                    ([DATA / "ensemble/data"], "Give ZooKeeper's dataLogDir as --zookeeper-data-log-dir"),
+                    ([DATA / "ensemble/data", f"--zookeeper-data-log-dir={damaged}"], "log.200000002, offset 16: "),
+                    ([DATA / "ensemble/data", f"--zookeeper-data-log-dir={damaged}/typo"], "typo"),
+                    ([snapshot, f"--zookeeper-data-log-dir={damaged}"], "needs ZooKeeper's dataDir"),
+                    ([DATA], "not a data directory of etcd")]:
+                status, output = restore(member, *arguments)
+                self.assertNotEqual(status, 0, output)
+                self.assertIn(message, output)
+                self.assertFalse(member.data.exists())
+
+            status, output = restore(member, snapshot)
+            self.assertEqual(status, 0, output)
+            self.assertIn("lacks all later writes", output)
+            cluster.start_all()
+            with ensemble.kazoo(cluster.hosts()) as client:
+                self.assertEqual(client.get("/multi0")[0], b"second")
+
+
+if __name__ == "__main__":
+    unittest.main()
