@@ -1,5 +1,6 @@
 #include "kvsm/znodes/tree.h"
 
+#include <functional>
 #include <iterator>
 
 #include "kvsm/znodes/path.h"
@@ -8,6 +9,8 @@ namespace lockstep::znodes {
 namespace {
 
 constexpr size_t kNodeOverheadBytes = 96;
+constexpr size_t kCacheSlotsPerNode = 4;
+constexpr size_t kCacheSlotsMax = 1 << 18;
 
 int64_t QuotaBytesOf(const Node& node) {
   return static_cast<int64_t>(kNodeOverheadBytes + node.path().size() + node.data_size() + node.acl.encoded().size());
@@ -38,8 +41,16 @@ void EncodeBranchValue(const Node& node, std::string& value) {
 Node* Tree::Find(std::string_view path) const {
   work_.Spend(1);
   work_.SpendBytes(path.size());
+  Node*& cached = CacheSlot(path);
+  if (cached != nullptr && cached->path() == path) return cached;
   const auto found = nodes_.lower_bound(TreeKey{DepthOf(path), path});
-  return found != nodes_.end() && (*found)->path() == path ? found->get() : nullptr;
+  if (found == nodes_.end() || (*found)->path() != path) return nullptr;
+  cached = found->get();
+  return cached;
+}
+
+Node*& Tree::CacheSlot(std::string_view path) const {
+  return cache_[std::hash<std::string_view>()(path) & (cache_.size() - 1)];
 }
 
 void Tree::ScanChildren(const Node& parent, NodeScanner scanner) const {
@@ -154,6 +165,9 @@ Branch& Tree::BranchOf(Node& node) {
 }
 
 void Tree::Link(Node* parent, Node& node) {
+  if (cache_.size() < kCacheSlotsMax && cache_.size() < kCacheSlotsPerNode * nodes_.size()) {
+    cache_.assign(2 * cache_.size(), nullptr);
+  }
   bytes_ += QuotaBytesOf(node);
   if (node.kind() == NodeKind::kEphemeral) ephemerals_.insert({node.session_or_ttl, &node});
   if (parent == nullptr) return;
@@ -163,6 +177,7 @@ void Tree::Link(Node* parent, Node& node) {
 }
 
 void Tree::Unlink(Node& parent, Node& node) {
+  CacheSlot(node.path()) = nullptr;
   bytes_ -= QuotaBytesOf(node);
   if (node.kind() == NodeKind::kEphemeral) ephemerals_.erase(Indexed{node.session_or_ttl, &node});
   Unschedule(node);
@@ -218,6 +233,7 @@ bool Tree::ScanRows(std::string_view after, RowScanner scanner) const {
 }
 
 bool Tree::Dismantle(const kvsm::Slice& slice) {
+  cache_.assign(1, nullptr);
   const auto drain = [&](auto& set) {
     while (!set.empty()) {
       set.erase(std::prev(set.end()));

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/container/btree_set.h"
 #include "absl/functional/function_ref.h"
@@ -95,6 +96,7 @@ class Tree final : public RowSource {
     bool operator()(const Key& a, const Indexed& b) const { return a < Key(b.number, b.node->path()); }
   };
 
+  Node*& CacheSlot(std::string_view path) const;
   Branch& BranchOf(Node& node);
   // These update the counters and indexes for a node that joins or leaves the tree.
   void Link(Node* parent, Node& node);
@@ -110,6 +112,9 @@ class Tree final : public RowSource {
   absl::btree_set<Node::Pointer, RowOrder> nodes_;
   absl::btree_set<Indexed, IndexOrder> ephemerals_;  // The number is the session.
   absl::btree_set<Indexed, IndexOrder> scheduled_;   // The number is the deadline.
+  // This is a direct-mapped cache of Find, indexed by a hash of the path. Unlike a hash table, it needs no rehashing,
+  // and colliding paths cost only a search of `nodes_`. Its size is a power of two.
+  mutable std::vector<Node*> cache_ = {nullptr};
   int64_t bytes_ = 0;
   std::string row_name_;
 };
