@@ -2,23 +2,33 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
+#include <cstring>
 
 namespace lockstep::znodes {
 namespace {
 
 constexpr int32_t kNullLength = -1;
 
-template <size_t kBytes>
-std::array<char, kBytes> ToBigEndian(uint64_t value) {
-  std::array<char, kBytes> bytes;
-  for (size_t i = 0; i < kBytes; ++i) bytes[i] = static_cast<char>(value >> (8 * (kBytes - 1 - i)));
-  return bytes;
+static_assert(std::endian::native == std::endian::little);
+
+template <typename Integer>
+Integer SwapBytes(Integer value) {
+  if constexpr (sizeof(Integer) == 4) return static_cast<Integer>(__builtin_bswap32(static_cast<uint32_t>(value)));
+  return static_cast<Integer>(__builtin_bswap64(static_cast<uint64_t>(value)));
 }
 
-uint64_t FromBigEndian(std::string_view bytes) {
-  uint64_t value = 0;
-  for (const char byte : bytes) value = value << 8 | static_cast<unsigned char>(byte);
-  return value;
+template <typename Integer>
+auto ToBigEndian(Integer value) {
+  return std::bit_cast<std::array<char, sizeof(Integer)>>(SwapBytes(value));
+}
+
+// Returns 0 if `bytes` is empty.
+template <typename Integer>
+Integer FromBigEndian(std::string_view bytes) {
+  Integer value = 0;
+  if (!bytes.empty()) std::memcpy(&value, bytes.data(), sizeof(value));
+  return SwapBytes(value);
 }
 
 }  // namespace
@@ -29,12 +39,12 @@ JuteWriter& JuteWriter::Bool(bool value) {
 }
 
 JuteWriter& JuteWriter::Int(int32_t value) {
-  out_.append(ToBigEndian<4>(static_cast<uint32_t>(value)).data(), 4);
+  out_.append(ToBigEndian(value).data(), 4);
   return *this;
 }
 
 JuteWriter& JuteWriter::Long(int64_t value) {
-  out_.append(ToBigEndian<8>(static_cast<uint64_t>(value)).data(), 8);
+  out_.append(ToBigEndian(value).data(), 8);
   return *this;
 }
 
@@ -72,9 +82,7 @@ JuteWriter& JuteWriter::NodeStat(const Stat& stat) {
   return Long(stat.ephemeral_owner).Int(stat.data_length).Int(stat.child_count).Long(stat.pzxid);
 }
 
-void JuteWriter::PatchInt(size_t offset, int32_t value) {
-  std::ranges::copy(ToBigEndian<4>(static_cast<uint32_t>(value)), out_.data() + offset);
-}
+void JuteWriter::PatchInt(size_t offset, int32_t value) { std::ranges::copy(ToBigEndian(value), out_.data() + offset); }
 
 void JuteReader::Fail() {
   ok_ = false;
@@ -91,11 +99,11 @@ std::string_view JuteReader::Take(size_t count) {
   return taken;
 }
 
-bool JuteReader::Bool() { return FromBigEndian(Take(1)) != 0; }
+bool JuteReader::Bool() { return Take(1).find_first_not_of('\0') != std::string_view::npos; }
 
-int32_t JuteReader::Int() { return static_cast<int32_t>(FromBigEndian(Take(4))); }
+int32_t JuteReader::Int() { return FromBigEndian<int32_t>(Take(4)); }
 
-int64_t JuteReader::Long() { return static_cast<int64_t>(FromBigEndian(Take(8))); }
+int64_t JuteReader::Long() { return FromBigEndian<int64_t>(Take(8)); }
 
 std::optional<std::string_view> JuteReader::Buffer() {
   const int32_t length = Int();

@@ -106,7 +106,7 @@ void ClientConnection::OnOpened(int64_t epoch) {
   if (stage_ != Stage::kOpening) return;
   if (epoch == 0 && is_new_session_) return Close(absl::AbortedError("the random id of a new session was taken"));
   AppendConnectResponse(epoch == 0 ? ConnectResponse() : session_, has_read_only_flag_, channel_.output());
-  CountResponse(deadline_micros_ - kDeadlineMicros);
+  CountLatency(deadline_micros_ - kDeadlineMicros);
   if (epoch == 0) return Drain(absl::OkStatus());
   stage_ = Stage::kServing;
   epoch_ = epoch;
@@ -124,6 +124,10 @@ void ClientConnection::OnRequest(std::string_view frame) {
   if (!in.ok()) return Close(absl::InvalidArgumentError("the client sent a frame that is shorter than its header"));
   znodes::Request request;
   queued.refusal = znodes::DecodeRequest(queued.op, in.rest(), request);
+  if (queued.op == OpCode::kAuth && queued.refusal != Error::kOk) {
+    return Close(absl::InvalidArgumentError("the client's auth request is malformed"));
+  }
+  if (queued.op == OpCode::kPing) queued.xid = znodes::kPingXid;
   if (queued.op == OpCode::kSync && queued.refusal == Error::kOk) {
     queued.number = ++last_sync_;
     AwaitFresh();
@@ -183,7 +187,7 @@ bool ClientConnection::CanExecute(const QueuedRequest& request) {
 
 void ClientConnection::Execute(const QueuedRequest& queued, const znodes::Request& request) {
   const znodes::State& state = *context_.replica.state();
-  CountResponse(queued.received_micros);
+  CountResponse(queued);
   if (queued.refusal == Error::kUnimplemented) {
     Respond(queued.xid, kUnknownZxid, queued.refusal);
     Drain(absl::UnimplementedError(absl::StrCat("the client sent the unknown opcode ", static_cast<int>(queued.op))));
@@ -228,7 +232,7 @@ void ClientConnection::OnWrite(const znodes::Write& write, Error error, std::str
   // The state applies each write of an epoch once and in order, and only this connection submits them.
   LOCKSTEP_CHECK(write.epoch == epoch_ && queue_.has_submitted() && queue_.front().number == write.number);
   Respond(queue_.front().xid, context_.replica.state()->zxid(), error, body);
-  CountResponse(queue_.front().received_micros);
+  CountResponse(queue_.front());
   queue_.Pop();
   if (write.op == OpCode::kCloseSession) {
     epoch_ = 0;
@@ -268,8 +272,15 @@ void ClientConnection::Respond(int32_t xid, znodes::Zxid zxid, Error error, std:
   EndResponse(response, error, out);
 }
 
+void ClientConnection::CountResponse(const QueuedRequest& request) {
+  traffic_.last_op = request.op;
+  if (request.xid >= 0) traffic_.last_xid = request.xid;
+  traffic_.last_zxid = context_.replica.state()->zxid();
+  CountLatency(request.received_micros);
+}
+
 // `received_micros` is 0 for a request that did not wait.
-void ClientConnection::CountResponse(int64_t received_micros) {
+void ClientConnection::CountLatency(int64_t received_micros) {
   const int64_t millis = received_micros == 0 ? 0 : (context_.clock.ReadMonotonic().micros - received_micros) / 1000;
   traffic_.CountResponse(millis);
   context_.traffic.CountResponse(millis);
@@ -303,6 +314,7 @@ void ClientConnection::Resume() {
 void ClientConnection::Flush() {
   if (channel_.output().empty()) return;
   if (epoch_ != 0 && !context_.batcher.has_lease()) return context_.owner.ResumeWithLease(id_);
+  traffic_.last_sent_wall_millis = context_.clock.ReadWallMillis();
   channel_.Flush();
 }
 

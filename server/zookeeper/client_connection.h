@@ -91,7 +91,8 @@ class ClientConnection final : private Channel::Handler {
   void Login(int32_t xid, const znodes::Request& request);
   int64_t Submit(const QueuedRequest& write);
   void Respond(int32_t xid, znodes::Zxid zxid, znodes::Error error, std::string_view body = {});
-  void CountResponse(int64_t received_micros);
+  void CountResponse(const QueuedRequest& request);
+  void CountLatency(int64_t received_micros);
 
   void Flush();
   void ResumeSoon();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -31,6 +32,37 @@ const char* NameOf(Mode mode) {
       break;
   }
   return "follower";
+}
+
+// Returns ZooKeeper's name for the last operation of a connection. Its first operation is to open the session.
+const char* AbbreviationOf(std::optional<znodes::OpCode> op) {
+  using enum znodes::OpCode;
+  static constexpr std::pair<znodes::OpCode, const char*> kNames[] = {{kPing, "PING"},
+                                                                      {kMulti, "MULT"},
+                                                                      {kMultiRead, "MLTR"},
+                                                                      {kDelete, "DELE"},
+                                                                      {kSetData, "SETD"},
+                                                                      {kSetAcl, "SETA"},
+                                                                      {kSync, "SYNC"},
+                                                                      {kCheck, "CHEC"},
+                                                                      {kExists, "EXIS"},
+                                                                      {kGetData, "GETD"},
+                                                                      {kGetAcl, "GETA"},
+                                                                      {kAddWatch, "ADDW"},
+                                                                      {kGetChildren, "GETC"},
+                                                                      {kGetChildren2, "GETC"},
+                                                                      {kSetWatches, "SETW"},
+                                                                      {kSetWatches2, "SETW"},
+                                                                      {kWhoAmI, "HOMI"},
+                                                                      {kGetEphemerals, "GETE"},
+                                                                      {kGetAllChildrenNumber, "GETACN"},
+                                                                      {kReconfig, "RECO"},
+                                                                      {kCheckWatches, "CHKW"},
+                                                                      {kRemoveWatches, "REMW"}};
+  if (!op.has_value()) return "SESS";
+  if (znodes::IsCreate(*op)) return "CREA";
+  const auto named = std::ranges::find_if(kNames, [op](const auto& name) { return name.first == *op; });
+  return named == std::end(kNames) ? "NA" : named->second;
 }
 
 // Report writes the output of one command.
@@ -188,9 +220,11 @@ class Report {
                       connection.session == 0 ? 0 : 1, connection.requests_in_flight, traffic.packets_received,
                       traffic.packets_sent);
       if (!is_brief && connection.session != 0) {
-        StrAppendFormat(&out_, ",sid=0x%x,est=%d,to=%d,minlat=%d,avglat=%.0f,maxlat=%d", connection.session,
-                        connection.accepted_wall_millis, connection.timeout_millis, traffic.latency_millis_min,
-                        traffic.latency_millis_mean(), traffic.latency_millis_max);
+        StrAppendFormat(&out_, ",sid=0x%x,lop=%s,est=%d,to=%d,lcxid=0x%x,lzxid=0x%x,lresp=%d", connection.session,
+                        AbbreviationOf(traffic.last_op), connection.accepted_wall_millis, connection.timeout_millis,
+                        traffic.last_xid, traffic.last_zxid, traffic.last_sent_wall_millis);
+        StrAppendFormat(&out_, ",llat=%d,minlat=%d,avglat=%.0f,maxlat=%d", traffic.last_latency_millis,
+                        traffic.latency_millis_min, traffic.latency_millis_mean(), traffic.latency_millis_max);
       }
       out_ += ")\n";
     }

@@ -27,8 +27,10 @@ void OwnedSessions::TouchAll(int64_t now_micros) {
 
 void OwnedSessions::ExpireDue(int64_t now_micros, int64_t retry_micros,
                               absl::FunctionRef<void(znodes::SessionId id, const Session& session)> expire) {
+  size_t expired = 0;
   for (auto& [id, session] : sessions_) {
     if (now_micros < session.deadline_micros) continue;
+    if (++expired > kExpiredPerCallMax) return;
     expire(id, session);
     session.is_expiring = true;
     session.deadline_micros = now_micros + retry_micros;

@@ -38,6 +38,8 @@ class OwnedSessions {
   void TouchAll(int64_t now_micros);
 
   // Visits each session whose deadline has passed. It is visited again after `retry_micros` if it is still here.
+  // One call visits at most kExpiredPerCallMax, so that a mass expiry does not delay the renewal of the lease.
+  static constexpr size_t kExpiredPerCallMax = 1000;
   void ExpireDue(int64_t now_micros, int64_t retry_micros,
                  absl::FunctionRef<void(znodes::SessionId id, const Session& session)> expire);
 

@@ -11,6 +11,7 @@
 namespace lockstep::zookeeper {
 namespace {
 
+using ::testing::ContainsRegex;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
@@ -247,7 +248,7 @@ TEST(ZooKeeperServerTest, HoldsResponsesWithoutItsLeaseAndSurvivesAnElection) {
   EXPECT_THAT(Received(*client), IsEmpty());
   test.is_cut_off = false;
   test.Run();
-  EXPECT_THAT(Received(*client), ElementsAre("2:0"));
+  EXPECT_THAT(Received(*client), ElementsAre("-2:0"));
 }
 
 TEST(ZooKeeperServerTest, CutOffMemberDropsItsConnectionsAndLaterGivesAFullTimeout) {
@@ -468,6 +469,7 @@ TEST(ZooKeeperServerTest, FourLetterWordsFollowTheWhitelist) {
   EXPECT_THAT(Command(test, "dump"), HasSubstr(":\n\t/e\n"));
   EXPECT_THAT(Command(test, "wchp"), HasSubstr("/x?forged\n\t0x"));
   EXPECT_THAT(Command(test, "cons"), HasSubstr(" /10.0.0.1:4000[1](queued=0,recved=3,sent=3,sid=0x"));
+  EXPECT_THAT(Command(test, "cons"), ContainsRegex(",lop=EXIS,est=[0-9]+,to=4000,lcxid=0x2,lzxid=0x2,lresp="));
   test.replica_status.why_unavailable = "no leader";
   EXPECT_THAT(Command(test, "stat"), HasSubstr("not currently serving requests"));
 }

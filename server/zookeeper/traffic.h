@@ -4,6 +4,10 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
+
+#include "kvsm/znodes/protocol.h"
+#include "server/zookeeper/frames.h"
 
 namespace lockstep::zookeeper {
 
@@ -12,6 +16,7 @@ struct Traffic {
     latency_millis_min = responses == 0 ? latency_millis : std::min(latency_millis_min, latency_millis);
     latency_millis_max = std::max(latency_millis_max, latency_millis);
     latency_millis_sum += latency_millis;
+    last_latency_millis = latency_millis;
     ++responses;
     ++packets_sent;
   }
@@ -25,6 +30,13 @@ struct Traffic {
   int64_t latency_millis_min = 0;
   int64_t latency_millis_max = 0;
   int64_t latency_millis_sum = 0;
+
+  // These describe the last response. Only a connection sets all of them.
+  int64_t last_latency_millis = 0;
+  std::optional<znodes::OpCode> last_op;
+  int32_t last_xid = 0;  // It ignores the fixed xids.
+  znodes::Zxid last_zxid = kUnknownZxid;
+  int64_t last_sent_wall_millis = 0;
 };
 
 }  // namespace lockstep::zookeeper

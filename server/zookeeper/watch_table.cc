@@ -74,6 +74,7 @@ void WatchTable::RemoveAll(ConnectionId connection) {
 
 std::vector<ConnectionId> WatchTable::Trigger(EventType type, std::string_view path) {
   std::vector<ConnectionId> connections;
+  if (paths_.empty()) return connections;
   const WatchModes fired = ModesFiredBy(type);
   if (const auto watched = paths_.find(path); watched != paths_.end()) {
     for (const auto& [connection, modes] : watched->second) {

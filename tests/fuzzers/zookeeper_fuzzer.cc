@@ -76,7 +76,7 @@ bool FuzzOne(std::string_view input) {
   test.Run();
 
   bystander->Send(MakeRequest(OpCode::kPing, ""));
-  LOCKSTEP_CHECK(bystander->TakeResponses().back().xid == 2);
+  LOCKSTEP_CHECK(bystander->TakeResponses().back().xid == znodes::kPingXid);
   LOCKSTEP_CHECK(client->handler == nullptr || test.server.statistics().requests_in_flight == 0);
   return test.drops.empty() && test.tree.Find("/a").has_value();
 }
