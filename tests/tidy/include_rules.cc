@@ -55,6 +55,12 @@ const std::vector<IncludeRule>& IncludeRules() {
       {"server/common/", kProtocolNeutral, {"absl/", "google/protobuf/"}, {}, false},
       {"server/http/", kProtocolNeutral, {"absl/", "google/protobuf/", "openssl/"}, {}, true},
       {"server/rpc/", kProtocolNeutral, {"absl/", "google/protobuf/"}, {}, false},
+      // The readers of ZooKeeper's files take the same input type as those of etcd's.
+      {"server/zookeeper/files/",
+       {"server/zookeeper/files/", "server/etcd/files/bbolt_reader.h", "core/check.h", "kvsm/znodes/"},
+       {"absl/", "snappy.h", "zlib.h"},
+       {},
+       false},
       // The ZooKeeper server knows the znodes, but nothing of etcd's keys or messages.
       {"server/zookeeper/",
        {"server/zookeeper/", "server/common/", "runtime/", "core/", "kvsm/znodes/", "kvsm/work.h"},
