@@ -59,6 +59,11 @@ class MemoryConnection final : public Connection {
     const MemoryHost* other = link_->sides[1 - side_].host;
     return mine == nullptr || other == nullptr ? "" : mine->network_.faults_.CertificateName(other->name_);
   }
+  // The host's name stands for its address, and the link's number for its port.
+  std::string peer_address() const override {
+    const MemoryHost* other = link_->sides[1 - side_].host;
+    return other == nullptr ? "" : absl::StrCat(other->name_, ":", link_->number);
+  }
   absl::Status CheckHost(const std::string& address) const override {
     const MemoryHost* mine = link_->sides[side_].host;
     const MemoryHost* other = link_->sides[1 - side_].host;

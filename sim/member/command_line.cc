@@ -1,7 +1,6 @@
 #include "sim/member/command_line.h"
 
 #include "absl/strings/str_cat.h"
-#include "kvsm/cluster_version.h"
 
 namespace lockstep::sim::member {
 namespace {
@@ -16,7 +15,15 @@ std::string ClientAddress(uint32_t server, const ClusterRecord& cluster) {
   return absl::StrCat(StackWires::HostName(server), ":", 2000 + cluster.number);
 }
 
+std::string ZooKeeperAddress(uint32_t server, const ClusterRecord& cluster) {
+  return absl::StrCat(StackWires::HostName(server), ":", 2181 + cluster.number);
+}
+
 std::string MetricsAddress(uint32_t server) { return StackWires::HostName(server) + ":2381"; }
+
+bool HasZooKeeperPort(const Context& context, uint32_t server, const CommandLine& line) {
+  return (context.tuning.zookeeper_servers & Only(server)) != 0 && !line.is_old_release;
+}
 
 runtime::Settings SettingsOf(const Context& context, uint32_t server, const ClusterRecord& cluster,
                              const CommandLine& line) {
@@ -35,7 +42,10 @@ runtime::Settings SettingsOf(const Context& context, uint32_t server, const Clus
   settings.joins = line.joins;
   settings.forces_new_cluster = line.forces_new_cluster;
   settings.keeps_on_disk = line.uses_disk_engine;
-  if (line.is_old_release) settings.cluster_version_max = kvsm::kClusterVersionAuth;
+  if (line.is_old_release) settings.cluster_version_max = context.tuning.old_release_version;
+  if (HasZooKeeperPort(context, server, line)) {
+    settings.zookeeper = {.address = ZooKeeperAddress(server, cluster), .options = context.tuning.zookeeper};
+  }
 
   settings.bcrypt_cost = 4;
   settings.heartbeat_micros = scenario.heartbeat_micros;

@@ -21,14 +21,17 @@ struct CommandLine {
   bool joins = false;
   bool uses_disk_engine = false;
   bool forces_new_cluster = false;
-  bool is_old_release = false;  // The member supports only cluster version 2.
+  bool is_old_release = false;  // The member supports only Tuning::old_release_version.
 };
 
 std::string PeerUrl(uint32_t server);
 // Each cluster has its own client port, so that a request can only reach the cluster that it is meant for. All clusters
 // share the peer URLs and the token.
 std::string ClientAddress(uint32_t server, const ClusterRecord& cluster);
+std::string ZooKeeperAddress(uint32_t server, const ClusterRecord& cluster);
 std::string MetricsAddress(uint32_t server);
+
+bool HasZooKeeperPort(const Context& context, uint32_t server, const CommandLine& line);
 
 runtime::Settings SettingsOf(const Context& context, uint32_t server, const ClusterRecord& cluster,
                              const CommandLine& line);

@@ -2,10 +2,13 @@
 
 #include <iterator>
 
+#include "kvsm/cluster_version.h"
+#include "sim/zookeeper/context.h"
+
 namespace lockstep::sim::member {
 namespace {
 
-Tuning DrawTuning(Choices& choices) {
+Tuning DrawTuning(Choices& choices, const Scenario& scenario) {
   constexpr uint32_t kDiskEnginePpm[] = {0, 0, 500'000, 1'000'000};
   Tuning tuning;
   tuning.disk_engine_ppm = kDiskEnginePpm[choices.Below(std::size(kDiskEnginePpm))];
@@ -22,12 +25,23 @@ Tuning DrawTuning(Choices& choices) {
   tuning.logs_everything = choices.Below(4) == 3;
   constexpr uint64_t kRecordingBytes[] = {0, 0, 0, 16 << 10, 1 << 20};
   tuning.recording_bytes = kRecordingBytes[choices.Below(std::size(kRecordingBytes))];
+  tuning.has_typed_clients = choices.Below(2) != 0;
+  if (!tuning.has_typed_clients && scenario.fault_ppm[Fault::kClockDrift] != 0) tuning.drift_ppm_max = 50'000;
+  tuning.old_release_version = choices.Below(2) == 0 ? kvsm::kClusterVersionAuth : kvsm::kClusterVersionChecks;
+  if (choices.Below(2) == 0) return tuning;
+  const auto some_servers = static_cast<ServerSet>(choices.Below(1 << kServersMax) << 1) | Only(1);
+  const auto all_servers = static_cast<ServerSet>(((1 << kServersMax) - 1) << 1);
+  tuning.zookeeper_servers = choices.Below(3) == 2 ? some_servers : all_servers;
+  tuning.zookeeper = zk::DrawOptions(choices, scenario);
+  constexpr uint64_t kSliceUnits[] = {0, 0, 10, 40};
+  tuning.slice_units = kSliceUnits[choices.Below(std::size(kSliceUnits))];
   return tuning;
 }
 
 }  // namespace
 
-Context::Context(World& run) : world(run), tuning(DrawTuning(run.choices)), tasks(run.now), wires(run), clusters(1) {
+Context::Context(World& run)
+    : world(run), tuning(DrawTuning(run.choices, run.scenario)), tasks(run.now), wires(run), clusters(1) {
   world.counters.service.resize(kGoalNames.size());
 }
 

@@ -4,15 +4,27 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
+#include <memory>
+#include <span>
 #include <string_view>
 #include <vector>
 
+#include "server/zookeeper/options.h"
 #include "sim/full/wires.h"
 #include "sim/history.h"
 #include "sim/member/goals.h"
 #include "sim/member/task_list.h"
 #include "sim/world.h"
+
+namespace lockstep::runtime {
+struct Command;
+}  // namespace lockstep::runtime
+
+namespace lockstep::znodes::model {
+class Model;
+}  // namespace lockstep::znodes::model
 
 namespace lockstep::sim::member {
 
@@ -23,9 +35,13 @@ struct ClusterRecord {
   // The cluster must hold all writes of `parent` up to this revision.
   const ClusterRecord* parent = nullptr;
   int64_t inherited_revision = 0;
+  // It must start with the znodes that `parent` had at this zxid or later, unless it must start with imported ones.
+  int64_t inherited_zxid = 0;
+  std::shared_ptr<const znodes::model::Model> imported_znodes;
 
   History history{0};
   int64_t newest_revision = 0;  // The highest revision that a client has seen.
+  int64_t newest_zxid = 0;      // The highest zxid that a member has applied.
   // The values that clients have seen, by key and by the revision that wrote them.
   std::map<uint32_t, std::map<int64_t, uint64_t>> versions;
 };
@@ -44,6 +60,13 @@ struct Tuning {
   bool compacts_by_time = false;
   bool logs_everything = false;  // If false, only a run that is observed formats its log lines.
   uint64_t recording_bytes = 0;
+  // The checks of the typed clients assume that all clocks run at the same rate, so their runs have no clock drift.
+  bool has_typed_clients = false;
+  int64_t drift_ppm_max = 0;  // A process's monotonic clock runs at most this much faster or slower than true time.
+  uint32_t old_release_version = 0;  // This is the highest cluster version that an old release supports.
+  ServerSet zookeeper_servers = 0;   // These servers have a ZooKeeper port, unless they run an old release.
+  zookeeper::Options zookeeper;
+  uint64_t slice_units = 0;  // If this is not 0, it replaces the default of kvsm::Work::slice.
 };
 
 // Each member may buffer this much for its clients.
@@ -70,6 +93,8 @@ struct Context {
   // The operator manages the last cluster. Members of the earlier ones keep running.
   std::deque<ClusterRecord> clusters;
   uint64_t processes_started = 0;
+  // If this is set, it is called before the member on `server` applies some of `commands`.
+  std::function<void(uint32_t server, std::span<const runtime::Command> commands)> before_apply;
 };
 
 }  // namespace lockstep::sim::member

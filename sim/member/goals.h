@@ -2,9 +2,12 @@
 #ifndef LOCKSTEP_SIM_MEMBER_GOALS_H_
 #define LOCKSTEP_SIM_MEMBER_GOALS_H_
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
+
+#include "sim/zookeeper/goals.h"
 
 namespace lockstep::sim::member {
 
@@ -69,7 +72,7 @@ enum class Goal : uint8_t {
 };
 
 // The names are in the order of the enumeration.
-inline constexpr auto kGoalNames = std::to_array<const char*>({
+inline constexpr auto kOwnGoalNames = std::to_array<const char*>({
     "cluster recovered",
     "gRPC response",
     "JSON response",
@@ -128,7 +131,14 @@ inline constexpr auto kGoalNames = std::to_array<const char*>({
     "stalled client evicted",
     "stalled client paused",
 });
-static_assert(kGoalNames.size() == static_cast<size_t>(Goal::kStalledClientPaused) + 1);
+static_assert(kOwnGoalNames.size() == static_cast<size_t>(Goal::kStalledClientPaused) + 1);
+
+// The goals of the ZooKeeper clients are counted after those above.
+inline constexpr auto kGoalNames = [] {
+  std::array<const char*, kOwnGoalNames.size() + zk::kGoalNames.size()> names{};
+  std::ranges::copy(zk::kGoalNames, std::ranges::copy(kOwnGoalNames, names.begin()).out);
+  return names;
+}();
 
 }  // namespace lockstep::sim::member
 

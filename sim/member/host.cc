@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "kvsm/znodes/state.h"
 #include "server/member/daemon.h"
 #include "server/member/member_server.h"
 #include "sim/member/process.h"
@@ -69,7 +70,7 @@ void Host::Retire() {
   has_exited_as_expected_ = was_ready_ = is_forcing_ = was_started_with_force_ = false;
   used_disk_engine_.reset();
   stable_index_ = 0;
-  stable_revision_ = 0;
+  stable_revision_ = stable_zxid_ = 0;
 }
 
 void Host::Install(ClusterRecord& cluster, CommandLine line, std::optional<Backup> backup) {
@@ -84,6 +85,7 @@ void Host::ForceNewCluster(ClusterRecord& cluster) {
   Crash();
   ++generation_;
   cluster.inherited_revision = stable_revision_;
+  cluster.inherited_zxid = stable_zxid_;
   cluster_ = &cluster;
   line_.forces_new_cluster = is_forcing_ = true;
   next_damage_ = nullptr;
@@ -173,6 +175,7 @@ void Host::RunServer() {
 
 void Host::OnStarted() {
   process_->EndStartup();
+  if (context_.tuning.slice_units != 0) store()->work().SetSlice(context_.tuning.slice_units);
   const runtime::Settings& settings = program_->settings;
   const runtime::MemberRecord& record = program_->server->daemon()->record();
   const std::string after = damage_.has_value() ? " after " + damage_->description() : "";
@@ -259,7 +262,10 @@ void Host::Observe() {
   const State& now = *state();
   const kvsm::Machine& keys = *program_->server->daemon()->machine().state();
   stable_index_ = std::max(stable_index_, std::min(now.commit_index, now.storage.durable_index));
-  if (now.commit_index <= stable_index_) stable_revision_ = std::max(stable_revision_, keys.revision());
+  if (now.commit_index <= stable_index_) {
+    stable_revision_ = std::max(stable_revision_, keys.revision());
+    if (keys.znodes() != nullptr) stable_zxid_ = std::max(stable_zxid_, keys.znodes()->zxid());
+  }
   if (keys.HasAlarm(etcdserverpb::CORRUPT)) Fail("StatesAgree", "the members have raised the alarm CORRUPT");
 }
 

@@ -155,6 +155,7 @@ class Host {
   NodeId node_id_;
   Index stable_index_ = 0;
   int64_t stable_revision_ = 0;
+  int64_t stable_zxid_ = 0;
 
   // These describe the current process.
   std::unique_ptr<Process> process_;

@@ -8,13 +8,15 @@
 
 namespace lockstep::sim::member {
 
-Nemesis::Nemesis(Context& context, Fleet& fleet, Api& api, Operator& person, AuthClients& auth)
+Nemesis::Nemesis(Context& context, Fleet& fleet, Api& api, Operator& person, AuthClients& auth,
+                 ZooKeeperClients& zookeeper)
     : context_(context),
       world_(context.world),
       fleet_(fleet),
       api_(api),
       operator_(person),
       auth_(auth),
+      zookeeper_(zookeeper),
       tick_timer_(context.tasks),
       cut_timer_(context.tasks) {}
 
@@ -82,7 +84,21 @@ void Nemesis::StrikeNetwork() {
   }
 }
 
+// A guest could not keep its deadlines in a paused process. A pause may outlast the healing.
+void Nemesis::MaybePause(Fault fault) {
+  if (!world_.Strikes(fault)) return;
+  const Host* const host = fleet_.Pick(
+      [](const Host& any) { return any.is_listening() && !any.has_guest() && !any.process()->tasks().is_paused(); });
+  if (host == nullptr) return;
+  const int64_t duration = 2 * context_.DrawDuration();
+  world_.Inject(fault, FaultPhase::kOnce, {host->number(), 0}, kNoNode, duration);
+  TaskList& tasks = host->process()->tasks();
+  fault == Fault::kPause ? tasks.PauseUntil(world_.now + duration) : tasks.SuspendUntil(world_.now + duration);
+}
+
 void Nemesis::StrikeProcesses() {
+  MaybePause(Fault::kPause);
+  MaybePause(Fault::kSuspend);
   if (Host* host = Victim(Fault::kSlowDisk)) host->process()->SlowDiskUntil(world_.now + context_.DrawDuration());
   if (Host* host = Victim(Fault::kDiskFull)) host->process()->FillDiskUntil(world_.now + 4 * context_.DrawDuration());
   if (Host* host = Victim(Fault::kCrash)) host->Crash();
@@ -110,10 +126,11 @@ void Nemesis::StrikeProcesses() {
   }
   if (const Host* host = world_.Strikes(Fault::kStalledClient) ? fleet_.PickListeningMember() : nullptr) {
     world_.Inject(Fault::kStalledClient, FaultPhase::kOnce, {host->number(), 0});
-    const uint64_t kind = world_.choices.Below(3);
+    const uint64_t kind = world_.choices.Below(zookeeper_.HasPort(*host) ? 4 : 3);
     if (kind == 0) StartStalledClient(context_, *host);
     if (kind == 1) SendUnreadRequests(context_, api_, *host);
     if (kind == 2) SendUnfinishedRequests(context_, api_, *host);
+    if (kind == 3) zookeeper_.StartStalledClient(*host);
   }
 }
 

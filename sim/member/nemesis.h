@@ -10,13 +10,14 @@
 #include "sim/member/context.h"
 #include "sim/member/fleet.h"
 #include "sim/member/operator.h"
+#include "sim/member/zookeeper_clients.h"
 
 namespace lockstep::sim::member {
 
 class Nemesis {
  public:
   // The arguments outlive this object.
-  Nemesis(Context& context, Fleet& fleet, Api& api, Operator& person, AuthClients& auth);
+  Nemesis(Context& context, Fleet& fleet, Api& api, Operator& person, AuthClients& auth, ZooKeeperClients& zookeeper);
 
   void Start();
   // Ends all faults.
@@ -26,6 +27,8 @@ class Nemesis {
   void Tick();
   void StrikeNetwork();
   void StrikeProcesses();
+  // `fault` is kPause or kSuspend.
+  void MaybePause(Fault fault);
   void StrikeDirectories();
   void StartProcedures();
   void CopyStrangersDirectory();
@@ -42,6 +45,7 @@ class Nemesis {
   Api& api_;
   Operator& operator_;
   AuthClients& auth_;
+  ZooKeeperClients& zookeeper_;
   ClusterRecord strangers_cluster_;
   std::optional<runtime::MemoryDisk> foreign_disk_;
   runtime::Timer tick_timer_;

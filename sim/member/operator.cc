@@ -218,7 +218,9 @@ void Operator::Restore() {
   const EtcdWal wal = imports ? DrawEtcdWal(choices, prefix) : EtcdWal();
   backup->etcd_wal = wal.files;
   const auto revision = std::make_shared<int64_t>(0);
-  procedure_.RetryOnMember("a backup is saved", [this, backup, revision](const Host& host, Procedure::Done done) {
+  const auto zxid = std::make_shared<int64_t>(0);
+  procedure_.RetryOnMember("a backup is saved", [this, backup, revision, zxid](const Host& host, Procedure::Done done) {
+    *zxid = host.cluster()->newest_zxid;
     *revision = host.cluster()->newest_revision;
     procedure_.Call<etcdserverpb::SnapshotResponse>(host, kSnapshot, etcdserverpb::SnapshotRequest(), Error::kNone,
                                                     std::move(done), [backup](const auto& parts) {
@@ -227,6 +229,7 @@ void Operator::Restore() {
                                                     });
   });
   procedure_.Do([this, revision] { AddCluster().inherited_revision = *revision; });
+  procedure_.Do([this, zxid] { context_.clusters.back().inherited_zxid = *zxid; });
   const bool begins_wrong = servers.size() > 1 && choices.Below(3) == 2;
   if (begins_wrong) InstallDifferently(servers, backup);
   for (const uint32_t server : servers) {

@@ -69,6 +69,11 @@ Process::Process(Context& context, uint32_t server, std::shared_ptr<runtime::Mem
       files_(*disk_, tasks_, *this),
       network_(context.wires.network(), tasks_, StackWires::HostName(server), is_dead_) {
   if (context.tuning.links_checkpoints) disk_->SetPlace("/disk");
+  const int64_t drift_max = context.tuning.drift_ppm_max;
+  if (drift_max == 0 || is_stranger() || !world_.Strikes(Fault::kClockDrift)) return;
+  const int64_t drift = context.Pick<int64_t>({drift_max, -drift_max, world_.choices.Between(-drift_max, drift_max)});
+  world_.Inject(Fault::kClockDrift, FaultPhase::kOnce, {server_, 0}, kNoNode, drift);
+  tasks_.SetDrift(drift);
 }
 
 void Process::DrawStartupFaults(bool rewrites_directory) {
@@ -235,13 +240,14 @@ absl::StatusOr<runtime::ClientNetworks> Process::OpenClientNetworks(const runtim
   runtime::ClientNetworks networks;
   for (const runtime::Url& url : settings.listen_clients) networks.ports[url.address].network = network_.Open();
   for (const runtime::Url& url : settings.listen_metrics) networks.ports[url.address].network = network_.Open();
+  if (!settings.zookeeper.address.empty()) networks.zookeeper = network_.Open();
   return networks;
 }
 
 absl::StatusOr<std::unique_ptr<runtime::RunningNode>> Process::StartNode(const runtime::Settings& settings,
                                                                          const runtime::GroupOptions& options,
                                                                          const runtime::NodeParts& parts) {
-  return StartSimulatedNode(context_, *this, network_.Open(), settings, options, parts);
+  return StartSimulatedNode(context_, server_, *this, network_.Open(), settings, options, parts);
 }
 
 }  // namespace lockstep::sim::member

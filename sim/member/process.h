@@ -27,6 +27,8 @@ class Process final : public runtime::MemberEnvironment, private runtime::DiskFa
   // `context` outlives the process.
   Process(Context& context, uint32_t server, std::shared_ptr<runtime::MemoryDisk> disk);
 
+  // Returns a number that no other process of the run has.
+  uint64_t id() const { return id_; }
   TaskList& tasks() { return tasks_; }
   ProcessNetwork& network() { return network_; }
 

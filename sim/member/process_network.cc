@@ -10,8 +10,10 @@ using runtime::Connection;
 
 class MutingConnection final : public Connection {
  public:
-  MutingConnection(std::unique_ptr<Connection> below, const bool& is_muted)
-      : below_(std::move(below)), is_muted_(is_muted) {}
+  // The peer's address is in `peers` for as long as the connection exists.
+  MutingConnection(std::unique_ptr<Connection> below, const bool& is_muted, std::multiset<std::string>& peers)
+      : below_(std::move(below)), is_muted_(is_muted), peers_(peers), peer_(peers.insert(below_->peer_address())) {}
+  ~MutingConnection() override { peers_.erase(peer_); }
 
   void SetHandler(runtime::ConnectionHandler& handler) override { below_->SetHandler(handler); }
   void Write(std::vector<runtime::SharedBytes> parts) override {
@@ -21,10 +23,13 @@ class MutingConnection final : public Connection {
   void SetReadPaused(bool paused) override { below_->SetReadPaused(paused); }
   std::string peer_name() const override { return below_->peer_name(); }
   absl::Status CheckHost(const std::string& address) const override { return below_->CheckHost(address); }
+  std::string peer_address() const override { return *peer_; }
 
  private:
   const std::unique_ptr<Connection> below_;
   const bool& is_muted_;
+  std::multiset<std::string>& peers_;
+  const std::multiset<std::string>::iterator peer_;
 };
 
 }  // namespace
@@ -34,13 +39,13 @@ class ProcessNetwork::Handle final : public runtime::Network {
   explicit Handle(ProcessNetwork& owner) : owner_(owner) {}
 
   std::unique_ptr<Connection> Connect(const std::string& address, runtime::ConnectionHandler& handler) override {
-    return std::make_unique<MutingConnection>(owner_.host_->Connect(address, handler), owner_.is_dead_);
+    return std::make_unique<MutingConnection>(owner_.host_->Connect(address, handler), owner_.is_dead_, owner_.peers_);
   }
   absl::StatusOr<std::unique_ptr<runtime::Listener>> Listen(const std::string& address, Accept accept) override {
     owner_.listeners_[address] = accept;
     return owner_.host_->Listen(
-        address, [&is_dead = owner_.is_dead_, accept = std::move(accept)](std::unique_ptr<Connection> connection) {
-          accept(std::make_unique<MutingConnection>(std::move(connection), is_dead));
+        address, [&owner = owner_, accept = std::move(accept)](std::unique_ptr<Connection> connection) {
+          accept(std::make_unique<MutingConnection>(std::move(connection), owner.is_dead_, owner.peers_));
         });
   }
 

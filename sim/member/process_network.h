@@ -4,6 +4,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "runtime/memory/memory_network.h"
@@ -22,12 +23,15 @@ class ProcessNetwork {
   void Inject(const std::string& address, std::unique_ptr<runtime::Connection> connection);
   // Breaks all connections, as the end of a process does. Afterwards the handles may only be destroyed.
   void Disconnect() { host_.reset(); }
+  // Returns the peer addresses of the connections that the process has not closed yet.
+  const std::multiset<std::string>& peers() const { return peers_; }
 
  private:
   class Handle;
 
   std::unique_ptr<runtime::MemoryHost> host_;
   const bool& is_dead_;
+  std::multiset<std::string> peers_;
   std::map<std::string, runtime::Network::Accept> listeners_;
 };
 

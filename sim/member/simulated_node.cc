@@ -8,6 +8,7 @@
 #include "runtime/group/forwarding_observer.h"
 #include "runtime/group/group.h"
 #include "runtime/group/recorded_observer.h"
+#include "runtime/machine/forwarding_machine.h"
 
 namespace lockstep::sim::member {
 namespace {
@@ -43,18 +44,39 @@ class StepCounter final : public runtime::ForwardingObserver {
   Context& context_;
 };
 
+// ApplyTap shows the committed commands to Context::before_apply.
+class ApplyTap final : public runtime::ForwardingMachine {
+ public:
+  ApplyTap(Context& context, uint32_t server, runtime::StateMachine& machine)
+      : ForwardingMachine(machine), context_(context), server_(server) {}
+
+  void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
+    if (context_.before_apply != nullptr) context_.before_apply(server_, commands);
+    inner_.Apply(commands, replies);
+  }
+  size_t ApplySome(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
+    if (context_.before_apply != nullptr) context_.before_apply(server_, commands);
+    return inner_.ApplySome(commands, replies);
+  }
+
+ private:
+  Context& context_;
+  const uint32_t server_;
+};
+
 class SimulatedNode final : public runtime::RunningNode {
  public:
-  SimulatedNode(Context& context, std::unique_ptr<runtime::Network> network, const runtime::NodeParts& parts)
+  SimulatedNode(Context& context, uint32_t server, std::unique_ptr<runtime::Network> network,
+                const runtime::NodeParts& parts)
       : counter_(context, parts.observer),
+        machine_(context, server, parts.machine),
         network_(std::move(network)),
         shared_network_(parts.wrap_network(*network_)) {}
   ~SimulatedNode() override {
     if (is_started_) group_->Flush();
   }
 
-  absl::Status Start(runtime::MemberEnvironment& env, const runtime::GroupOptions& options, uint64_t recording_bytes,
-                     runtime::StateMachine& machine) {
+  absl::Status Start(runtime::MemberEnvironment& env, const runtime::GroupOptions& options, uint64_t recording_bytes) {
     auto lock = env.LockDirectory(options.directory);
     if (!lock.ok()) return lock.status();
     lock_ = *std::move(lock);
@@ -71,8 +93,8 @@ class SimulatedNode final : public runtime::RunningNode {
       observer = &recorded_.emplace(*recording_files_, env.clock(),
                                     runtime::RecorderOptionsOf(options, recording_bytes), observer);
     }
-    runtime::Files* const background = runtime::NeedsMachineFiles(options, machine) ? machine_files_.get() : nullptr;
-    absl::Status status = group_->Start({*shared_network_, machine, observer, background, {}});
+    runtime::Files* const background = runtime::NeedsMachineFiles(options, machine_) ? machine_files_.get() : nullptr;
+    absl::Status status = group_->Start({*shared_network_, machine_, observer, background, {}});
     is_started_ = status.ok();
     return status;
   }
@@ -83,6 +105,7 @@ class SimulatedNode final : public runtime::RunningNode {
 
  private:
   StepCounter counter_;
+  ApplyTap machine_;
   std::unique_ptr<runtime::DirectoryLock> lock_;
   std::unique_ptr<runtime::Files> files_;
   std::unique_ptr<runtime::Files> machine_files_;
@@ -97,11 +120,10 @@ class SimulatedNode final : public runtime::RunningNode {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<runtime::RunningNode>> StartSimulatedNode(
-    Context& context, runtime::MemberEnvironment& env, std::unique_ptr<runtime::Network> network,
+    Context& context, uint32_t server, runtime::MemberEnvironment& env, std::unique_ptr<runtime::Network> network,
     const runtime::Settings& settings, const runtime::GroupOptions& options, const runtime::NodeParts& parts) {
-  auto node = std::make_unique<SimulatedNode>(context, std::move(network), parts);
-  const absl::Status status =
-      node->Start(env, WithLimitsOf(context.world.scenario, options), settings.recording_bytes, parts.machine);
+  auto node = std::make_unique<SimulatedNode>(context, server, std::move(network), parts);
+  const absl::Status status = node->Start(env, WithLimitsOf(context.world.scenario, options), settings.recording_bytes);
   if (!status.ok()) return status;
   return std::unique_ptr<runtime::RunningNode>(std::move(node));
 }

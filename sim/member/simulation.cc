@@ -17,6 +17,7 @@
 #include "sim/member/typed_clients.h"
 #include "sim/member/visitors.h"
 #include "sim/member/workload.h"
+#include "sim/member/zookeeper_clients.h"
 
 namespace lockstep::sim::member {
 namespace {
@@ -43,7 +44,8 @@ class Simulation {
         operator_(context_, fleet_, api_),
         visitors_(context_, fleet_, api_),
         typed_(context_, fleet_, workload_),
-        nemesis_(context_, fleet_, api_, operator_, auth_),
+        zookeeper_(context_, fleet_),
+        nemesis_(context_, fleet_, api_, operator_, auth_, zookeeper_),
         recovery_(context_, fleet_, api_) {}
   // The processes end first, because they call the clients' connections.
   ~Simulation() {
@@ -55,6 +57,7 @@ class Simulation {
     workload_.Start();
     visitors_.Start();
     typed_.Start();
+    zookeeper_.Start();
     nemesis_.Start();
     const Scenario& scenario = world_.scenario;
     while (!world_.failed() && world_.now < scenario.safety_micros && world_.step < scenario.steps_max) RunNextTask();
@@ -84,13 +87,17 @@ class Simulation {
 
   // A cluster may not use a version that one of its members lacks, whether that member runs or not.
   void CheckVersion(const Host& host) {
-    if (host.state() == nullptr || host.store()->cluster_version() <= kvsm::kClusterVersionAuth) return;
+    if (host.state() == nullptr) return;
+    const uint32_t old_version = context_.tuning.old_release_version;
+    const bool has_znodes = host.store()->znodes() != nullptr;
+    if (host.store()->cluster_version() <= old_version && !has_znodes) return;
     for (const Host& other : fleet_.all()) {
       if (other.cluster() != host.cluster() || other.expectation() != Host::Expectation::kNone) continue;
       if (!other.command_line().is_old_release) continue;
       world_.Fail("ClusterVersion", {host.number(), 0},
-                  absl::StrCat("the cluster is at version ", host.store()->cluster_version(), ", but server ",
-                               other.number(), " runs a release that supports only version 2"));
+                  absl::StrCat("the cluster is at version ", host.store()->cluster_version(),
+                               has_znodes ? " and has znodes" : "", ", but server ", other.number(),
+                               " runs a release that supports only version ", old_version));
     }
   }
 
@@ -110,6 +117,7 @@ class Simulation {
     if (!finish(operators)) return;
     PlanUpgrade();
     PlanService();
+    zookeeper_.PlanRecovery(recovery_);
     if (!finish(recovery_)) return;
     operator_.TryOlderCopy();
     if (!finish(operators)) return;
@@ -189,6 +197,7 @@ class Simulation {
                     absl::StrCat("at index ", first.state()->applied_index, " the state differs from that of server ",
                                  first.number()));
       }
+      zookeeper_.CheckFinalState();
       return true;
     });
   }
@@ -202,6 +211,7 @@ class Simulation {
   Operator operator_;
   Visitors visitors_;
   TypedClients typed_;
+  ZooKeeperClients zookeeper_;
   Nemesis nemesis_;
   Procedure recovery_;
   uint64_t tasks_at_this_time_ = 0;

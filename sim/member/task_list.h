@@ -2,6 +2,7 @@
 #ifndef LOCKSTEP_SIM_MEMBER_TASK_LIST_H_
 #define LOCKSTEP_SIM_MEMBER_TASK_LIST_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -18,13 +19,41 @@ class TaskList final : public runtime::Scheduler, public runtime::Clock {
   ~TaskList() override { Clear(); }
 
   runtime::TaskId RunAfter(int64_t delay_micros, runtime::Task task) override {
-    return delay_micros > 0 ? tasks_.Add(now_ + delay_micros, std::move(task)) : tasks_.AddDue(now_, std::move(task));
+    const int64_t now = own_time();
+    return delay_micros > 0 ? tasks_.Add(now + delay_micros, std::move(task)) : tasks_.AddDue(now, std::move(task));
   }
   void Cancel(runtime::TaskId id) override { tasks_.Cancel(id); }
-  Now ReadMonotonic() const override { return {kBootMicros + now_, 0}; }
+  Now ReadMonotonic() const override { return {kBootMicros + own_time(), 0}; }
   int64_t ReadWallMillis() const override { return kEpochMillis + now_ / 1000; }
 
-  std::optional<int64_t> next_due() const { return tasks_.next_due(); }
+  // ---- Faults. The wall clock always shows true time.
+
+  // Makes the monotonic clock and the timers run faster by `ppm`, or slower if it is negative.
+  void SetDrift(int64_t ppm) {
+    Rebase(now_);
+    rate_ppm_ = kMillion + ppm;
+  }
+  // Runs no task until the given time.
+  void PauseUntil(int64_t micros) { paused_until_ = micros; }
+  // Also stops the monotonic clock until that time.
+  void SuspendUntil(int64_t micros) {
+    PauseUntil(micros);
+    Rebase(micros);
+  }
+  bool is_paused() const { return now_ < paused_until_; }
+  int64_t paused_until() const { return paused_until_; }
+
+  // ---- The run loop.
+
+  // Returns the true time at which the next task runs.
+  std::optional<int64_t> next_due() const {
+    const std::optional<int64_t> due = tasks_.next_due();
+    if (!due.has_value()) return std::nullopt;
+    const int64_t own_micros = *due - own_base_;
+    const int64_t true_micros =
+        rate_ppm_ == kMillion ? own_micros : (own_micros * kMillion + rate_ppm_ - 1) / rate_ppm_;
+    return std::max({true_base_ + true_micros, paused_until_, now_});
+  }
   // Requires: next_due() has a value.
   void RunNext() { tasks_.TakeFirst()(); }
   // Drops all tasks one by one, because destroying a task may cancel another.
@@ -35,8 +64,21 @@ class TaskList final : public runtime::Scheduler, public runtime::Clock {
  private:
   static constexpr int64_t kBootMicros = 1'000'000;
   static constexpr int64_t kEpochMillis = 1'700'000'000'000;
+  static constexpr int64_t kMillion = 1'000'000;
+
+  int64_t own_time() const { return own_base_ + std::max<int64_t>(0, now_ - true_base_) * rate_ppm_ / kMillion; }
+  // Makes the clock continue from its current reading at the true time `micros`.
+  void Rebase(int64_t micros) {
+    own_base_ = own_time();
+    true_base_ = micros;
+  }
 
   const int64_t& now_;
+  // The tasks are ordered by the own time, which is `own_base_` at the true time `true_base_`.
+  int64_t own_base_ = 0;
+  int64_t true_base_ = 0;
+  int64_t rate_ppm_ = kMillion;
+  int64_t paused_until_ = 0;
   runtime::TaskQueue tasks_;
 };
 

@@ -66,7 +66,7 @@ TypedClients::TypedClients(Context& context, Fleet& fleet, Workload& workload)
 TypedClients::~TypedClients() = default;
 
 void TypedClients::Start() {
-  if (context_.world.choices.Below(2) != 0) ManageClients();
+  if (context_.tuning.has_typed_clients) ManageClients();
 }
 
 void TypedClients::ManageClients() {
@@ -79,7 +79,7 @@ void TypedClients::ManageClients() {
     remote_->Shutdown();
   }
   Host* const host = fleet_.Pick([this](const Host& any) { return fleet_.IsMember(any) && any.server() != nullptr; });
-  if (host == nullptr || host->has_guest() || choices.Below(2) == 0) return;
+  if (host == nullptr || host->has_guest() || host->process()->tasks().is_paused() || choices.Below(2) == 0) return;
   auto core = kv::internal::MakeLocalClient(*host->process(), *host->server(), DrawCredentials());
   host->SetGuest(std::make_unique<Client>(*this, *host->cluster(), host->process(), std::move(core)));
 }

@@ -1,0 +1,226 @@
+#include "sim/member/zookeeper_clients.h"
+
+#include <algorithm>
+#include <deque>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "core/check.h"
+#include "server/member/daemon.h"
+#include "server/member/member_server.h"
+#include "sim/member/process.h"
+#include "sim/zookeeper/ledger.h"
+#include "sim/zookeeper/lock_client.h"
+#include "sim/zookeeper/random_client.h"
+#include "sim/zookeeper/stalled_client.h"
+#include "sim/zookeeper/visitors.h"
+
+namespace lockstep::sim::member {
+
+class ZooKeeperClients::Parts {
+ public:
+  Parts(Context& context, Fleet& fleet)
+      : context_(context),
+        world_(context.world),
+        fleet_(fleet),
+        zk_{.world = context.world,
+            .tasks = context.tasks,
+            .network = context.wires.network(),
+            .options = context.tuning.zookeeper,
+            .drift_ppm_max = context.tuning.drift_ppm_max,
+            .first_goal = kOwnGoalNames.size(),
+            .pick_target = [this](const zk::Ledger* ledger) { return PickTarget(ledger); }},
+        generator_(zk_),
+        visitors_(zk_),
+        visit_timer_(context.tasks),
+        check_timer_(context.tasks) {}
+
+  bool is_enabled() const { return context_.tuning.zookeeper_servers != 0; }
+  void Start();
+  void StartStalledClient(const Host& host);
+  void PlanRecovery(Procedure& recovery);
+  void CheckFinalState();
+
+  static bool HasPort(const Host& host) {
+    return host.is_listening() && host.server()->daemon()->settings().zookeeper.is_enabled();
+  }
+
+ private:
+  // Progress is what the process on one host has applied.
+  struct Progress {
+    uint64_t process = 0;
+    uint64_t restores = 0;
+    int64_t applied_micros = 0;
+    bool had_stale_clients = false;
+  };
+
+  zk::Ledger& LedgerOf(const ClusterRecord& cluster) { return ledgers_.try_emplace(cluster.number, zk_).first->second; }
+  zk::Target TargetOf(const Host& host) {
+    return {host.number(), ZooKeeperAddress(host.number(), *host.cluster()), &LedgerOf(*host.cluster())};
+  }
+  std::optional<zk::Target> PickTarget(const zk::Ledger* ledger);
+  void BeforeApply(const Host& host, std::span<const runtime::Command> commands);
+  void Visit();
+  void CheckCutOffMembers();
+
+  Context& context_;
+  World& world_;
+  Fleet& fleet_;
+  zk::Context zk_;
+  std::map<uint32_t, zk::Ledger> ledgers_;  // The key is the cluster's number.
+  std::map<uint32_t, Progress> progress_;   // The key is the server's number.
+  zk::RequestGenerator generator_;
+  std::deque<zk::RandomClient> clients_;
+  std::deque<zk::LockClient> lock_clients_;
+  zk::Visitors visitors_;
+  runtime::Timer visit_timer_;
+  runtime::Timer check_timer_;
+};
+
+void ZooKeeperClients::Parts::Start() {
+  context_.before_apply = [this](uint32_t server, std::span<const runtime::Command> commands) {
+    BeforeApply(fleet_[server], commands);
+  };
+  uint32_t number = 0;
+  for (int64_t count = world_.choices.Between(1, 4); count > 0; --count)
+    clients_.emplace_back(zk_, ++number, generator_);
+  for (int count = zk_.Pick({0, 2, 3}); count > 0; --count) lock_clients_.emplace_back(zk_, ++number, lock_clients_);
+  Visit();
+  CheckCutOffMembers();
+}
+
+std::optional<zk::Target> ZooKeeperClients::Parts::PickTarget(const zk::Ledger* ledger) {
+  const bool tries_old_clusters = zk_.OneIn(4);
+  const Host* const host = fleet_.Pick([&](const Host& any) {
+    if (any.cluster() == nullptr || !HasZooKeeperPort(context_, any.number(), any.command_line())) return false;
+    // Until a member has applied a command, the ledger does not know which sessions the cluster has inherited.
+    const zk::Ledger& hosts_ledger = LedgerOf(*any.cluster());
+    if (!hosts_ledger.has_begun()) return false;
+    return ledger != nullptr ? ledger == &hosts_ledger : tries_old_clusters || fleet_.IsMember(any);
+  });
+  if (host == nullptr) return std::nullopt;
+  const auto is_old = [host](const Host& any) {
+    return any.cluster() == host->cluster() && any.command_line().is_old_release;
+  };
+  if (host->is_ready() && !fleet_.Select(is_old).empty()) zk_.Reach(zk::Goal::kOldReleaseWaitedFor);
+  return TargetOf(*host);
+}
+
+void ZooKeeperClients::Parts::BeforeApply(const Host& host, std::span<const runtime::Command> commands) {
+  // A process has no effect after its death, and a member that must be refused has a state of its own.
+  if (world_.over || &host == &fleet_.stranger() || host.cluster() == nullptr || host.process()->is_dead() ||
+      host.expectation() == Host::Expectation::kRefusal) {
+    return;
+  }
+  ClusterRecord& cluster = *host.cluster();
+  zk::Ledger& ledger = LedgerOf(cluster);
+  const std::shared_ptr<kvsm::Machine> store = host.store();
+  if (!ledger.has_begun()) {
+    LOCKSTEP_CHECK(store != nullptr);
+    if (cluster.imported_znodes != nullptr) {
+      ledger.Import(store, *cluster.imported_znodes);
+    } else {
+      ledger.Inherit(store, cluster.parent == nullptr ? nullptr : &LedgerOf(*cluster.parent), cluster.inherited_zxid);
+    }
+  }
+  for (const runtime::Command& command : commands) ledger.Follow(command);
+  cluster.newest_zxid = ledger.zxid();
+  if (store == nullptr || store->is_applying()) return;
+
+  // The state of a member is compared with the model whenever it has been loaded from a disk or a snapshot.
+  const runtime::Daemon& daemon = *host.server()->daemon();
+  const Progress now{host.process()->id(), daemon.machine().restores(), world_.now};
+  Progress& progress = progress_[host.number()];
+  const bool is_restarted = now.process != progress.process;
+  if (is_restarted || now.restores != progress.restores) {
+    ledger.CheckReplica(host.number(), *store, commands.front().index);
+    const zk::Goal restarted =
+        daemon.settings().keeps_on_disk ? zk::Goal::kReloadedFromDisk : zk::Goal::kReloadedFromMemory;
+    if (store->znodes() != nullptr) zk_.Reach(is_restarted ? restarted : zk::Goal::kSnapshotInstalled);
+  }
+  progress = now;
+}
+
+void ZooKeeperClients::Parts::Visit() {
+  visit_timer_.Set(world_.choices.Between(100'000, 1'500'000), [this] {
+    Visit();
+    visitors_.Visit(clients_[world_.choices.Below(clients_.size())].session());
+  });
+}
+
+// A member that applies nothing cannot renew its lease, so it must close the connections of its sessions. It gets one
+// further lease period, because it notices each of the two deadlines only at a timer's next tick.
+void ZooKeeperClients::Parts::CheckCutOffMembers() {
+  check_timer_.Set(100'000, [this] { CheckCutOffMembers(); });
+  const zookeeper::Options& options = zk_.options;
+  const int64_t cut_off_micros = int64_t{options.lease_millis + options.cut_off_millis} * 1000;
+  for (const Host* host : fleet_.Select(HasPort)) {
+    Progress& progress = progress_[host->number()];
+    if (progress.process != host->process()->id()) continue;
+    const zk::Ledger& ledger = LedgerOf(*host->cluster());
+    const auto& peers = host->process()->network().peers();
+    const auto client = std::ranges::find_if(peers, [&ledger](std::string_view peer) {
+      return ledger.FindStream(peer.substr(0, peer.find(':'))) != nullptr;
+    });
+    const int64_t idle_micros = world_.now - std::max(progress.applied_micros, host->process()->tasks().paused_until());
+    const bool has_stale_clients = client != peers.end() && idle_micros > cut_off_micros * 3 / 4;
+    if (std::exchange(progress.had_stale_clients, has_stale_clients) && !has_stale_clients) {
+      zk_.Reach(zk::Goal::kCutOffDropped);
+    }
+    if (!has_stale_clients || idle_micros <= cut_off_micros + int64_t{options.lease_millis} * 1000) continue;
+    world_.Fail("CutOffMemberDrops", {host->number(), 0},
+                absl::StrCat("the member has applied nothing for ", idle_micros, " us, and still serves ", *client));
+  }
+}
+
+void ZooKeeperClients::Parts::StartStalledClient(const Host& host) {
+  Process& process = *host.process();
+  process.network().Inject(TargetOf(host).address, zk::StartStalledClient(zk_, host.number(), process.tasks()));
+}
+
+void ZooKeeperClients::Parts::PlanRecovery(Procedure& recovery) {
+  recovery.Do([this] {
+    visit_timer_.Stop();
+    for (zk::RandomClient& client : clients_) client.Stop();
+    for (zk::LockClient& client : lock_clients_) client.Stop();
+  });
+  for (const Host* host : fleet_.Members()) {
+    if ((context_.tuning.zookeeper_servers & Only(host->number())) == 0) continue;
+    recovery.Retry(absl::StrCat("server ", host->number(), " serves a ZooKeeper session"),
+                   [this, host](Procedure::Done done) { visitors_.Probe(TargetOf(*host), std::move(done)); });
+  }
+  const zk::Ledger& ledger = LedgerOf(context_.clusters.back());
+  recovery.Await("all ZooKeeper sessions have expired", [&ledger] { return ledger.tree().sessions().empty(); });
+  recovery.Await("all emptied containers and TTL nodes are gone", [&ledger] { return !ledger.HasRemovableNode(); });
+}
+
+void ZooKeeperClients::Parts::CheckFinalState() {
+  for (const Host* host : fleet_.Members()) LedgerOf(*host->cluster()).CheckReplica(host->number(), *host->store(), 0);
+  zk_.Reach(zk::Goal::kRecovered);
+}
+
+ZooKeeperClients::ZooKeeperClients(Context& context, Fleet& fleet) : parts_(std::make_unique<Parts>(context, fleet)) {}
+
+ZooKeeperClients::~ZooKeeperClients() = default;
+
+void ZooKeeperClients::Start() {
+  if (parts_->is_enabled()) parts_->Start();
+}
+
+bool ZooKeeperClients::HasPort(const Host& host) const { return Parts::HasPort(host); }
+
+void ZooKeeperClients::StartStalledClient(const Host& host) { parts_->StartStalledClient(host); }
+
+void ZooKeeperClients::PlanRecovery(Procedure& recovery) {
+  if (parts_->is_enabled()) parts_->PlanRecovery(recovery);
+}
+
+void ZooKeeperClients::CheckFinalState() {
+  if (parts_->is_enabled()) parts_->CheckFinalState();
+}
+
+}  // namespace lockstep::sim::member

@@ -1,0 +1,39 @@
+// ZooKeeperClients connects the clients and checks of sim/zookeeper to the members of a run. It does nothing in a run
+// whose members have no ZooKeeper port.
+#ifndef LOCKSTEP_SIM_MEMBER_ZOOKEEPER_CLIENTS_H_
+#define LOCKSTEP_SIM_MEMBER_ZOOKEEPER_CLIENTS_H_
+
+#include <memory>
+
+#include "sim/member/context.h"
+#include "sim/member/fleet.h"
+#include "sim/member/procedure.h"
+
+namespace lockstep::sim::member {
+
+class ZooKeeperClients {
+ public:
+  // The arguments outlive this object.
+  ZooKeeperClients(Context& context, Fleet& fleet);
+  ~ZooKeeperClients();
+
+  void Start();
+  // Returns true if the process on `host` listens for ZooKeeper's clients.
+  bool HasPort(const Host& host) const;
+  // Requires: HasPort(host).
+  void StartStalledClient(const Host& host);
+
+  // Appends steps to `recovery`: the clients stop, every port serves a new session, and all sessions, emptied
+  // containers and TTL nodes disappear.
+  void PlanRecovery(Procedure& recovery);
+  // Checks that all members have the model's znodes. Requires: they have applied the whole log.
+  void CheckFinalState();
+
+ private:
+  class Parts;
+  const std::unique_ptr<Parts> parts_;
+};
+
+}  // namespace lockstep::sim::member
+
+#endif  // LOCKSTEP_SIM_MEMBER_ZOOKEEPER_CLIENTS_H_

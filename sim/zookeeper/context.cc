@@ -1,0 +1,36 @@
+#include "sim/zookeeper/context.h"
+
+#include "absl/strings/str_cat.h"
+#include "core/check.h"
+
+namespace lockstep::sim::zk {
+
+zookeeper::Options DrawOptions(Choices& choices, const Scenario& scenario) {
+  const auto election_millis = static_cast<int32_t>(scenario.election_timeout_micros / 1000);
+  zookeeper::Options options;
+  // A member uses no shorter lease and no other cut-off time than these.
+  options.lease_millis = election_millis * static_cast<int32_t>(choices.Between(2, 3));
+  options.cut_off_millis = election_millis * 4;
+  options.session_timeout_millis_min = options.lease_millis * static_cast<int32_t>(choices.Between(1, 4)) / 2;
+  options.session_timeout_millis_max = 4 * options.lease_millis;
+  options.request_bytes_max = 32 << 10;
+  options.response_bytes_max = 64 << 10;
+  options.buffer_bytes_max = 1 << 20;
+  if (choices.Below(3) == 2) options.requests_in_flight_max = 1 + choices.Below(8);
+  if (choices.Below(4) != 3) options.four_letter_words = {"*"};
+  options.super_digest = kSuper.identity;
+  return options;
+}
+
+void Context::Log(uint32_t server, std::string_view text) const {
+  if (is_observed()) world.observer->OnLog(world.now, {server, 0}, text);
+}
+
+// StackWires takes every host whose name starts with 0 for the clients' side of the network.
+std::string Context::NewAddress(uint32_t client) {
+  ++addresses;
+  LOCKSTEP_CHECK(addresses < 1 << 16);
+  return absl::StrCat("0.", client, ".", addresses >> 8, ".", addresses & 0xff);
+}
+
+}  // namespace lockstep::sim::zk

@@ -1,0 +1,71 @@
+// Context holds what the ZooKeeper clients and checks of one run share.
+#ifndef LOCKSTEP_SIM_ZOOKEEPER_CONTEXT_H_
+#define LOCKSTEP_SIM_ZOOKEEPER_CONTEXT_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <initializer_list>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "runtime/clock.h"
+#include "runtime/memory/memory_network.h"
+#include "server/zookeeper/options.h"
+#include "sim/world.h"
+#include "sim/zookeeper/goals.h"
+
+namespace lockstep::sim::zk {
+
+class Ledger;
+
+// A Login is a digest credential and the identity that it proves.
+struct Login {
+  std::string_view credential;
+  std::string_view identity;
+};
+
+inline constexpr Login kAlice{"alice:a", "alice:AIueg8ag5ALfqeEyKdLnva1Wvi0="};
+inline constexpr Login kBob{"bob:b", "bob:LcrmCNs/wfVD+i5a5yaz89GyjIM="};
+inline constexpr Login kSuper{"super:s", "super:BDYfsKZtexvW+zRgsJ2N0pMNlLY="};
+
+// Draws the options of all servers of a run. The timeouts and limits are small, so that a short run reaches them.
+zookeeper::Options DrawOptions(Choices& choices, const Scenario& scenario);
+
+// A Target is the ZooKeeper port of one member.
+struct Target {
+  uint32_t server = 0;
+  std::string address;
+  Ledger* ledger = nullptr;  // This is the ledger of the member's cluster.
+};
+
+struct Context {
+  void Reach(Goal goal) { ++world.counters.service[first_goal + static_cast<size_t>(goal)]; }
+  bool is_observed() const { return world.observer != nullptr && !world.over; }
+  // Adds a line to the trace. `server` is 0 for a line that concerns no single server.
+  void Log(uint32_t server, std::string_view text) const;
+  // Returns true once in `count` calls on average. A draw of zero gives false.
+  bool OneIn(uint64_t count) { return world.choices.Below(count) == count - 1; }
+  template <typename T>
+  T Pick(std::initializer_list<T> items) {
+    return items.begin()[world.choices.Below(items.size())];
+  }
+  // Returns an IPv4 address that no other connection of the run has, within 0.`client`.0.0/16. A write carries its
+  // connection's address into the log, which tells the ledger where it came from.
+  std::string NewAddress(uint32_t client);
+
+  World& world;
+  runtime::Scheduler& tasks;
+  runtime::MemoryNetwork& network;
+  const zookeeper::Options& options;
+  const int64_t drift_ppm_max;  // This is 0 in a run without clock drift.
+  const size_t first_goal;      // The goals are counted in Counters::service from this index on.
+  // Returns a random port of the cluster of `ledger`, or of any cluster if that is null.
+  const std::function<std::optional<Target>(const Ledger* ledger)> pick_target;
+  uint32_t addresses = 0;
+};
+
+}  // namespace lockstep::sim::zk
+
+#endif  // LOCKSTEP_SIM_ZOOKEEPER_CONTEXT_H_

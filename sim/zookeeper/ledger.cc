@@ -1,0 +1,287 @@
+#include "sim/zookeeper/ledger.h"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "core/check.h"
+#include "kvsm/image.h"
+#include "kvsm/memory/memory_engine.h"
+#include "kvsm/znodes/jute.h"
+#include "kvsm/znodes/state.h"
+#include "sim/zookeeper/tree_comparison.h"
+#include "sim/zookeeper/wire.h"
+
+namespace lockstep::sim::zk {
+namespace {
+
+using znodes::SessionId;
+using znodes::Zxid;
+using znodes::model::Model;
+using znodes::model::Moment;
+using Events = std::vector<znodes::model::Event>;
+
+std::string TextOf(const znodes::Password& password) { return {password.begin(), password.end()}; }
+
+// Requires: `command` holds a well-formed batch.
+size_t CountWrites(std::string_view command) {
+  znodes::JuteReader in(kvsm::DecodeCommand(command)->body);
+  znodes::TakeBatchHeader(in);
+  size_t count = 0;
+  while (!in.rest().empty()) count += std::holds_alternative<znodes::Write>(znodes::TakeRecord(in).value()) ? 1 : 0;
+  return count;
+}
+
+}  // namespace
+
+Ledger::Ledger(Context& context) : context_(context), versions_{{0, {}}} {}
+
+Ledger::~Ledger() = default;
+
+// ---- The cluster's start.
+
+void Ledger::CopyMachine(const std::shared_ptr<kvsm::Machine>& first) {
+  kvsm::Image image(first);
+  kvsm::ImageReader reader(std::make_unique<kvsm::MemoryEngine>());
+  for (std::string piece; !(piece = image.Read(1 << 20)).empty();) LOCKSTEP_CHECK(reader.Take(piece).ok());
+  auto machine = reader.Finish();
+  LOCKSTEP_CHECK(machine.ok());
+  machine_ = *std::move(machine);
+  machine_->SetZnodeObserver(this);
+}
+
+std::string Ledger::TryToBeginWith(const Model& tree) {
+  const znodes::State* const state = machine_->znodes();
+  if (state == nullptr) return tree == Model() ? "" : "there are no znodes";
+  if (state->zxid() < tree.zxid()) return absl::StrCat("the zxid is ", state->zxid(), ", not ", tree.zxid());
+  // The new cluster has other members, and may have a higher zxid and another log time.
+  auto nodes = tree.nodes();
+  for (auto& [path, node] : nodes) node.due_millis = 0;
+  nodes.at(kConfigPath).stat = state->Find(kConfigPath).value().stat;
+  nodes.at(kConfigPath).data = DataOf(*state, kConfigPath);
+  Model first(std::move(nodes), tree.sessions(), state->zxid());
+  if (std::string difference = FindDifference(*state, first); !difference.empty()) return difference;
+
+  versions_ = {{state->zxid(), {std::move(first), {}}}};
+  state->VisitSessions([this](const znodes::SessionRow& row) { sessions_[row.id].password = TextOf(row.password); });
+  context_.Reach(Goal::kZnodesInherited);
+  return "";
+}
+
+void Ledger::Inherit(const std::shared_ptr<kvsm::Machine>& first, const Ledger* parent, Zxid zxid_min) {
+  if (parent == nullptr) return Import(first, Model());
+  CopyMachine(first);
+  std::string difference;
+  for (auto at = parent->versions_.rbegin(); at != parent->versions_.rend() && at->first >= zxid_min; ++at) {
+    difference = TryToBeginWith(at->second.tree);
+    if (!difference.empty()) continue;
+    for (const auto& [id, session] : sessions_) {
+      if (session.password == parent->sessions_.at(id).password) continue;
+      Fail("InheritedZnodes", absl::StrCat("session ", absl::Hex(id), " has another password in the new cluster"));
+    }
+    return;
+  }
+  Fail("InheritedZnodes", absl::StrCat("the new cluster starts with znodes that its parent had at no zxid from ",
+                                       zxid_min, " on; compared with that one, ", difference));
+}
+
+void Ledger::Import(const std::shared_ptr<kvsm::Machine>& first, const Model& imported) {
+  CopyMachine(first);
+  const std::string difference = TryToBeginWith(imported);
+  if (!difference.empty()) Fail("InheritedZnodes", "at the start of the cluster, " + difference);
+}
+
+// ---- The log.
+
+void Ledger::Follow(const runtime::Command& command) {
+  if (context_.world.failed() || (!zxids_before_.empty() && command.index <= zxids_before_.rbegin()->first)) return;
+  zxids_before_[command.index] = zxid();
+  term_ = command.term;
+  batch_.reset();
+  applied_writes_ = 0;
+  std::string reply;
+  machine_->Apply(command.bytes, reply);
+  LOCKSTEP_CHECK(machine_->EndTurn().ok());
+  ExecuteUnrequested(std::numeric_limits<Zxid>::max());
+  if (batch_.has_value() && applied_writes_ < CountWrites(command.bytes)) context_.Reach(Goal::kWriteSkipped);
+  const znodes::State* const state = machine_->znodes();
+  if (state != nullptr && state->zxid() != zxid()) {
+    Fail("ZnodesMatchModel", absl::StrCat("log index ", command.index, " leads to zxid ", state->zxid(),
+                                          ", but the last transaction has ", zxid()));
+  }
+}
+
+void Ledger::CheckReplica(uint32_t server, const kvsm::Machine& replica, Index next_index) const {
+  if (context_.world.failed()) return;
+  const auto next = next_index == 0 ? zxids_before_.end() : zxids_before_.lower_bound(next_index);
+  const Zxid expected = next == zxids_before_.end() ? zxid() : next->second;
+  const znodes::State* const state = replica.znodes();
+  const Zxid found = state == nullptr ? 0 : state->zxid();
+  std::string difference;
+  if (found != expected) {
+    difference = absl::StrCat("the member is at zxid ", found);
+  } else if (state != nullptr) {
+    difference = FindDifference(*state, versions_.at(expected).tree);
+  }
+  if (difference.empty()) return;
+  context_.world.Fail("ZnodesMatchModel", {server, 0}, absl::StrCat("at zxid ", expected, ", ", difference));
+}
+
+void Ledger::AddVersion(Zxid new_zxid, const std::function<Events(Model&, const Moment&)>& transaction) {
+  if (new_zxid != zxid() + 1) {
+    return Fail("ZnodesMatchModel", absl::StrCat("the transaction after zxid ", zxid(), " has the zxid ", new_zxid));
+  }
+  const znodes::BatchHeader batch = batch_.value_or(znodes::BatchHeader());
+  const Moment moment{new_zxid, batch.wall_millis, machine_->log_millis(),
+                      batch.no_space || machine_->HasAlarm(etcdserverpb::NOSPACE)};
+  Version version{tree(), {}};
+  version.events = transaction(version.tree, moment);
+  versions_.emplace(new_zxid, std::move(version));
+}
+
+bool Ledger::OnBatch(const znodes::BatchHeader& header) {
+  ExecuteUnrequested(std::numeric_limits<Zxid>::max());
+  batch_ = header;
+  return true;
+}
+
+void Ledger::OnChange(const znodes::Change& change) {
+  if (!unrequested_.empty() && unrequested_.back().zxid == change.zxid) return;
+  unrequested_.push_back({change.zxid, change.type, std::string(change.path)});
+}
+
+void Ledger::ExecuteUnrequested(Zxid end) {
+  for (const Unrequested& change : std::exchange(unrequested_, {})) {
+    if (change.zxid >= end) return;
+    if (change.path == kConfigPath) {
+      const std::string data = DataOf(*machine_->znodes(), kConfigPath).value_or("");
+      AddVersion(change.zxid, [&data](Model& model, const Moment& moment) { return model.SetConfig(data, moment); });
+      continue;
+    }
+    if (change.type != znodes::EventType::kDeleted || !tree().IsRemovable(change.path) ||
+        machine_->log_millis() < tree().nodes().at(change.path).due_millis) {
+      return Fail("NodesKept", absl::StrCat(change.path, " is changed at zxid ", change.zxid,
+                                            " without a request, and is no container or TTL node that is due"));
+    }
+    context_.Reach(Goal::kIdleNodeDeleted);
+    AddVersion(change.zxid, [&](Model& model, const Moment& moment) { return model.Remove(change.path, moment); });
+  }
+}
+
+void Ledger::OnOpen(znodes::OwnerId /*owner*/, const znodes::Open& open, int64_t epoch) {
+  ExecuteUnrequested(std::numeric_limits<Zxid>::max());
+  if (context_.is_observed()) {
+    context_.Log(0, absl::StrCat("zk log: session ", absl::Hex(open.session), " gets epoch ", epoch));
+  }
+  // The judge of the connection checks the outcome of a resumption.
+  if (!open.is_new || epoch == 0) return;
+  if (!sessions_.try_emplace(open.session, Session{.password = TextOf(open.password)}).second) {
+    return Fail("SessionIdentity", absl::StrCat("session ", absl::Hex(open.session), " is created again"));
+  }
+  AddVersion(machine_->znodes()->zxid(), [&open](Model& model, const Moment& moment) {
+    model.OpenSession(open.session, moment);
+    return Events();
+  });
+}
+
+WriteStream* Ledger::StreamOf(const znodes::Write& write) {
+  for (const znodes::Id& identity : znodes::JuteReader(write.identities).Ids()) {
+    const auto found = identity.scheme == "ip" ? streams_.find(identity.id) : streams_.end();
+    if (found != streams_.end()) return &found->second;
+  }
+  return nullptr;
+}
+
+void Ledger::OnWrite(const znodes::Write& write, znodes::Error /*error*/, std::string_view /*body*/) {
+  const Zxid new_zxid = machine_->znodes()->zxid();
+  ExecuteUnrequested(new_zxid);
+  ++applied_writes_;
+  const auto fail = [&](const std::string& why) {
+    Fail("SessionOrder", absl::StrCat("the write of session ", absl::Hex(write.session), " at zxid ", new_zxid, " (",
+                                      Describe(write.op, write.body), ") ", why));
+  };
+  WriteStream* const stream = StreamOf(write);
+  if (stream == nullptr || stream->session != write.session || stream->applied.size() == stream->sent.size()) {
+    return fail("was never sent, or has taken effect before");
+  }
+  const WriteStream::Sent& sent = stream->sent[stream->applied.size()];
+  if (sent.op != write.op || sent.body != write.body) {
+    return fail("is not the next one of its connection, which is " + Describe(sent.op, sent.body));
+  }
+  if (sessions_[write.session].newest_stream != stream) return fail("takes effect after the client has reconnected");
+
+  znodes::Request request;
+  LOCKSTEP_CHECK(znodes::DecodeRequest(sent.op, sent.body, request) == znodes::Error::kOk);
+  AddVersion(new_zxid, [&](Model& model, const Moment& moment) {
+    znodes::model::Outcome outcome = model.Write(write.session, sent.identities, request, moment);
+    stream->applied.push_back({new_zxid, term_, outcome.error, std::move(outcome.body)});
+    return std::move(outcome.events);
+  });
+}
+
+void Ledger::OnSessionEnded(SessionId id) {
+  const Zxid new_zxid = machine_->znodes()->zxid();
+  ExecuteUnrequested(new_zxid);
+  if (!tree().sessions().contains(id)) return context_.Reach(Goal::kSessionClosed);
+  context_.Log(0, absl::StrCat("zk log: session ", absl::Hex(id), " expires at zxid ", new_zxid));
+  context_.Reach(batch_.has_value() ? Goal::kSessionExpiredByOwner : Goal::kSessionExpiredByLog);
+  Session& session = sessions_[id];
+  session.expired_micros = context_.world.now;
+  CheckKept(id, session);
+  AddVersion(new_zxid, [id](Model& model, const Moment& moment) { return model.EndSession(id, moment); });
+  if (!versions_.rbegin()->second.events.empty()) context_.Reach(Goal::kEphemeralExpired);
+}
+
+// ---- The clients' reports.
+
+WriteStream& Ledger::Establish(const std::string& address, SessionId session) {
+  WriteStream& stream = streams_[address] = {session, address};
+  sessions_[session].newest_stream = &stream;
+  return stream;
+}
+
+void Ledger::Rely(SessionId id, int64_t until_micros) {
+  Session& session = sessions_[id];
+  session.relied_on_until_micros = std::max(session.relied_on_until_micros, until_micros);
+  CheckKept(id, session);
+}
+
+void Ledger::CheckKept(SessionId id, const Session& session) {
+  if (!session.expired_micros.has_value() || *session.expired_micros >= session.relied_on_until_micros) return;
+  Fail("SessionKept", absl::StrCat("session ", absl::Hex(id), " expired at ", *session.expired_micros,
+                                   " us, but the timeout of a request that was answered lasts until ",
+                                   session.relied_on_until_micros, " us"));
+}
+
+void Ledger::NoteSequentialNode(std::string_view path, Zxid at) {
+  constexpr size_t kDigits = 10;
+  const std::string parent(path.substr(0, std::max<size_t>(1, path.rfind('/'))));
+  const auto& nodes = versions_.at(at).tree.nodes();
+  if (path.size() < kDigits || !nodes.contains(parent)) return;  // The comparison with the model reports this.
+  if (sequence_numbers_.emplace(parent, nodes.at(parent).stat.czxid, path.substr(path.size() - kDigits)).second) return;
+  Fail("SequenceUnique", absl::StrCat("another child of ", parent, " has had the number of ", std::string(path)));
+}
+
+// ---- The history.
+
+const Ledger::Session* Ledger::FindSession(SessionId id) const {
+  const auto found = sessions_.find(id);
+  return found == sessions_.end() ? nullptr : &found->second;
+}
+
+const WriteStream* Ledger::FindStream(std::string_view address) const {
+  const auto found = streams_.find(address);
+  return found == streams_.end() ? nullptr : &found->second;
+}
+
+bool Ledger::HasRemovableNode() const {
+  return std::ranges::any_of(tree().nodes(), [this](const auto& node) { return tree().IsRemovable(node.first); });
+}
+
+void Ledger::Fail(std::string property, std::string evidence) const {
+  context_.world.Fail(std::move(property), kNoNode, std::move(evidence));
+}
+
+}  // namespace lockstep::sim::zk

@@ -1,0 +1,152 @@
+// Ledger is the history of one cluster's znodes, according to the naive model.
+//
+// It follows the committed log with a private kvsm::Machine, from which it learns only which transactions happen and in
+// which order. It checks that each of them was allowed, executes it on the model with the request and the identities
+// that the client sent, and keeps the resulting tree. The clients' judges compare responses with this history.
+#ifndef LOCKSTEP_SIM_ZOOKEEPER_LEDGER_H_
+#define LOCKSTEP_SIM_ZOOKEEPER_LEDGER_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <vector>
+
+#include "kvsm/machine.h"
+#include "kvsm/znodes/model/model.h"
+#include "kvsm/znodes/observer.h"
+#include "runtime/machine/state_machine.h"
+#include "sim/zookeeper/context.h"
+
+namespace lockstep::sim::zk {
+
+// A Version is the result of one transaction.
+struct Version {
+  znodes::model::Model tree;
+  std::vector<znodes::model::Event> events;
+};
+
+// A WriteStream holds the writes of one connection.
+struct WriteStream {
+  struct Sent {
+    znodes::OpCode op = znodes::OpCode::kCheck;
+    std::string body;
+    std::vector<znodes::Id> identities;
+  };
+  struct Applied {
+    znodes::Zxid zxid = 0;
+    Term term = 0;
+    znodes::Error error = znodes::Error::kOk;
+    std::string body;
+  };
+
+  znodes::SessionId session = 0;
+  std::string address;
+  std::vector<Sent> sent;
+  std::vector<Applied> applied;  // These are the outcomes of a prefix of `sent`.
+};
+
+class Ledger final : private znodes::Observer {
+ public:
+  struct Session {
+    std::string password;
+    const WriteStream* newest_stream = nullptr;
+    int64_t relied_on_until_micros = 0;
+    std::optional<int64_t> expired_micros;
+  };
+
+  // `context` outlives the ledger.
+  explicit Ledger(Context& context);
+  ~Ledger() override;
+
+  // ---- The cluster's start. `first` is the state of a member before the cluster's first command. One of these two
+  // must be called before Follow.
+
+  // Checks that `first` has the znodes that `parent` had at `zxid_min` or later. `parent` is null for founders.
+  void Inherit(const std::shared_ptr<kvsm::Machine>& first, const Ledger* parent, znodes::Zxid zxid_min);
+  // Checks that `first` has the znodes of `imported`.
+  void Import(const std::shared_ptr<kvsm::Machine>& first, const znodes::model::Model& imported);
+  bool has_begun() const { return machine_ != nullptr; }
+
+  // ---- The log.
+
+  // Takes a command that a member is about to apply, unless another member has applied it already.
+  void Follow(const runtime::Command& command);
+  // Checks that `replica` of the member on `server` has the model's znodes. Requires: it has applied the log up to the
+  // command at `next_index`, which Follow has seen, or all of it if that is 0.
+  void CheckReplica(uint32_t server, const kvsm::Machine& replica, Index next_index) const;
+
+  // ---- The clients' reports.
+
+  // Registers the connection from `address`, on which the client has received the connect response for `session`.
+  WriteStream& Establish(const std::string& address, znodes::SessionId session);
+  // Notes that a response allows the client to rely on `session` until the given time.
+  void Rely(znodes::SessionId session, int64_t until_micros);
+  // Notes that a sequential create has returned `path` at `zxid`, and checks that its number is new.
+  void NoteSequentialNode(std::string_view path, znodes::Zxid zxid);
+
+  // ---- The history.
+
+  znodes::Zxid zxid() const { return versions_.rbegin()->first; }
+  Term term() const { return term_; }
+  const znodes::model::Model& tree() const { return versions_.rbegin()->second.tree; }
+  const std::map<znodes::Zxid, Version>& versions() const { return versions_; }
+  // These return null if the ledger has never seen the session or the connection.
+  const Session* FindSession(znodes::SessionId id) const;
+  const WriteStream* FindStream(std::string_view address) const;
+  // Returns true if the cluster has started with this session.
+  bool IsInherited(znodes::SessionId id) const { return versions_.begin()->second.tree.sessions().contains(id); }
+  // Returns true if a container or TTL node must disappear unless a client changes it.
+  bool HasRemovableNode() const;
+
+ private:
+  // These are the changes of one transaction that no client has requested.
+  struct Unrequested {
+    znodes::Zxid zxid = 0;
+    znodes::EventType type = znodes::EventType::kDeleted;
+    std::string path;
+  };
+
+  bool OnBatch(const znodes::BatchHeader& header) override;
+  void OnOpen(znodes::OwnerId owner, const znodes::Open& open, int64_t epoch) override;
+  void OnChange(const znodes::Change& change) override;
+  void OnWrite(const znodes::Write& write, znodes::Error error, std::string_view body) override;
+  void OnSessionEnded(znodes::SessionId session) override;
+
+  void CopyMachine(const std::shared_ptr<kvsm::Machine>& first);
+  // Starts the history with `tree`, if the machine has its znodes. Otherwise it returns the difference.
+  std::string TryToBeginWith(const znodes::model::Model& tree);
+  // Executes the unrequested transactions with a zxid below `end`, and forgets the others.
+  void ExecuteUnrequested(znodes::Zxid end);
+  // Runs `transaction` on a copy of the newest tree, and adds the result as the version `zxid`.
+  void AddVersion(znodes::Zxid zxid,
+                  const std::function<std::vector<znodes::model::Event>(znodes::model::Model&,
+                                                                        const znodes::model::Moment&)>& transaction);
+  WriteStream* StreamOf(const znodes::Write& write);
+  void CheckKept(znodes::SessionId id, const Session& session);
+  void Fail(std::string property, std::string evidence) const;
+
+  Context& context_;
+  std::unique_ptr<kvsm::Machine> machine_;
+  std::map<znodes::Zxid, Version> versions_;
+  std::map<Index, znodes::Zxid> zxids_before_;  // This is the zxid before each command.
+  std::map<znodes::SessionId, Session> sessions_;
+  std::map<std::string, WriteStream, std::less<>> streams_;
+  // Each entry has a parent's path and czxid, and a number that one of its children has had.
+  std::set<std::tuple<std::string, znodes::Zxid, std::string>> sequence_numbers_;
+
+  // These describe the current command.
+  Term term_ = 0;
+  std::optional<znodes::BatchHeader> batch_;
+  size_t applied_writes_ = 0;
+  std::vector<Unrequested> unrequested_;
+};
+
+}  // namespace lockstep::sim::zk
+
+#endif  // LOCKSTEP_SIM_ZOOKEEPER_LEDGER_H_

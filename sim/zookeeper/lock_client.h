@@ -1,0 +1,45 @@
+// LockClient takes and releases a lock by ZooKeeper's recipe: it creates an ephemeral sequential node, and watches the
+// node before its own until there is none. It checks that no two clients of one cluster rely on the lock at once.
+#ifndef LOCKSTEP_SIM_ZOOKEEPER_LOCK_CLIENT_H_
+#define LOCKSTEP_SIM_ZOOKEEPER_LOCK_CLIENT_H_
+
+#include <cstdint>
+#include <deque>
+#include <string>
+
+#include "runtime/clock.h"
+#include "sim/zookeeper/context.h"
+#include "sim/zookeeper/session.h"
+
+namespace lockstep::sim::zk {
+
+class LockClient {
+ public:
+  // The client runs from its construction until Stop. `rivals` are all lock clients of the run. The references outlive
+  // it.
+  LockClient(Context& context, uint32_t number, const std::deque<LockClient>& rivals);
+
+  void Stop();
+
+ private:
+  // Lists the contenders, and takes the next step of the recipe. It can resume the recipe at any point.
+  void Contend();
+  void OnContenders(const Response& response);
+  void Acquire(std::string path);
+  void Release();
+  // Sends a request, and calls `done` unless the client cannot go on. Then it contends again later.
+  void Send(const znodes::Operation& request, Connection::Done done);
+  bool relies_on_lock() const;
+
+  Context& context_;
+  const std::deque<LockClient>& rivals_;
+  Session session_;
+  runtime::Timer timer_;
+  std::string awaited_path_;
+  std::string held_path_;
+  znodes::SessionId holder_ = 0;  // This is the session that has acquired the lock, or 0 after the release.
+};
+
+}  // namespace lockstep::sim::zk
+
+#endif  // LOCKSTEP_SIM_ZOOKEEPER_LOCK_CLIENT_H_

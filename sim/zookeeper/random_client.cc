@@ -1,0 +1,57 @@
+#include "sim/zookeeper/random_client.h"
+
+namespace lockstep::sim::zk {
+namespace {
+
+constexpr size_t kOpenRequestsMax = 48;
+
+}  // namespace
+
+RandomClient::RandomClient(Context& context, uint32_t number, RequestGenerator& generator)
+    : context_(context),
+      generator_(generator),
+      think_micros_max_(context.Pick({300'000, 150'000, 60'000})),
+      burst_max_(context.Pick({1, 4, 12})),
+      session_(context, number, /*follows_clusters=*/true, {}),
+      timer_(context.tasks) {
+  Think();
+}
+
+void RandomClient::Think() {
+  // Some bursts follow each other closely, so that several batches of one session are in flight.
+  const int64_t micros_max = context_.OneIn(3) ? context_.world.scenario.network_delay_max_micros : think_micros_max_;
+  timer_.Set(context_.world.choices.Between(100, 100 + micros_max), [this] {
+    Think();
+    if (session_.is_connected() && session_.open_requests() < kOpenRequestsMax) Act();
+  });
+}
+
+void RandomClient::Act() {
+  Choices& choices = context_.world.choices;
+  for (int64_t count = choices.Between(1, burst_max_); count > 0; --count) {
+    session_.Send(generator_.Draw(session_.ledger()->tree()), nullptr);
+  }
+  // Each of these happens about once in four seconds.
+  const auto is_due = [&] { return context_.OneIn(static_cast<uint64_t>(12'000'000 / think_micros_max_)); };
+  if (is_due()) {
+    session_.LogIn(context_.Pick({kAlice, kAlice, kBob, kSuper}));
+  } else if (is_due()) {
+    session_.FallSilent(choices.Between(0, 3 * session_.timeout_micros() / 2));
+  } else if (is_due()) {
+    session_.Close();
+  } else if (is_due() || is_due()) {
+    // The requests have time to reach the server, but perhaps not the log.
+    timer_.Set(2 * context_.world.NetworkDelay(), [this] {
+      Think();
+      session_.Reconnect();
+    });
+  }
+}
+
+void RandomClient::Stop() {
+  timer_.Stop();
+  if (session_.is_connected() && context_.OneIn(2)) session_.Close();
+  session_.Stop();
+}
+
+}  // namespace lockstep::sim::zk

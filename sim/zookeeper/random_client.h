@@ -1,0 +1,39 @@
+// RandomClient sends bursts of random requests without waiting for responses. Now and then it logs in, moves to another
+// member, falls silent, or closes its session.
+#ifndef LOCKSTEP_SIM_ZOOKEEPER_RANDOM_CLIENT_H_
+#define LOCKSTEP_SIM_ZOOKEEPER_RANDOM_CLIENT_H_
+
+#include <cstdint>
+
+#include "runtime/clock.h"
+#include "sim/zookeeper/context.h"
+#include "sim/zookeeper/request_generator.h"
+#include "sim/zookeeper/session.h"
+
+namespace lockstep::sim::zk {
+
+class RandomClient {
+ public:
+  // The client runs from its construction until Stop. The references outlive it.
+  RandomClient(Context& context, uint32_t number, RequestGenerator& generator);
+
+  // The client either closes its session or leaves it to expire.
+  void Stop();
+
+  const Session& session() const { return session_; }
+
+ private:
+  void Think();
+  void Act();
+
+  Context& context_;
+  RequestGenerator& generator_;
+  const int64_t think_micros_max_;
+  const int64_t burst_max_;
+  Session session_;
+  runtime::Timer timer_;
+};
+
+}  // namespace lockstep::sim::zk
+
+#endif  // LOCKSTEP_SIM_ZOOKEEPER_RANDOM_CLIENT_H_

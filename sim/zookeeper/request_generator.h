@@ -1,0 +1,53 @@
+// RequestGenerator draws requests of every kind on a few paths, so that the clients' requests collide.
+#ifndef LOCKSTEP_SIM_ZOOKEEPER_REQUEST_GENERATOR_H_
+#define LOCKSTEP_SIM_ZOOKEEPER_REQUEST_GENERATOR_H_
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kvsm/znodes/model/model.h"
+#include "kvsm/znodes/request.h"
+#include "sim/zookeeper/context.h"
+
+namespace lockstep::sim::zk {
+
+// The generator leaves this node and its children to the lock recipe.
+inline constexpr std::string_view kLockPath = "/lock";
+
+// Returns the ACL that grants everything to everyone.
+std::vector<znodes::Acl> OpenAcl();
+
+class RequestGenerator {
+ public:
+  // `context` outlives this object.
+  explicit RequestGenerator(Context& context) : context_(context), choices_(context.world.choices) {}
+
+  // Some paths are taken from `tree`. The strings of the result are valid until the next call.
+  znodes::Request Draw(const znodes::model::Model& tree);
+
+ private:
+  znodes::Operation DrawWrite();
+  znodes::Operation DrawCreate();
+  znodes::Operation DrawRead();
+  znodes::Operation DrawWatchChange();
+  znodes::Request DrawMulti(znodes::OpCode op);
+  std::string_view DrawPath();
+  std::optional<std::string_view> DrawData();
+  std::vector<znodes::Acl> DrawAcl();
+  int32_t DrawVersion();
+  std::string_view Keep(std::string text);
+
+  Context& context_;
+  Choices& choices_;
+  std::deque<std::string> strings_;
+  const znodes::model::Model* tree_ = nullptr;
+  uint64_t values_ = 0;
+};
+
+}  // namespace lockstep::sim::zk
+
+#endif  // LOCKSTEP_SIM_ZOOKEEPER_REQUEST_GENERATOR_H_

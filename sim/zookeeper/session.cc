@@ -1,0 +1,128 @@
+#include "sim/zookeeper/session.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace lockstep::sim::zk {
+namespace {
+
+// A client gives up a session that it could not resume for this many timeouts.
+constexpr int64_t kTimeoutsUntilGivingUp = 2;
+
+}  // namespace
+
+Session::Session(Context& context, uint32_t client, bool follows_clusters, Callbacks callbacks)
+    : context_(context),
+      world_(context.world),
+      client_(client),
+      follows_clusters_(follows_clusters),
+      callbacks_(std::move(callbacks)),
+      timer_(context.tasks) {
+  Forget();
+  timer_.Set(world_.NetworkDelay(), [this] { Tick(); });
+}
+
+void Session::Forget() {
+  const zookeeper::Options& options = context_.options;
+  handshake_ = {};
+  handshake_.timeout_millis = static_cast<int32_t>(world_.choices.Between(1, options.session_timeout_millis_max + 200));
+  handshake_.has_read_only_flag = !context_.OneIn(4);
+  timeout_micros_ = int64_t{1000} * std::clamp(handshake_.timeout_millis, options.session_timeout_millis_min,
+                                               options.session_timeout_millis_max);
+  // ZooKeeper's clients wait for two thirds of the timeout. Hasty ones leave connect requests behind.
+  patience_micros_ = timeout_micros_ * context_.Pick({8, 8, 8, 8, 3, 36}) / 12;
+  ledger_ = nullptr;
+  safe_until_micros_ = 0;
+  watches_ = {};
+  has_restored_watches_ = false;
+}
+
+void Session::Tick() {
+  timer_.Set(world_.choices.Between(20'000, 100'000), [this] { Tick(); });
+  if (world_.now < silent_until_micros_) return;
+  if (connection_ == nullptr || !connection_->is_open()) return Connect();
+  if (world_.now - connection_->heard_micros() > patience_micros_) return Reconnect();
+  if (is_connected() && world_.now - sent_micros_ > patience_micros_ / 3)
+    Send({{.op = znodes::OpCode::kPing}}, nullptr);
+}
+
+void Session::Connect() {
+  if (id() != 0 && world_.now > safe_until_micros_ + kTimeoutsUntilGivingUp * timeout_micros_) Forget();
+  const std::optional<Target> target = context_.pick_target(follows_clusters_ ? nullptr : ledger_);
+  if (!target.has_value()) return;
+  is_closing_ = false;
+  Connection::Callbacks callbacks{
+      .answered = [this, target](const Handshake& response) { OnAnswered(*target, response); },
+      .event = callbacks_.event,
+      .closed = [this] { Disconnect(); },
+  };
+  connection_ = std::make_unique<Connection>(context_, client_, *target, handshake_, std::move(callbacks));
+}
+
+void Session::OnAnswered(const Target& target, const Handshake& response) {
+  if (response.session == 0) return Forget();
+  if (id() != 0 && target.server != server_) context_.Reach(Goal::kSessionMoved);
+  handshake_.session = response.session;
+  handshake_.password = response.password;
+  ledger_ = target.ledger;
+  server_ = target.server;
+  safe_until_micros_ = connection_->judge().safe_until_micros();
+  sent_micros_ = world_.now;
+  for (const Login& login : logins_) SendLogin(login);
+  has_restored_watches_ = watches_.empty();
+  if (!has_restored_watches_) {
+    Send(watches_.ToRequest(handshake_.last_zxid), [this](const Response&) { has_restored_watches_ = true; });
+  }
+  if (callbacks_.connected != nullptr) callbacks_.connected();
+}
+
+void Session::Disconnect() {
+  if (connection_ == nullptr) return;
+  connection_->Close();
+  if (!std::exchange(has_restored_watches_, false)) return;
+  const Judge& judge = connection_->judge();
+  watches_ = judge.watches();
+  handshake_.last_zxid = judge.zxid();
+  safe_until_micros_ = judge.safe_until_micros();
+}
+
+void Session::Reconnect() {
+  Disconnect();
+  timer_.Set(0, [this] { Tick(); });
+}
+
+void Session::FallSilent(int64_t micros) { silent_until_micros_ = std::max(silent_until_micros_, world_.now + micros); }
+
+void Session::Send(const znodes::Request& request, Connection::Done done) {
+  sent_micros_ = world_.now;
+  connection_->Send(request, std::move(done));
+}
+
+void Session::SendLogin(const Login& login) {
+  znodes::Request auth{{.op = znodes::OpCode::kAuth, .data = login.credential}};
+  auth.scheme = "digest";
+  Send(auth, nullptr);
+}
+
+void Session::LogIn(const Login& login) {
+  if (std::ranges::count(logins_, login.identity, &Login::identity) == 0) logins_.push_back(login);
+  SendLogin(login);
+}
+
+void Session::Close() {
+  is_closing_ = true;
+  Send({{.op = znodes::OpCode::kCloseSession}}, [this](const Response&) {
+    Disconnect();
+    Forget();
+  });
+}
+
+bool Session::is_connected() const {
+  return connection_ != nullptr && connection_->is_established() && !is_closing_ && world_.now >= silent_until_micros_;
+}
+
+int64_t Session::safe_until_micros() const {
+  return has_restored_watches_ ? connection_->judge().safe_until_micros() : safe_until_micros_;
+}
+
+}  // namespace lockstep::sim::zk

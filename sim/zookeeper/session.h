@@ -1,0 +1,90 @@
+// Session does what a ZooKeeper client library does: it connects, pings, detects a silent server, resumes its session
+// on another member, and restores its logins and watches there. When its session has ended, it opens a new one.
+#ifndef LOCKSTEP_SIM_ZOOKEEPER_SESSION_H_
+#define LOCKSTEP_SIM_ZOOKEEPER_SESSION_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "runtime/clock.h"
+#include "sim/zookeeper/connection.h"
+#include "sim/zookeeper/context.h"
+
+namespace lockstep::sim::zk {
+
+class Session {
+ public:
+  // Each callback may be null.
+  struct Callbacks {
+    std::function<void()> connected;  // The requests of the previous connection will not be answered.
+    std::function<void(const Event&)> event;
+  };
+
+  // If `follows_clusters` is set, the client also tries its session on clusters other than the one that created it.
+  // `context` outlives this object.
+  Session(Context& context, uint32_t client, bool follows_clusters, Callbacks callbacks);
+
+  // These three require is_connected(). `done` may be null.
+  void Send(const znodes::Request& request, Connection::Done done);
+  void LogIn(const Login& login);
+  // Sends closeSession. Nothing more is sent on this connection.
+  void Close();
+
+  // Drops the connection, and resumes the session on a random member.
+  void Reconnect();
+  // Sends nothing for the given time, as a client does during a long pause.
+  void FallSilent(int64_t micros);
+  // Falls silent for ever. The connection stays open.
+  void Stop() { silent_until_micros_ = INT64_MAX; }
+
+  // Returns true if requests can be sent.
+  bool is_connected() const;
+  size_t open_requests() const { return connection_->open_requests(); }
+  znodes::SessionId id() const { return handshake_.session; }
+  const Handshake& handshake() const { return handshake_; }
+  // Returns the ledger of the cluster that has last accepted the session, or null if there is no session.
+  const Ledger* ledger() const { return ledger_; }
+  int64_t timeout_micros() const { return timeout_micros_; }
+  // Returns the time until which the session cannot expire.
+  int64_t safe_until_micros() const;
+
+ private:
+  void Tick();
+  void Connect();
+  void OnAnswered(const Target& target, const Handshake& response);
+  void SendLogin(const Login& login);
+  // Closes the connection, and keeps what the next one needs.
+  void Disconnect();
+  void Forget();
+
+  Context& context_;
+  World& world_;
+  const uint32_t client_;
+  const bool follows_clusters_;
+  const Callbacks callbacks_;
+  runtime::Timer timer_;
+  int64_t silent_until_micros_ = 0;
+  std::vector<Login> logins_;
+
+  // These describe the session.
+  Handshake handshake_;
+  const Ledger* ledger_ = nullptr;
+  uint32_t server_ = 0;
+  int64_t timeout_micros_ = 0;
+  int64_t patience_micros_ = 0;  // The client gives up on a server that has been silent for this long.
+  int64_t safe_until_micros_ = 0;
+  WatchTable watches_;
+
+  // These describe the connection. A closed one is destroyed by the next Connect.
+  std::unique_ptr<Connection> connection_;
+  bool has_restored_watches_ = false;
+  bool is_closing_ = false;
+  int64_t sent_micros_ = 0;
+};
+
+}  // namespace lockstep::sim::zk
+
+#endif  // LOCKSTEP_SIM_ZOOKEEPER_SESSION_H_

@@ -1,0 +1,119 @@
+#include "sim/zookeeper/visitors.h"
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "kvsm/znodes/jute.h"
+#include "sim/zookeeper/request_generator.h"
+
+namespace lockstep::sim::zk {
+namespace {
+
+using znodes::OpCode;
+
+constexpr uint32_t kVisitorClient = 255;
+constexpr int32_t kBadXid = 1'000;
+constexpr int64_t kProbeMicros = 2'000'000;
+
+}  // namespace
+
+Connection& Visitors::Connect(const Target& target, const Handshake& request,
+                              std::function<void(Connection&)> established, std::function<void()> closed) {
+  const auto answered = [this, index = connections_.size(), established = std::move(established)](const Handshake&) {
+    if (connections_[index]->is_established() && established != nullptr) established(*connections_[index]);
+  };
+  return *connections_.emplace_back(
+      std::make_unique<Connection>(context_, kVisitorClient, target, request,
+                                   Connection::Callbacks{.answered = answered, .closed = std::move(closed)}));
+}
+
+void Visitors::Visit(const Session& other) {
+  const std::optional<Target> target = context_.pick_target(other.ledger());
+  if (!target.has_value()) return;
+  const uint64_t kind = context_.world.choices.Below(6);
+  if (kind < 2) return SendWord(*target);
+  if (kind == 2 && other.id() != 0) {
+    Handshake request = other.handshake();
+    request.password[context_.world.choices.Below(request.password.size())] ^= 1;
+    Connect(*target, request, nullptr, nullptr);
+  } else if (kind == 3) {
+    Connect(*target, {.last_zxid = target->ledger->zxid() + 1'000'000}, nullptr,
+            [this] { context_.Reach(Goal::kFutureZxidRefused); });
+  } else {
+    const auto was_sent = std::make_shared<bool>(false);
+    const auto send = [this, was_sent](Connection& connection) {
+      SendBadFrame(connection);
+      *was_sent = true;
+    };
+    Connect(*target, {}, send, [this, was_sent] {
+      if (*was_sent) context_.Reach(Goal::kBadFrameRefused);
+    });
+  }
+}
+
+// The ledger reports a bad frame that takes effect as a write that was never sent.
+void Visitors::SendBadFrame(Connection& connection) {
+  const znodes::Request write{{.op = OpCode::kSetData, .path = "/a", .data = "visitor"}};
+  if (context_.OneIn(2)) connection.Send(write, nullptr);
+  std::string frame;
+  std::string body;
+  bool is_fatal = true;
+  switch (context_.world.choices.Below(4)) {
+    case 0:
+      znodes::JuteWriter(frame).Int(context_.Pick({-1, INT32_MIN, INT32_MAX, 0, 7})).Long(0);
+      break;
+    case 1:
+      znodes::EncodeRequest(
+          {{.op = OpCode::kSetData, .path = "/a", .data = std::string(context_.options.request_bytes_max, 'x')}}, body);
+      frame = RequestFrame(kBadXid, OpCode::kSetData, body);
+      break;
+    case 2:
+      znodes::EncodeRequest(write, body);
+      body.resize(context_.world.choices.Below(body.size()));
+      frame = RequestFrame(kBadXid, write.op, body);
+      is_fatal = false;
+      break;
+    default:
+      frame = RequestFrame(kBadXid, static_cast<OpCode>(context_.Pick({0, 10, 999, -2})), "");
+  }
+  connection.SendBadFrame(kBadXid, std::move(frame), is_fatal);
+  connection.Send({{.op = OpCode::kExists, .path = "/"}}, nullptr);
+}
+
+void Visitors::SendWord(const Target& target) {
+  const std::string word = context_.Pick({"ruok", "ruok", "srvr", "stat", "mntr", "conf", "cons", "crst", "dump",
+                                          "envi", "srst", "wchs", "wchc", "wchp", "isro", "dirs"});
+  const auto changed = [this, word, server = target.server, index = sockets_.size()] {
+    Socket& socket = *sockets_[index];
+    if (socket.is_open() || socket.input().empty()) return;
+    context_.Reach(Goal::kWordAnswered);
+    const bool is_enabled = word == "srvr" || !context_.options.four_letter_words.empty();
+    const bool is_refused = socket.input().find("not in the whitelist") != std::string::npos;
+    if (is_enabled != is_refused && (word != "ruok" || is_refused || socket.input() == "imok")) return;
+    context_.world.Fail("WellFormedResponses", {server, 0}, absl::StrCat(word, " returns: ", socket.input()));
+  };
+  sockets_.push_back(std::make_unique<Socket>(context_, context_.NewAddress(kVisitorClient), target, word, changed));
+}
+
+void Visitors::Probe(const Target& target, std::function<void(bool)> done) {
+  const auto finish = [callback = std::make_shared<std::function<void(bool)>>(std::move(done))](bool is_served) {
+    if (*callback != nullptr) std::exchange(*callback, nullptr)(is_served);
+  };
+  const auto established = [finish](Connection& connection) {
+    const auto mode = static_cast<int32_t>(znodes::CreateMode::kEphemeralSequential);
+    connection.Send({{.op = OpCode::kCreate, .path = "/probe-", .acl = OpenAcl(), .mode = mode}}, nullptr);
+    connection.Send({{.op = OpCode::kSync, .path = "/"}}, nullptr);
+    connection.Send({{.op = OpCode::kGetChildren2, .path = "/"}}, nullptr);
+    connection.Send({{.op = OpCode::kCloseSession}}, [finish](const Response&) { finish(true); });
+  };
+  Connection& connection = Connect(target, {}, established, [finish] { finish(false); });
+  context_.tasks.RunAfter(kProbeMicros, [&connection, finish] {
+    connection.Close();
+    finish(false);
+  });
+}
+
+}  // namespace lockstep::sim::zk

@@ -1,0 +1,40 @@
+// Visitors are the short-lived clients of a ZooKeeper port. They send wrong passwords, zxids from the future, bad
+// frames and four-letter words. A probe also shows that a member serves a new session.
+#ifndef LOCKSTEP_SIM_ZOOKEEPER_VISITORS_H_
+#define LOCKSTEP_SIM_ZOOKEEPER_VISITORS_H_
+
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "sim/zookeeper/connection.h"
+#include "sim/zookeeper/context.h"
+#include "sim/zookeeper/session.h"
+#include "sim/zookeeper/socket.h"
+
+namespace lockstep::sim::zk {
+
+class Visitors {
+ public:
+  // `context` outlives this object.
+  explicit Visitors(Context& context) : context_(context) {}
+
+  // Starts one random visitor. It may try to resume `other` with a wrong password.
+  void Visit(const Session& other);
+  // Opens a session, writes, syncs, reads and closes it. Calls `done` once, with true if all of that was answered.
+  void Probe(const Target& target, std::function<void(bool)> done);
+
+ private:
+  Connection& Connect(const Target& target, const Handshake& request, std::function<void(Connection&)> established,
+                      std::function<void()> closed);
+  void SendBadFrame(Connection& connection);
+  void SendWord(const Target& target);
+
+  Context& context_;
+  std::vector<std::unique_ptr<Connection>> connections_;
+  std::vector<std::unique_ptr<Socket>> sockets_;
+};
+
+}  // namespace lockstep::sim::zk
+
+#endif  // LOCKSTEP_SIM_ZOOKEEPER_VISITORS_H_

@@ -1,0 +1,102 @@
+#include "sim/zookeeper/wire.h"
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "kvsm/znodes/jute.h"
+#include "kvsm/znodes/request.h"
+
+namespace lockstep::sim::zk {
+namespace {
+
+using znodes::JuteReader;
+using znodes::JuteWriter;
+
+constexpr int32_t kStateConnected = 3;
+
+std::string Framed(std::string_view content) {
+  std::string frame;
+  JuteWriter(frame).String(content);
+  return frame;
+}
+
+std::string DescribeOperation(const znodes::Operation& operation) {
+  return absl::StrCat("op ", static_cast<int>(operation.op), " ", absl::CEscape(std::string(operation.path)),
+                      operation.watch ? " watch" : "",
+                      operation.mode != 0 ? absl::StrCat(" mode ", operation.mode) : "");
+}
+
+}  // namespace
+
+std::string ConnectFrame(const Handshake& request) {
+  std::string content;
+  JuteWriter out(content);
+  out.Int(0).Long(request.last_zxid).Int(request.timeout_millis).Long(request.session).String(request.password);
+  if (request.has_read_only_flag) out.Bool(false);
+  return Framed(content);
+}
+
+std::string RequestFrame(int32_t xid, znodes::OpCode op, std::string_view body) {
+  std::string content;
+  JuteWriter(content).Int(xid).Int(static_cast<int32_t>(op));
+  return Framed(content.append(body));
+}
+
+std::optional<std::string> TakeFrame(std::string& input) {
+  JuteReader in(input);
+  std::string frame(in.String());
+  if (!in.ok()) return std::nullopt;
+  input.erase(0, input.size() - in.rest().size());
+  return frame;
+}
+
+std::optional<Handshake> ParseConnectResponse(std::string_view frame) {
+  JuteReader in(frame);
+  const int32_t protocol = in.Int();
+  Handshake response;
+  response.timeout_millis = in.Int();
+  response.session = in.Long();
+  response.password = in.String();
+  response.has_read_only_flag = !in.rest().empty();
+  if (response.has_read_only_flag && in.Bool()) return std::nullopt;
+  if (!in.ok() || !in.rest().empty() || protocol != 0) return std::nullopt;
+  return response.password.size() == sizeof(znodes::Password) ? std::optional(response) : std::nullopt;
+}
+
+std::optional<Response> ParseResponse(std::string_view frame) {
+  JuteReader in(frame);
+  const Response response{in.Int(), in.Long(), static_cast<znodes::Error>(in.Int()), in.rest()};
+  return in.ok() ? std::optional(response) : std::nullopt;
+}
+
+std::optional<Event> ParseEvent(const Response& response) {
+  JuteReader in(response.body);
+  const auto type = static_cast<znodes::EventType>(in.Int());
+  const int32_t state = in.Int();
+  const std::string_view path = in.String();
+  if (!in.ok() || !in.rest().empty() || state != kStateConnected || response.error != znodes::Error::kOk) {
+    return std::nullopt;
+  }
+  return Event{type, std::string(path), response.zxid};
+}
+
+std::string Describe(znodes::OpCode op, std::string_view body) {
+  znodes::Request request;
+  if (znodes::DecodeRequest(op, body, request) != znodes::Error::kOk) {
+    return absl::StrCat("malformed op ", static_cast<int>(op));
+  }
+  std::string text = DescribeOperation(request);
+  for (const znodes::Operation& step : request.steps) absl::StrAppend(&text, " [", DescribeOperation(step), "]");
+  return text;
+}
+
+std::string Describe(znodes::Error error, std::string_view body) {
+  constexpr size_t kShownBytes = 160;
+  if (error != znodes::Error::kOk) return absl::StrCat("error ", static_cast<int>(error));
+  return absl::StrCat(body.size(), " bytes ", absl::BytesToHexString(std::string(body.substr(0, kShownBytes))));
+}
+
+std::string Describe(const Event& event) {
+  return absl::StrCat("event ", static_cast<int>(event.type), " of ", event.path, " at zxid ", event.zxid);
+}
+
+}  // namespace lockstep::sim::zk

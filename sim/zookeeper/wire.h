@@ -1,0 +1,54 @@
+// This file has the client's side of ZooKeeper's framing and handshake.
+#ifndef LOCKSTEP_SIM_ZOOKEEPER_WIRE_H_
+#define LOCKSTEP_SIM_ZOOKEEPER_WIRE_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "kvsm/znodes/protocol.h"
+
+namespace lockstep::sim::zk {
+
+// A Handshake is a connect request or its response.
+struct Handshake {
+  znodes::Zxid last_zxid = 0;  // Only a request has it.
+  int32_t timeout_millis = 0;
+  znodes::SessionId session = 0;
+  std::string password = std::string(sizeof(znodes::Password), '\0');
+  bool has_read_only_flag = true;  // Old clients omit this last byte.
+};
+
+struct Response {
+  int32_t xid = 0;
+  znodes::Zxid zxid = 0;
+  znodes::Error error = znodes::Error::kOk;
+  std::string_view body;
+};
+
+struct Event {
+  znodes::EventType type = znodes::EventType::kCreated;
+  std::string path;
+  znodes::Zxid zxid = 0;
+};
+
+std::string ConnectFrame(const Handshake& request);
+std::string RequestFrame(int32_t xid, znodes::OpCode op, std::string_view body);
+
+// Removes the first frame from `input`, and returns it without its length. Returns nothing if it is incomplete.
+std::optional<std::string> TakeFrame(std::string& input);
+
+// These return nothing if the input is malformed.
+std::optional<Handshake> ParseConnectResponse(std::string_view frame);
+std::optional<Response> ParseResponse(std::string_view frame);
+std::optional<Event> ParseEvent(const Response& response);
+
+// These return text for traces and violations.
+std::string Describe(znodes::OpCode op, std::string_view body);
+std::string Describe(znodes::Error error, std::string_view body);
+std::string Describe(const Event& event);
+
+}  // namespace lockstep::sim::zk
+
+#endif  // LOCKSTEP_SIM_ZOOKEEPER_WIRE_H_
