@@ -197,7 +197,7 @@ absl::Status EtcdState::ReadKeys() {
 absl::Status EtcdState::DetectZnodes() {
   BboltReader::Cursor probe = file_->Bucket(etcd::kZnodes);
   head_.set_has_znodes(probe.Next());
-  znodes_ = file_->Bucket(etcd::kZnodes);
+  if (head_.has_znodes()) znodes_ = file_->Bucket(etcd::kZnodes);
   return probe.status();
 }
 
