@@ -12,6 +12,7 @@
 #include "server/member/members_page.h"
 #include "sim/member/etcd_wal.h"
 #include "sim/member/workload.h"
+#include "sim/member/zookeeper_import.h"
 
 namespace lockstep::sim::member {
 namespace {
@@ -210,6 +211,7 @@ void Operator::Restore() {
       drawn.insert(static_cast<uint32_t>(choices.Between(1, kServersMax)));
     servers.assign(drawn.begin(), drawn.end());
   }
+  if (context_.tuning.zookeeper_servers != 0 && choices.Below(3) == 2) return ImportFromZooKeeper(servers);
   const auto backup = std::make_shared<Backup>();
   backup->options.bump_revision = choices.Below(2) != 0 ? 1000 : 0;
   backup->options.skip_hash_check = choices.Below(4) == 3;
@@ -230,12 +232,34 @@ void Operator::Restore() {
   });
   procedure_.Do([this, revision] { AddCluster().inherited_revision = *revision; });
   procedure_.Do([this, zxid] { context_.clusters.back().inherited_zxid = *zxid; });
-  const bool begins_wrong = servers.size() > 1 && choices.Below(3) == 2;
-  if (begins_wrong) InstallDifferently(servers, backup);
-  for (const uint32_t server : servers) {
+  InstallRestored(servers, std::vector<std::shared_ptr<const Backup>>(servers.size(), backup));
+  if (imports) CheckImportedKeys(prefix, wal.keys);
+}
+
+void Operator::ImportFromZooKeeper(const std::vector<uint32_t>& servers) {
+  // Each member imports the files of another ZooKeeper server. The ZooKeeper clients' ledger checks the result.
+  ZooKeeperImport source = DrawZooKeeperImport(world_.choices, servers.size());
+  const int64_t bump = world_.choices.Below(4) == 3 ? 1000 : 0;
+  std::vector<std::shared_ptr<const Backup>> backups;
+  backups.reserve(servers.size());
+  for (zookeeper::files::ServerFiles& files : source.servers) {
+    const runtime::RestoreOptions options{.bump_revision = bump, .zookeeper_data_log_dir = files.options.data_log_dir};
+    backups.push_back(std::make_shared<const Backup>(Backup{.options = options, .zookeeper = std::move(files)}));
+  }
+  procedure_.Do([this, znodes = source.znodes] { AddCluster().imported_znodes = znodes; });
+  InstallRestored(servers, backups);
+  procedure_.Do([this] { context_.Reach(Goal::kZooKeeperImported); });
+}
+
+void Operator::InstallRestored(const std::vector<uint32_t>& servers,
+                               const std::vector<std::shared_ptr<const Backup>>& backups) {
+  const bool begins_wrong = servers.size() > 1 && world_.choices.Below(3) == 2;
+  if (begins_wrong) InstallDifferently(servers, backups.back());
+  for (size_t i = 0; i < servers.size(); ++i) {
+    const uint32_t server = servers[i];
     // The member that was restored differently comes last, so that the others meet it first.
     if (begins_wrong && server == servers.back()) procedure_.Sleep(kRefusalReportMicros);
-    procedure_.Do([this, server, servers, backup] {
+    procedure_.Do([this, server, servers, backup = backups[i]] {
       Host& host = fleet_[server];
       if (host.expectation() == Host::Expectation::kRefusal) context_.Reach(Goal::kDifferentRestoreKeptOut);
       host.Install(context_.clusters.back(), DrawCommandLine(servers), *backup);
@@ -246,7 +270,6 @@ void Operator::Restore() {
   procedure_.Do([this, is_alone = servers.size() == 1] {
     context_.Reach(is_alone ? Goal::kRestoredAlone : Goal::kRestoredTogether);
   });
-  if (imports) CheckImportedKeys(prefix, wal.keys);
 }
 
 void Operator::InstallDifferently(const std::vector<uint32_t>& servers, const std::shared_ptr<const Backup>& backup) {

@@ -57,6 +57,9 @@ class Operator {
   void Announce(const std::string& peer_url, bool as_learner);
   void Remove(NodeId node);
   void StartWithEmptyDirectory(Host& founder);
+  void ImportFromZooKeeper(const std::vector<uint32_t>& servers);
+  // Restores the newest cluster's members, each from its element of `backups`, and waits until they are ready.
+  void InstallRestored(const std::vector<uint32_t>& servers, const std::vector<std::shared_ptr<const Backup>>& backups);
   // Restores the last of `servers` with other data or flags than the rest will have. It must not become ready.
   void InstallDifferently(const std::vector<uint32_t>& servers, const std::shared_ptr<const Backup>& backup);
   void CheckImportedKeys(const std::string& prefix, const std::map<std::string, std::string>& expected);

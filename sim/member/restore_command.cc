@@ -7,8 +7,10 @@
 #include "server/etcd/restore/sha256.h"
 #include "server/member/etcd_replay.h"
 #include "server/member/restore.h"
+#include "server/member/zookeeper_import.h"
 #include "sim/member/etcd_wal.h"
 #include "sim/member/process.h"
+#include "sim/member/zookeeper_import.h"
 
 namespace lockstep::sim::member {
 namespace {
@@ -25,10 +27,12 @@ absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenEtcdDirectory(const
   return runtime::ReplayEtcdWal(**database, replay, context.log);
 }
 
-// Returns a copy of `backup` with one wrong bit, in a place that a checksum covers.
-Backup WithFlippedBit(Backup backup, Choices& choices) {
+// Returns a copy of `backup` with one wrong bit, in a place that a checksum covers, or without ZooKeeper's log.
+Backup WithDamage(Backup backup, Choices& choices) {
   backup.options.skip_hash_check = false;
-  if (backup.etcd_wal.empty()) {
+  if (backup.zookeeper.has_value()) {
+    DamageZooKeeperFiles(choices, *backup.zookeeper);
+  } else if (backup.etcd_wal.empty()) {
     backup.bytes[choices.Below(backup.bytes.size())] ^= 1;
   } else {
     std::string& file = backup.etcd_wal.rbegin()->second;
@@ -48,6 +52,10 @@ void RestoreCommand::Run(Process& process, const runtime::MemoryDisk& disk, cons
                          const runtime::LogLines& log) {
   const auto restore = [&](const Backup& backup) {
     const auto open = [&backup](const std::string& path, bool skip_hash_check, const runtime::RestoreContext& context) {
+      if (backup.zookeeper.has_value()) {
+        return runtime::ReadZooKeeperDirectory(zookeeper::files::MemoryFileSystem(backup.zookeeper->contents),
+                                               backup.zookeeper->options.data_dir, skip_hash_check, context);
+      }
       if (!backup.etcd_wal.empty()) return OpenEtcdDirectory(backup, context);
       return runtime::ReadBackup(path, runtime::BboltInput::Of(backup.bytes), skip_hash_check, context);
     };
@@ -57,7 +65,7 @@ void RestoreCommand::Run(Process& process, const runtime::MemoryDisk& disk, cons
   context_.Log(server_, "lockstepd restore");
   const bool is_repeated = !disk.Paths().empty();
   if (!is_repeated && world.faults_on && world.choices.Below(4) == 3) {
-    if (restore(WithFlippedBit(backup_, world.choices)).ok()) {
+    if (restore(WithDamage(backup_, world.choices)).ok()) {
       return world.Fail("WrongBackupRefused", {server_, 0}, "a damaged backup was restored");
     }
     context_.Reach(Goal::kDamagedBackupRefused);

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -13,6 +14,7 @@
 #include "server/member/restore_options.h"
 #include "server/member/settings.h"
 #include "server/telemetry/log_lines.h"
+#include "server/zookeeper/files/testing/ensemble.h"
 #include "sim/member/context.h"
 
 namespace lockstep::sim::member {
@@ -24,6 +26,8 @@ struct Backup {
   runtime::RestoreOptions options;
   // If there are WAL files, the restore imports the data directory of an etcd member with `bytes` as its database.
   std::map<std::string, std::string> etcd_wal;
+  // If this is set, the restore imports these files of a ZooKeeper server instead.
+  std::optional<zookeeper::files::ServerFiles> zookeeper;
 };
 
 class RestoreCommand {

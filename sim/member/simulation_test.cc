@@ -88,7 +88,7 @@ TEST(MemberSimulationTest, EachOperationReachesItsGoals) {
       {{Fault::kMembership, Fault::kWipe}, {Goal::kPromoted, Goal::kRemoved, Goal::kReplaced, Goal::kJoinRetried}},
       {{Fault::kRestore},
        {Goal::kRestoredTogether, Goal::kInheritedKeysRead, Goal::kEtcdImported, Goal::kDamagedBackupRefused,
-        Goal::kDifferentRestoreKeptOut}},
+        Goal::kDifferentRestoreKeptOut, Goal::kZooKeeperImported}},
       {{Fault::kForceNewCluster}, {Goal::kForced, Goal::kOldClusterServed}},
       {{Fault::kVersionChange}, {Goal::kVersionRaised}},
       {{Fault::kAuthChange, Fault::kCrash}, {Goal::kAuthenticatedWrite, Goal::kProbeDuringReplay}},

@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <charconv>
-#include <compare>
 #include <map>
 #include <optional>
+#include <span>
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/numbers.h"
@@ -25,10 +26,10 @@ constexpr const char* kUseAnotherServer = ". Import the files of another ZooKeep
 
 // The name of a snapshot has the last zxid before it was begun, and that of a log has its first zxid.
 struct NumberedFile {
+  bool operator<(const NumberedFile& other) const { return std::tie(zxid, name) < std::tie(other.zxid, other.name); }
+
   Zxid zxid = 0;
   std::string name;
-
-  friend auto operator<=>(const NumberedFile&, const NumberedFile&) = default;
 };
 
 struct Listing {
@@ -70,8 +71,8 @@ absl::StatusOr<Listing> List(const FileSystem& file_system, const std::string& d
     }
     listing.has_epoch_file |= name == kEpochFile;
   }
-  std::ranges::sort(listing.snapshots);
-  std::ranges::sort(listing.logs);
+  std::ranges::sort(listing.snapshots, std::less());
+  std::ranges::sort(listing.logs, std::less());
   return listing;
 }
 
@@ -87,7 +88,7 @@ absl::Status CheckListings(const Listing& data, const Listing& log) {
         " has no transaction log, so the latest writes would be missing. Give ZooKeeper's dataLogDir as "
         "--zookeeper-data-log-dir. To import a snapshot without the log, restore the snapshot file itself"));
   }
-  if (!std::ranges::includes(log.logs, data.logs)) {
+  if (!std::ranges::includes(log.logs, data.logs, std::less())) {
     return absl::FailedPreconditionError(absl::StrCat("both ", data.directory, " and ", log.directory,
                                                       " have transaction logs. Put all of them in one directory"));
   }
