@@ -134,8 +134,9 @@ class Worker {
     if (!stream_.Open() || (options_.output != WorkerOutput::kInherit && !errors_.Open())) return false;
     PrepareCrashHandler();
     std::fflush(nullptr);  // Otherwise both processes would write what is buffered.
+    const pid_t caller = getpid();
     pid_ = fork();
-    if (pid_ == 0) Work(work);
+    if (pid_ == 0) Work(caller, work);
     if (pid_ < 0) return false;
     stream_.CloseWriteEnd();
     errors_.CloseWriteEnd();
@@ -171,8 +172,13 @@ class Worker {
   using Clock = std::chrono::steady_clock;
 
   // An exception must not unwind into the copy of the caller's stack.
-  [[noreturn]] void Work(absl::FunctionRef<void(WorkerChannel&)> work) noexcept {
+  [[noreturn]] void Work(pid_t caller, absl::FunctionRef<void(WorkerChannel&)> work) noexcept {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (getppid() != caller) _exit(EXIT_FAILURE);
+    // Terminals and job schedulers send these to every process of a job. They must not look like a crash of the run.
+    // The caller decides whether to finish the run, and the worker dies with the caller.
+    std::signal(SIGINT, SIG_IGN);
+    std::signal(SIGTERM, SIG_IGN);
     if (errors_.write_end() >= 0) dup2(errors_.write_end(), STDERR_FILENO);
     InstallCrashHandler(shared_->signal, options_.output != WorkerOutput::kDiscard);
     // The caller's exit handlers and static destructors must not run here.

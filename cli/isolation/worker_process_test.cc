@@ -33,6 +33,15 @@ TEST(WorkerProcessTest, TheCallerGetsEveryByteOfAKilledWorker) {
   }
 }
 
+TEST(WorkerProcessTest, ASignalToTheWholeJobIsNoCrash) {
+  const auto work = [](WorkerChannel&) {
+    for (const int signal : {SIGTERM, SIGTERM, SIGINT, SIGINT}) raise(signal);
+  };
+  const auto end = RunInWorker({}, work, [](std::string_view) {});
+  ASSERT_TRUE(end.ok());
+  EXPECT_EQ(end->kind, WorkerEnd::Kind::kReturned);
+}
+
 TEST(WorkerProcessTest, AWorkerThatPrintsForeverIsStalledAndItsOutputIsBounded) {
   const auto work = [](WorkerChannel&) {
     while (std::fputs("still here, and still printing\n", stderr) >= 0) {
