@@ -15,6 +15,9 @@ namespace {
 
 using WallClock = std::chrono::steady_clock;
 
+// This bounds the results that wait for a slow run with an earlier seed.
+constexpr uint64_t kUncountedRunsPerJobMax = 1024;
+
 // 1 for everything that occurred.
 Counters Once(const Counters& counters) {
   Counters once;
@@ -70,10 +73,12 @@ class Campaign {
 
   // The next seed to run, if there is one.
   std::optional<uint64_t> Next() {
-    const std::lock_guard<std::mutex> lock(mutex_);
+    std::unique_lock<std::mutex> lock(mutex_);
+    const uint64_t uncounted_max = kUncountedRunsPerJobMax * std::max(1u, options_.jobs);
+    counted_.wait(lock, [&] { return is_ending_ || handed_out_ - result_.seeds < uncounted_max; });
     const bool enough = options_.seeds != 0 && handed_out_ >= options_.seeds;
     const bool late = options_.seconds > 0 && Seconds() >= options_.seconds;
-    if (enough || late || stop_.load(std::memory_order_relaxed) || result_.failure.has_value()) return std::nullopt;
+    if (enough || late || stop_.load(std::memory_order_relaxed) || is_ending_) return std::nullopt;
     return options_.start_seed + handed_out_++;
   }
 
@@ -96,17 +101,31 @@ class Campaign {
                                      "the same scenario and choices gave two digests"};
       }
     }
-    const Counters once = Once(result.counters);
     const std::lock_guard<std::mutex> lock(mutex_);
+    if (result.violation.has_value() && !options_.keep_going) is_ending_ = true;
+    uncounted_.emplace(seed, std::move(result));
+    while (options_.keep_going || !result_.failure.has_value()) {
+      const auto next = uncounted_.extract(options_.start_seed + result_.seeds);
+      if (next.empty()) break;
+      Count(next.key(), next.mapped());
+    }
+    counted_.notify_all();
+  }
+
+  // Adds a run to the result. The caller holds the mutex.
+  void Count(uint64_t seed, const RunResult& result) {
     ++result_.seeds;
     result_.steps += result.steps;
     result_.events += result.events;
     result_.simulated_micros += result.simulated_micros;
     result_.times.Add(result.counters);
-    result_.seeds_with.Add(once);
+    result_.seeds_with.Add(Once(result.counters));
     if (!result.violation.has_value()) return;
-    if (result_.failure.has_value() && result_.failure->seed < seed) return;
-    result_.failure = CampaignFailure{seed, scenario, std::move(result)};
+    const CampaignFailure failure{seed, DrawScenario(seed, swarm_), result};
+    if (!result_.failure.has_value()) result_.failure = failure;
+    PropertyFailures& group = result_.failures[result.violation->property];
+    if (group.count++ == 0 || result.violation->step < group.smallest.result.violation->step) group.smallest = failure;
+    if (group.seeds.size() < kFailingSeedsListedMax) group.seeds.push_back(seed);
   }
 
   const CampaignOptions& options_;
@@ -116,6 +135,9 @@ class Campaign {
 
   std::mutex mutex_;
   std::condition_variable finished_;
+  std::condition_variable counted_;
+  std::map<uint64_t, RunResult> uncounted_;  // These runs have ended before one with an earlier seed.
+  bool is_ending_ = false;                   // A run has failed, and the campaign does not keep going.
   uint64_t handed_out_ = 0;
   uint32_t working_ = 0;
   CampaignResult result_;

@@ -1,6 +1,7 @@
 #include "sim/campaign.h"
 
 #include <atomic>
+#include <thread>
 
 #include "gtest/gtest.h"
 
@@ -36,6 +37,34 @@ TEST(CampaignTest, FaultsThatAreNotAskedForDoNotStrike) {
   for (const FaultRow& row : FaultTable()) {
     EXPECT_EQ(result.times.faults[row.fault] != 0, row.fault == Fault::kCrash) << row.name;
   }
+}
+
+TEST(CampaignTest, ARunIsCountedOnlyAfterAllEarlierSeeds) {
+  const std::atomic<bool> stop = false;
+  std::atomic<uint64_t> begun = 0;
+  std::atomic<bool> is_first_released = false;
+  CampaignOptions options = Quiet(9, 2);
+  options.twice_every = 0;
+  options.run = [&](const Scenario& scenario, Choices&, Observer*, const Checks&) {
+    ++begun;
+    while (scenario.seed == 1 && !is_first_released) std::this_thread::yield();
+    RunResult result;
+    result.steps = scenario.seed;
+    if (scenario.seed == 2 && !options.keep_going) result.violation = {.property = "Second"};
+    return result;
+  };
+  options.keep_going = true;
+  uint64_t reports_while_held = 0;
+  const CampaignResult all = RunCampaign(options, stop, [&](const CampaignResult& so_far) {
+    EXPECT_EQ(so_far.steps, so_far.seeds * (so_far.seeds + 1) / 2);
+    if (begun == 9 && ++reports_while_held == 2) is_first_released = true;
+  });
+  EXPECT_EQ(all.seeds, 9u);
+  options.keep_going = false;
+  options.jobs = 4;
+  const CampaignResult until_failure = RunCampaign(options, stop);
+  EXPECT_EQ(until_failure.seeds, 2u);
+  EXPECT_EQ(until_failure.steps, 3u);
 }
 
 TEST(CampaignTest, StopsWhenTold) {
