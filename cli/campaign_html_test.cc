@@ -1,8 +1,6 @@
 #include "cli/campaign_html.h"
 
-#include <cstdlib>
-#include <fstream>
-#include <sstream>
+#include <string>
 
 #include "gtest/gtest.h"
 
@@ -30,21 +28,15 @@ TEST(PaceTest, ALongCampaignKeepsAFewHundredSamples) {
 }
 
 TEST(CampaignHtmlTest, ThePageIsWritten) {
-  const std::string path = std::string(std::getenv("TEST_TMPDIR")) + "/campaign.html";
-  sim::CampaignResult result;
-  result.seeds = 12;
-  result.steps = 3456;
-  Pace pace;
-  pace.Take(1, 3456);
-  const std::vector<CoverageSection> coverage = {{"faults", {{"crash", 5, 2}, {"Halt", 0, 0, true}, {"wipe", 0, 0}}}};
-  ASSERT_TRUE(WriteCampaignPage(path, result, pace, coverage, "12 seeds").ok());
-  std::ifstream file(path);
-  std::stringstream text;
-  text << file.rdbuf();
-  EXPECT_NE(text.str().find("3,456"), std::string::npos);
-  EXPECT_NE(text.str().find("\"wipe\",0,0"), std::string::npos);
-  EXPECT_EQ(text.str().find("\"Halt\""), std::string::npos) << "what is as it should be is no gap";
-  EXPECT_FALSE(WriteCampaignPage("/nowhere/at/all.html", result, pace, coverage, "").ok());
+  CampaignSummary summary;
+  summary.tally.seeds = 12;
+  summary.tally.steps = 3456;
+  summary.tally.pace.Take(1, 3456);
+  summary.tally.coverage = {{"faults", {{"crash", 5, 2}, {"Halt", 0, 0, true}, {"wipe", 0, 0}}}};
+  const std::string text = CampaignHtml(summary);
+  EXPECT_NE(text.find("3,456"), std::string::npos);
+  EXPECT_NE(text.find("\"wipe\",0,0"), std::string::npos);
+  EXPECT_EQ(text.find("\"Halt\""), std::string::npos) << "what is as it should be is no gap";
 }
 
 }  // namespace

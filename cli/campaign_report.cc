@@ -26,8 +26,6 @@ std::string LongTime(double seconds) {
   return text;
 }
 
-std::string SeedsWord(uint64_t seeds) { return WithThousands(seeds) + (seeds == 1 ? " seed" : " seeds"); }
-
 // The first few of `names`, and how many more.
 std::string Listed(const std::vector<std::string>& names) {
   constexpr size_t kNamesMax = 6;
@@ -103,14 +101,14 @@ std::vector<CoverageSection> CoverageOf(const sim::Counters& times, const sim::C
   return sections;
 }
 
-std::string TotalsLine(const CampaignSize& size, const sim::Counters& times) {
-  uint64_t faults = 0;
-  for (const sim::FaultRow& row : sim::FaultTable()) faults += times.faults[row.fault];
+std::string SeedsWord(uint64_t seeds) { return WithThousands(seeds) + (seeds == 1 ? " seed" : " seeds"); }
+
+std::string TotalsLine(const CampaignSize& size) {
   const double seconds = std::max(size.seconds, 1e-3);
-  return absl::StrCat(SeedsWord(size.seeds), ", ", WithThousands(size.steps), " steps, ", WithThousands(faults),
-                      " faults, ", WithThousands(times.operations_invoked), " client operations (",
-                      WithThousands(times.operations_ok), " ok, ", WithThousands(times.operations_failed), " failed, ",
-                      WithThousands(times.operations_unknown), " unknown)\n", LongTime(size.simulated_seconds),
+  return absl::StrCat(SeedsWord(size.seeds), ", ", WithThousands(size.steps), " steps, ", WithThousands(size.faults),
+                      " faults, ", WithThousands(size.operations.invoked), " client operations (",
+                      WithThousands(size.operations.ok), " ok, ", WithThousands(size.operations.failed), " failed, ",
+                      WithThousands(size.operations.unknown), " unknown)\n", LongTime(size.simulated_seconds),
                       " simulated in ", LongTime(size.seconds), ": ", Short(static_cast<double>(size.steps) / seconds),
                       " steps/s, ", Short(size.simulated_seconds / seconds), " simulated seconds per second");
 }

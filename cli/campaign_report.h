@@ -22,6 +22,14 @@ namespace lockstep::cli {
 std::vector<CoverageSection> CoverageOf(const sim::Counters& times, const sim::Counters& seeds,
                                         const std::vector<sim::Fault>& faults, sim::Stack stack);
 
+// OperationTotals counts the operations of clients by their outcome.
+struct OperationTotals {
+  uint64_t invoked = 0;
+  uint64_t ok = 0;
+  uint64_t failed = 0;
+  uint64_t unknown = 0;
+};
+
 // How large a campaign was.
 struct CampaignSize {
   uint64_t seeds = 0;
@@ -29,10 +37,15 @@ struct CampaignSize {
   double simulated_seconds = 0;
   double seconds = 0;
   bool interrupted = false;
+  uint64_t faults = 0;
+  OperationTotals operations;
 };
 
 // "20,000 seeds, 1.23 G steps, 22 h 13 min simulated in 5:12: 3.94 M steps/s".
-std::string TotalsLine(const CampaignSize& size, const sim::Counters& times);
+std::string TotalsLine(const CampaignSize& size);
+
+// Returns "1 seed" or, for example, "20,000 seeds".
+std::string SeedsWord(uint64_t seeds);
 
 // The last line of a campaign without a violation. `never` is what no run reached.
 std::string PassVerdict(const CampaignSize& size, const std::vector<std::string>& never, const Palette& palette);

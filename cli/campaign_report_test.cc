@@ -82,10 +82,12 @@ TEST(CampaignReport, TheVerdictIsNoBetterThanWhatWasExercised) {
 }
 
 TEST(CampaignReport, TotalsNameWorkAndSpeed) {
-  sim::Counters counters;
-  counters.operations_invoked = 1234;
-  counters.faults[sim::Fault::kLoss] = 5000;
-  EXPECT_EQ(TotalsLine({.seeds = 2, .steps = 3'000'000, .simulated_seconds = 80'000, .seconds = 10}, counters),
+  EXPECT_EQ(TotalsLine({.seeds = 2,
+                        .steps = 3'000'000,
+                        .simulated_seconds = 80'000,
+                        .seconds = 10,
+                        .faults = 5000,
+                        .operations = {.invoked = 1234}}),
             "2 seeds, 3,000,000 steps, 5,000 faults, 1,234 client operations (0 ok, 0 failed, 0 unknown)\n"
             "22 h 13 min simulated in 10.0 s: 300 k steps/s, 8.00 k simulated seconds per second");
 }

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "cli/escape.h"
 #include "nlohmann/json.hpp"
 
 namespace lockstep::cli {
@@ -44,24 +45,6 @@ std::string Details(const FileVerdict& verdict, bool with_assumptions) {
   if (verdict.basis.operations() != 0) absl::StrAppend(&text, "  ", InWords(verdict.basis), "\n");
   if (with_assumptions) text += List("assumed:", verdict.assumed);
   return text + List("ignored:", verdict.ignored) + Indented(verdict.explanation) + verdict.statistics;
-}
-
-// Escapes text for XML 1.0, which has no way to write most control characters, U+FFFE, U+FFFF or invalid UTF-8.
-std::string Xml(const std::string& raw) {
-  const auto text = Json::parse(Dump(raw)).get<std::string>();  // The round trip replaces invalid UTF-8.
-  std::string escaped;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const char c = text[i];
-    if (text.compare(i, 3, "\xEF\xBF\xBE") == 0 || text.compare(i, 3, "\xEF\xBF\xBF") == 0) {
-      escaped += '?';
-      i += 2;
-    } else if (c == '<' || c == '>' || c == '&' || c == '"') {
-      escaped += c == '<' ? "&lt;" : c == '>' ? "&gt;" : c == '&' ? "&amp;" : "&quot;";
-    } else {
-      escaped += static_cast<unsigned char>(c) < ' ' && c != '\n' && c != '\t' ? '?' : c;
-    }
-  }
-  return escaped;
 }
 
 }  // namespace
@@ -136,8 +119,8 @@ std::string AsJunit(const std::vector<FileVerdict>& verdicts) {
     const double seconds = verdict.read_seconds + verdict.check_seconds;
     total += seconds;
     absl::StrAppendFormat(&cases, "    <testcase classname=\"lockstep.check\" name=\"%s\" time=\"%.3f\">\n",
-                          Xml(verdict.file), seconds);
-    const std::string details = Xml(Details(verdict, /*with_assumptions=*/true));
+                          XmlText(verdict.file), seconds);
+    const std::string details = XmlText(Details(verdict, /*with_assumptions=*/true));
     if (verdict.status == CheckStatus::kHolds) {
       absl::StrAppend(&cases, "      <system-out>", details, "</system-out>\n");
     } else {
@@ -145,7 +128,7 @@ std::string AsJunit(const std::vector<FileVerdict>& verdicts) {
       ++(is_failure ? failures : errors);
       const char* element = is_failure ? "failure" : "error";
       const std::string message = verdict.verdict + (verdict.reason.empty() ? "" : ": " + verdict.reason);
-      absl::StrAppendFormat(&cases, "      <%s message=\"%s\">%s</%s>\n", element, Xml(message), details, element);
+      absl::StrAppendFormat(&cases, "      <%s message=\"%s\">%s</%s>\n", element, XmlText(message), details, element);
     }
     cases += "    </testcase>\n";
   }

@@ -38,25 +38,38 @@ std::string SizeOf(const std::string& path) {
 
 }  // namespace
 
-std::string RecordFailure(const sim::CampaignFailure& failure, const std::string& folder, const Program& program,
-                          const Palette& palette) {
+RecordedFailure RecordTrace(const sim::CampaignFailure& failure, const std::string& folder, const Program& program) {
   const std::string path =
       (std::filesystem::path(folder) / absl::StrCat("seed-", failure.seed, ".trace")).lexically_normal();
   LastLines last;
-  const absl::StatusOr<sim::RunResult> recorded =
+  const absl::StatusOr<sim::RunResult> run =
       sim::RecordRun(failure.scenario, sim::Choices::Seeded(failure.seed), program.recorder, path,
                      [&last](const traces::proto::Record& record) { last.Take(record); });
-  std::string report = FailureReport(failure.seed, *failure.result.violation, last.lines(), palette);
-  if (!recorded.ok()) {
-    return absl::StrCat(report, "\nNo trace: ", std::string(recorded.status().message()), "\n");
+  RecordedFailure recorded{.seed = failure.seed, .violation = *failure.result.violation, .last_lines = last.lines()};
+  if (run.ok()) {
+    recorded.trace = path;
+    recorded.is_repeatable = run->digest == failure.result.digest;
+  } else {
+    recorded.trace_error = std::string(run.status().message());
   }
-  if (recorded->digest != failure.result.digest) {
+  return recorded;
+}
+
+std::string DescribeFailure(const RecordedFailure& failure, const std::string& command, const Palette& palette) {
+  std::string report = FailureReport(failure.seed, failure.violation, failure.last_lines, palette);
+  if (failure.trace.empty()) return absl::StrCat(report, "\nNo trace: ", failure.trace_error, "\n");
+  if (!failure.is_repeatable) {
     absl::StrAppend(
         &report, "\n", palette.red, "The run was not the same when run again to record it", palette.reset,
         ": it depends on something else than its\nchoices, a defect of its own. The trace is of the second run.\n");
   }
-  return absl::StrCat(report, "\nTrace:  ", path, " (", SizeOf(path), ")\nReplay: ", program.command, " replay ",
-                      ShellWord(path), "\n");
+  return absl::StrCat(report, "\nTrace:  ", failure.trace, " (", SizeOf(failure.trace), ")\nReplay: ", command,
+                      " replay ", ShellWord(failure.trace), "\n");
+}
+
+std::string RecordFailure(const sim::CampaignFailure& failure, const std::string& folder, const Program& program,
+                          const Palette& palette) {
+  return DescribeFailure(RecordTrace(failure, folder, program), program.command, palette);
 }
 
 }  // namespace lockstep::cli

@@ -2,13 +2,31 @@
 #ifndef LOCKSTEP_CLI_FAILURE_H_
 #define LOCKSTEP_CLI_FAILURE_H_
 
+#include <cstdint>
 #include <string>
+#include <vector>
 
 #include "cli/program.h"
 #include "cli/terminal.h"
 #include "sim/campaign.h"
 
 namespace lockstep::cli {
+
+// RecordedFailure holds everything that the report of a failing run needs.
+struct RecordedFailure {
+  uint64_t seed = 0;
+  sim::Violation violation;
+  std::vector<std::string> last_lines;  // These describe the last events of the run.
+  std::string trace;                    // This is the path of the trace, or empty if it could not be written.
+  std::string trace_error;              // This says why there is no trace.
+  bool is_repeatable = true;            // This is false if the recorded run differed from the first one.
+};
+
+// Runs `failure` again, and writes its trace to `folder`.
+RecordedFailure RecordTrace(const sim::CampaignFailure& failure, const std::string& folder, const Program& program);
+
+// Returns the report of `failure`. `command` starts the program that can replay the trace.
+std::string DescribeFailure(const RecordedFailure& failure, const std::string& command, const Palette& palette);
 
 // Writes the trace of `failure` to `folder` and tells property, step, node, evidence, the last happenings, the trace's
 // file and `program`'s command that replays it. A trace that cannot be written, and a run that is not the same when run

@@ -1,6 +1,7 @@
 // The verb `fuzz`: drives clusters through failure scenarios, one for each seed, until one fails.
 
 #include <algorithm>
+#include <cmath>
 #include <cstdint>
 #include <cstdio>
 #include <filesystem>
@@ -9,24 +10,28 @@
 #include <string>
 #include <system_error>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "CLI/CLI.hpp"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "cli/arguments.h"
-#include "cli/campaign_html.h"
+#include "cli/campaign_file.h"
+#include "cli/campaign_output.h"
+#include "cli/campaign_plan.h"
 #include "cli/campaign_report.h"
-#include "cli/coverage_table.h"
-#include "cli/failure.h"
+#include "cli/campaign_shard.h"
+#include "cli/campaign_summary.h"
 #include "cli/interrupt.h"
 #include "cli/program.h"
 #include "cli/progress.h"
 #include "cli/terminal.h"
 #include "cli/verbs.h"
-#include "sim/campaign.h"
+#include "sim/faults.h"
 
 namespace lockstep::cli {
 namespace {
@@ -45,9 +50,14 @@ struct Arguments {
   std::string stack_name = "full";
   sim::Stack stack = sim::Stack::kFull;
   std::string output = ".";
-  std::string html;
+  std::optional<std::string> shard;
+  uint32_t shard_index = 0;
+  uint32_t shards = 1;
+  std::string result;
+  double checkpoint_seconds = ShardOptions().checkpoint_seconds;
+  CampaignOutput reports;
+  bool keep_going = false;
   bool disk_engine = false;
-  bool no_color = false;
   bool list_faults = false;
 };
 
@@ -61,7 +71,7 @@ CLI::Validator Positive() {
   return CLI::Validator(
       [](std::string& text) -> std::string {
         double number = 0;
-        const bool is_number = CLI::detail::lexical_cast(text, number);
+        const bool is_number = CLI::detail::lexical_cast(text, number) && std::isfinite(number);
         return is_number && number > 0 ? "" : absl::StrCat("'", text, "' is not a number above 0");
       },
       "");
@@ -73,27 +83,21 @@ void ListFaults(sim::Stack stack) {
   }
 }
 
-absl::StatusOr<std::vector<sim::Fault>> ParseFaults(const std::string& text, sim::Stack stack) {
-  std::vector<sim::Fault> faults;
-  if (text == "none") return faults;
-  if (text == "all") {
-    return sim::FaultsOf(stack);
+// Sets the index and the number of shards from --shard, and the default for --result.
+absl::Status ParseShard(Arguments& arguments) {
+  if (!arguments.shard.has_value()) return absl::OkStatus();
+  const std::pair<std::string, std::string> parts = absl::StrSplit(*arguments.shard, absl::MaxSplits('/', 1));
+  if (!absl::SimpleAtoi(parts.first, &arguments.shard_index) || !absl::SimpleAtoi(parts.second, &arguments.shards) ||
+      arguments.shards > kShardsMax || arguments.shard_index >= arguments.shards) {
+    return absl::InvalidArgumentError(absl::StrCat("--shard=", *arguments.shard,
+                                                   ": expected I/N, where N is the number of shards (at most ",
+                                                   kShardsMax, ") and I is an index from 0 to N-1"));
   }
-  const std::vector<std::string> names = absl::StrSplit(text, ',');
-  for (const std::string& name : names) {
-    const std::optional<sim::Fault> fault = sim::FaultNamed(name);
-    if (!fault || !sim::FaultTable()[static_cast<size_t>(*fault)].known(stack)) {
-      std::string known;
-      for (const sim::Fault each : sim::FaultsOf(stack)) {
-        absl::StrAppend(&known, known.empty() ? "" : ", ", ToString(each));
-      }
-      return absl::InvalidArgumentError(absl::StrCat("no fault '", name, "' with --stack=", ToString(stack),
-                                                     "; there are: ", known,
-                                                     "; and: all, none. --list-faults explains them"));
-    }
-    if (std::find(faults.begin(), faults.end(), *fault) == faults.end()) faults.push_back(*fault);
+  if (arguments.result.empty()) {
+    const std::string name = absl::StrCat("shard-", arguments.shard_index, "-of-", arguments.shards, kResultExtension);
+    arguments.result = (std::filesystem::path(arguments.output) / name).lexically_normal();
   }
-  return faults;
+  return absl::OkStatus();
 }
 
 // Makes the folder for traces, before hours of work are lost for want of it.
@@ -105,75 +109,45 @@ absl::Status PrepareFolder(const std::string& folder) {
   return absl::OkStatus();
 }
 
-CampaignSize SizeOf(const sim::CampaignResult& result) {
-  return {.seeds = result.seeds,
-          .steps = result.steps,
-          .simulated_seconds = static_cast<double>(result.simulated_micros) / 1e6,
-          .seconds = result.seconds,
-          .interrupted = Interrupted()};
-}
-
-uint64_t FaultsIn(const sim::Counters& counters) {
-  uint64_t faults = 0;
-  for (const sim::FaultRow& row : sim::FaultTable()) faults += counters.faults[row.fault];
-  return faults;
-}
-
 // Another one each time, so that each campaign searches new ground; short enough to be read out.
 uint64_t DrawStartSeed() {
   std::random_device device;
   return std::uniform_int_distribution<uint64_t>(1, 999'999'999'999)(device);
 }
 
-// The command that runs `seeds` seeds from `first` on again, the same ones whatever the machine.
-std::string CommandFor(uint64_t first, uint64_t seeds, const Program& program, const Arguments& arguments) {
-  std::string command = absl::StrCat(program.command, " fuzz", program.is_own ? "" : " --stack=" + arguments.stack_name,
-                                     " --start-seed=", first, " --seeds=", seeds);
-  if (arguments.disk_engine) absl::StrAppend(&command, " --disk-engine");
-  if (arguments.nodes > 0) absl::StrAppend(&command, " --nodes=", arguments.nodes);
-  if (arguments.faults != "all") absl::StrAppend(&command, " --faults=", ShellWord(arguments.faults));
-  return command;
+// Returns the first seed. All shards must agree on it, and so must a rerun that resumes from a result file.
+uint64_t StartSeed(const Arguments& arguments) {
+  if (arguments.start_seed.has_value()) return *arguments.start_seed;
+  if (arguments.shard.has_value()) return 1;
+  if (!arguments.result.empty()) {
+    if (const absl::StatusOr<ShardResult> saved = LoadResult(arguments.result); saved.ok()) {
+      return saved->plan.start_seed;
+    }
+  }
+  return DrawStartSeed();
 }
 
-// Writes the page, if one was asked for.
-void WriteHtml(const sim::CampaignResult& result, const Arguments& arguments, const std::vector<sim::Fault>& faults,
-               const Pace& pace) {
-  if (arguments.html.empty()) return;
-  const absl::Status status = WriteCampaignPage(arguments.html, result, pace,
-                                                CoverageOf(result.times, result.seeds_with, faults, arguments.stack),
-                                                TotalsLine(SizeOf(result), result.times));
-  if (status.ok()) {
-    std::printf("Page: %s\n", arguments.html.c_str());
-  } else {
-    std::fprintf(stderr, "fuzz: %s\n", std::string(status.message()).c_str());
-  }
-}
-
-int Report(const sim::CampaignResult& result, const Program& program, const Arguments& arguments,
-           const std::vector<sim::Fault>& faults) {
-  const Palette palette = PaletteFor(UseColor(stdout, arguments.no_color));
-  const CampaignSize size = SizeOf(result);
-  if (result.failure) {
-    std::printf("%s\n\n%sAgain:  %s\n", TotalsLine(size, result.times).c_str(),
-                RecordFailure(*result.failure, arguments.output, program, palette).c_str(),
-                CommandFor(result.failure->seed, 1, program, arguments).c_str());
-    return 1;
-  }
-  const std::vector<CoverageSection> coverage = CoverageOf(result.times, result.seeds_with, faults, arguments.stack);
-  std::printf("%s\n%s\n\n", CoverageTable(coverage, TerminalWidth(stdout), palette).c_str(),
-              TotalsLine(size, result.times).c_str());
-  if (size.seeds > 0) {
-    std::printf("Again: %s\n", CommandFor(*arguments.start_seed, size.seeds, program, arguments).c_str());
-  }
-  std::printf("%s\n", PassVerdict(size, NeverExercised(coverage), palette).c_str());
-  return 0;
+CampaignPlan PlanOf(const Program& program, const Arguments& arguments, const std::vector<sim::Fault>& faults) {
+  CampaignPlan plan = PlanFor(program);
+  plan.stack = arguments.stack_name;
+  plan.start_seed = StartSeed(arguments);
+  plan.seeds = arguments.seeds;
+  plan.minutes = arguments.minutes;
+  plan.nodes = arguments.nodes;
+  plan.faults = FaultsText(faults, arguments.stack);
+  plan.disk_engine = arguments.disk_engine;
+  plan.shards = arguments.shards;
+  return plan;
 }
 
 // What is about to happen.
-std::string Heading(const Arguments& arguments, const std::vector<sim::Fault>& faults) {
-  const std::string amount = arguments.seeds > 0 ? WithThousands(arguments.seeds) + " seeds"
+std::string Heading(const Arguments& arguments, const CampaignPlan& plan, const std::vector<sim::Fault>& faults) {
+  const SeedRange range = SeedsOfShard(plan, arguments.shard_index);
+  const std::string amount = arguments.seeds > 0 ? WithThousands(range.count) + " seeds"
                                                  : absl::StrCat(arguments.minutes, " minutes of seeds");
-  return absl::StrCat("Running ", amount, " from ", *arguments.start_seed, ", ", arguments.jobs, " at a time, ",
+  const std::string shard =
+      arguments.shard ? absl::StrCat("shard ", arguments.shard_index, "/", plan.shards, ": ") : "";
+  return absl::StrCat("Running ", shard, amount, " from ", range.first, ", ", arguments.jobs, " at a time, ",
                       arguments.nodes > 0 ? absl::StrCat(arguments.nodes) : std::string("1 to 7"),
                       arguments.stack == sim::Stack::kCore     ? " bare cores, "
                       : arguments.stack == sim::Stack::kFull   ? " whole nodes, "
@@ -183,36 +157,48 @@ std::string Heading(const Arguments& arguments, const std::vector<sim::Fault>& f
                       " kinds of faults");
 }
 
+// Saves `result` if there is a result file. Returns false, after a message, if that fails.
+bool Save(const Arguments& arguments, const ShardResult& result) {
+  const absl::Status status = arguments.result.empty() ? absl::OkStatus() : SaveResult(arguments.result, result);
+  if (!status.ok()) std::fprintf(stderr, "fuzz: %s\n", std::string(status.message()).c_str());
+  return status.ok();
+}
+
 int Fuzz(const Program& program, const Arguments& arguments, const std::vector<sim::Fault>& faults) {
-  std::fprintf(stderr, "%s\n", Heading(arguments, faults).c_str());
-  const bool live = IsTerminal(stderr);
-  ProgressLine line(stderr, live, TerminalWidth(stderr));
-  sim::CampaignOptions options;
-  options.stack = arguments.stack;
-  options.start_seed = *arguments.start_seed;
-  options.seeds = arguments.seeds;
-  options.seconds = arguments.minutes * 60;
-  options.jobs = arguments.jobs;
-  options.nodes = arguments.nodes;
-  options.disk_engine = arguments.disk_engine;
-  options.faults = faults;
-  options.run = program.recorder.run;
-  CatchInterrupts();
-  Pace pace;
-  const sim::CampaignResult result = sim::RunCampaign(options, Interrupted(), [&](const sim::CampaignResult& so_far) {
-    pace.Take(so_far.seconds, so_far.steps);
-    line.Show({.seeds = so_far.seeds,
-               .seeds_wanted = arguments.seeds,
-               .seconds_allowed = options.seconds,
-               .seconds = so_far.seconds,
-               .steps = so_far.steps,
-               .simulated_seconds = static_cast<double>(so_far.simulated_micros) / 1e6,
-               .faults = FaultsIn(so_far.times)});
-  });
+  const bool is_resumable = !arguments.result.empty();
+  if (is_resumable) {
+    CatchInterruptsAndRepeatedTermination();
+  } else {
+    CatchInterrupts();
+  }
+  const absl::StatusOr<ShardResult> start =
+      OpenShard(PlanOf(program, arguments, faults), arguments.shard_index, arguments.keep_going, arguments.result);
+  if (!start.ok()) return FailUsage(std::string(start.status().message()));
+  // This finds out that the file cannot be written before any work is done.
+  if (!Save(arguments, *start)) return 2;
+  std::fprintf(stderr, "%s\n", Heading(arguments, start->plan, faults).c_str());
+  if (start->tally.seeds > 0) {
+    std::fprintf(stderr, "%s after %s, from %s\n", start->IsFinished() ? "Already finished" : "Resuming",
+                 SeedsWord(start->tally.seeds).c_str(), arguments.result.c_str());
+  }
+  ProgressLine line(stderr, IsTerminal(stderr), TerminalWidth(stderr));
+  ShardOptions options{.jobs = arguments.jobs,
+                       .trace_directory = arguments.output,
+                       .checkpoint_seconds = arguments.checkpoint_seconds,
+                       .progress = [&line](const Progress& progress) { line.Show(progress); }};
+  // If a checkpoint fails, the campaign goes on, because a later one may succeed.
+  if (is_resumable) options.checkpoint = [&arguments](const ShardResult& so_far) { Save(arguments, so_far); };
+  const ShardResult result = RunShard(program, *start, options, Interrupted());
   line.Clear();
-  pace.Take(result.seconds, result.steps);
-  WriteHtml(result, arguments, faults, pace);
-  return Report(result, program, arguments, faults);
+  const bool is_saved = Save(arguments, result);
+  if (is_resumable && is_saved) std::fprintf(stderr, "Result: %s\n", arguments.result.c_str());
+  CampaignSummary summary = SummaryOf(result);
+  summary.is_resumable = is_resumable;
+  const bool is_written = arguments.reports.Write("fuzz", summary);
+  // A scheduler must run the shard again in these two cases, whatever it has found so far.
+  if (!is_saved) return 2;
+  if (is_resumable && !result.IsFinished()) return 3;
+  return !result.tally.failures.empty() ? 1 : is_written ? 0 : 2;
 }
 
 }  // namespace
@@ -223,7 +209,8 @@ int RunFuzz(const Program& program, int argc, char** argv) {
       "Drives clusters through failure scenarios in simulated time, one for each seed, and checks every step.\n"
       "Stops at the first violation, writes its trace and says how to replay it. Ctrl-C ends with the summary.\n"
       "Each campaign runs seeds of its own, and names the command that runs the same ones again.\n"
-      "Exit status: 0 no violation; 1 a violation; 2 the arguments cannot be used.",
+      "With --shard or --result, it saves its progress, also at SIGTERM, and the same command resumes from there.\n"
+      "Exit status: 0 no violation; 1 a violation; 2 the arguments or a file cannot be used; 3 interrupted and saved.",
       program.command + " fuzz");
   const std::string of_core = program.is_own ? ""
                                              : absl::StrCat("; with --stack=core ", kCoreSeedsByDefault,
@@ -252,10 +239,20 @@ int RunFuzz(const Program& program, int argc, char** argv) {
         "With --stack=service: some servers use the disk engine in every run (without it, in a third of the runs)");
   }
   app.add_flag("--list-faults", arguments.list_faults, "Print the faults and what they do");
-  app.add_option("--start-seed", arguments.start_seed, "The first seed (without it, drawn anew each time and printed)");
-  app.add_option("--output", arguments.output, "The folder for the trace of a failure (without it, this one)");
-  app.add_option("--html", arguments.html, "Also write the summary as an HTML page to this file");
-  app.add_flag("--no-color", arguments.no_color, "No colours, also on a terminal");
+  app.add_option("--start-seed", arguments.start_seed,
+                 "The first seed (without it, drawn anew each time and printed; with --shard, 1)");
+  app.add_flag("--keep-going", arguments.keep_going,
+               "Do not stop at a violation; report each violated property with its smallest trace");
+  app.add_option("--shard", arguments.shard,
+                 "Run only part I of N of the seeds, with I from 0, and write a result file for `merge`")
+      ->type_name("I/N");
+  app.add_option("--result", arguments.result,
+                 "Save the result in this file, and resume from it (with --shard, shard-I-of-N.result in --output)");
+  app.add_option("--checkpoint-seconds", arguments.checkpoint_seconds, "Save the result file at this interval")
+      ->check(Positive())
+      ->capture_default_str();
+  app.add_option("--output", arguments.output, "The folder for traces and the result file (without it, this one)");
+  arguments.reports.AddOptions(app);
   if (const auto status = ParseArguments(app, argc, argv)) return *status;
   arguments.stack = *sim::StackNamed(arguments.stack_name);
   if (arguments.disk_engine && arguments.stack != sim::Stack::kService) {
@@ -267,15 +264,15 @@ int RunFuzz(const Program& program, int argc, char** argv) {
   }
   const absl::StatusOr<std::vector<sim::Fault>> faults = ParseFaults(arguments.faults, arguments.stack);
   if (!faults.ok()) return FailUsage(std::string(faults.status().message()));
-  if (const absl::Status status = PrepareFolder(arguments.output); !status.ok()) {
-    return FailUsage(std::string(status.message()));
-  }
+  absl::Status status = ParseShard(arguments);
+  if (status.ok()) status = PrepareFolder(arguments.output);
+  if (status.ok()) status = arguments.reports.CheckPaths();
+  if (!status.ok()) return FailUsage(std::string(status.message()));
   if (arguments.seeds == 0 && arguments.minutes == 0) {
     arguments.seeds = arguments.stack == sim::Stack::kCore ? kCoreSeedsByDefault : kSeedsByDefault;
     if (arguments.stack == sim::Stack::kMember) arguments.seeds = kMemberSeedsByDefault;
   }
   if (arguments.jobs == 0) arguments.jobs = std::max(1u, std::thread::hardware_concurrency());
-  if (!arguments.start_seed.has_value()) arguments.start_seed = DrawStartSeed();
   return Fuzz(program, arguments, *faults);
 }
 

@@ -9,14 +9,23 @@ std::atomic<bool> interrupted{false};
 
 void Interrupt(int) { interrupted.store(true, std::memory_order_relaxed); }
 
+void Catch(int signal, int flags) {
+  struct sigaction action = {};
+  action.sa_handler = Interrupt;
+  action.sa_flags = flags;
+  sigaction(signal, &action, nullptr);
+}
+
 }  // namespace
 
 void CatchInterrupts() {
-  struct sigaction action = {};
-  action.sa_handler = Interrupt;
-  action.sa_flags = static_cast<int>(SA_RESETHAND);
-  sigaction(SIGINT, &action, nullptr);
-  sigaction(SIGTERM, &action, nullptr);
+  Catch(SIGINT, static_cast<int>(SA_RESETHAND));
+  Catch(SIGTERM, static_cast<int>(SA_RESETHAND));
+}
+
+void CatchInterruptsAndRepeatedTermination() {
+  Catch(SIGINT, static_cast<int>(SA_RESETHAND));
+  Catch(SIGTERM, SA_RESTART);
 }
 
 const std::atomic<bool>& Interrupted() { return interrupted; }

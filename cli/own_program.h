@@ -2,7 +2,7 @@
 //
 //     int main(int argc, char** argv) { return lockstep::sim::Main(argc, argv, MyApplication()); }
 //
-// has the verbs of `lockstep` about simulated runs (fuzz, replay, shrink and view), and coverage. In a GoogleTest,
+// has the verbs of `lockstep` about simulated runs (fuzz, merge, replay, shrink, view), and coverage. In a GoogleTest,
 //
 //     EXPECT_THAT(lockstep::sim::Fuzz(MyApplication(), {.seeds = 1000}), lockstep::sim::Passes());
 //

@@ -107,6 +107,29 @@ TEST(OwnProgramTest, WithoutAFailureItSaysWhatWasReached) {
   EXPECT_THAT(RunMain(kRight, {"help"}).out, AllOf(HasSubstr("./counter VERB"), HasSubstr("shrink")));
 }
 
+TEST(OwnProgramTest, ShardsMergeToTheSingleRunAndItsSmallestTraceReplays) {
+  const std::string folder = testing::TempDir() + "/own_shards";
+  const auto fuzz = [&](const std::string& option) {
+    return RunMain(kWrong, {"fuzz", "--start-seed=7", "--seeds=8", "--keep-going", "--output=" + folder, option});
+  };
+  // Everything after the line with the speed is independent of the clock.
+  const auto failures = [](const Outcome& outcome) { return outcome.out.substr(outcome.out.find("FAILED")); };
+  const Outcome single = fuzz("--jobs=2");
+  ASSERT_EQ(single.status, 1);
+  std::filesystem::remove_all(folder);
+  fuzz("--shard=0/2");
+  fuzz("--shard=1/2");
+  const Outcome merged = RunMain(kWrong, {"merge", folder});
+  ASSERT_EQ(merged.status, 1);
+  EXPECT_THAT(merged.out, HasSubstr(" of 8 seeds violate "));
+  EXPECT_EQ(failures(merged), failures(single));
+  const std::string before_trace = "Replay: ./counter replay ";
+  const size_t trace = merged.out.find(before_trace) + before_trace.size();
+  EXPECT_THAT(RunMain(kWrong, {"replay", merged.out.substr(trace, merged.out.find('\n', trace) - trace)}).out,
+              HasSubstr("Reproduced"));
+  std::filesystem::remove_all(folder);
+}
+
 TEST(OwnProgramTest, ATestIsOneLine) {
   EXPECT_THAT(Fuzz(kRight, {.seeds = 10}), Passes());
   const FuzzResult result = Fuzz(kWrong, {.seeds = 100, .program = "./counter"});

@@ -13,8 +13,11 @@ namespace lockstep::cli {
 
 struct Program;
 
-// Runs seeds until one fails, and reports.
+// Runs seeds until one fails, and reports. With a result file, it returns 3 if it was interrupted.
 int RunFuzz(const Program& program, int argc, char** argv);
+
+// Combines the result files of a campaign's shards into one report. It returns 3 if seeds are missing.
+int RunMerge(const Program& program, int argc, char** argv);
 
 // Runs a recorded trace again. Besides the statuses above: 3 when the run
 // differs from the recorded one.

@@ -36,6 +36,15 @@ TEST(Fuzz, ImpossibleArgumentsAreRefusedWithTheReason) {
       {{"--faults=loss,,crash"}, "no fault ''"},
       {{"--start-seed=x"}, "--start-seed"},
       {{"--output=/dev/null/x"}, "--output=/dev/null/x"},
+      {{"--shard=2/2"}, "an index from 0 to N-1"},
+      {{"--shard=0/0"}, "--shard=0/0"},
+      {{"--shard=1"}, "expected I/N"},
+      {{"--shard=/"}, "expected I/N"},
+      {{"--shard=-1/2"}, "expected I/N"},
+      {{"--shard=0/100001"}, "at most 100000"},
+      {{"--checkpoint-seconds=0"}, "--checkpoint-seconds"},
+      {{"--result=/nowhere/a.result"}, "cannot write /nowhere/a.result"},
+      {{"--junit=/nowhere/a.xml"}, "--junit=/nowhere/a.xml"},
       {{"--nonsense"}, "--nonsense"},
       {{"surplus"}, "surplus"},
   };
@@ -135,6 +144,42 @@ TEST(Fuzz, CtrlCEndsWithTheSummary) {
   EXPECT_EQ(outcome.status, 0) << outcome.out;
   EXPECT_LT(outcome.seconds, 20);
   EXPECT_THAT(outcome.out, AllOf(HasSubstr("goals"), HasSubstr("interrupted; ")));
+}
+
+TEST(Fuzz, TheMergedShardsOfEveryStackEqualTheSingleRun) {
+  for (const std::string stack : {"core", "full", "service", "member"}) {
+    SCOPED_TRACE(stack);
+    const std::string folder = FreshFolder("shards_" + stack);
+    const auto fuzz = [&](const std::string& option) {
+      return RunProgram({"fuzz", "--stack=" + stack, "--start-seed=1", "--seeds=3", "--output=" + folder, option});
+    };
+    EXPECT_EQ(fuzz("--shard=1/2").status, 0);
+    const ProgramOutcome half = RunProgram({"merge", folder});
+    EXPECT_EQ(half.status, 3);
+    EXPECT_THAT(half.out, HasSubstr("Missing shards (of 2): 0\n"));
+    EXPECT_EQ(fuzz("--shard=0/2").status, 0);
+    const ProgramOutcome merged = RunProgram({"merge", folder});
+    EXPECT_EQ(merged.status, 0) << merged.err;
+    EXPECT_EQ(WithoutSpeed(merged.out), WithoutSpeed(fuzz("--jobs=2").out));
+  }
+}
+
+TEST(Fuzz, SigtermSavesTheResultAndIsNoSuccess) {
+  const std::string result = FreshFolder("sigterm") + "/a.result";
+  const std::vector<std::string> arguments = {"fuzz",     "--stack=core", "--seeds=1000000000",
+                                              "--jobs=1", "--json",       "--result=" + result};
+  const ProgramOutcome first = RunProgram(arguments, {.interrupt_when = "Running", .signal = SIGTERM});
+  EXPECT_EQ(first.status, 3) << first.err;
+  EXPECT_THAT(first.out, ::testing::StartsWith("{\"verdict\":\"unfinished\""));
+  const ProgramOutcome merged = RunProgram({"merge", "--json", result});
+  EXPECT_EQ(merged.status, 3) << merged.err;
+  EXPECT_EQ(merged.out, first.out);
+  // The rerun takes the random start seed from the file, so it is not refused as another campaign.
+  EXPECT_EQ(RunProgram(arguments, {.interrupt_when = "Running", .signal = SIGTERM}).status, 3);
+  const ProgramOutcome other = RunProgram({"fuzz", "--seeds=1", "--result=" + result});
+  EXPECT_EQ(other.status, 2);
+  EXPECT_THAT(other.err, HasSubstr("--stack=core instead of --stack=full"));
+  EXPECT_EQ(RunProgram({"merge", result}).status, 3);
 }
 
 TEST(Fuzz, TheFolderForTracesIsMade) {

@@ -91,7 +91,7 @@ ProgramOutcome RunProgram(const std::vector<std::string>& arguments, const Progr
     if (files[0].fd >= 0 && files[0].revents != 0 && !ReadSome(files[0].fd, outcome.out)) files[0].fd = -1;
     if (files[1].fd >= 0 && files[1].revents != 0 && !ReadSome(files[1].fd, outcome.err)) files[1].fd = -1;
     if (!interrupted && (outcome.out + outcome.err).find(options.interrupt_when) != std::string::npos) {
-      kill(pid, SIGINT);
+      kill(pid, options.signal);
       interrupted = true;
     }
     if (!late && SecondsSince(start) > options.seconds_max) {

@@ -4,6 +4,7 @@
 #ifndef LOCKSTEP_TESTS_CLI_PROGRAM_H_
 #define LOCKSTEP_TESTS_CLI_PROGRAM_H_
 
+#include <csignal>
 #include <string>
 #include <vector>
 
@@ -11,9 +12,10 @@ namespace lockstep::tests {
 
 struct ProgramOptions {
   bool terminal = false;                 // Standard output and error are one terminal of 160 columns.
-  std::string interrupt_when;            // Send SIGINT once this text has been printed.
+  std::string interrupt_when;            // Send `signal` once this text has been printed.
   std::vector<std::string> environment;  // "NAME=value", besides the test's own.
   double seconds_max = 60;
+  int signal = SIGINT;  // This signal is sent for `interrupt_when`.
 };
 
 struct ProgramOutcome {

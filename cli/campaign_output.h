@@ -1,0 +1,34 @@
+// The options with which `fuzz` and `merge` choose their reports, and the code that writes them.
+#ifndef LOCKSTEP_CLI_CAMPAIGN_OUTPUT_H_
+#define LOCKSTEP_CLI_CAMPAIGN_OUTPUT_H_
+
+#include <string>
+
+#include "CLI/CLI.hpp"
+#include "absl/status/status.h"
+#include "cli/campaign_summary.h"
+
+namespace lockstep::cli {
+
+class CampaignOutput {
+ public:
+  // Adds --html, --junit, --json and --no-color to `app`, which must not parse after this object is destroyed.
+  void AddOptions(CLI::App& app);
+
+  // Returns an error if a report file cannot be created, so that a long campaign does not run in vain.
+  absl::Status CheckPaths() const;
+
+  // Writes the report files, and prints the report. Returns false, after a message that starts with `verb`, if a file
+  // could not be written.
+  bool Write(const char* verb, const CampaignSummary& summary) const;
+
+ private:
+  std::string html_;
+  std::string junit_;
+  bool json_ = false;
+  bool no_color_ = false;
+};
+
+}  // namespace lockstep::cli
+
+#endif  // LOCKSTEP_CLI_CAMPAIGN_OUTPUT_H_

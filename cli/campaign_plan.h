@@ -1,0 +1,54 @@
+// A CampaignPlan says which runs a campaign consists of, and how they are divided into shards.
+#ifndef LOCKSTEP_CLI_CAMPAIGN_PLAN_H_
+#define LOCKSTEP_CLI_CAMPAIGN_PLAN_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace lockstep::cli {
+
+inline constexpr uint32_t kShardsMax = 100'000;
+// In a campaign that is limited by time, the first seeds of consecutive shards are this far apart.
+inline constexpr uint64_t kSeedsPerTimedShard = 1'000'000'000;
+
+struct CampaignPlan {
+  // These fields describe the program. Only `build` has to be equal among the shards of a campaign.
+  std::string build;    // This is the program's fingerprint, as 16 hexadecimal digits.
+  std::string version;  // For a user's program, it includes the name of the executable.
+  std::string command;  // This shell word started the program.
+  bool is_own = false;  // This is true for a user's program, which has no --stack.
+
+  // These fields are the options of `fuzz`. Exactly one of `seeds` and `minutes` is above 0.
+  std::string stack = "full";
+  uint64_t start_seed = 1;
+  uint64_t seeds = 0;  // This is the total of all shards.
+  double minutes = 0;  // This is the time of each shard.
+  uint32_t nodes = 0;
+  std::string faults = "all";  // This is "all", "none", or a list in the order of the fault table.
+  bool disk_engine = false;
+  uint32_t shards = 1;
+};
+
+// Returns `fingerprint` in the form of CampaignPlan::build.
+std::string BuildName(uint64_t fingerprint);
+
+struct SeedRange {
+  uint64_t first = 0;
+  uint64_t count = 0;
+};
+
+// Returns the seeds of shard `index`, which is below plan.shards. The ranges of consecutive shards are adjacent, and
+// their sizes differ by at most one. A shard is empty if there are more shards than seeds.
+SeedRange SeedsOfShard(const CampaignPlan& plan, uint32_t index);
+
+// Returns one phrase, such as "--nodes=3 instead of --nodes=5", for each difference that makes the results of `found`
+// incompatible with those of `expected`.
+std::vector<std::string> PlanDifferences(const CampaignPlan& found, const CampaignPlan& expected);
+
+// Returns the command that runs `seeds` with the options of `plan`, in one process.
+std::string FuzzCommand(const CampaignPlan& plan, SeedRange seeds);
+
+}  // namespace lockstep::cli
+
+#endif  // LOCKSTEP_CLI_CAMPAIGN_PLAN_H_

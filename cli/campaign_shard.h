@@ -1,0 +1,51 @@
+// Runs the seeds that a shard has left, and saves checkpoints from which another process can resume it.
+#ifndef LOCKSTEP_CLI_CAMPAIGN_SHARD_H_
+#define LOCKSTEP_CLI_CAMPAIGN_SHARD_H_
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "cli/campaign_plan.h"
+#include "cli/campaign_summary.h"
+#include "cli/program.h"
+#include "cli/progress.h"
+#include "sim/faults.h"
+
+namespace lockstep::cli {
+
+// Parses the value of --faults. The result is in the order of the fault table.
+absl::StatusOr<std::vector<sim::Fault>> ParseFaults(const std::string& text, sim::Stack stack);
+// Returns the canonical value of --faults for a result of ParseFaults.
+std::string FaultsText(const std::vector<sim::Fault>& faults, sim::Stack stack);
+
+// Returns a plan with the fields that describe `program`, and default options.
+CampaignPlan PlanFor(const Program& program);
+
+// Returns the state from which shard `index` of `plan` continues: the result in the file at `path`, or an empty result
+// if `path` is empty or does not exist. Returns an error if the file is damaged, or belongs to another shard, other
+// options or another build. The stack and the faults of `plan` must be valid in this program.
+absl::StatusOr<ShardResult> OpenShard(const CampaignPlan& plan, uint32_t index, bool keep_going,
+                                      const std::string& path);
+
+struct ShardOptions {
+  uint32_t jobs = 1;
+  std::string trace_directory = ".";
+  double checkpoint_seconds = 10;
+  // If set, this is called with the result so far: periodically, and as soon as the shard is told to stop.
+  std::function<void(const ShardResult&)> checkpoint;
+  // If set, this is called several times a second.
+  std::function<void(const Progress&)> progress;
+};
+
+// Continues `start`, which OpenShard returned, until it is finished or `stop` is set. The traces that a result names
+// are written before the result is returned or passed to `checkpoint`. The callbacks run in the calling thread.
+ShardResult RunShard(const Program& program, const ShardResult& start, const ShardOptions& options,
+                     const std::atomic<bool>& stop);
+
+}  // namespace lockstep::cli
+
+#endif  // LOCKSTEP_CLI_CAMPAIGN_SHARD_H_

@@ -1,0 +1,18 @@
+// Makes arbitrary bytes, such as the evidence of a violation, safe to embed in JSON and XML.
+#ifndef LOCKSTEP_CLI_ESCAPE_H_
+#define LOCKSTEP_CLI_ESCAPE_H_
+
+#include <string>
+
+namespace lockstep::cli {
+
+// Returns `raw` with U+FFFD in place of each invalid UTF-8 sequence.
+std::string ValidUtf8(const std::string& raw);
+
+// Escapes `raw` for an element or a quoted attribute. XML 1.0 has no way to write most control characters, U+FFFE or
+// U+FFFF, so they become question marks.
+std::string XmlText(const std::string& raw);
+
+}  // namespace lockstep::cli
+
+#endif  // LOCKSTEP_CLI_ESCAPE_H_
