@@ -16,7 +16,7 @@ import unittest
 import page
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PAGES_WITH_EXAMPLES = ["histories", "replay", "scenarios", "simulation", "verification"]
+PAGES_WITH_EXAMPLES = ["campaigns", "histories", "replay", "scenarios", "simulation", "verification"]
 LOCKSTEP = None  # The program under test.
 
 

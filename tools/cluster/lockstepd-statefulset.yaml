@@ -1,0 +1,149 @@
+# Runs three members of lockstepd. Clients connect to http://lockstepd-client:2379. Set the image before you apply it.
+# It enables neither TLS nor authentication, so every pod that can reach the members has full access.
+apiVersion: v1
+kind: Service
+metadata:
+  name: lockstepd
+spec:
+  clusterIP: None
+  # A member is ready only when the cluster has a leader, so the members must find each other before they are ready.
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: lockstepd
+  ports:
+    - name: peer
+      port: 2380
+    - name: client
+      port: 2379
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: lockstepd-client
+spec:
+  selector:
+    app.kubernetes.io/name: lockstepd
+  ports:
+    - name: client
+      port: 2379
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: lockstepd
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: lockstepd
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: lockstepd
+spec:
+  serviceName: lockstepd
+  replicas: 3  # Changing this number does not change the membership.
+  # A new cluster starts only when all founders are running, so the default policy would wait forever for the first pod.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: lockstepd
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: lockstepd
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: lockstepd
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: lockstepd
+          image: registry.example/lockstep:0.2.0
+          command: [lockstepd]
+          args:
+            - --name=$(POD)
+            - --data-dir=/var/lib/lockstep/data
+            - --listen-peer-urls=http://0.0.0.0:2380
+            - --listen-client-urls=http://0.0.0.0:2379
+            - --listen-metrics-urls=http://0.0.0.0:2381
+            - --initial-advertise-peer-urls=http://$(POD).$(DOMAIN):2380
+            - --advertise-client-urls=http://$(POD).$(DOMAIN):2379
+            - --initial-cluster=lockstepd-0=http://lockstepd-0.$(DOMAIN):2380,lockstepd-1=http://lockstepd-1.$(DOMAIN):2380,lockstepd-2=http://lockstepd-2.$(DOMAIN):2380
+            - --initial-cluster-token=$(DOMAIN)
+            # Change this to `existing` before you replace a member that has lost its volume.
+            - --initial-cluster-state=new
+          env:
+            - name: POD
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+            - name: DOMAIN
+              value: lockstepd.$(NAMESPACE).svc
+          ports:
+            - name: client
+              containerPort: 2379
+            - name: peer
+              containerPort: 2380
+            - name: metrics
+              containerPort: 2381
+          # This probe gives a member 30 minutes to load its data or to wait for the other founders.
+          startupProbe:
+            httpGet:
+              path: /livez
+              port: metrics
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 360
+          livenessProbe:
+            httpGet:
+              path: /livez
+              port: metrics
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet:
+              path: /readyz
+              port: metrics
+            periodSeconds: 5
+            timeoutSeconds: 3
+          resources:
+            requests:
+              cpu: "1"
+              memory: 4Gi
+            limits:
+              memory: 4Gi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - name: data
+              mountPath: /var/lib/lockstep
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests:
+            storage: 20Gi
