@@ -124,10 +124,11 @@ void ZooKeeperClients::Parts::BeforeApply(const Host& host, std::span<const runt
     if (cluster.imported_znodes != nullptr) {
       ledger.Import(store, *cluster.imported_znodes);
     } else {
-      ledger.Inherit(store, cluster.parent == nullptr ? nullptr : &LedgerOf(*cluster.parent), cluster.inherited_zxid);
+      ledger.Inherit(store, cluster.parent == nullptr ? nullptr : &LedgerOf(*cluster.parent));
     }
   }
   for (const runtime::Command& command : commands) ledger.Follow(command);
+  if (host.was_ready()) ledger.CheckInheritedUpTo(cluster.inherited_zxid);
   cluster.newest_zxid = ledger.zxid();
   if (store == nullptr || store->is_applying()) return;
 

@@ -25,6 +25,12 @@ using Events = std::vector<znodes::model::Event>;
 
 std::string TextOf(const znodes::Password& password) { return {password.begin(), password.end()}; }
 
+bool HasSameContent(const Model& a, const Model& b) {
+  return a.sessions() == b.sessions() && std::ranges::equal(a.nodes(), b.nodes(), [](const auto& x, const auto& y) {
+           return x.first == y.first && (x.first == kConfigPath || x.second.stat == y.second.stat);
+         });
+}
+
 // Requires: `command` holds a well-formed batch.
 size_t CountWrites(std::string_view command) {
   znodes::JuteReader in(kvsm::DecodeCommand(command)->body);
@@ -70,21 +76,34 @@ std::string Ledger::TryToBeginWith(const Model& tree) {
   return "";
 }
 
-void Ledger::Inherit(const std::shared_ptr<kvsm::Machine>& first, const Ledger* parent, Zxid zxid_min) {
+void Ledger::Inherit(const std::shared_ptr<kvsm::Machine>& first, const Ledger* parent) {
   if (parent == nullptr) return Import(first, Model());
   CopyMachine(first);
-  std::string difference;
-  for (auto at = parent->versions_.rbegin(); at != parent->versions_.rend() && at->first >= zxid_min; ++at) {
-    difference = TryToBeginWith(at->second.tree);
-    if (!difference.empty()) continue;
-    for (const auto& [id, session] : sessions_) {
-      if (session.password == parent->sessions_.at(id).password) continue;
-      Fail("InheritedZnodes", absl::StrCat("session ", absl::Hex(id), " has another password in the new cluster"));
-    }
-    return;
+  auto match = parent->versions_.rbegin();
+  while (match != parent->versions_.rend() && !TryToBeginWith(match->second.tree).empty()) ++match;
+  if (match == parent->versions_.rend()) {
+    return Fail("InheritedZnodes", "the new cluster starts with znodes or sessions that its parent has never had");
   }
-  Fail("InheritedZnodes", absl::StrCat("the new cluster starts with znodes that its parent had at no zxid from ",
-                                       zxid_min, " on; compared with that one, ", difference));
+  parent_ = parent;
+  parent_zxid_ = match->first;
+  for (const auto& [id, session] : sessions_) {
+    if (session.password == parent->sessions_.at(id).password) continue;
+    Fail("InheritedZnodes", absl::StrCat("session ", absl::Hex(id), " has another password in the new cluster"));
+  }
+  // The log of a forced cluster has further writes of the parent's clients.
+  streams_ = parent->streams_;
+  for (auto& [address, stream] : streams_) {
+    std::erase_if(stream.applied, [this](const WriteStream::Applied& write) { return write.zxid > parent_zxid_; });
+  }
+}
+
+void Ledger::CheckInheritedUpTo(Zxid zxid_min) {
+  const Ledger* const parent = std::exchange(parent_, nullptr);
+  if (parent == nullptr || parent_zxid_ >= zxid_min) return;
+  const auto own = versions_.find(zxid_min);
+  if (own != versions_.end() && HasSameContent(own->second.tree, parent->versions_.at(zxid_min).tree)) return;
+  Fail("InheritedZnodes", absl::StrCat("the new cluster starts with its parent's zxid ", parent_zxid_,
+                                       ", and lacks transactions up to ", zxid_min));
 }
 
 void Ledger::Import(const std::shared_ptr<kvsm::Machine>& first, const Model& imported) {
@@ -210,7 +229,8 @@ void Ledger::OnWrite(const znodes::Write& write, znodes::Error /*error*/, std::s
   if (sent.op != write.op || sent.body != write.body) {
     return fail("is not the next one of its connection, which is " + Describe(sent.op, sent.body));
   }
-  if (sessions_[write.session].newest_stream != stream) return fail("takes effect after the client has reconnected");
+  const WriteStream* const newest = sessions_[write.session].newest_stream;
+  if (newest != nullptr && newest != stream) return fail("takes effect after the client has reconnected");
 
   znodes::Request request;
   LOCKSTEP_CHECK(znodes::DecodeRequest(sent.op, sent.body, request) == znodes::Error::kOk);

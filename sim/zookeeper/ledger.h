@@ -67,11 +67,14 @@ class Ledger final : private znodes::Observer {
   // ---- The cluster's start. `first` is the state of a member before the cluster's first command. One of these two
   // must be called before Follow.
 
-  // Checks that `first` has the znodes that `parent` had at `zxid_min` or later. `parent` is null for founders.
-  void Inherit(const std::shared_ptr<kvsm::Machine>& first, const Ledger* parent, znodes::Zxid zxid_min);
+  // Checks that `first` has the znodes that `parent` had at some zxid. `parent` is null for founders.
+  void Inherit(const std::shared_ptr<kvsm::Machine>& first, const Ledger* parent);
   // Checks that `first` has the znodes of `imported`.
   void Import(const std::shared_ptr<kvsm::Machine>& first, const znodes::model::Model& imported);
   bool has_begun() const { return machine_ != nullptr; }
+  // Checks that the history includes the parent's up to `zxid_min`. A forced cluster first replays its survivor's log,
+  // so call this only once a member is ready.
+  void CheckInheritedUpTo(znodes::Zxid zxid_min);
 
   // ---- The log.
 
@@ -133,6 +136,8 @@ class Ledger final : private znodes::Observer {
 
   Context& context_;
   std::unique_ptr<kvsm::Machine> machine_;
+  const Ledger* parent_ = nullptr;  // It is null after CheckInheritedUpTo.
+  znodes::Zxid parent_zxid_ = 0;    // The history starts with the parent's tree of this zxid.
   std::map<znodes::Zxid, Version> versions_;
   std::map<Index, znodes::Zxid> zxids_before_;  // This is the zxid before each command.
   std::map<znodes::SessionId, Session> sessions_;
