@@ -123,7 +123,7 @@ def test_requests_follow_the_connect_request_at_once(systems, chunk_bytes):
     assert_same(systems, observe)
 
 
-def test_xids_are_only_echoed(systems):
+def test_any_xid_is_accepted(systems):
     def observe(address):
         with open_session(address) as connection:
             echoed = []
@@ -150,7 +150,7 @@ def test_write_after_close_has_no_effect(systems):
 def shapes(text):
     """Returns the lines of `text`, without the numbers and names that differ between servers."""
     for pattern, replacement in [(r"(version\W+)3\.\d\.\d-.*, built on .*", r"\1V"), ("leader|follower", "standalone"),
-                                 (r"0x[0-9a-f]+", "0xH"), (r"lop=\w+", "lop=OP"), (r"(?<!\w)-?\d[\d.]*", "N"),
+                                 (r"0x[0-9a-f]+", "HEX"), (r"lop=\w+", "lop=OP"), (r"(?<!\w)-?\d[\d.]*", "N"),
                                  (r"(Dir=|Address=).*", r"\1")]:
         text = re.sub(pattern, replacement, text)
     return set(text.splitlines(keepends=True))
@@ -169,7 +169,7 @@ def test_four_letter_word(systems, word):
     theirs, ours = observe(systems[0]), observe(systems[1].addresses[0])
     if word in ("mntr", "conf", "envi", "dump"):
         # Lockstep omits the lines about ZooKeeper's internals. A standalone ZooKeeper does not list global sessions.
-        own = {"lockstep.version=N\n", "Global Sessions(N):\n", "0xH\tNms\n", "clientPortAddress=\n"}
+        own = {"lockstep.version=N\n", "Global Sessions(N):\n", "HEX\tNms\n", "clientPortAddress=\n"}
         assert ours & theirs and ours - theirs <= own
     else:
         assert ours == theirs

@@ -1,6 +1,7 @@
 """Starts lockstepd with its ZooKeeper port, and Debian's ZooKeeper as a reference. Both listen only on loopback."""
 
 import contextlib
+import logging
 import os
 import subprocess
 import sys
@@ -22,6 +23,9 @@ SUPER_LOGIN = "super:test"
 JARS = Path("/usr/share/java")
 # These options minimize the CPU time of a short-lived JVM.
 JVM_OPTIONS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m"]
+
+# kazoo would otherwise print a warning for every attempt to reconnect.
+logging.getLogger("kazoo").addHandler(logging.NullHandler())
 
 
 def open_session(address: Address, **fields: Any) -> Connection:

@@ -1,7 +1,6 @@
 #!/usr/bin/env -S /usr/bin/python3 -B
 """Tests $LOCKSTEPD with kazoo, and tests each behaviour in which it deliberately differs from ZooKeeper 3.8.0."""
 
-import logging
 import queue
 import socket
 import ssl
@@ -14,10 +13,9 @@ from kazoo.security import make_acl
 import ensemble
 import pipelines
 from ensemble import PATIENCE_SECONDS, open_session, wait_until
-from wire import (CHILDREN_CHANGED, CREATED, DATA_CHANGED, EPHEMERAL, NO_AUTH, NO_NODE, NO_WATCHER, Connection, Op,
-                  Request, digest, four_letter_word)
+from wire import (AUTH_FAILED, BAD_ARGUMENTS, CHILDREN_CHANGED, CREATED, DATA_CHANGED, EPHEMERAL, NO_AUTH, NO_NODE,
+                  NO_WATCHER, RECONFIG_DISABLED, Connection, Op, Request, digest, four_letter_word)
 
-BAD_ARGUMENTS, AUTH_FAILED, RECONFIG_DISABLED = -8, -115, -123
 DATA_WATCH, PERSISTENT_WATCH, RECURSIVE_WATCH = 2, 4, 5
 
 
@@ -163,5 +161,4 @@ class MemberTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    logging.getLogger("kazoo").setLevel(logging.ERROR)
     unittest.main(warnings="ignore")

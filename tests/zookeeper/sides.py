@@ -3,14 +3,15 @@
 import bisect
 import dataclasses
 import itertools
+import socket
 import time
 from collections.abc import Sequence
 from typing import Any, Optional
 
 from edge_cases import GARBLED
 from ensemble import open_session
-from wire import (MARSHALLING_ERROR, NO_AUTH, UNIMPLEMENTED, WRITES, Acl, Address, Connection, Op, Reply, Request,
-                  Stat)
+from wire import (AUTH_FAILED, MARSHALLING_ERROR, NO_AUTH, UNIMPLEMENTED, WRITES, Acl, Address, Connection, Op, Reply,
+                  Request, Stat)
 
 CLOSED = "the connection is closed"
 
@@ -177,6 +178,9 @@ class Reference(Side):
             replies += connection.exchange(request)
             if replies[-1] is None:
                 break
+            if request.op == Op.CLOSE or replies[-1].error in (UNIMPLEMENTED, AUTH_FAILED):
+                # ZooKeeper closes the connection shortly afterwards, and may answer another request until then.
+                connection.socket.recv(1, socket.MSG_PEEK)
             # checkWatches ignores other connections' watches (ZOOKEEPER-4472), so it agrees with removeWatches.
             if request.op == Op.REMOVE_WATCHES and len(replies) > 1:
                 if replies[-2].request == dataclasses.replace(request, op=Op.CHECK_WATCHES):

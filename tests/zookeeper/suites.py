@@ -34,8 +34,9 @@ def run_suite(name: str) -> tuple[int, int]:
     with tempfile.TemporaryDirectory() as directory:
         report = Path(directory, "report.xml")
         status = subprocess.run(
-            [sys.executable, "-B", "-m", "pytest", "-q", "--tb=short", "--disable-warnings", "-p", "no:cacheprovider",
-             f"--junitxml={report}", *SUITES[name]], cwd=directory, env=environment, check=False).returncode
+            [sys.executable, "-B", "-m", "pytest", "-q", "-rfEs", "--tb=short", "--disable-warnings",
+             "-p", "no:cacheprovider", f"--junitxml={report}", *SUITES[name]],
+            cwd=directory, env=environment, check=False).returncode
         cases = list(ElementTree.parse(report).iter("testcase")) if report.exists() else []
     outcomes = [{child.tag for child in case} for case in cases]
     failed = sum(bool(outcome & {"failure", "error"}) for outcome in outcomes)
