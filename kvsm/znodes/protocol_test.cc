@@ -71,7 +71,11 @@ void ExpectRoundTrip(const Request& request) {
 TEST(Requests, RandomOnesRoundTripAndTheirPrefixesAreRefused) {
   model::Generator generator(1, {.odd_percent = 30});
   for (int i = 0; i < 1000 && !HasFailure(); ++i) {
-    ExpectRoundTrip(generator.NextWrite());
+    Request write = generator.NextWrite();
+    for (Operation& step : write.steps) {
+      if (step.mode >= static_cast<int32_t>(CreateMode::kPersistentWithTtl)) step.op = OpCode::kCreateTtl;
+    }
+    ExpectRoundTrip(write);
     ExpectRoundTrip(generator.NextRead());
   }
 }
@@ -96,6 +100,34 @@ TEST(Requests, UnknownOpcodesAndMisplacedStepsAreRefused) {
     EncodeRequest({{.op = multi}, {{.op = step, .path = "/a"}}}, body);
     EXPECT_EQ(DecodeRequest(multi, body, decoded), Error::kMarshallingError);
   }
+}
+
+// Decodes `request` with a null string in place of its string "null".
+Error DecodeWithNull(const Request& request) {
+  constexpr std::string_view kPlaceholder = "\0\0\0\4null"sv;
+  std::string body;
+  EncodeRequest(request, body);
+  body.replace(body.find(kPlaceholder), kPlaceholder.size(), "\xff\xff\xff\xff");
+  Request decoded;
+  return DecodeRequest(request.op, body, decoded);
+}
+
+TEST(Requests, MissingFieldsAreRefusedAsInZooKeeper) {
+  EXPECT_EQ(DecodeWithNull({{.op = OpCode::kGetData, .path = "null"}}), Error::kMarshallingError);
+  EXPECT_EQ(DecodeWithNull({{.op = OpCode::kGetEphemerals, .path = "null"}}), Error::kOk);
+  const Operation set{.op = OpCode::kSetData, .path = "null"};
+  EXPECT_EQ(DecodeWithNull({set}), Error::kOk);
+  EXPECT_EQ(DecodeWithNull({{.op = OpCode::kMulti}, {set}}), Error::kMarshallingError);
+  EXPECT_EQ(DecodeWithNull({{.op = OpCode::kSetAcl, .acl = {{1, {"digest", "null"}}}}}), Error::kMarshallingError);
+  EXPECT_EQ(DecodeWithNull({{.op = OpCode::kSetAcl, .acl = {{1, {"auth", "null"}}}}}), Error::kOk);
+  ExpectRoundTrip({{.op = OpCode::kCreate, .path = "", .acl = {{1, {"digest", ""}}}}});
+
+  const Operation create{.op = OpCode::kCreate, .mode = static_cast<int32_t>(CreateMode::kPersistentWithTtl)};
+  ExpectRoundTrip({create});
+  std::string body;
+  EncodeRequest({{.op = OpCode::kMulti}, {create}}, body);
+  Request decoded;
+  EXPECT_EQ(DecodeRequest(OpCode::kMulti, body, decoded), Error::kMarshallingError);
 }
 
 TEST(Batches, RoundTripAndEndOnlyBetweenRecords) {

@@ -1,5 +1,7 @@
 #include "kvsm/znodes/request.h"
 
+#include <algorithm>
+
 #include "kvsm/znodes/jute.h"
 
 namespace lockstep::znodes {
@@ -54,10 +56,33 @@ bool IsStepOf(OpCode multi, OpCode step) {
   return IsCreate(step) || step == OpCode::kDelete || step == OpCode::kSetData || step == OpCode::kCheck;
 }
 
+// Returns true if JuteReader has read `text` from a null string. An empty string points into the input.
+bool IsNull(std::string_view text) { return text.data() == nullptr; }
+
+// Returns true if ZooKeeper reports a null path as malformed. The other requests treat it like an empty path.
+bool NeedsPath(OpCode op) {
+  return IsCreate(op) || op == OpCode::kDelete || op == OpCode::kExists || op == OpCode::kGetData ||
+         op == OpCode::kGetAcl || op == OpCode::kGetChildren || op == OpCode::kGetChildren2 ||
+         op == OpCode::kGetAllChildrenNumber;
+}
+
+bool LacksId(const Acl& acl) {
+  const std::string_view scheme = acl.id.scheme;
+  return IsNull(acl.id.id) && (scheme == "world" || scheme == "digest" || scheme == "ip" || scheme == "x509");
+}
+
+// Within a multi, the mode decides what a step creates, so a TTL mode needs the field that only kCreateTtl has.
+bool LacksTtl(const Operation& step) {
+  const auto mode = static_cast<CreateMode>(step.mode);
+  return step.op != OpCode::kCreateTtl &&
+         (mode == CreateMode::kPersistentWithTtl || mode == CreateMode::kPersistentSequentialWithTtl);
+}
+
 void DecodeFields(uint32_t fields, JuteReader& in, Operation& operation) {
   if (fields & kPath) operation.path = in.String();
   if (fields & kData) operation.data = in.Buffer();
   if (fields & kAcl) operation.acl = in.Acls();
+  if ((IsNull(operation.path) && NeedsPath(operation.op)) || std::ranges::any_of(operation.acl, LacksId)) in.Fail();
   if (fields & kMode) operation.mode = in.Int();
   if (fields & kTtl) operation.ttl_millis = in.Long();
   if (fields & kVersion) operation.version = in.Int();
@@ -86,6 +111,7 @@ void DecodeSteps(JuteReader& in, Request& request) {
     Operation& step = request.steps.emplace_back();
     step.op = op;
     DecodeFields(*FieldsOf(op), in, step);
+    if (IsNull(step.path) || LacksTtl(step)) return in.Fail();
   }
 }
 

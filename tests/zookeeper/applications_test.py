@@ -164,6 +164,7 @@ def test_clickhouse(cluster, tmp_path):
     (tmp_path / "config.xml").write_text(f"""<yandex>
         <logger><level>information</level><log>{tmp_path}/log</log></logger><path>{tmp_path}/data/</path>
         <listen_host>{cluster.host}</listen_host><http_port>{port}</http_port>
+        <tcp_port>{cluster.next_port()}</tcp_port>
         <interserver_http_host>{cluster.host}</interserver_http_host>
         <interserver_http_port>{cluster.next_port()}</interserver_http_port>
         <mark_cache_size>100000000</mark_cache_size><zookeeper>{nodes}</zookeeper>

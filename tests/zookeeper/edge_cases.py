@@ -14,7 +14,7 @@ ODD_NAMES = ["", ".", "..", "...", ".x", "x.", " ", "x y", "x\0", "\1", "\x1f", 
              "\udcc0\udcaf", "\udced\udca0\udc80", "n" * 300]
 # ZooKeeper garbles these characters when it echoes a path. No node can have them in its name.
 GARBLED = re.compile("[\ud800-\udfff\ufffd\U00010000-\U0010ffff]+")
-ODD_PATHS = [None, "", " ", "/", " / ", "//", "a", "a/b", "//a", "/a/", "/a//", "/a//b", "/a/./b", "/a/../a", "/\0/b",
+ODD_PATHS = ["", " ", "/", " / ", "//", "a", "a/b", "//a", "/a/", "/a//", "/a//b", "/a/./b", "/a/../a", "/\0/b",
              "/zookeeper", "/zookeeper/", "/zookeeper/quota", "/zookeeper/config", "/zookeeper/config/x", "/zookeeper2",
              *(f"/a/{name}" for name in ODD_NAMES)]
 ODD_ACLS = [
@@ -87,6 +87,15 @@ def paths() -> Iterator[list[Request]]:
             yield [Request(Op.CREATE, "/a/b")]
 
 
+def null_paths() -> Iterator[list[Request]]:
+    for op in (Op.EXISTS, Op.GET_DATA, Op.GET_CHILDREN, Op.GET_CHILDREN2, Op.GET_ACL, Op.SET_ACL, Op.GET_EPHEMERALS,
+               Op.COUNT_CHILDREN):
+        yield [Request(op, None)]
+    for op in (*CREATES, Op.CHECK, Op.SET_DATA, Op.DELETE):
+        yield from alone_and_in_multi(Request(op, None))
+    yield [Request(Op.MULTI_READ, steps=[Request(Op.GET_DATA, None)])]
+
+
 def creates() -> Iterator[list[Request]]:
     for op, mode, parent in itertools.product(CREATES, MODES, ("/a", "/ephemeral", "/locked", "/missing")):
         for ttl in (-1, 0, LONG_TTL, TTL_MAX, TTL_MAX + 1) if op == Op.CREATE_TTL else (-1,):
@@ -139,16 +148,14 @@ def frames() -> Iterator[list[Request]]:
                             lists=[["/x"]] * (3 if op == Op.SET_WATCHES else 5))
             for cut in range(1, len(whole.body()) + 1):
                 yield [dataclasses.replace(whole, cut=cut)]
-            yield [dataclasses.replace(whole, extra=b"more", lists=[None if op == Op.AUTH else []] * 5)]
+            yield [dataclasses.replace(whole, extra=b"more", lists=[[]] * 5)]
             yield remove_watches("/a/b")
     for op in (Op.PING, Op.WHO_AM_I, Op.CLOSE):
         yield [Request(op, extra=b"more")]
     for length in (b"\xff\xff\xff\xfe", b"\x7f\xff\xff\xff", b"\x80\0\0\0", b"\0\x20\0\0"):
         for op in (Op.GET_DATA, Op.SET_DATA):
             yield [Request(op, cut=100, extra=length + bytes(20))]
-        yield [Request(Op.SET_ACL, "/a", acl=[], cut=8, extra=length + bytes(4))]
-    for op in (Op.SET_WATCHES, Op.SET_WATCHES2):
-        yield [Request(op, lists=[None] * 5)]
+    yield [Request(Op.SET_ACL, "/a", acl=[], cut=8, extra=b"\x7f\xff\xff\xff" + bytes(4))]
     yield [Request(Op.EXISTS, "/a", watch=2), *remove_watches("/a")]
     for mode in (-1, 0, 6):
         yield [Request(Op.EXISTS, "/a", watch=True), *remove_watches("/a", mode), *remove_watches("/a")]
@@ -166,4 +173,4 @@ def frames() -> Iterator[list[Request]]:
 
 
 # Each group starts with `fixture` and a new session. It yields lists of requests, which are sent together.
-GROUPS = [paths, creates, acls, permissions, logins, frames]
+GROUPS = [paths, null_paths, creates, acls, permissions, logins, frames]

@@ -13,7 +13,7 @@ LOGINS = ["ann:1", "ann:1", "bob:2", "ann:wrong", SUPER_LOGIN]
 PRINCIPALS = [("world", "anyone"), ("auth", ""), ("digest", digest("ann:1")), ("digest", digest("bob:2")),
               ("ip", "127.0.0.1"), ("ip", "127.0.0.0/8"), ("ip", "10.0.0.0/8"), ("x509", "CN=ann")]
 # The edge cases cover the null strings and garbled names, for which ZooKeeper's error depends on its internals.
-RANDOM_PATHS = [path for path in ODD_PATHS if path is not None and not GARBLED.search(path)]
+RANDOM_PATHS = [path for path in ODD_PATHS if not GARBLED.search(path)]
 RANDOM_ACLS = [acl for acl in ODD_ACLS if all(name is not None or scheme == "auth" for _, scheme, name in acl or ())]
 # The two servers would remove an emptied container at different times, so a container has this name and no children.
 CONTAINER_NAME = "box"
