@@ -72,7 +72,9 @@ def test_c_client(cluster, tmp_path):
 
 
 def zkcli(hosts, *properties):
-    flags = [*JVM_OPTIONS, f"-Xbootclasspath/a:{JARS}/slf4j-api.jar:{JARS}/slf4j-nop.jar", *properties]
+    # Debian's class path lacks two parts of Netty that TLS needs.
+    class_path = ":".join(f"{JARS}/{name}.jar" for name in ("zookeeper", "slf4j-nop", "netty-resolver", "netty-codec"))
+    flags = [*JVM_OPTIONS, "-cp", class_path, *properties]
     return converse(["/usr/share/zookeeper/bin/zkCli.sh", "-timeout", "30000", "-server", hosts],
                     stderr=subprocess.STDOUT, env={**os.environ, "CLIENT_JVMFLAGS": " ".join(flags)})
 
