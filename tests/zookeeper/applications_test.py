@@ -124,7 +124,7 @@ def test_zkcli_with_tls():
 
 
 def test_patroni(cluster):
-    sys.path.append(str(UNPACKED / "usr/lib/python3/dist-packages"))
+    sys.path.insert(0, str(UNPACKED / "usr/lib/python3/dist-packages"))
     from patroni.dcs.zookeeper import ZooKeeper, ZooKeeperError
 
     def leader_seen_by(node):

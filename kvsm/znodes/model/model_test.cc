@@ -330,9 +330,9 @@ TEST(ZnodeModel, RandomCommandsReachEveryErrorAndInterruptTransactions) {
     errors.insert(comparison.errors().begin(), comparison.errors().end());
     interrupted += comparison.interrupted_transactions();
   }
-  EXPECT_EQ(errors, (std::set{Error::kOk, Error::kUnimplemented, Error::kBadArguments, Error::kNoNode, Error::kNoAuth,
-                              Error::kBadVersion, Error::kNoChildrenForEphemerals, Error::kNodeExists, Error::kNotEmpty,
-                              Error::kInvalidAcl, Error::kQuotaExceeded}));
+  EXPECT_EQ(errors, (std::set{Error::kOk, Error::kMarshallingError, Error::kUnimplemented, Error::kBadArguments,
+                              Error::kNoNode, Error::kNoAuth, Error::kBadVersion, Error::kNoChildrenForEphemerals,
+                              Error::kNodeExists, Error::kNotEmpty, Error::kInvalidAcl, Error::kQuotaExceeded}));
   EXPECT_GE(interrupted, 5);
 }
 
