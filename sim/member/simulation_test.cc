@@ -10,6 +10,7 @@
 #include "sim/member/goals.h"
 #include "sim/member/process.h"
 #include "sim/swarm.h"
+#include "sim/zookeeper/goals.h"
 
 namespace lockstep::sim::member {
 namespace {
@@ -113,6 +114,37 @@ TEST(MemberSimulationTest, EachOperationReachesItsGoals) {
       std::erase_if(missing, [&result](Goal goal) { return result.counters.service[static_cast<size_t>(goal)] > 0; });
     }
     for (const Goal goal : missing) ADD_FAILURE() << "never reached: " << kGoalNames[static_cast<size_t>(goal)];
+  }
+}
+
+TEST(MemberSimulationTest, ZooKeeperClientsReachTheirGoals) {
+  using enum zk::Goal;
+  struct Case {
+    std::vector<Fault> faults;
+    std::vector<zk::Goal> goals;
+  };
+  const Case cases[] = {
+      {{Fault::kCrashLeader, Fault::kPartition},
+       {kSessionMoved,      kSessionExpiredByOwner, kSessionExpiredByLog, kElectionSurvived, kWriteSkipped,
+        kReadBetweenWrites, kMultiApplied,          kEphemeralExpired,    kIdleNodeDeleted,  kOneShotEvent,
+        kRecursiveEvent,    kEventWithheld,         kWatchCaughtUp,       kLockAwaited,      kWrongPasswordRefused,
+        kBadFrameRefused,   kWordAnswered,          kReloadedFromMemory,  kReloadedFromDisk, kSnapshotInstalled,
+        kRecovered}},
+      {{Fault::kRestore, Fault::kForceNewCluster}, {kZnodesInherited, kInheritedSessionResumed}},
+      {{Fault::kVersionChange, Fault::kStalledClient}, {kOldReleaseWaitedFor, kStalledClientStopped}},
+  };
+  for (const Case& each : cases) {
+    std::vector<zk::Goal> missing = each.goals;
+    for (uint64_t seed = 1; seed <= 200 && !missing.empty(); ++seed) {
+      const Scenario scenario = DrawScenario(seed, {.stack = Stack::kMember, .servers = 3, .faults = each.faults});
+      Choices choices = Choices::Seeded(seed);
+      const RunResult result = Simulate(scenario, choices);
+      ASSERT_EQ(Text(result), "") << ToString(each.faults.front()) << ", seed " << seed;
+      std::erase_if(missing, [&result](zk::Goal goal) {
+        return result.counters.service[kOwnGoalNames.size() + static_cast<size_t>(goal)] > 0;
+      });
+    }
+    for (const zk::Goal goal : missing) ADD_FAILURE() << "never reached: " << zk::kGoalNames[static_cast<size_t>(goal)];
   }
 }
 

@@ -226,7 +226,8 @@ void Ledger::OnWrite(const znodes::Write& write, znodes::Error /*error*/, std::s
     return fail("was never sent, or has taken effect before");
   }
   const WriteStream::Sent& sent = stream->sent[stream->applied.size()];
-  if (sent.op != write.op || sent.body != write.body) {
+  // A leader whose disk is full removes the data from the writes that it refuses.
+  if (sent.op != write.op || (sent.body != write.body && !batch_->no_space)) {
     return fail("is not the next one of its connection, which is " + Describe(sent.op, sent.body));
   }
   const WriteStream* const newest = sessions_[write.session].newest_stream;
