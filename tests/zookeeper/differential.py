@@ -130,6 +130,8 @@ def compare(reference: Side, lockstep: Side, seed: int, rounds: int, groups: Opt
     except Diverged as context:
         print(f"The comparison has stopped at {str(context):.20000}")
     finally:
+        for connection in (*reference.connections.values(), *lockstep.connections.values()):
+            connection.close()
         print(f"seed {seed}: " + ", ".join(f"{count} {name}" for name, count in sorted(run.counts.items())))
     return not run.counts["differences"]
 

@@ -12,13 +12,12 @@ from wire import ANY_WATCH, CONTAINER, CREATES, OPEN_ACL, WITH_TTL, Acl, Op, Rep
 LOGINS = ["ann:1", "ann:1", "bob:2", "ann:wrong", SUPER_LOGIN]
 PRINCIPALS = [("world", "anyone"), ("auth", ""), ("digest", digest("ann:1")), ("digest", digest("bob:2")),
               ("ip", "127.0.0.1"), ("ip", "127.0.0.0/8"), ("ip", "10.0.0.0/8"), ("x509", "CN=ann")]
-# The edge cases cover the null strings and garbled names, for which ZooKeeper's error depends on its internals.
-RANDOM_PATHS = [path for path in ODD_PATHS if not GARBLED.search(path)]
+# Only the edge cases have garbled names and null ids, for which ZooKeeper's result depends on its internals, and the
+# configuration node, which a standalone ZooKeeper never writes.
+RANDOM_PATHS = [path for path in ODD_PATHS if not GARBLED.search(path) and path != "/zookeeper/config"]
 RANDOM_ACLS = [acl for acl in ODD_ACLS if all(name is not None or scheme == "auth" for _, scheme, name in acl or ())]
 # The two servers would remove an emptied container at different times, so a container has this name and no children.
 CONTAINER_NAME = "box"
-# These nodes keep their ACL, because the whole tree depends on the first, and the second differs between the servers.
-FIXED_ACL_PATHS = ("/", "/zookeeper/config")
 
 
 class Watches:
@@ -154,7 +153,8 @@ class Workload:
             return [dataclasses.replace(request, cut=self._random.randint(1, 30)) if self._chance(0.01) else request]
         if kind < 46:
             return [self._multi()]
-        if kind < 50 and (path := self._path()) not in FIXED_ACL_PATHS:
+        # The root keeps its ACL, because most writes would fail otherwise.
+        if kind < 50 and (path := self._path()) != "/":
             return [Request(Op.SET_ACL, path, acl=self._acl(), version=self._version(path, "aversion"))]
         if kind < 87:
             return [self._read(watches)]
