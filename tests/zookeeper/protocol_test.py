@@ -1,5 +1,5 @@
 #!/usr/bin/env -S /usr/bin/python3 -B
-"""Tests $LOCKSTEPD with kazoo, and tests each behaviour in which it deliberately differs from ZooKeeper 3.8.0."""
+"""Tests $LOCKSTEPD with kazoo, and tests the main behaviours in which it deliberately differs from ZooKeeper 3.8.0."""
 
 import queue
 import socket
