@@ -32,7 +32,7 @@ SEARCHES = {
     "explore-changes": "--leader=1 --elections=1 --entries=0 --transfers=1 --changes=1 --target=remove:2",
 }
 # These folders hold test doubles and reference models, which no shipped program runs.
-NOT_SHIPPED = re.compile(r"(^|/)testing/|^kvsm/model/|^runtime/memory/")
+NOT_SHIPPED = re.compile(r"(^|/)testing/|^kvsm/(znodes/)?model/|^runtime/memory/")
 # This code is below the seams: the simulator replaces it. docs/coverage.md says which tests cover it.
 BELOW_SEAMS = ["runtime/posix", "runtime/node", "server/embed", "server/lockstepd", "server/member/posix"]
 FILES_BELOW_SEAMS = ("client/client.", "server/telemetry/process_metrics.")

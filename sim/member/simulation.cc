@@ -105,6 +105,7 @@ class Simulation {
     nemesis_.Heal();
     visitors_.Stop();
     typed_.Stop();
+    zookeeper_.Stop();
     const int64_t deadline = world_.now + world_.scenario.liveness_bound_micros;
     Procedure& operators = operator_.procedure();
     const auto finish = [&](const Procedure& procedure) {

@@ -41,6 +41,7 @@ class ZooKeeperClients::Parts {
 
   bool is_enabled() const { return context_.tuning.zookeeper_servers != 0; }
   void Start();
+  void Stop();
   void StartStalledClient(const Host& host);
   void PlanRecovery(Procedure& recovery);
   void CheckFinalState();
@@ -153,12 +154,13 @@ void ZooKeeperClients::Parts::Visit() {
   });
 }
 
-// A member that applies nothing cannot renew its lease, so it must close the connections of its sessions. It gets one
-// further lease period, because it notices each of the two deadlines only at a timer's next tick.
+// A member that applies nothing cannot renew its lease, so it must close the connections of its sessions. It gets a
+// quarter of a lease period more, because it notices each of the two deadlines only at a timer's next tick.
 void ZooKeeperClients::Parts::CheckCutOffMembers() {
   check_timer_.Set(100'000, [this] { CheckCutOffMembers(); });
   const zookeeper::Options& options = zk_.options;
-  const int64_t cut_off_micros = int64_t{options.lease_millis + options.cut_off_millis} * 1000;
+  const int64_t cut_off_micros = int64_t{options.lease_millis * 5 / 4 + options.cut_off_millis} * 1000 * 1'000'000 /
+                                 (1'000'000 - zk_.drift_ppm_max);
   for (const Host* host : fleet_.Select(HasPort)) {
     Progress& progress = progress_[host->number()];
     if (progress.process != host->process()->id()) continue;
@@ -168,11 +170,11 @@ void ZooKeeperClients::Parts::CheckCutOffMembers() {
       return ledger.FindStream(peer.substr(0, peer.find(':'))) != nullptr;
     });
     const int64_t idle_micros = world_.now - std::max(progress.applied_micros, host->process()->tasks().paused_until());
-    const bool has_stale_clients = client != peers.end() && idle_micros > cut_off_micros * 3 / 4;
+    const bool has_stale_clients = client != peers.end() && idle_micros > cut_off_micros * 2 / 3;
     if (std::exchange(progress.had_stale_clients, has_stale_clients) && !has_stale_clients) {
       zk_.Reach(zk::Goal::kCutOffDropped);
     }
-    if (!has_stale_clients || idle_micros <= cut_off_micros + int64_t{options.lease_millis} * 1000) continue;
+    if (!has_stale_clients || idle_micros <= cut_off_micros) continue;
     world_.Fail("CutOffMemberDrops", {host->number(), 0},
                 absl::StrCat("the member has applied nothing for ", idle_micros, " us, and still serves ", *client));
   }
@@ -183,12 +185,13 @@ void ZooKeeperClients::Parts::StartStalledClient(const Host& host) {
   process.network().Inject(TargetOf(host).address, zk::StartStalledClient(zk_, host.number(), process.tasks()));
 }
 
+void ZooKeeperClients::Parts::Stop() {
+  visit_timer_.Stop();
+  for (zk::RandomClient& client : clients_) client.Stop();
+  for (zk::LockClient& client : lock_clients_) client.Stop();
+}
+
 void ZooKeeperClients::Parts::PlanRecovery(Procedure& recovery) {
-  recovery.Do([this] {
-    visit_timer_.Stop();
-    for (zk::RandomClient& client : clients_) client.Stop();
-    for (zk::LockClient& client : lock_clients_) client.Stop();
-  });
   for (const Host* host : fleet_.Members()) {
     if ((context_.tuning.zookeeper_servers & Only(host->number())) == 0) continue;
     recovery.Retry(absl::StrCat("server ", host->number(), " serves a ZooKeeper session"),
@@ -211,6 +214,8 @@ ZooKeeperClients::~ZooKeeperClients() = default;
 void ZooKeeperClients::Start() {
   if (parts_->is_enabled()) parts_->Start();
 }
+
+void ZooKeeperClients::Stop() { parts_->Stop(); }
 
 bool ZooKeeperClients::HasPort(const Host& host) const { return Parts::HasPort(host); }
 

@@ -17,13 +17,15 @@ class ZooKeeperClients {
   ZooKeeperClients(Context& context, Fleet& fleet);
   ~ZooKeeperClients();
 
+  // The clients run from Start until Stop. Some leave their sessions to expire.
   void Start();
+  void Stop();
   // Returns true if the process on `host` listens for ZooKeeper's clients.
   bool HasPort(const Host& host) const;
   // Requires: HasPort(host).
   void StartStalledClient(const Host& host);
 
-  // Appends steps to `recovery`: the clients stop, every port serves a new session, and all sessions, emptied
+  // Appends steps to `recovery`: every port serves a new session, and all sessions, emptied
   // containers and TTL nodes disappear.
   void PlanRecovery(Procedure& recovery);
   // Checks that all members have the model's znodes. Requires: they have applied the whole log.

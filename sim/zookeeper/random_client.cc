@@ -12,7 +12,7 @@ RandomClient::RandomClient(Context& context, uint32_t number, RequestGenerator& 
       generator_(generator),
       think_micros_max_(context.Pick({300'000, 150'000, 60'000})),
       burst_max_(context.Pick({1, 4, 12})),
-      session_(context, number, /*follows_clusters=*/true, {}),
+      session_(context, number, /*follows_clusters=*/true, {.connected = [this] { OnConnected(); }}),
       timer_(context.tasks) {
   Think();
 }
@@ -26,25 +26,39 @@ void RandomClient::Think() {
   });
 }
 
-void RandomClient::Act() {
-  Choices& choices = context_.world.choices;
-  for (int64_t count = choices.Between(1, burst_max_); count > 0; --count) {
+// The first writes of two connections have the same numbers, so only the epoch tells them apart.
+void RandomClient::OnConnected() {
+  if (!session_.is_connected() || !context_.OneIn(4)) return;
+  SendBurst();
+  LeaveSoon();
+}
+
+void RandomClient::SendBurst() {
+  for (int64_t count = context_.world.choices.Between(1, burst_max_); count > 0; --count) {
     session_.Send(generator_.Draw(session_.ledger()->tree()), nullptr);
   }
+}
+
+void RandomClient::LeaveSoon() {
+  timer_.Set(context_.world.choices.Between(1, 4) * context_.world.NetworkDelay(), [this] {
+    Think();
+    if (context_.OneIn(4)) session_.FallSilent(2 * session_.timeout_micros());
+    session_.Reconnect();
+  });
+}
+
+void RandomClient::Act() {
+  SendBurst();
   // Each of these happens about once in four seconds.
   const auto is_due = [&] { return context_.OneIn(static_cast<uint64_t>(12'000'000 / think_micros_max_)); };
   if (is_due()) {
     session_.LogIn(context_.Pick({kAlice, kAlice, kBob, kSuper}));
   } else if (is_due()) {
-    session_.FallSilent(choices.Between(0, 3 * session_.timeout_micros() / 2));
+    session_.FallSilent(context_.world.choices.Between(0, 3 * session_.timeout_micros() / 2));
   } else if (is_due()) {
     session_.Close();
   } else if (is_due() || is_due()) {
-    // The requests have time to reach the server, but perhaps not the log.
-    timer_.Set(2 * context_.world.NetworkDelay(), [this] {
-      Think();
-      session_.Reconnect();
-    });
+    LeaveSoon();
   }
 }
 

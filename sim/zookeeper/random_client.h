@@ -25,6 +25,10 @@ class RandomClient {
  private:
   void Think();
   void Act();
+  void OnConnected();
+  void SendBurst();
+  // Drops the connection when the last requests have had time to reach the server, but perhaps not the log.
+  void LeaveSoon();
 
   Context& context_;
   RequestGenerator& generator_;

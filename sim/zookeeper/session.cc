@@ -25,7 +25,8 @@ Session::Session(Context& context, uint32_t client, bool follows_clusters, Callb
 void Session::Forget() {
   const zookeeper::Options& options = context_.options;
   handshake_ = {};
-  handshake_.timeout_millis = static_cast<int32_t>(world_.choices.Between(1, options.session_timeout_millis_max + 200));
+  const int64_t asked_max = context_.OneIn(2) ? options.session_timeout_millis_max + 200 : 1;
+  handshake_.timeout_millis = static_cast<int32_t>(world_.choices.Between(1, asked_max));
   handshake_.has_read_only_flag = !context_.OneIn(4);
   timeout_micros_ = int64_t{1000} * std::clamp(handshake_.timeout_millis, options.session_timeout_millis_min,
                                                options.session_timeout_millis_max);
@@ -55,7 +56,13 @@ void Session::Connect() {
   Connection::Callbacks callbacks{
       .answered = [this, target](const Handshake& response) { OnAnswered(*target, response); },
       .event = callbacks_.event,
-      .closed = [this] { Disconnect(); },
+      .closed =
+          [this] {
+            // Some clients back off for long, so that their sessions depend on the lease of a member that they have
+            // lost.
+            if (id() != 0 && context_.OneIn(3)) FallSilent(world_.choices.Between(0, 2 * timeout_micros_));
+            Disconnect();
+          },
   };
   connection_ = std::make_unique<Connection>(context_, client_, *target, handshake_, std::move(callbacks));
 }
