@@ -8,6 +8,8 @@
 #include <string_view>
 #include <vector>
 
+#include "runtime/crc32c.h"
+
 namespace lockstep::runtime {
 namespace {
 
@@ -64,17 +66,24 @@ rocksdb::Status DiscardStateFolder(rocksdb::Env& env, const std::string& folder)
   return status.ok() ? RemoveFolder(env, folder) : status;
 }
 
-// Copies one file of another node's checkpoint to `to`.
+// Copies one file of another node's checkpoint to `to`. The file was verified when it arrived, but this read can be
+// damaged too, and the copy is about to replace a good database.
 rocksdb::Status ReadInto(rocksdb::Env& env, const Checkpoint& files, size_t part, const std::string& to) {
   std::unique_ptr<rocksdb::WritableFile> file;
   rocksdb::Status status = env.NewWritableFile(to, &file, rocksdb::EnvOptions());
   std::string piece(std::min<uint64_t>(kReadBytes, files.parts()[part].bytes), '\0');
+  uint32_t crc32c = 0;
   for (uint64_t offset = 0; status.ok() && offset < files.parts()[part].bytes;) {
     const auto read = files.Read(part, offset, piece);
     if (!read.ok()) return StatusOf(read.status());
     if (*read == 0) return rocksdb::Status::Corruption(files.parts()[part].name + " is shorter than it was");
     status = file->Append({piece.data(), *read});
+    crc32c = ExtendCrc32c(crc32c, {piece.data(), *read});
     offset += *read;
+  }
+  if (status.ok() && crc32c != files.parts()[part].crc32c) {
+    return rocksdb::Status::IOError(files.parts()[part].name +
+                                    " of the received checkpoint was read with a wrong checksum");
   }
   if (status.ok()) status = file->Sync();
   return status.ok() ? file->Close() : status;
@@ -207,7 +216,8 @@ rocksdb::Status MakeStateFolder(rocksdb::Env& env, const std::string& folder, co
     const Checkpoint::Part& part = files.parts()[i];
     const std::string to = folder + (part.name == kCurrent + 1 ? kNextCurrent : "/" + part.name);
     const std::string place = files.PlaceOf(i);
-    status = place.empty() ? ReadInto(env, files, i, to) : LinkFile(env, place, to, part.bytes);
+    status = place.empty() ? rocksdb::Status::NotSupported() : env.LinkFile(place, to);
+    if (status.IsNotSupported()) status = ReadInto(env, files, i, to);
   }
   if (status.ok()) status = SyncFolder(env, folder);
   if (status.ok()) status = env.RenameFile(folder + kNextCurrent, folder + kCurrent);

@@ -312,6 +312,38 @@ TEST(RecoveryTest, ACrashWhileAFailedCheckpointIsRemovedLeavesAWholeState) {
   }
 }
 
+// Misread flips one bit in each read of one file of a checkpoint.
+struct Misread final : runtime::Checkpoint {
+  Misread(const runtime::Checkpoint& from, size_t part) : files(from), damaged(part) {}
+  const std::string& form() const override { return files.form(); }
+  const std::vector<Part>& parts() const override { return files.parts(); }
+  absl::StatusOr<size_t> Read(size_t part, uint64_t offset, std::span<char> out) const override {
+    absl::StatusOr<size_t> read = files.Read(part, offset, out);
+    if (part == damaged && read.value_or(0) > 0) out[*read / 2] ^= 1;
+    return read;
+  }
+  const runtime::Checkpoint& files;
+  const size_t damaged;
+};
+
+TEST(RecoveryTest, AMisreadCheckpointDoesNotReplaceTheState) {
+  Host donor(2);
+  ASSERT_EQ(donor.Start(), absl::OkStatus());
+  ASSERT_EQ(donor.Restore(20), absl::OkStatus());
+  const auto copied = donor.tables->Copy()();
+  ASSERT_TRUE(copied.ok()) << copied.status();
+  for (size_t part = 0; part < copied->files->parts().size(); ++part) {
+    SCOPED_TRACE(copied->files->parts()[part].name);
+    Host host(1);
+    ASSERT_EQ(host.Start(), absl::OkStatus());
+    ASSERT_EQ(host.Restore(5), absl::OkStatus());
+    std::vector<runtime::Note> notes;
+    EXPECT_FALSE(host.tables->RestoreFiles(copied->last, Misread(*copied->files, part), notes).ok());
+    ASSERT_EQ(host.Start(), absl::OkStatus());
+    EXPECT_EQ(host.Read(0), RowsAfter(5));
+  }
+}
+
 // A leader that cannot commit before a follower has its checkpoint applies nothing, so no write would report the error.
 TEST(RecoveryTest, AFailedFlushEndsTheProcess) {
   for (const bool copies : {false, true}) {
