@@ -4,7 +4,7 @@ Everybody sees the same headers, lockstep/NAME.h and what it includes, whether t
 public_headers.py copies them below lockstep/, so that a folder `core` in somebody's own tree is none of their business.
 """
 
-def _libraries(info):
+def link_inputs(info):
     """The static libraries of this repository that `info` links, in order, and the linker's flags for all others."""
     libraries = []
     flags = []
@@ -29,8 +29,8 @@ def _component_impl(ctx):
     )
 
     # For packages: one library, without what is in those that it needs.
-    below, below_flags = _libraries(cc_common.merge_cc_infos(cc_infos = needs))
-    libraries, flags = _libraries(info)
+    below, below_flags = link_inputs(cc_common.merge_cc_infos(cc_infos = needs))
+    libraries, flags = link_inputs(info)
     libraries = [library for library in libraries if library not in below]
     flags = [flag for i, flag in enumerate(flags) if flag not in below_flags and flag not in flags[:i]]
     archive = ctx.actions.declare_file("packaged/%s/liblockstep_%s.a" % (name, name))

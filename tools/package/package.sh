@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# ./run package: Debian packages lockstep, lockstepd and liblockstep-dev, in .build/packages.
+# ./run package: Debian packages lockstep, lockstepd and liblockstep-dev, and what static.sh makes, in .build/packages.
 #
 # LOCKSTEP_BUILT names the folder of what Bazel built, LOCKSTEP_PACKAGES the one for the packages.
 set -euo pipefail
@@ -31,3 +31,4 @@ fi
 cd ..
 rm -rf source ./*.buildinfo ./*.changes
 printf '%s\n' "$LOCKSTEP_PACKAGES"/*.deb
+exec "$here/static.sh" "$version"

@@ -30,7 +30,9 @@ FORMER_PREFIXES = {
 def write(target: pathlib.Path, text: str) -> None:
     """Writes a file, and creates its directory if necessary."""
     target.parent.mkdir(parents=True, exist_ok=True)
-    target.write_text(text)
+    # An unchanged file keeps its time, so that a CMake build does not recompile its users.
+    if not target.exists() or target.read_text() != text:
+        target.write_text(text)
 
 
 def copy(root: pathlib.Path, header: str, folder: pathlib.Path) -> None:

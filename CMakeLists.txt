@@ -1,0 +1,19 @@
+# This file builds Lockstep's libraries for projects that use FetchContent or add_subdirectory; see docs/install.md.
+# Bazel is the main build, and the only one that has the tests.
+cmake_minimum_required(VERSION 3.19)
+project(Lockstep CXX)
+
+set(LOCKSTEP_WITHOUT "" CACHE STRING "pkg-config modules that Lockstep must not use, for example rocksdb")
+
+if(CMAKE_SOURCE_DIR STREQUAL PROJECT_SOURCE_DIR AND NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
+  set(CMAKE_BUILD_TYPE Release)
+endif()
+
+find_package(Python3 3.10 REQUIRED COMPONENTS Interpreter)
+find_package(PkgConfig)
+if(NOT TARGET absl::base)
+  find_package(absl CONFIG REQUIRED)
+endif()
+
+include(tools/cmake/rules.cmake)
+include(tools/cmake/targets.cmake)

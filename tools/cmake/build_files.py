@@ -1,0 +1,102 @@
+"""Reads the repository's BUILD.bazel files without Bazel, by evaluating them as Python with stand-ins for the rules."""
+
+import dataclasses
+import functools
+import pathlib
+from collections.abc import Callable, Sequence
+from typing import Any
+
+# These rules declare targets that a library or program can depend on.
+RULES = ("alias", "cc_binary", "cc_library", "cc_proto_library", "component", "filegroup", "genrule", "proto_library",
+         "unity_library")
+# These declare nothing that a CMake build needs. Any other function is an error, so that none is skipped by mistake.
+IGNORED = ("cc_test", "config_setting", "exports_files", "load", "package", "package_group", "precompiled_header",
+           "sh_binary", "sh_test", "test_suite", "unity_test")
+# The conditions with these names select a processor. Every other condition is false.
+PROCESSORS = ("x86_64", "aarch64")
+
+
+@dataclasses.dataclass(frozen=True)
+class ForProcessor:
+    """A value that applies only to one processor, or to all that the other values of its select() do not name."""
+
+    processor: str
+    value: str
+
+
+@dataclasses.dataclass
+class Rule:
+    """One call of a rule in a BUILD.bazel file."""
+
+    kind: str
+    package: str
+    name: str
+    attributes: dict[str, Any]
+
+    def values(self, attribute: str) -> list[Any]:
+        return list(self.attributes.get(attribute, []))
+
+
+@dataclasses.dataclass
+class Package:
+    """The rules of one BUILD.bazel file, and the arguments of its unity_build()."""
+
+    rules: dict[str, Rule] = dataclasses.field(default_factory=dict)
+    extra_parts: dict[str, int] = dataclasses.field(default_factory=dict)
+
+
+def select(branches: dict[str, list[str]]) -> Sequence[str | ForProcessor]:
+    """Stands in for Bazel's select()."""
+    default = branches["//conditions:default"]
+    chosen = [ForProcessor(processor, value) for processor in PROCESSORS for value in branches.get(f":{processor}", [])]
+    if not chosen:
+        return default
+    return chosen + [ForProcessor("other", value) for value in default]
+
+
+def split_label(label: str, package: str) -> tuple[str, str]:
+    """Returns the package and the name of a label that appears in `package`."""
+    if not label.startswith("//"):
+        return package, label.removeprefix(":")
+    path, _, name = label[2:].partition(":")
+    return path, name or path.rpartition("/")[2]
+
+
+class BuildFiles:
+    """The packages below a root directory, which are read when they are first needed."""
+
+    def __init__(self, root: pathlib.Path) -> None:
+        self.root = root
+        self.package = functools.cache(self._read)
+
+    def find(self, label: str, package: str) -> Rule | None:
+        """Returns the rule that a label names, following aliases, or None if it names a file."""
+        path, name = split_label(label, package)
+        rule = self.package(path).rules.get(name)
+        return self.find(rule.attributes["actual"], path) if rule and rule.kind == "alias" else rule
+
+    def _read(self, path: str) -> Package:
+        package = Package()
+        directory = self.root / path
+
+        def glob(include: Sequence[str], exclude: Sequence[str] = (), allow_empty: bool = True) -> list[str]:
+            def matches(patterns: Sequence[str]) -> set[str]:
+                return {str(file.relative_to(directory)) for pattern in patterns for file in directory.glob(pattern)}
+
+            return sorted(matches(include) - matches(exclude))
+
+        def rule(kind: str) -> Callable[..., None]:
+            def declare(name: str, **attributes: Any) -> None:
+                package.rules[name] = Rule(kind, path, name, attributes)
+
+            return declare
+
+        names: dict[str, Any] = {kind: rule(kind) for kind in RULES}
+        names |= dict.fromkeys(IGNORED, lambda *arguments, **attributes: None)
+        names |= {"glob": glob, "select": select}
+        names["unity_build"] = lambda extra_parts={}: package.extra_parts.update(extra_parts)
+        macros = {"native": type("Native", (), {"filegroup": staticmethod(names["filegroup"]), "glob": glob})}
+        exec((self.root / "tools/deciding_sources.bzl").read_text(), macros)
+        names["deciding_sources"] = macros["deciding_sources"]
+        exec(compile((directory / "BUILD.bazel").read_text(), f"{path}/BUILD.bazel", "exec"), names)
+        return package

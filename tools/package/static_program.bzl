@@ -1,0 +1,47 @@
+"""static_program links the objects of a cc_binary again, into a program that needs no shared library."""
+
+load("@bazel_tools//tools/cpp:toolchain_utils.bzl", "find_cpp_toolchain")
+load(":component.bzl", "link_inputs")
+
+# The static archives of RocksDB and protobuf need these, and their pkg-config files do not say so.
+_COMPRESSION_LIBRARIES = ["-lsnappy", "-llz4", "-lzstd", "-lbz2", "-lz"]
+
+_LinkInputsInfo = provider(fields = ["files", "flags"])
+
+def _link_inputs_impl(target, ctx):
+    libraries, flags = link_inputs(cc_common.merge_cc_infos(cc_infos = [dep[CcInfo] for dep in ctx.rule.attr.deps]))
+    objects = target[OutputGroupInfo].compilation_outputs.to_list()
+    return [_LinkInputsInfo(files = objects + libraries, flags = flags)]
+
+_link_inputs = aspect(implementation = _link_inputs_impl)
+
+def _static_program_impl(ctx):
+    inputs = ctx.attr.program[_LinkInputsInfo]
+    output = ctx.actions.declare_file("static/" + ctx.attr.program.label.name)
+    arguments = ctx.actions.args()
+    arguments.add_all(["-static", "-s", "-pthread", "-Wl,--gc-sections", "-o", output])
+
+    # The simulator replaces two functions of RocksDB (sim/rocks/rocksdb_hooks.cc). The first definition wins.
+    arguments.add_all(["-Wl,--allow-multiple-definition", "-Wl,--start-group"] + inputs.files)
+    arguments.add_all([flag.replace(".so.4", ".a") for flag in inputs.flags] + _COMPRESSION_LIBRARIES)
+    arguments.add_all(["-Wl,--end-group", "-lstdc++", "-lm"])
+
+    # glibc warns that getaddrinfo and dlopen may load shared libraries. Since 2.34, files and DNS are built in.
+    ctx.actions.run_shell(
+        command = 'log=$("$@" 2>&1) || { echo "$log" >&2; exit 1; }',
+        arguments = [find_cpp_toolchain(ctx).compiler_executable, arguments],
+        inputs = inputs.files,
+        outputs = [output],
+        use_default_shell_env = True,
+        mnemonic = "StaticLink",
+    )
+    return [DefaultInfo(files = depset([output]))]
+
+static_program = rule(
+    implementation = _static_program_impl,
+    attrs = {
+        "program": attr.label(aspects = [_link_inputs], mandatory = True),
+        "_cc_toolchain": attr.label(default = "@bazel_tools//tools/cpp:current_cc_toolchain"),
+    },
+    toolchains = ["@bazel_tools//tools/cpp:toolchain_type"],
+)
