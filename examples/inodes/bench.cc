@@ -1,17 +1,19 @@
-// Measures masters (master.cc) as clients see them: whole processes, on this machine.
+// This benchmark measures master processes (master.cc) on this machine, from a client's point of view.
 //
 //   bench [OPTION ...] FOLDER VERB...
 //
-// The masters keep their files in FOLDER, so that what was loaded once can be measured again. Verbs, in any order:
+// The masters keep their files in FOLDER, so data that was loaded once can be measured again. The verbs may come in any
+// order:
 //
-//   load       makes the inodes, a directory of files with each command
-//   create     creates single files, each with a command of its own, in directories drawn at random
-//   lookup     asks what a path is: of few files, which are in memory then, and of all of them
-//   list       lists directories; rename   moves them, with all that is in them
-//   restart    from the start of a master to its first fresh answer, after an orderly end and after a kill
+//   load       creates the inodes, one directory of files with each command
+//   create     creates one file with each command, in random directories
+//   lookup     resolves paths: first of a few files, which are then cached, and then of all files
+//   list       lists directories
+//   rename     moves directories with their contents
+//   restart    times a master from its start to its first linearizable read, after a clean stop and after a kill
 //
 //   --masters=1   --storage=disk   --cache-bytes=536870912   --inodes=1000000   --seconds=10 for each measurement
-//   --open=256 requests at a time   --paths=1 in each question
+//   --open=256 requests in flight   --paths=1 in each query
 #include <netinet/in.h>
 #include <signal.h>
 #include <sys/socket.h>
@@ -62,11 +64,11 @@ int FreePort() {
   return ntohs(address.sin_port);
 }
 
-// What a process has used so far.
+// Usage holds the resources that a process has used so far.
 struct Usage {
   double cpu_seconds = 0;
-  uint64_t read_bytes = 0;  // From the disk itself.
-  uint64_t memory_mib = 0;  // At most, without pages of files.
+  uint64_t read_bytes = 0;  // This excludes reads from the page cache.
+  uint64_t memory_mib = 0;  // This is the peak, without file-backed pages.
 };
 
 class Masters {
@@ -106,7 +108,7 @@ class Masters {
 
   const std::vector<std::string>& clients() const { return clients_; }
 
-  // Of all together; the memory of the one that uses most.
+  // Returns the sum over all masters, except for the memory, which is the maximum.
   Usage usage() const {
     Usage all;
     for (const pid_t pid : processes_) {
@@ -149,7 +151,7 @@ class Masters {
   std::vector<pid_t> processes_;
 };
 
-// ---- Requests, many at a time.
+// ---- Concurrent requests.
 
 struct Request {
   bool is_question = false;
@@ -160,7 +162,7 @@ class Load {
  public:
   Load(lockstep::Client& client, size_t open) : client_(client), open_max_(open) {}
 
-  // Asks what `next` says until it returns false or the time is over. `check` returns what is wrong with a reply.
+  // Sends the requests that `next` produces until it returns false or the time is up. `check` describes a wrong reply.
   void Run(double seconds, const std::function<bool(Request&)>& next,
            const std::function<std::string(const std::string& reply)>& check) {
     const auto begin = Clock::now();
@@ -201,12 +203,12 @@ class Load {
   const size_t open_max_;
   std::mutex mutex_;
   std::condition_variable changed_;
-  size_t open_ = 0;            // These are guarded by it.
-  std::vector<float> millis_;  // What each took; in order once Run has ended.
+  size_t open_ = 0;            // The mutex guards this member and the next.
+  std::vector<float> millis_;  // These are the latencies, which Run sorts when it ends.
   double seconds_ = 0;
 };
 
-// ---- The tree: 1000 files in a directory, 1000 directories in each of those at the top.
+// ---- The tree has 1000 files in each directory, and 1000 directories in each top-level directory.
 
 constexpr uint64_t kInEach = 1000;
 
@@ -217,7 +219,7 @@ std::string Padded(char first, uint64_t number) {
 std::string DirectoryPath(uint64_t directory) {
   return "/" + Padded('t', directory / kInEach) + "/" + Padded('d', directory % kInEach);
 }
-// Half of a name is like no other's, as those of real files are: otherwise they would take next to no space.
+// Half of each name is unique, as with real files. Otherwise the names would compress to almost nothing.
 std::string FileName(uint64_t file) {
   std::string name = "part-" + Padded('f', file % kInEach) + "-";
   const auto own = static_cast<uint32_t>(file * 0x9e3779b97f4a7c15 >> 32);
@@ -244,7 +246,7 @@ class Bench {
   void Do(const std::string& verb) {
     if (verb == "restart") return Restart();
     lockstep::Client client(masters_.clients(), client_options_);
-    // An answer of 1000 names takes a master half a millisecond, and votes wait for all that are asked at once.
+    // A listing of 1000 names takes a master half a millisecond, and Raft messages wait behind all listings in flight.
     Load load(client, verb == "list" ? std::min<size_t>(open_, 32) : open_);
     if (const lockstep::Answer ready = client.Read("/"); !ready.done()) Fail(std::string(ready.why.message()));
     if (verb == "load") return LoadAll(load);
@@ -256,7 +258,7 @@ class Bench {
   }
 
  private:
-  // Runs it and prints the figure: how many a second of what.
+  // Runs the load, and prints its rate in `what` per second.
   void Measure(Load& load, const std::string& what, uint64_t each, double seconds,
                const std::function<bool(Request&)>& next, const std::function<std::string(const std::string&)>& check) {
     const Usage before = masters_.usage();
@@ -307,7 +309,7 @@ class Bench {
   }
 
   void Create(Load& load) {
-    // No name twice, also not when it is run again.
+    // The suffix makes the names unique, even across runs.
     const std::string run = "-" + std::to_string(std::chrono::system_clock::now().time_since_epoch().count() / 1000000);
     uint64_t number = 0;
     const auto next = [&](Request& request) {
@@ -348,7 +350,7 @@ class Bench {
     Measure(load, "list: directories of 1000 files", 1, seconds_, next, check);
   }
 
-  // There and back, so that the tree stays as it was.
+  // Moves each directory and moves it back, so that the tree is unchanged afterwards.
   void Rename(Load& load) {
     uint64_t directory = 0;
     bool is_back = false;

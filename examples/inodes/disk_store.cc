@@ -11,11 +11,11 @@ using lockstep::runtime::DiskRows;
 using lockstep::runtime::DiskTables;
 using lockstep::runtime::SnapshotSource;
 
-// Numbers are big-endian, so that the order of keys is that of numbers. An id and whether that is a directory are one
-// of them.
-constexpr size_t kInodes = 0;   // id -> parent and kind, name
-constexpr size_t kEdges = 1;    // parent, name -> id and kind
-constexpr size_t kNumbers = 2;  // Apart: files of new inodes then hold no others, and need not be merged with old ones.
+// Numbers are big-endian, so that keys sort in numeric order. An id and its directory flag are packed into one number.
+constexpr size_t kInodes = 0;  // id -> parent and kind, name
+constexpr size_t kEdges = 1;   // parent, name -> id and kind
+// Counters have their own table, so that the files of new inodes do not overlap older ones and need no compaction.
+constexpr size_t kNumbers = 2;
 constexpr std::string_view kLastId = "last id";
 constexpr size_t kNumberBytes = 8;
 
@@ -74,7 +74,7 @@ class EdgeSource final : public SnapshotSource {
 
 absl::StatusOr<std::unique_ptr<DiskStore>> DiskStore::Make(lockstep::runtime::DiskTablesOptions options) {
   std::unique_ptr<DiskStore> store(new DiskStore);
-  // Nobody asks for an inode that is not there. Whoever creates a file asks for its name.
+  // Only the edge table needs a Bloom filter: each create looks up a missing name, but nobody looks up a missing inode.
   options.tables = {{.name = "inodes"}, {.name = "edges", .has_filter = true}, {.name = "numbers"}};
   options.load = [self = store.get()](SnapshotSource& source) { return self->Load(source); };
   options.replaced = [self = store.get()] { self->last_id_.reset(); };
@@ -147,7 +147,7 @@ absl::Status DiskStore::Load(SnapshotSource& source) {
     has_taken_ids_ = true;
     EndBatch();
   };
-  // In their order, so that none comes twice.
+  // The keys must ascend, which rules out duplicates.
   std::string last_key;
   return ReadLines(source, begin, [&](InodeId parent, std::string_view name, const Entry& entry) {
     std::string key = KeyOfEdge(parent, name);

@@ -1,4 +1,4 @@
-// DiskStore: the tables of an inode tree in RocksDB: as many inodes as the disk holds, with little memory.
+// DiskStore keeps the tables of an inode tree in RocksDB, so the tree can be larger than memory.
 #ifndef LOCKSTEP_EXAMPLES_INODES_DISK_STORE_H_
 #define LOCKSTEP_EXAMPLES_INODES_DISK_STORE_H_
 
@@ -16,7 +16,7 @@ namespace inodes {
 
 class DiskStore final : public InodeStore {
  public:
-  // `options` but for the tables and how they are loaded. Errors: those of DiskTables::Make.
+  // Opens the store. It sets the tables and their loaders in `options`. Errors: those of DiskTables::Make.
   static absl::StatusOr<std::unique_ptr<DiskStore>> Make(lockstep::runtime::DiskTablesOptions options);
 
   Entry Find(InodeId parent, std::string_view name) override;
@@ -37,8 +37,8 @@ class DiskStore final : public InodeStore {
   absl::Status Load(lockstep::runtime::SnapshotSource& source);
 
   std::unique_ptr<lockstep::runtime::DiskTables> tables_;
-  std::optional<InodeId> last_id_;  // None: as the row says.
-  bool has_taken_ids_ = false;      // In this batch.
+  std::optional<InodeId> last_id_;  // If this is empty, the stored row has the value.
+  bool has_taken_ids_ = false;      // It is true if the current batch has allocated ids.
 };
 
 }  // namespace inodes

@@ -1,4 +1,4 @@
-// Asks the masters (master.cc): makes, moves, deletes and lists directories and files.
+// This client of the masters (master.cc) creates, moves, deletes and lists directories and files.
 //
 //   files CLIENTS1[,CLIENTS2 ...]     then lines: "mkdir PATH", "create PATH", "rename PATH PATH", "delete PATH",
 //                                     "createmany PATH NAME NAME/ ...", "list PATH", "stat PATH", "path NUMBER"

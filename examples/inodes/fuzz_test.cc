@@ -1,4 +1,4 @@
-// The inode machine passes, and what people get wrong in machines like it is found.
+// Tests that the inode machine passes in the simulator, and that the simulator finds typical mistakes in such machines.
 #include <string>
 
 #include "examples/inodes/inode_application.h"
@@ -16,7 +16,7 @@ using ::testing::AllOf;
 using ::testing::AnyOf;
 using ::testing::HasSubstr;
 
-// Why the first of 2,000 seeds fails that does.
+// Returns the failure of the first failing seed among 2,000.
 template <typename Machine>
 std::string FailureOf() {
   return Fuzz(With<Machine>(), {.seeds = 2000}).failure;
@@ -57,7 +57,7 @@ TEST(InodeFuzzTest, ASnapshotAddedToTheState) {
 
 TEST(InodeFuzzTest, AQuestionThatChangesTheState) { EXPECT_NE(FailureOf<MakesWhatIsAskedFor>(), ""); }
 
-// Sessions keep replies, so they are a part of the state, too.
+// Sessions store replies, so replies are a part of the state too.
 TEST(InodeFuzzTest, RepliesToOtherCommandsOfABatch) {
   EXPECT_THAT(FailureOf<TurnsRepliesRound>(),
               AnyOf(HasSubstr("ModelAgreesProp"), HasSubstr("RepliesAgreeProp"), HasSubstr("StatesAgreeProp")));

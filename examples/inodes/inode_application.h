@@ -1,4 +1,4 @@
-// InodeApplication: the inode machine in the simulator: what it ought to do, and what clients ask of it.
+// InodeApplication runs the inode machine in the simulator. It provides the model and the clients' operations.
 #ifndef LOCKSTEP_EXAMPLES_INODES_INODE_APPLICATION_H_
 #define LOCKSTEP_EXAMPLES_INODES_INODE_APPLICATION_H_
 
@@ -15,7 +15,7 @@
 
 namespace inodes {
 
-// Every path that there is, with its id and whether it is a directory: no tables.
+// PathModel maps every existing path to its id and its kind, without the machine's two tables.
 class PathModel {
  public:
   std::string Apply(const lockstep::sim::Operation& operation) {
@@ -42,7 +42,7 @@ class PathModel {
     return "";
   }
 
-  // One after the other, and none of them if one cannot be.
+  // Creates the names in order, or none of them if one fails.
   std::string CreateMany(const std::string& directory, const std::string& names) {
     if (std::string why = WhyNoDirectory(directory); !why.empty()) return why;
     const PathModel before = *this;
@@ -58,7 +58,7 @@ class PathModel {
     return "";
   }
 
-  // What on the way to `path` is not there, or no directory; empty: nothing.
+  // Returns the error if an ancestor of `path` is missing or is not a directory, and an empty string otherwise.
   std::string WhyNot(const std::string& path) const {
     for (size_t slash = path.find('/', 1); slash != std::string::npos; slash = path.find('/', slash + 1)) {
       const auto at = paths_.find(path.substr(0, slash));
@@ -170,7 +170,7 @@ class InodeApplication : public lockstep::sim::ModelledApplication {
   }
 
  protected:
-  // Few names, so that clients meet.
+  // There are only a few names, so that clients conflict.
   static std::string DrawPath(lockstep::sim::Choices& choices) {
     std::string path;
     do {

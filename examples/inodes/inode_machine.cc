@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::string_view kStat = "stat ";
 
-// Takes the text up to `end` off the front of `text`, and `end` with it.
+// Removes the text up to and including `end` from the front of `text`, and returns it without `end`.
 std::string_view TakeUntil(std::string_view& text, char end) {
   const std::string_view taken = text.substr(0, text.find(end));
   text.remove_prefix(std::min(text.size(), taken.size() + 1));

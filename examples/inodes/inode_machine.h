@@ -1,5 +1,4 @@
-// InodeMachine: the inode tree as a replicated state machine: what clients write is journalled, what they list is
-// asked.
+// InodeMachine is the inode tree as a replicated state machine. Changes are commands, and reads are queries.
 //
 //     command                              question            answer
 //     create PATH                          PATH                the names in that directory, each on a line
@@ -8,7 +7,7 @@
 //     rename PATH\nPATH
 //     createmany PATH\nNAME\nNAME/...      in that directory, all or none; "/" behind a directory's name
 //
-// The reply to a command is empty, or says why not.
+// The reply to a command is empty on success, and an error message otherwise.
 #ifndef LOCKSTEP_EXAMPLES_INODES_INODE_MACHINE_H_
 #define LOCKSTEP_EXAMPLES_INODES_INODE_MACHINE_H_
 

@@ -9,7 +9,7 @@ namespace {
 
 constexpr size_t kPieceBytes = 1 << 20;
 
-// Takes a number and the space behind it off the front of `line`.
+// Removes a number and the space after it from the front of `line`.
 uint64_t TakeNumber(std::string_view& line) {
   uint64_t number = 0;
   const char* const end = line.data() + line.size();

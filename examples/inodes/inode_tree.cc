@@ -30,7 +30,7 @@ absl::StatusOr<Entry> InodeTree::Find(std::string_view path) const {
   return entry;
 }
 
-// Directories are asked for again and again, and are in memory already.
+// Only the last component is prefetched, because directories are read often and are usually cached.
 void InodeTree::Expect(const std::vector<std::string_view>& paths) const {
   std::vector<Edge> edges;
   for (const std::string_view path : paths) {
@@ -78,7 +78,7 @@ absl::Status InodeTree::CreateMany(std::string_view directory, const std::vector
   if (!parent.ok()) return parent.status();
   std::vector<std::pair<std::string_view, Entry>> entries;
   entries.reserve(names.size());
-  // In an empty directory nothing need be looked for; names in their order are different ones.
+  // An empty directory needs no lookups, and names that ascend are distinct.
   const bool is_empty = IsEmpty(*parent);
   bool in_order = true;
   for (const std::string_view each : names) {

@@ -1,5 +1,4 @@
-// InodeTree: the directories and files of a small distributed file system, as its master keeps them: what can be done
-// with them, by paths, whatever keeps the tables.
+// InodeTree implements the path operations of a small distributed file system's master, on any InodeStore.
 #ifndef LOCKSTEP_EXAMPLES_INODES_INODE_TREE_H_
 #define LOCKSTEP_EXAMPLES_INODES_INODE_TREE_H_
 
@@ -14,28 +13,27 @@
 
 namespace inodes {
 
-// Paths begin with "/". Errors, after which nothing has changed: InvalidArgument for what is no path; NotFound if
-// something on the way is not there; AlreadyExists; FailedPrecondition for a directory where a file is wanted, or the
-// other way round.
+// Paths begin with "/". A failed call changes nothing. Errors: InvalidArgument for a malformed path; NotFound if a
+// component is missing; AlreadyExists; FailedPrecondition for a directory where a file is expected, or the reverse.
 class InodeTree {
  public:
-  // `store` outlives this object.
+  // `store` must outlive this object.
   explicit InodeTree(InodeStore& store) : store_(store) {}
 
   absl::StatusOr<InodeId> Create(std::string_view path) { return Add(path, false); }
   absl::StatusOr<InodeId> MakeDirectory(std::string_view path) { return Add(path, true); }
-  // In a directory that is there: all of them or none, with ids in this order. Names with "/" behind are of
-  // directories, as List has them.
+  // Creates all of the names in an existing directory, or none. They get their ids in this order. A name that ends in
+  // "/" is a directory, as in List.
   absl::Status CreateMany(std::string_view directory, const std::vector<std::string_view>& names);
-  // A directory takes along what is in it; nothing is replaced.
+  // Moves a file, or a directory with its contents. The target must not exist.
   absl::Status Rename(std::string_view from, std::string_view to);
-  // A file, or an empty directory.
+  // Deletes a file or an empty directory.
   absl::Status Delete(std::string_view path);
 
-  // Names, those of directories with "/" behind.
+  // Returns the names in a directory. The names of directories end in "/".
   absl::StatusOr<std::vector<std::string>> List(std::string_view path) const;
   absl::StatusOr<Entry> Find(std::string_view path) const;
-  // Find will be asked for these.
+  // Prefetches the paths for which Find is about to be called.
   void Expect(const std::vector<std::string_view>& paths) const;
   absl::StatusOr<std::string> PathOf(InodeId id) const;
 
@@ -43,7 +41,7 @@ class InodeTree {
   using Edge = InodeStore::Edge;
 
   absl::StatusOr<InodeId> FindDirectory(std::string_view path) const;
-  // The last edge of a path, which may not be there yet.
+  // Returns the last edge of a path. The edge need not exist.
   absl::StatusOr<Edge> FindEdge(std::string_view path) const;
   bool IsEmpty(InodeId directory) const;
   absl::StatusOr<InodeId> Add(std::string_view path, bool is_directory);

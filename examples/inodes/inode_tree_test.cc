@@ -1,4 +1,4 @@
-// The inode tree does the same wherever its tables are, and each state can be read by the other.
+// Tests that the inode tree behaves the same on both stores, and that each store can read the other's snapshots.
 #include "examples/inodes/inode_tree.h"
 
 #include <gtest/gtest.h>
@@ -100,7 +100,7 @@ TEST_P(InodeTreeTest, ASnapshotIsTheSameTreeInMemoryAndOnDisk) {
   ASSERT_TRUE(tree_.Create("/a directory/a file").ok());
   ASSERT_TRUE(tree_.Create("/gone").ok());
   ASSERT_TRUE(tree_.Delete("/gone").ok());
-  // As the first release wrote it.
+  // The first release wrote this snapshot.
   const std::string text = "4\n1 2 1 a directory\n2 3 0 a file\n";
   EXPECT_EQ(Save(*store_), text);
   for (const Kind kind : {Kind::kMemory, Kind::kDisk}) {
@@ -120,8 +120,8 @@ TEST_P(InodeTreeTest, WhatIsNoSnapshotIsRefused) {
   }
 }
 
-// ---- Both machines get the same commands; the one on disk begins again now and then, from its files or from a
-// snapshot, and so does the one in memory.
+// ---- Both machines get the same commands. Each is sometimes restarted from a snapshot, or the one on disk from its
+// files.
 
 class Drawn {
  public:
@@ -155,7 +155,7 @@ class Drawn {
   }
 
  private:
-  // Bytes that an order of bytes and one of characters put differently.
+  // These names sort differently as unsigned bytes and as signed characters.
   std::string Name() { return std::vector<std::string>{"a", "ab", "b", "\xff", "\xc3\xa4", "\x01"}[Below(6)]; }
 
   std::mt19937 random_;
@@ -196,7 +196,7 @@ TEST(InodeMachineTest, InMemoryAndOnDiskItIsTheSameMachine) {
                                                             "path " + std::to_string(drawn.Below(50))}[drawn.Below(4)];
       const auto answer = on_disk->Lookup(question);
       ASSERT_EQ(answer, in_memory->Lookup(question)) << question;
-      // Also while what has been applied is not written.
+      // The states must also agree while applied commands are not yet committed to disk.
       const std::string state = *runtime::ReadToEnd(*in_memory->Freeze());
       ASSERT_EQ(*runtime::ReadToEnd(*on_disk->Freeze()), state);
       ASSERT_TRUE(on_disk->durable()->Commit({log.size(), 1}, {}).ok());

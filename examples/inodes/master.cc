@@ -1,11 +1,11 @@
-// One of the masters of a small distributed file system. They agree on the inode tree; one of them is the primary.
+// This is one master of a small distributed file system. The masters replicate the inode tree, and one is the primary.
 //
 //   master 1 FOLDER HOST1:PORT,CLIENTS1 HOST2:PORT,CLIENTS2 HOST3:PORT,CLIENTS3     (and with 2 and 3)
 //
 // Each has two addresses: HOST:PORT for the other masters, CLIENTS (also HOST:PORT) for clients (files.cc).
 //
-//   --storage=disk       the inodes are in RocksDB, in FOLDER/inodes, and not in memory; masters may differ
-//   --cache-bytes=N      the memory that they then take; 512 MiB if nothing is said
+//   --storage=disk       keeps the inodes in RocksDB, in FOLDER/inodes, instead of in memory; masters may differ
+//   --cache-bytes=N      limits the memory of that storage; the default is 512 MiB
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
@@ -20,7 +20,7 @@
 
 namespace runtime = lockstep::runtime;
 
-// A primary of a real file system begins here to look after its workers, and ends when it is told to.
+// In a real file system, the primary would start and stop managing its workers in these callbacks.
 class Primary final : public lockstep::NodeObserver {
  public:
   void OnLeading(lockstep::Term term) override { std::cout << "primary of term " << term << std::endl; }
@@ -56,9 +56,9 @@ int main(int argc, char** argv) {
   options.directory = arguments[1];
   options.driver.election_timeout_micros = 200'000;
   options.driver.election_spread_percent = 50;
-  options.driver.core.lease_micros = 150'000;  // One primary at a time.
-  // A start applies what the log has behind the last snapshot: half a second's work. In memory each snapshot is a copy
-  // of all inodes; whoever has many millions keeps them on disk.
+  options.driver.core.lease_micros = 150'000;  // The lease ensures that there is one primary at a time.
+  // A restart replays the log after the last snapshot, which takes about half a second with this interval. In memory,
+  // each snapshot writes all inodes, so use the disk storage for many millions of them.
   options.driver.core.snapshot_interval_entries = 50'000;
   options.founding.emplace();
   std::string clients;

@@ -4,17 +4,17 @@
 
 namespace inodes {
 
-// What snapshots share with the store. It keeps the table, also if the store is restored to another one.
+// Frozen is the state that a snapshot shares with the store. It keeps the table alive even if the store is restored.
 class MemoryStore::Frozen {
  public:
   Frozen(InodeId last_id, std::shared_ptr<const Edges> edges)
       : text_(absl::StrCat(last_id, "\n")), edges_(std::move(edges)) {}
 
-  // The store is about to change it.
+  // Saves the edge's current value, because the store is about to change it.
   void Leave(const Key& key) {
     if (has_begun_ && key <= last_) return;
     const auto at = edges_->find(key);
-    // What was left first is what was there when it began.
+    // Only the first saved value is kept, which is the one from the time of the snapshot.
     left_.emplace(key, at == edges_->end() ? Entry{} : at->second);
   }
 
@@ -35,9 +35,9 @@ class MemoryStore::Frozen {
  private:
   std::string text_;
   const std::shared_ptr<const Edges> edges_;
-  Edges left_;              // As they were, behind what has been read. Without an id: there was none.
-  Key last_;                // Read last,
-  bool has_begun_ = false;  // if anything was.
+  Edges left_;              // These are the saved values of unread edges. An id of 0 means that the edge did not exist.
+  Key last_;                // This is the last key that was read.
+  bool has_begun_ = false;  // It is true once a key has been read.
 };
 
 void MemoryStore::Leave(const Key& key) {

@@ -1,7 +1,7 @@
-// MemoryStore: the tables of an inode tree in memory.
+// MemoryStore keeps the tables of an inode tree in memory.
 //
-// A snapshot copies nothing: it reads the table as it goes, and whoever changes an edge that it has not come to yet
-// leaves it the old one.
+// Snapshots are copy-on-write. A snapshot reads the live table, and the store saves the old value of an edge before it
+// changes one that the snapshot has not read yet.
 //
 //     edges     a  b  c' d  f            has read a and b; c was changed and e removed since it began
 //     snapshot        c     e            yields c, d, e, f
@@ -40,11 +40,11 @@ class MemoryStore final : public InodeStore {
   using Edges = std::map<Key, Entry>;
   class Frozen;
 
-  // The edge there is about to change: snapshots are left the old one.
+  // Saves the edge's old value in each open snapshot. Call it before changing the edge.
   void Leave(const Key& key);
 
   std::shared_ptr<Edges> edges_ = std::make_shared<Edges>();
-  std::vector<std::weak_ptr<Frozen>> frozen_;  // Snapshots that are being read.
+  std::vector<std::weak_ptr<Frozen>> frozen_;  // These are the snapshots that are being read.
   std::map<InodeId, Edges::const_iterator> inodes_;
   InodeId last_id_ = kRoot;
 };

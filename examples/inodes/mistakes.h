@@ -1,4 +1,4 @@
-// What people get wrong in machines like the inode machine: ten of them, each with one mistake.
+// This file has ten variants of the inode machine, each with one typical mistake.
 #ifndef LOCKSTEP_EXAMPLES_INODES_MISTAKES_H_
 #define LOCKSTEP_EXAMPLES_INODES_MISTAKES_H_
 
@@ -23,7 +23,7 @@ namespace inodes {
 
 namespace runtime = lockstep::runtime;
 
-// The machine with a mistake: a class that derives from this one makes it.
+// Mistaken forwards to the inode machine. Each derived class overrides a part of it with a mistake.
 class Mistaken : public runtime::StateMachine {
  public:
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
@@ -50,7 +50,7 @@ class With : public InodeApplication {
   std::unique_ptr<runtime::StateMachine> MakeMachine() override { return std::make_unique<Machine>(); }
 };
 
-// The last id given is taken to be the largest in use.
+// This machine assumes that the last allocated id is the largest one in use.
 class ForgetsAField final : public Mistaken {
   std::unique_ptr<runtime::SnapshotSource> Freeze() override {
     std::vector<std::string> lines = absl::StrSplit(Save(), '\n');
@@ -65,7 +65,7 @@ class ForgetsAField final : public Mistaken {
   }
 };
 
-// The snapshot is in the order of a hash table, which depends on how it was filled.
+// This machine writes its snapshot in the order of a hash table, which depends on the table's history.
 class WritesInHashOrder final : public Mistaken {
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     Mistaken::Apply(commands, replies);
@@ -91,7 +91,7 @@ class WritesInHashOrder final : public Mistaken {
   std::unordered_set<std::string> lines_;
 };
 
-// Paths cannot be deleted in odd microseconds.
+// This machine reads the clock: it refuses deletions in odd microseconds.
 class ReadsTheClock final : public Mistaken {
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     for (const runtime::Command& command : commands) {
@@ -102,7 +102,7 @@ class ReadsTheClock final : public Mistaken {
   }
 };
 
-// What is moved is gone if it cannot arrive.
+// This machine renames by deleting and creating, so the source is lost if the second step fails.
 class RenamesInTwoSteps final : public Mistaken {
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     for (const runtime::Command& command : commands) {
@@ -118,7 +118,7 @@ class RenamesInTwoSteps final : public Mistaken {
   }
 };
 
-// Answers are kept until the next command, also when a snapshot replaces the state.
+// This machine caches query results until the next command, even when a snapshot replaces the state.
 class AnswersFromBeforeTheSnapshot final : public Mistaken {
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     known_.clear();
@@ -132,7 +132,7 @@ class AnswersFromBeforeTheSnapshot final : public Mistaken {
   std::map<std::string, absl::StatusOr<std::string>> known_;
 };
 
-// A snapshot shows commands that came after it was taken.
+// This machine's snapshots include commands that were applied after Freeze.
 class FreezesNothing final : public Mistaken {
   class Live final : public runtime::SnapshotSource {
    public:
@@ -146,7 +146,7 @@ class FreezesNothing final : public Mistaken {
   std::unique_ptr<runtime::SnapshotSource> Freeze() override { return std::make_unique<Live>(*this); }
 };
 
-// The snapshot's inodes come to those that there are.
+// This machine adds a snapshot's inodes to its old state instead of replacing it.
 class KeepsTheOldState final : public Mistaken {
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     count_ += commands.size();

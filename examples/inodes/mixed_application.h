@@ -1,4 +1,4 @@
-// MixedApplication: nodes of one cluster keep their inodes in memory, or in RocksDB on their simulated disks.
+// MixedApplication simulates a cluster in which some nodes keep their inodes in memory, and others in RocksDB.
 #ifndef LOCKSTEP_EXAMPLES_INODES_MIXED_APPLICATION_H_
 #define LOCKSTEP_EXAMPLES_INODES_MIXED_APPLICATION_H_
 
@@ -22,7 +22,7 @@ class MixedApplication final : public InodeApplication {
     return std::make_unique<InodeMachine>(*std::move(store));
   }
 
-  // With all that there is to ask.
+  // Draws from all kinds of commands and queries.
   lockstep::sim::Operation Draw(lockstep::sim::Choices& choices) override {
     using lockstep::sim::Operation;
     switch (choices.Below(8)) {

@@ -1,7 +1,7 @@
-// Lockstep::check: is a recorded history linearizable? Needs Abseil.
+// Lockstep::check decides whether a recorded history is linearizable. It needs Abseil.
 //
-// `HistoryBuilder` takes what clients asked and were told, `Check` gives the verdict, and a proof that
-// `certificate_checker.h` verifies. `OwnHistory` does so for operations and a model of your own.
+// `HistoryBuilder` collects the clients' requests and responses. `Check` returns the verdict, with a certificate that
+// `certificate_checker.h` verifies. `OwnHistory` does the same for your own operations and model.
 #ifndef LOCKSTEP_INCLUDE_LOCKSTEP_CHECK_H_
 #define LOCKSTEP_INCLUDE_LOCKSTEP_CHECK_H_
 

@@ -1,6 +1,6 @@
-// Lockstep::client: calls the nodes of Lockstep::node from other processes. Needs what Lockstep::node needs.
+// Lockstep::client calls the nodes of Lockstep::node from other processes. It has the same dependencies.
 //
-// `Client` finds the leader, and sees to it that a command takes effect once.
+// `Client` finds the leader, and ensures that a retried command takes effect once.
 #ifndef LOCKSTEP_INCLUDE_LOCKSTEP_CLIENT_H_
 #define LOCKSTEP_INCLUDE_LOCKSTEP_CLIENT_H_
 

@@ -1,6 +1,7 @@
-// Lockstep::core: Raft as one pure function. Needs Abseil.
+// Lockstep::core is Raft as one pure function. It needs Abseil.
 //
-// `Start` gives a node's state from what its disk held, `Step` takes one input and says what the host must do.
+// `Start` builds a node's state from its stored data. `Step` takes one input, and returns the effects that the host
+// must perform.
 #ifndef LOCKSTEP_INCLUDE_LOCKSTEP_CORE_H_
 #define LOCKSTEP_INCLUDE_LOCKSTEP_CORE_H_
 

@@ -1,7 +1,7 @@
-// Lockstep::disk: the state of one's own state machine in RocksDB, larger than memory. Needs what Lockstep::node needs,
-// and RocksDB.
+// Lockstep::disk stores the state of your state machine in RocksDB, so it can be larger than memory. It needs
+// Lockstep::node and RocksDB.
 //
-// Keep the state in `DiskTables`, and return them where `StateMachine` asks for `durable`.
+// Keep the state in `DiskTables`, and return them from `StateMachine::durable`.
 #ifndef LOCKSTEP_INCLUDE_LOCKSTEP_DISK_H_
 #define LOCKSTEP_INCLUDE_LOCKSTEP_DISK_H_
 

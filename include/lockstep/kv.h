@@ -1,4 +1,4 @@
-// Lockstep::kv: the key-value store as the state machine of one's own node. Needs what Lockstep::node needs.
+// Lockstep::kv provides the key-value store as the state machine of your own node. It needs Lockstep::node.
 #ifndef LOCKSTEP_INCLUDE_LOCKSTEP_KV_H_
 #define LOCKSTEP_INCLUDE_LOCKSTEP_KV_H_
 

@@ -1,5 +1,5 @@
-// Lockstep::node: a replicated state machine of one's own, on this machine's disk and network. Needs Abseil, OpenSSL
-// and protobuf's library.
+// Lockstep::node replicates your state machine, using this machine's disk and network. It needs Abseil, OpenSSL and the
+// protobuf library.
 //
 //     lockstep::NodeOptions options;                                      // who this node is, and where the others are
 //     auto node = lockstep::NodeThread::Start(options, machine, nullptr);  // `machine` is your own StateMachine
@@ -35,13 +35,13 @@ using runtime::StateMachine;
 using runtime::TextSource;
 using runtime::TlsFiles;
 
-// The state machine has a thread of its own, so that nothing that it does keeps votes and heartbeats waiting. So
-// answers, notifications and `NodeThread::Run` may not touch it: ask it (Read). Where they do, `driver.machine_thread`
-// is to be false, as it is in runtime::NodeOptions: then all of them share the node's thread.
+// With these options the state machine runs on its own thread, so that it never delays votes and heartbeats. Callbacks,
+// observers and `NodeThread::Run` must therefore not access the machine directly; use Read instead. If they need to,
+// set `driver.machine_thread` to false, as runtime::NodeOptions does. Everything then runs on the node's thread.
 struct NodeOptions : runtime::NodeOptions {
   NodeOptions() {
     driver.machine_thread = true;
-    driver.apply_commands_max = 8192;  // Only questions wait for them.
+    driver.apply_commands_max = 8192;  // A large batch delays only queries.
     state_check_micros = 600'000'000;
     log = LogToStandardError;
   }

@@ -1,8 +1,8 @@
-// Lockstep::sim: your own state machine on whole clusters in virtual time, with faults, every step checked. Needs what
-// Lockstep::kv needs.
+// Lockstep::sim runs your state machine on simulated clusters with faults, and checks every step. It needs
+// Lockstep::kv.
 //
-// Implement a `ModelledApplication`. `Main` makes a program of it, `Fuzz` a test. `RunCampaign` runs many seeds, `Run`
-// one.
+// Implement a `ModelledApplication`. `Main` turns it into a program, and `Fuzz` into a test. `RunCampaign` runs many
+// seeds, and `Run` runs one.
 #ifndef LOCKSTEP_INCLUDE_LOCKSTEP_SIM_H_
 #define LOCKSTEP_INCLUDE_LOCKSTEP_SIM_H_
 

@@ -18,7 +18,7 @@ using runtime::ClientCallKind;
 
 constexpr size_t kManyCalls = 4;
 
-// Tasks of one client, as events that come back by Workload::TimeOut.
+// ClientScheduler runs one client's tasks as simulation events, which arrive through Workload::TimeOut.
 class ClientScheduler final : public runtime::Scheduler {
  public:
   ClientScheduler(World& world, uint32_t client) : world_(world), client_(client) {}
@@ -74,7 +74,7 @@ class ClientNetwork final : public runtime::Network {
   runtime::Network& inner_;
 };
 
-// Clients' clocks are right.
+// ClientClock reports the true time, because clients have no clock faults.
 class ClientClock final : public runtime::Clock {
  public:
   explicit ClientClock(const World& world) : world_(world) {}
@@ -171,7 +171,8 @@ void CallingClients::RestartAny() {
   });
 }
 
-// Its value is not checked. The nodes check that they may answer it, and this checks that it ends in time.
+// The value of a stale read is not checked. The nodes check that they may serve it, and this checks that it meets its
+// deadline.
 void CallingClients::ReadStale(Process& process, uint32_t key) {
   const int64_t timeout = world_.choices.Between(1, world_.scenario.request_timeout_micros);
   const auto check = [this, deadline = world_.now + timeout](const lockstep::Answer&) {
@@ -195,7 +196,7 @@ void CallingClients::Try(uint32_t client, uint32_t) {
                                  --process.open_calls;
                                  if (world_.over || world_.failed()) return;
                                  if (asked.reads) {
-                                   // A key that is not there is an answer like any other.
+                                   // NotFound is a valid result of a read.
                                    const bool told = answer.done() || absl::IsNotFound(answer.why);
                                    const uint64_t result = told ? codec_.DecodeLookup(answer.done(), answer.reply) : 0;
                                    return Complete(client, told ? Answer::kOk : Answer::kFailed, result, kNoNode);

@@ -1,8 +1,9 @@
-// CallingClients: the clients of a run of whole nodes ask by the client that is shipped (/client/caller.h).
+// CallingClients is the workload of the full stack. It sends its operations through the production client library
+// (client/caller.h).
 //
-// What they ask, and how their history is judged, is that of client.h. How they find the leader, try again and give up
-// is the shipped code's: it runs on connections to every server, on the run's queue and its draws. Several
-// clients may share one process, whose Caller then has many calls in flight in one session.
+// The operations and the history check are those of client.h. Leader discovery, retries and deadlines are the
+// production code's, running on simulated connections and in virtual time. Several clients may share one process, whose
+// Caller then has many calls in flight in one session.
 #ifndef LOCKSTEP_SIM_FULL_CALLING_CLIENTS_H_
 #define LOCKSTEP_SIM_FULL_CALLING_CLIENTS_H_
 
@@ -19,12 +20,12 @@ namespace lockstep::sim {
 
 class CallingClients final : public Clients {
  public:
-  // All outlive this object.
+  // All arguments must outlive this object.
   CallingClients(World& world, Servers& servers, runtime::MemoryNetwork& network, Application& application,
                  OutcomeCheck& outcomes);
   ~CallingClients() override;
 
-  // The tasks of a client's process.
+  // Runs a scheduled task of a client's process.
   void TimeOut(uint32_t process, uint64_t task) override;
   // Lets one process sleep for `micros`. Its session may expire meanwhile.
   void SuspendAny(int64_t micros);

@@ -1,4 +1,4 @@
-// What healthy nodes must learn about each other outside the log, once the faults have stopped.
+// This file checks what healthy nodes must learn about each other outside the log, once the faults have stopped.
 #ifndef LOCKSTEP_SIM_FULL_CONVERGENCE_H_
 #define LOCKSTEP_SIM_FULL_CONVERGENCE_H_
 

@@ -1,7 +1,5 @@
-// DurableWatch: a node's state on disk, which tells whenever it is that after some entry.
-//
-// So it can be compared there with what every other node has, in memory or on disk: when it is written, and when a
-// start finds it.
+// DurableWatch wraps a durable machine, and reports each log index at which its state is committed, opened or restored.
+// The simulator then compares that state with the other nodes' states at the same index.
 #ifndef LOCKSTEP_SIM_FULL_DURABLE_WATCH_H_
 #define LOCKSTEP_SIM_FULL_DURABLE_WATCH_H_
 
@@ -17,8 +15,8 @@ namespace lockstep::sim {
 
 class DurableWatch final : public runtime::DurableMachine {
  public:
-  // `reached` hears of the index, while the state machine has that state; `restored` of the end of each Restore,
-  // however it went. `machine` outlives this object.
+  // `reached` is called with the index while the machine has the state at that index. `restored` is called at the end
+  // of each Restore, even a failed one. `machine` must outlive this object.
   DurableWatch(runtime::DurableMachine& machine, std::function<void(Index)> reached, std::function<void()> restored)
       : machine_(machine), reached_(std::move(reached)), restored_(std::move(restored)) {}
 
@@ -32,7 +30,7 @@ class DurableWatch final : public runtime::DurableMachine {
     if (status.ok()) Reach(last.index);
     return status;
   }
-  // What lasts from now on is that state, and no command more.
+  // The sync makes exactly the last committed state durable.
   std::function<absl::Status()> Sync() override {
     Reach(last_);
     return machine_.Sync();
@@ -66,7 +64,7 @@ class DurableWatch final : public runtime::DurableMachine {
   runtime::DurableMachine& machine_;
   const std::function<void(Index)> reached_;
   const std::function<void()> restored_;
-  Index last_ = 0;  // Of the latest Open, Commit or Restore.
+  Index last_ = 0;  // This is the index of the latest Open, Commit or Restore.
 };
 
 }  // namespace lockstep::sim

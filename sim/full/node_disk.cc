@@ -1,4 +1,5 @@
-// The faults that strike a StackNode's disk as a whole: power loss, replacement, stalls and an operator's wrong name.
+// This file has the faults of a StackNode's whole disk: power loss, replacement, stalls and a start with a wrong
+// identity.
 #include <vector>
 
 #include "runtime/storage/wal/replay.h"
@@ -7,12 +8,13 @@
 
 namespace lockstep::sim {
 
-// The machine may have gone down with the process: of what was not synced any part stays.
+// Simulates a power loss together with the crash. Any part of the unsynced data may survive.
 void StackNode::LosePower() {
   if (!world_.Strikes(Fault::kLoseUnsynced)) return;
   const bool torn = world_.Strikes(Fault::kTornWrite);
   if (torn) TearBesideVote();
-  const uint64_t odds = torn ? 1 + world_.choices.Below(7) : 0;  // Of eight: that a sector stays.
+  // Each sector survives with this probability, in eighths.
+  const uint64_t odds = torn ? 1 + world_.choices.Below(7) : 0;
   uint64_t lost = 0, kept = 0;
   disk_.Crash([&] {
     const bool keep = odds != 0 && world_.choices.Below(8) < odds;
@@ -23,8 +25,8 @@ void StackNode::LosePower() {
   if (lost != 0 && kept != 0) world_.Inject(Fault::kTornWrite, FaultPhase::kOnce, id_);
 }
 
-// A term must not be lost while entries of it stay. The write that holds both is small, and rare: where a crash strikes
-// it, every other time it is torn just there.
+// A node must not lose a term while keeping entries of that term. Writes that hold both are small and rare, so half of
+// the crashes that interrupt one tear it exactly between the two.
 void StackNode::TearBesideVote() {
   const std::vector<Cut> cuts = CutsBesideVote(disk_, identity_);
   if (cuts.empty() || world_.choices.Below(2) == 0) return;
@@ -57,8 +59,8 @@ void StackNode::EmptyDisk() {
   durable_log_at_.reset();
 }
 
-// An operator's slip: the files are somebody else's, or this node's of another life. That must be refused, and harm
-// nothing.
+// Simulates an operator who starts the node on the files of another node, or of another incarnation. The start must be
+// refused, and must leave the files intact.
 absl::Status StackNode::TryWrongName() {
   if (life_ == 1 || !disk_.Exists("identity") || !world_.Strikes(Fault::kWrongName)) return absl::OkStatus();
   world_.Inject(Fault::kWrongName, FaultPhase::kOnce, id_);
@@ -84,7 +86,7 @@ absl::Status StackNode::TryWrongName() {
 }
 
 void StackNode::StallDisk(int64_t until) {
-  // In runs that stall state machines, that is how the liveness phase breaks a server for good.
+  // In runs that stall state machines, the liveness phase disables a server with a permanent stall of its machine.
   if (until == DiskStall::kForGood && stalls_machines()) return StallMachine(until);
   faults_.Stall(until);
   stall_.Begin(until);

@@ -56,7 +56,7 @@ void StackNode::EndTurn() {
 void StackNode::RunTask(const QueuedEvent& event) {
   faults_.SetInBackground(static_cast<Lane>(event.detail) == Lane::kDisk);
   in_task_ = true;
-  if (!lanes_[event.detail].Run(event.argument)) --world_.events;  // It had been called off.
+  if (!lanes_[event.detail].Run(event.argument)) --world_.events;  // The task was cancelled.
   in_task_ = false;
   faults_.SetInBackground(false);
 }
@@ -89,13 +89,13 @@ void StackNode::Resume() {
   TakeBacklog();
 }
 
-// All at once: each lane in its order, the lanes in any order among each other.
+// Runs all delayed tasks. Each lane keeps its order, and the lanes are interleaved at random.
 void StackNode::TakeBacklog() {
   std::vector<QueuedEvent> events;
   events.swap(backlog_);
   std::array<int64_t, kLaneCount> delays;
   for (int64_t& delay : std::span(delays).first(kLaneCount - 1)) delay = world_.choices.Between(0, 3);
-  delays.back() = delays.front();  // Of the machine's own thread, which few nodes have.
+  delays.back() = delays.front();  // The last lane is the machine's own thread, which few nodes have.
   for (QueuedEvent& event : events) {
     world_.After(event.kind == EventKind::kTask ? delays[event.detail] : world_.choices.Between(0, 3), event);
   }

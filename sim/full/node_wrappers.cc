@@ -19,8 +19,8 @@ bool EndsSession(std::string_view command) {
 
 // ---- The state machine ---------------------------------------------------------------------------------
 
-// Nothing is asked of the state machine while another state may be taking its place. A machine with its own thread is
-// safe from that as long as all calls come on that thread.
+// Checks that the state machine is not called while a restore may be replacing its state. A machine with its own thread
+// is safe as long as all calls are made on that thread.
 void StackNode::Machine::CheckAlone(const char* call) {
   if (node_.muted()) return;
   if (takes_long()) {
@@ -81,7 +81,8 @@ void StackNode::Machine::OnRestored() {
 std::function<void()> StackNode::Machine::Prefetch(std::span<const runtime::Command> commands) {
   CheckAlone("Prefetch");
   std::function<void()> work = inner_.Prefetch(commands);
-  // A state on disk that is read whole at the start has nothing to prefetch. Now and then it pretends to.
+  // A durable machine that loads its whole state at startup has nothing to prefetch, so the wrapper sometimes adds a
+  // dummy prefetch.
   const bool pretends = work == nullptr && durable() != nullptr && commands.front().index % 4 == 0;
   return pretends ? [] {} : std::move(work);
 }

@@ -18,7 +18,7 @@ namespace {
 
 constexpr int64_t kNoticeMicros = 100'000;
 
-// As much of a node as its witness needs.
+// Member has the parts of a node that its rollback detector needs.
 struct Member {
   Member(runtime::MemoryClock& its_clock, runtime::MemoryNetwork& network, State its_state)
       : clock(its_clock),

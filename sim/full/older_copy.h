@@ -1,10 +1,9 @@
-// Older copy: at any moment of a run an operator could stop all nodes, and start one of them from an older copy of its
-// files. Would that be noticed?
+// This file checks that a node which is started from an older copy of its files is detected.
 //
-// The leader's witness (runtime/group/bootstrap/witness.h) saves what it knows, and starts again from that. Over a
-// network of their own it meets the witness of the copy, which must refuse to go on if it lacks committed entries that
-// its node has acknowledged. The run itself goes on untouched: until it is noticed, such a copy breaks what Raft
-// assumes of disks.
+// The leader's rollback detector (runtime/group/bootstrap/witness.h) saves its state and restarts from it. On a
+// separate network, it then meets the detector of the copy, which must refuse to continue if the copy lacks committed
+// entries that its node has acknowledged. The run itself is not affected, because such a copy violates Raft's
+// assumptions about disks until it is detected.
 #ifndef LOCKSTEP_SIM_FULL_OLDER_COPY_H_
 #define LOCKSTEP_SIM_FULL_OLDER_COPY_H_
 
@@ -14,7 +13,7 @@
 
 namespace lockstep::sim {
 
-// `copy` is a state that another node had earlier. Returns what is wrong; empty if nothing is.
+// `copy` is an earlier state of another node. Returns a description of the violation, or an empty string.
 std::string CheckOlderCopy(const State& leader, const State& copy);
 
 }  // namespace lockstep::sim

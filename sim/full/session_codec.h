@@ -1,4 +1,4 @@
-// SessionCodec: how operations are said to a state machine with a SessionMachine around it.
+// SessionCodec encodes operations for a state machine that is wrapped in a SessionMachine.
 #ifndef LOCKSTEP_SIM_FULL_SESSION_CODEC_H_
 #define LOCKSTEP_SIM_FULL_SESSION_CODEC_H_
 
@@ -12,7 +12,7 @@ namespace lockstep::sim {
 
 class SessionCodec : public OperationCodec {
  public:
-  // Sessions end after `ttl_millis` of silence.
+  // Sessions expire after `ttl_millis` without a command.
   explicit SessionCodec(int64_t ttl_millis) : ttl_millis_(ttl_millis) {}
 
   std::string EncodeOpenSession(int64_t wall_millis) override;
@@ -21,7 +21,7 @@ class SessionCodec : public OperationCodec {
   Meaning DecodeReply(Payload payload, std::string_view reply) override;
 
  protected:
-  // The number of the operation in its client's session.
+  // Returns the operation's sequence number in its client's session.
   virtual uint64_t SequenceOf(Payload payload) const = 0;
 
  private:

@@ -26,7 +26,7 @@ class EndingFaults final : public runtime::DiskFaults {
  public:
   static constexpr uint64_t kNever = UINT64_MAX;
 
-  // So many operations succeed.
+  // The first `operations` operations succeed.
   explicit EndingFaults(uint64_t operations) : left_(operations) {}
   bool has_ended() const { return has_ended_; }
   void End() { has_ended_ = true; }

@@ -10,7 +10,8 @@ namespace lockstep::sim {
 namespace {
 
 constexpr runtime::ClusterId kOtherCluster = 0x57124963;
-constexpr Term kTheirTerm = 1'000'000;  // Whoever took it up would unseat every leader of ours.
+// A node that adopted this term would depose every leader of the simulated cluster.
+constexpr Term kTheirTerm = 1'000'000;
 
 std::string AddressOf(uint32_t number) { return "stranger" + std::to_string(number) + ":1"; }
 
@@ -67,7 +68,7 @@ void Strangers::Strike() {
   if (!node.up() || peer == node.id().number) return;
   world_.Inject(Fault::kWrongAddress, FaultPhase::kOnce, node.id(), nodes_[peer - 1]->id());
   if (world_.choices.Below(2) == 0) return node.MistakeAddress(nodes_[peer - 1]->id(), AddressOf(peer));
-  // The other way round: one of theirs calls our node by the name of a peer that both clusters have.
+  // In the opposite case, a foreign node connects to a simulated node, using a peer id that both clusters have.
   Member& caller = *members_[peer - 1];
   caller.peers.SetAddress(node.id(), StackWires::Address(node.id().number));
   caller.peers.Send({0, {{peer, 0}, node.id(), kTheirTerm, Heartbeat{0, 1}}, {}});

@@ -1,8 +1,8 @@
-// Strangers: another cluster on the same network, which a wrong address leads to.
+// Strangers is a foreign cluster on the same network, which a misconfigured address can lead to.
 //
-// An operator tells a node the address of one of these for that of a peer, or tells one of these that of a node of
-// ours. Their members have the same numbers as ours and go by terms of their own, so whatever were taken for the other
-// cluster's would do harm. Nothing may be: each side finds out at the first words, and refuses.
+// An operator gives a node the address of a foreign node instead of a peer's, or the other way round. The foreign
+// members have the same ids but different terms, so accepting any of their messages would do harm. Both sides must
+// refuse the connection during the handshake.
 #ifndef LOCKSTEP_SIM_FULL_STRANGERS_H_
 #define LOCKSTEP_SIM_FULL_STRANGERS_H_
 
@@ -19,13 +19,13 @@ namespace lockstep::sim {
 
 class Strangers {
  public:
-  // As many as there are nodes of ours. All outlive this object.
+  // The foreign cluster has as many members as `nodes`. All arguments must outlive this object.
   Strangers(World& world, runtime::MemoryNetwork& network, const std::vector<StackNode*>& nodes);
   ~Strangers();
 
-  // Draws whose address is mistaken in this interval, and corrects earlier mistakes.
+  // Chooses which address is misconfigured in this interval, and corrects the earlier ones.
   void Strike();
-  // A task of theirs.
+  // Runs a task of a foreign node.
   void Handle(const QueuedEvent& event);
 
  private:

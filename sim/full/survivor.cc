@@ -25,7 +25,7 @@ namespace {
 constexpr uint64_t kOperationsMax = 64;
 constexpr const char* kLast = "the last command";
 
-// Remembers what it is given: the state it began with, and every command since.
+// This state machine records the state that it is restored to, and every command after that.
 class Witness final : public runtime::StateMachine {
  public:
   explicit Witness(runtime::Files& files) : store_(files, {"data", 1}) {}
@@ -54,7 +54,7 @@ class Witness final : public runtime::StateMachine {
   runtime::FileDataStore store_;
 };
 
-// What a disk holds of the state: the snapshot's content, and the commands behind it.
+// Held is the part of the state that a disk holds: the snapshot's content, and the commands after it.
 struct Held {
   std::string snapshot;
   std::vector<std::string> commands;
@@ -79,7 +79,7 @@ absl::StatusOr<Held> Read(runtime::MemoryDisk& disk, const runtime::DataDirector
     held.snapshot = *std::move(content);
   }
   const Log& log = data->stored.log;
-  if (!log.Matches(last)) return held;  // The snapshot replaces it.
+  if (!log.Matches(last)) return held;  // The snapshot supersedes the log.
   runtime::FileDataStore store(files, {"data", 1});
   auto outside = data->stored.outside.begin();
   for (Index index = last.index + 1; index <= log.last_index(); ++index) {
@@ -137,7 +137,7 @@ std::string CheckSurvivor(runtime::MemoryDisk disk, const runtime::LogIdentity& 
   runtime::MemoryDisk copy = disk.Durable();
   const auto held = Read(copy, options);
   if (!held.ok()) return absl::StrCat("its disk cannot be read: ", std::string(held.status().message()));
-  if (held->term == 0) return "";  // It has never heard of anybody.
+  if (held->term == 0) return "";  // The node has never heard from another.
   ++options.identity.cluster;
   options.former = {identity.cluster, {kLast}};
   runtime::MemoryClock clock;

@@ -1,10 +1,10 @@
-// Survivor: at any moment of a run all other servers could be gone for good. Would the one that is left bring back
-// everything that its disk holds?
+// This file checks that a single surviving server can recover everything on its disk if all others are lost.
 //
-// A copy of its disk, as a loss of power would leave it, is made a cluster of one, by the same call as in production;
-// the process ends once within that. Then a node starts on it, which must lead alone and apply every command that the
-// disk held. What was acknowledged on that server is among them: DiskMatchesState sees to that. The run itself goes on
-// untouched, and nothing is drawn from it. A state on disk becomes its snapshot first, as an operator would have it.
+// The check copies the disk as a power loss would leave it, and turns the copy into a single-node cluster with the
+// production code, crashing once during that procedure. A node then starts on the copy. It must become the leader and
+// apply every command that the disk held, which includes all that the server has acknowledged (DiskMatchesState). A
+// durable machine's state is first saved as a snapshot, as an operator would do. The check does not affect the run, and
+// makes no draws.
 #ifndef LOCKSTEP_SIM_FULL_SURVIVOR_H_
 #define LOCKSTEP_SIM_FULL_SURVIVOR_H_
 
@@ -17,8 +17,8 @@
 
 namespace lockstep::sim {
 
-// `disk` is a copy, and `application` opens the state on it; `number` decides where the process ends. Returns what
-// is wrong; empty if nothing is.
+// `disk` is a copy, on which `application` opens the state. `number` selects the point of the crash. Returns a
+// description of the violation, or an empty string.
 std::string CheckSurvivor(runtime::MemoryDisk disk, const runtime::LogIdentity& identity, uint64_t number,
                           Application& application);
 

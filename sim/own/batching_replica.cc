@@ -12,7 +12,7 @@ BatchingReplica::BatchingReplica(std::unique_ptr<runtime::StateMachine> machine,
 
 void BatchingReplica::Add(Applied applied) {
   batch_.push_back(std::move(applied));
-  // A batch goes on for a little longer to end where a node's state is known.
+  // A batch is extended a little, so that it ends at a command after which a node's state hash is known.
   if (batch_.size() < (batch_.back().state.has_value() ? batch_size_ : 2 * batch_size_)) return;
   ApplyBatch();
   batch_.clear();

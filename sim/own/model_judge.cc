@@ -14,7 +14,7 @@
 namespace lockstep::sim {
 namespace {
 
-// A wish is a matter of luck: so often it is tried.
+// The judge draws up to this many operations to get one of the kind that the caller wants.
 constexpr int kDrawsMax = 100;
 
 }  // namespace
@@ -207,13 +207,13 @@ void ModelJudge::Apply(NodeId node, const Carried& carried) {
   LOCKSTEP_CHECK(carried.number != 0 && carried.number <= exchanges_.size());
   Exchange& exchange = exchanges_[carried.number - 1];
   if (exchange.carried.command.index == 0) return ApplyFirst(node, carried, exchange);
-  // At another index it is the monitor's, who knows ExactlyOnce.
+  // A command that is applied again at another index is reported by the monitor, as a violation of ExactlyOnce.
   if (exchange.carried.command.index == carried.command.index && world_.checks.properties)
     Compare(node, carried, exchange);
 }
 
 void ModelJudge::ApplyFirst(NodeId node, const Carried& carried, Exchange& exchange) {
-  // A node gets a state only from those that have applied all before it.
+  // Commands are first applied in index order, because a snapshot comes only from a node that has applied its commands.
   LOCKSTEP_CHECK(last_ == 0 || exchanges_[last_ - 1].carried.command.index < carried.command.index);
   exchange.carried = carried;
   exchange.node = node;

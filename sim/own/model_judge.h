@@ -1,10 +1,12 @@
-// ModelJudge: what clients ask a machine with a model, and whether all that happens can be.
+// ModelJudge draws the clients' operations for a user's state machine, and checks the results against its model.
 //
-// Idea: nobody has to search for an order of the operations, since the log is one. The first node that applies a
-// command gives it to the model; every other node must reply the same, and end in the same state. An answer to a client
-// must be that reply, or for a question what the model said at some moment between the call and the answer. Contract: a
-// command is applied somewhere before a client is told of it, and a node that answers a question has applied what any
-// node had when it was asked (both are the core's promise, and checked by spec/properties).
+// The log orders the commands, so no linearizability search is needed. When the first node applies a command, the judge
+// applies it to the model. Every other node must produce the same reply and reach the same state. A client must receive
+// that reply, or for a query, a result that the model had at some time between the call and the response.
+//
+// The judge relies on two guarantees of the core, which spec/properties checks: a command is applied on some node
+// before its client gets a response, and a node that serves a query has applied everything that any node had applied
+// when the query was sent.
 #ifndef LOCKSTEP_SIM_OWN_MODEL_JUDGE_H_
 #define LOCKSTEP_SIM_OWN_MODEL_JUDGE_H_
 
@@ -27,17 +29,17 @@
 
 namespace lockstep::sim {
 
-// What a node's machine made of a command.
+// Carried is the result of applying a command on one node.
 struct Carried {
   runtime::Command command;  // Its `bytes` are empty.
-  Payload number = 0;        // The operation's.
+  Payload number = 0;        // This is the operation's number.
   std::string reply;
-  std::optional<uint64_t> state;  // A hash of the state then, if it was taken.
+  std::optional<uint64_t> state;  // This is the hash of the state afterwards, if it was taken.
 };
 
 class ModelJudge final : public Conversation, public SessionCodec {
  public:
-  // Both outlive this object.
+  // Both arguments must outlive this object.
   ModelJudge(World& world, ModelledApplication& application);
 
   World& world() { return world_; }
@@ -56,34 +58,34 @@ class ModelJudge final : public Conversation, public SessionCodec {
   void Finish() override {}
   Verdict verdict() const override { return failed_ ? Verdict::kNotLinearizable : Verdict::kLinearizable; }
 
-  // ---- Bytes: a command begins with its operation's number; an answer is known by a number, too. ----
+  // ---- Encoding. A command starts with its operation's number, and each distinct reply gets a number too. ----
   std::string EncodePlain(Payload payload) override;
   std::string EncodeQuery(uint32_t key) override { return exchanges_[key - 1].operation.bytes; }
   uint64_t DecodePlain(Payload, std::string_view reply) override { return NumberOf(reply); }
   uint64_t DecodeLookup(bool, std::string_view reply) override { return NumberOf(reply); }
-  // Takes the number off the front of a command.
+  // Removes the operation's number from the front of a command, and returns it.
   static Payload TakeNumber(std::string_view& command);
-  // Whether all nodes compare their states after this operation. Often at first, when it costs little: then what is
-  // wrong shows in a short run. Not always, since a batch of commands ends there.
+  // Returns true if all nodes compare their states after this operation. Comparisons are frequent at first, when states
+  // are small, so that short runs find faults. They are rarer later, because each one ends a batch of commands.
   static bool ComparesStates(Payload number) { return number % (number <= 16 ? 2 : 8) == 0; }
 
   // ---- Nodes ----
   void Apply(NodeId node, const Carried& carried);
   // Calls the application's WrongWith.
   void CheckInvariant(UserMachine& machine);
-  // Something about the machine itself is wrong.
+  // Reports a violation by the machine itself.
   void Fail(const char* property, NodeId node, std::string evidence);
 
  private:
-  // What a client asked, and what became of it.
+  // Exchange holds one client operation and its outcome.
   struct Exchange {
     Operation operation;
     uint64_t sequence = 0;
-    Index asked_after = 0;  // What had been applied anywhere.
+    Index asked_after = 0;  // This was the highest applied index on any node when the client called.
     bool refused = false;
-    Carried carried;                 // A command's; its index is 0 until it has been applied.
-    NodeId node;                     // By this one first.
-    std::vector<uint64_t> possible;  // A question's answers since it was asked.
+    Carried carried;                 // This is a command's result. Its index is 0 until it has been applied.
+    NodeId node;                     // This node applied the command first.
+    std::vector<uint64_t> possible;  // These are the results that a query has had in the model since its call.
   };
 
   Operation Draw(Wish wish);
@@ -96,25 +98,25 @@ class ModelJudge final : public Conversation, public SessionCodec {
   void CheckOutcome(uint32_t client, Exchange& exchange, Answer answer, uint64_t result, NodeId node);
   void CheckReply(uint32_t client, const Exchange& exchange, uint64_t result);
   void CheckQuestion(uint32_t client, const Exchange& exchange, uint64_t result);
-  // What clients were told, or the model says, cannot be.
+  // Reports a response that contradicts the model.
   void FailHistory(NodeId node, std::string evidence);
   void Consider(Exchange& question);
   void Note(uint32_t client, const Exchange& exchange, Answer answer, uint64_t result, NodeId node);
   uint64_t NumberOf(std::string_view answer);
   std::string InWords(const Exchange& exchange) const;
-  // With the place in the log.
+  // Describes an operation together with its log index.
   std::string Where(Payload number) const;
   uint64_t SequenceOf(Payload payload) const override { return exchanges_[payload - 1].sequence; }
 
   World& world_;
   ModelledApplication& application_;
   Model model_;
-  std::vector<Exchange> exchanges_;                              // By the operation's number, from 1.
-  std::vector<Payload> open_;                                    // By client: its operation; 0: none.
-  std::map<std::string, uint64_t, std::less<>> answer_numbers_;  // From 1.
+  std::vector<Exchange> exchanges_;                              // The operation with number n is at position n - 1.
+  std::vector<Payload> open_;                                    // This holds each client's pending operation, or 0.
+  std::map<std::string, uint64_t, std::less<>> answer_numbers_;  // The numbers start at 1.
   std::vector<std::string> answers_;
-  Payload last_ = 0;        // The last command that was applied anywhere.
-  Payload last_equal_ = 0;  // The last one after which two nodes had one state.
+  Payload last_ = 0;        // This is the last command that any node has applied.
+  Payload last_equal_ = 0;  // This is the last command after which two nodes had equal states.
   bool failed_ = false;
   uint32_t drawing_client_ = 0;
   StateImages images_;

@@ -1,9 +1,9 @@
-// ModelledApplication: your own state machine in the simulator.
+// ModelledApplication runs your own state machine in the simulator.
 //
-// What is written: the machine, a model that says in the simplest way what the machine ought to do, and what clients
-// ask. Whole nodes then run the machine under every fault there is, and the run fails as soon as a reply is not the
-// model's, two nodes reply or end up differently, or a client is told what cannot be (docs/simulating-your-machine.md).
-// Operations and answers are bytes to the simulator, and words in what people read.
+// You provide the machine, a simple model of its intended behaviour, and the clients' operations. Whole nodes then run
+// the machine under all faults. A run fails as soon as a reply differs from the model's, two nodes differ in a reply or
+// in their state, or a client gets an impossible response (docs/simulating-your-machine.md). The simulator treats
+// operations and replies as bytes, and prints them as text in its reports.
 #ifndef LOCKSTEP_SIM_OWN_MODELLED_APPLICATION_H_
 #define LOCKSTEP_SIM_OWN_MODELLED_APPLICATION_H_
 
@@ -22,7 +22,7 @@
 
 namespace lockstep::sim {
 
-// What a client asks: a command, which StateMachine::Apply carries out, or a question, which Lookup answers.
+// An Operation is a command for StateMachine::Apply, or a query for StateMachine::Lookup.
 struct Operation {
   bool is_question = false;
   std::string bytes;
@@ -52,19 +52,19 @@ struct CompletedOperation {
   bool done() const { return outcome == Outcome::kDone; }
 };
 
-// An answer of Lookup as a model gives it: the text, or the error's code and message.
+// Returns a result of Lookup in the form that a model returns: the text, or the error's code and message.
 std::string TextOf(const absl::StatusOr<std::string>& answer);
 
-// A value that can do
+// A model is a copyable value with the method
 //   std::string Apply(const Operation& operation);
-// Its state changes as a command changes the machine's, and the result is the machine's reply. A question changes
-// nothing; its result is TextOf the machine's answer.
+// For a command, it changes its state as the machine does, and returns the machine's reply. For a query, it changes
+// nothing, and returns TextOf the machine's result.
 template <typename State>
 concept ModelState = std::copy_constructible<State> && requires(State state, const Operation& operation) {
   { state.Apply(operation) } -> std::convertible_to<std::string>;
 };
 
-// Any such value.
+// Model holds a model of any type.
 class Model {
  public:
   template <typename State>
@@ -80,21 +80,21 @@ class Model {
 
 class ModelJudge;
 
-// Each run has a copy of its own, made before anything is asked of it: what a class that derives from this one keeps
-// is of one run, and needs no lock. Nothing may depend on anything but arguments and what is kept.
+// Each run works on its own copy of the application, so the members of a derived class belong to one run and need no
+// lock. The methods must be deterministic: they may depend only on their arguments and on those members.
 class ModelledApplication : public Application {
  public:
-  // ---- What you write ----
+  // ---- Required methods ----
 
   // Returns a machine that keeps its state in memory, as it is on a new node. An application whose machine is always
   // on disk overrides MakeDurableMachine instead.
   virtual std::unique_ptr<runtime::StateMachine> MakeMachine() { return nullptr; }
-  // The model of such a machine.
+  // Returns the model of a new machine.
   virtual Model MakeModel() = 0;
-  // What a client asks next. The smallest draws should give a command: with those, runs are shrunk.
+  // Draws a client's next operation. The smallest draws should yield a command, because the shrinker uses them.
   virtual Operation Draw(Choices& choices) = 0;
 
-  // ---- What you may write ----
+  // ---- Optional methods ----
 
   // Opens a machine that keeps its state on a server's disk, which outlives the server's restarts
   // (lockstep/sim_disk.h). In a third of the runs, some or all servers call this instead of MakeMachine; without a
@@ -110,12 +110,12 @@ class ModelledApplication : public Application {
   uint32_t drawing_client() const;
   // The operation for people.
   virtual std::string Describe(const Operation& operation);
-  // What is wrong with the machine's state, which no command may ever bring about; empty: nothing.
+  // Checks an invariant of the machine's state. Returns a description of the violation, or an empty string.
   virtual std::string WrongWith(runtime::StateMachine& /*machine*/) { return ""; }
 
-  // ---- What the simulator calls ----
+  // ---- Methods that the simulator calls ----
 
-  // `world` is the run that this object is of, and outlives it.
+  // Attaches this object to its run. `world` must outlive it.
   void Join(World& world);
   std::unique_ptr<Replica> MakeReplica(const ReplicaHost& host) final;
   Workload* MakeWorkload(Servers& /*servers*/) final { return nullptr; }
@@ -129,7 +129,7 @@ class ModelledApplication : public Application {
   std::string DescribeDifference(uint64_t here, uint64_t there) const final;
 
  private:
-  std::shared_ptr<ModelJudge> judge_;  // Null before Join; so copies share nothing.
+  std::shared_ptr<ModelJudge> judge_;  // It is null before Join, so that copies share nothing.
   bool has_durable_machines_ = false;
 };
 

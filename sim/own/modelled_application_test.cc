@@ -13,19 +13,19 @@
 namespace lockstep::sim {
 namespace {
 
-// What a counter gets wrong, if anything.
+// Mistake selects the bug that a counter has.
 enum class Mistake {
   kNone,
-  kRepliesLate,    // The reply is the number before.
-  kRepliesByNode,  // Another one on each node, sometimes.
+  kRepliesLate,    // The reply is the previous value.
+  kRepliesByNode,  // The reply sometimes differs between nodes.
   kCountsByNode,   // The reply is right, and the state is not.
   kForgets,        // A restored counter begins at 0.
-  kLooksUpLate,    // Questions are answered from the state before.
-  kTwoReplies,     // One command has two.
+  kLooksUpLate,    // Queries see the previous state.
+  kTwoReplies,     // One command gets two replies.
   kThrows,
 };
 
-// "+" adds one. The reply is the new number, and so is the answer to any question.
+// The command "+" adds one and replies with the new value. Every query returns the value.
 class Counter final : public runtime::StateMachine {
  public:
   explicit Counter(Mistake mistake, int machine) : mistake_(mistake), machine_(machine) {}
@@ -104,7 +104,7 @@ RunResult RunSeed(const Runner& run, uint64_t seed, Observer* observer = nullptr
   return run(DrawScenario(seed, {.stack = Stack::kFull, .servers = {}, .faults = {}}), choices, observer, {});
 }
 
-// "property: evidence" of the first seed that fails; empty: none of them.
+// Returns "property: evidence" for the first failing seed, or an empty string if all pass.
 std::string FirstFailure(const Runner& run, uint64_t seeds = 300) {
   for (uint64_t seed = 1; seed <= seeds; ++seed) {
     const RunResult result = RunSeed(run, seed);

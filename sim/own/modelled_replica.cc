@@ -37,7 +37,7 @@ class UnjudgedMachine : public runtime::ForwardingMachine {
   std::function<void()> Prefetch(std::span<const runtime::Command> commands) final {
     return inner_.Prefetch(WithoutNumbers(commands));
   }
-  // Errors are answers like any other.
+  // An error is compared like any other result.
   absl::StatusOr<std::string> Lookup(std::string_view query) final { return TextOf(inner_.Lookup(query)); }
 
  private:

@@ -1,4 +1,4 @@
-// Bytes of operations and answers, for people.
+// These functions format the bytes of operations and replies for reports.
 #ifndef LOCKSTEP_SIM_OWN_QUOTED_H_
 #define LOCKSTEP_SIM_OWN_QUOTED_H_
 
@@ -13,7 +13,7 @@ namespace lockstep::sim {
 // Escapes the bytes of `text` that are not valid UTF-8, which a trace cannot hold.
 std::string AsUtf8(std::string_view text);
 
-// On one line, and not much longer than one.
+// Returns `bytes` escaped and shortened to about one line.
 inline std::string Printable(std::string_view bytes) {
   constexpr size_t kBytesMax = 200;
   const std::string text = AsUtf8(absl::Utf8SafeCEscape(std::string(bytes.substr(0, kBytesMax))));

@@ -69,7 +69,7 @@ class Checker {
   }
 
   void TakeOperation(const proto::Operation& op) {
-    constexpr uint32_t kNumberMax = 1'000'000;  // The most clients and keys that a scenario can have.
+    constexpr uint32_t kNumberMax = 1'000'000;  // A scenario has at most this many clients and keys.
     const bool begins = op.answer() == proto::ANSWER_PENDING;
     const bool alternates = begins ? open_.insert(op.client()).second : open_.erase(op.client()) == 1;
     has_registers_ =
@@ -83,12 +83,12 @@ class Checker {
     }
   }
 
-  std::map<NodeId, proto::NodeState> before_;  // Since the node's last start.
+  std::map<NodeId, proto::NodeState> before_;  // This is each node's previous state since its last start.
   std::map<uint64_t, NodeId> leaders_;
-  std::map<uint64_t, uint64_t> committed_terms_;    // By index.
-  std::map<uint64_t, uint64_t> committed_by_term_;  // The highest commit index of any node in each term.
+  std::map<uint64_t, uint64_t> committed_terms_;    // This maps each committed index to its term.
+  std::map<uint64_t, uint64_t> committed_by_term_;  // This is the highest commit index of any node in each term.
   History history_{0};
-  std::set<uint32_t> open_;  // The clients that wait for an answer.
+  std::set<uint32_t> open_;  // These clients are waiting for a response.
   bool has_registers_ = true;
   RecordedCheck result_;
 };

@@ -20,8 +20,8 @@ struct RecordedCheck {
     std::string evidence;
   };
   uint64_t steps = 0;
-  bool history_is_checked = false;     // False if the clients' operations are not those of registers.
-  std::optional<Violation> violation;  // The first one.
+  bool history_is_checked = false;     // It is false unless the clients operate on registers.
+  std::optional<Violation> violation;  // This is the first violation.
 };
 
 // Errors: those of traces::Reader.

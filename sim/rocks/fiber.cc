@@ -55,7 +55,7 @@ StackMemory TakeStack() {
   return StackMemory(stack);
 }
 
-// One side of a switch.
+// Side is the context on one side of a stack switch.
 struct Side {
   ucontext_t registers{};
   const void* stack = nullptr;

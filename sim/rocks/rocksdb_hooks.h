@@ -1,4 +1,5 @@
-// Two things that RocksDB 7.8 does without asking its Env: it waits on condition variables, and generates session ids.
+// RocksDB 7.8 does two things without going through its Env: it waits on condition variables, and generates session
+// ids.
 //
 // rocksdb_hooks.cc defines these two functions of RocksDB's again, and the dynamic linker prefers a program's own
 // definitions. They call a database's clock if that is a HookedClock. All other databases behave as before.
