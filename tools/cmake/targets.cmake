@@ -883,35 +883,43 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/member/typed_context.h sim/member/typed_errands.cc sim/member/typed_errands.h sim/member/typed_leases.cc
     sim/member/typed_leases.h sim/member/typed_registers.cc sim/member/typed_registers.h sim/member/visitors.cc
     sim/member/visitors.h sim/member/watcher.cc sim/member/watcher.h sim/member/workload.cc sim/member/workload.h
-    sim/own/batching_replica.cc sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h
-    sim/own/model_judge.cc sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h
-    sim/own/modelled_replica.cc sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc
-    sim/own/state_images.h sim/own/user_call.cc sim/own/user_call.h sim/own/user_machine.cc sim/own/user_machine.h
-    sim/rocks/disk_engine_options.cc sim/rocks/disk_engine_options.h sim/rocks/disk_tables_options.cc
-    sim/rocks/disk_tables_options.h sim/rocks/fiber.cc sim/rocks/fiber.h sim/rocks/rocksdb_hooks.cc
-    sim/rocks/rocksdb_hooks.h sim/rocks/simulated_environment.cc sim/rocks/simulated_environment.h
-    sim/rocks/simulated_file_system.cc sim/rocks/simulated_file_system.h sim/rocks/simulated_threads.cc
-    sim/rocks/simulated_threads.h sim/rocks/table_map.cc sim/rocks/table_map.h sim/service/client_calls.cc
-    sim/service/client_calls.h sim/service/client_keys.cc sim/service/client_keys.h sim/service/client_leases.cc
-    sim/service/client_leases.h sim/service/client_lines.cc sim/service/client_lines.h sim/service/client_members.cc
-    sim/service/client_members.h sim/service/client_space.cc sim/service/client_space.h sim/service/client_users.cc
-    sim/service/client_users.h sim/service/client_watches.cc sim/service/client_watches.h sim/service/clients.cc
-    sim/service/clients.h sim/service/connections.cc sim/service/connections.h sim/service/goals.cc
-    sim/service/goals.h sim/service/habits.h sim/service/judge.cc sim/service/judge.h sim/service/judge_leases.cc
-    sim/service/judge_lines.cc sim/service/judge_members.cc sim/service/judge_responses.cc sim/service/judge_users.cc
-    sim/service/judge_watches.cc sim/service/ledger.cc sim/service/ledger.h sim/service/plain_history.cc
-    sim/service/plain_history.h sim/service/service_application.cc sim/service/service_application.h
-    sim/service/service_replica.cc sim/service/service_replica.h spec/properties/cluster_facts.cc
-    spec/properties/cluster_facts.h spec/properties/determinism.cc spec/properties/determinism.h
-    spec/properties/disk_model.cc spec/properties/disk_model.h spec/properties/durability.cc
-    spec/properties/durability.h spec/properties/followed_node.cc spec/properties/followed_node.h
-    spec/properties/goals.h spec/properties/history.cc spec/properties/history.h spec/properties/late_laws.cc
-    spec/properties/lone_node.cc spec/properties/lone_node.h spec/properties/membership.cc
-    spec/properties/membership.h spec/properties/monitor.cc spec/properties/monitor.h spec/properties/paper.cc
-    spec/properties/paper.h spec/properties/reads.cc spec/properties/reads.h spec/properties/registry.h
-    spec/properties/requests.cc spec/properties/requests.h spec/properties/step_laws.cc spec/properties/step_laws.h
-    spec/properties/term_runs.cc spec/properties/term_runs.h spec/properties/timer_laws.cc
-    spec/properties/violation.cc spec/properties/violation.h spec/properties/watch.h)
+    sim/member/zookeeper_clients.cc sim/member/zookeeper_clients.h sim/member/zookeeper_import.cc
+    sim/member/zookeeper_import.h sim/own/batching_replica.cc sim/own/batching_replica.h sim/own/exercised_machine.cc
+    sim/own/exercised_machine.h sim/own/model_judge.cc sim/own/model_judge.h sim/own/modelled_application.cc
+    sim/own/modelled_application.h sim/own/modelled_replica.cc sim/own/modelled_replica.h sim/own/quoted.cc
+    sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h sim/own/user_call.cc sim/own/user_call.h
+    sim/own/user_machine.cc sim/own/user_machine.h sim/rocks/disk_engine_options.cc sim/rocks/disk_engine_options.h
+    sim/rocks/disk_tables_options.cc sim/rocks/disk_tables_options.h sim/rocks/fiber.cc sim/rocks/fiber.h
+    sim/rocks/rocksdb_hooks.cc sim/rocks/rocksdb_hooks.h sim/rocks/simulated_environment.cc
+    sim/rocks/simulated_environment.h sim/rocks/simulated_file_system.cc sim/rocks/simulated_file_system.h
+    sim/rocks/simulated_threads.cc sim/rocks/simulated_threads.h sim/rocks/table_map.cc sim/rocks/table_map.h
+    sim/service/client_calls.cc sim/service/client_calls.h sim/service/client_keys.cc sim/service/client_keys.h
+    sim/service/client_leases.cc sim/service/client_leases.h sim/service/client_lines.cc sim/service/client_lines.h
+    sim/service/client_members.cc sim/service/client_members.h sim/service/client_space.cc sim/service/client_space.h
+    sim/service/client_users.cc sim/service/client_users.h sim/service/client_watches.cc sim/service/client_watches.h
+    sim/service/clients.cc sim/service/clients.h sim/service/connections.cc sim/service/connections.h
+    sim/service/goals.cc sim/service/goals.h sim/service/habits.h sim/service/judge.cc sim/service/judge.h
+    sim/service/judge_leases.cc sim/service/judge_lines.cc sim/service/judge_members.cc sim/service/judge_responses.cc
+    sim/service/judge_users.cc sim/service/judge_watches.cc sim/service/ledger.cc sim/service/ledger.h
+    sim/service/plain_history.cc sim/service/plain_history.h sim/service/service_application.cc
+    sim/service/service_application.h sim/service/service_replica.cc sim/service/service_replica.h
+    sim/zookeeper/connection.cc sim/zookeeper/connection.h sim/zookeeper/context.cc sim/zookeeper/context.h
+    sim/zookeeper/goals.h sim/zookeeper/judge.cc sim/zookeeper/judge.h sim/zookeeper/ledger.cc sim/zookeeper/ledger.h
+    sim/zookeeper/lock_client.cc sim/zookeeper/lock_client.h sim/zookeeper/random_client.cc
+    sim/zookeeper/random_client.h sim/zookeeper/request_generator.cc sim/zookeeper/request_generator.h
+    sim/zookeeper/session.cc sim/zookeeper/session.h sim/zookeeper/socket.h sim/zookeeper/stalled_client.cc
+    sim/zookeeper/stalled_client.h sim/zookeeper/tree_comparison.cc sim/zookeeper/tree_comparison.h
+    sim/zookeeper/visitors.cc sim/zookeeper/visitors.h sim/zookeeper/watch_table.cc sim/zookeeper/watch_table.h
+    sim/zookeeper/wire.cc sim/zookeeper/wire.h spec/properties/cluster_facts.cc spec/properties/cluster_facts.h
+    spec/properties/determinism.cc spec/properties/determinism.h spec/properties/disk_model.cc
+    spec/properties/disk_model.h spec/properties/durability.cc spec/properties/durability.h
+    spec/properties/followed_node.cc spec/properties/followed_node.h spec/properties/goals.h
+    spec/properties/history.cc spec/properties/history.h spec/properties/late_laws.cc spec/properties/lone_node.cc
+    spec/properties/lone_node.h spec/properties/membership.cc spec/properties/membership.h spec/properties/monitor.cc
+    spec/properties/monitor.h spec/properties/paper.cc spec/properties/paper.h spec/properties/reads.cc
+    spec/properties/reads.h spec/properties/registry.h spec/properties/requests.cc spec/properties/requests.h
+    spec/properties/step_laws.cc spec/properties/step_laws.h spec/properties/term_runs.cc spec/properties/term_runs.h
+    spec/properties/timer_laws.cc spec/properties/violation.cc spec/properties/violation.h spec/properties/watch.h)
 lockstep_library(lockstep.traces.writer
   DIRECTORY traces
   SOURCES writer.cc
@@ -927,6 +935,34 @@ lockstep_library(lockstep.sim.campaign
   DIRECTORY sim
   SOURCES campaign.cc
   LINKS -pthread lockstep.sim.main.group lockstep.sim.run)
+lockstep_library(lockstep.traces.text
+  DIRECTORY traces
+  SOURCES text.cc
+  LINKS absl::statusor absl::strings lockstep.core.configuration lockstep.core.effect lockstep.core.input
+    lockstep.core.message lockstep.traces.main.group lockstep.traces.trace_proto)
+lockstep_library(lockstep.cli.fuzz_verb.group
+  DIRECTORY cli
+  SOURCES program.cc terminal.cc interrupt.cc progress.cc coverage_table.cc campaign_report.cc escape.cc failure.cc
+  PARTS 1
+  LINKS absl::statusor absl::strings lockstep.core.effect lockstep.core.types lockstep.runtime.crc32c
+    lockstep.sim.campaign lockstep.sim.full.main.group lockstep.sim.main.group lockstep.sim.recording.main.group
+    lockstep.sim.recording.make_build_fingerprint lockstep.sim.run lockstep.sim.service.main.group
+    lockstep.traces.text pkg:nlohmann_json)
+lockstep_library(lockstep.sim.own.main.group
+  DIRECTORY sim/own
+  SOURCES quoted.cc user_call.cc batching_replica.cc exercised_machine.cc model_judge.cc modelled_application.cc
+    modelled_replica.cc state_images.cc user_machine.cc
+  PARTS 1
+  LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.effect
+    lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types lockstep.runtime.crc32c
+    lockstep.runtime.files lockstep.runtime.machine.sessions lockstep.sim.full.main.group lockstep.sim.main.group
+    lockstep.sim.run)
+lockstep_library(lockstep.cli.isolation.main.group
+  DIRECTORY cli/isolation
+  SOURCES crash_handler.cc watchdog.cc worker_process.cc isolated_runner.cc run_stream.cc
+  PARTS 1
+  LINKS absl::function_ref absl::status absl::statusor absl::strings absl::symbolize lockstep.core.start
+    lockstep.core.step lockstep.sim.main.group lockstep.sim.own.main.group lockstep.sim.run lockstep.traces.main.group)
 set(lockstep_script [==[
 literal() {
   printf 'const std::string_view %s = R"page~(' "$1"
@@ -958,35 +994,14 @@ lockstep_library(lockstep.traces.view.campaign_page
   DIRECTORY traces/view
   SOURCES campaign_page.cc
   LINKS lockstep.traces.view.page lockstep.traces.view.page_template_cc pkg:nlohmann_json)
-lockstep_library(lockstep.traces.text
-  DIRECTORY traces
-  SOURCES text.cc
-  LINKS absl::statusor absl::strings lockstep.core.configuration lockstep.core.effect lockstep.core.input
-    lockstep.core.message lockstep.traces.main.group lockstep.traces.trace_proto)
-lockstep_library(lockstep.cli.fuzz_verb.group
+lockstep_library(lockstep.cli.campaign_verbs.group
   DIRECTORY cli
-  SOURCES program.cc terminal.cc interrupt.cc progress.cc coverage_table.cc campaign_report.cc campaign_html.cc
-    fuzz.cc failure.cc
-  PARTS 2
-  LINKS absl::status absl::statusor absl::strings lockstep.core.effect lockstep.core.types lockstep.runtime.crc32c
-    lockstep.sim.campaign lockstep.sim.full.main.group lockstep.sim.main.group lockstep.sim.recording.main.group
-    lockstep.sim.recording.make_build_fingerprint lockstep.sim.run lockstep.sim.service.main.group
-    lockstep.traces.text lockstep.traces.view.campaign_page pkg:CLI11)
-lockstep_library(lockstep.sim.own.main.group
-  DIRECTORY sim/own
-  SOURCES quoted.cc user_call.cc batching_replica.cc exercised_machine.cc model_judge.cc modelled_application.cc
-    modelled_replica.cc state_images.cc user_machine.cc
+  SOURCES campaign_plan.cc campaign_summary.cc campaign_file.cc campaign_shard.cc campaign_merge.cc
+    campaign_verdict.cc campaign_output.cc campaign_html.cc fuzz.cc merge.cc
   PARTS 1
-  LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.effect
-    lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types lockstep.runtime.crc32c
-    lockstep.runtime.files lockstep.runtime.machine.sessions lockstep.sim.full.main.group lockstep.sim.main.group
-    lockstep.sim.run)
-lockstep_library(lockstep.cli.isolation.main.group
-  DIRECTORY cli/isolation
-  SOURCES crash_handler.cc watchdog.cc worker_process.cc isolated_runner.cc run_stream.cc
-  PARTS 1
-  LINKS absl::function_ref absl::status absl::statusor absl::strings absl::symbolize lockstep.core.start
-    lockstep.core.step lockstep.sim.main.group lockstep.sim.own.main.group lockstep.sim.run lockstep.traces.main.group)
+  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.cli.fuzz_verb.group
+    lockstep.runtime.crc32c lockstep.sim.campaign lockstep.sim.main.group lockstep.traces.view.campaign_page pkg:CLI11
+    pkg:nlohmann_json)
 lockstep_library(lockstep.traces.readers.group
   DIRECTORY traces
   SOURCES reader.cc json.cc diff.cc state_text.cc recording_index.cc
@@ -1053,10 +1068,10 @@ lockstep_library(lockstep.cli.replay_verbs.group
   SOURCES own_program.cc coverage.cc operation_counts.cc dispatch.cc run_verbs.cc trace_printer.cc model_trace.cc
     scenario_replay.cc time_text.cc recording_replay.cc recording_scenario.cc replay.cc shrink.cc view.cc
   PARTS 4
-  LINKS absl::status absl::statusor absl::strings absl::time lockstep.cli.fuzz_verb.group
-    lockstep.cli.isolation.main.group lockstep.core.effect lockstep.core.log lockstep.core.message
-    lockstep.core.options lockstep.core.types lockstep.runtime.recording.make_core_build lockstep.sim.campaign
-    lockstep.sim.incident.main.group lockstep.sim.main.group lockstep.sim.own.main.group
+  LINKS absl::status absl::statusor absl::strings absl::time lockstep.cli.campaign_verbs.group
+    lockstep.cli.fuzz_verb.group lockstep.cli.isolation.main.group lockstep.core.effect lockstep.core.log
+    lockstep.core.message lockstep.core.options lockstep.core.types lockstep.runtime.recording.make_core_build
+    lockstep.sim.campaign lockstep.sim.incident.main.group lockstep.sim.main.group lockstep.sim.own.main.group
     lockstep.sim.recording.main.group lockstep.sim.recording.playback.group lockstep.sim.run
     lockstep.sim.script.main.group lockstep.sim.shrink.main.group lockstep.spec.trace.main.group
     lockstep.traces.main.group lockstep.traces.readers.group lockstep.traces.text lockstep.traces.trace_proto
@@ -1201,10 +1216,30 @@ lockstep_library(lockstep.cli.version
   SOURCES version.cc
   DEFINES LOCKSTEP_BUILD_MODE=\"optimised\"
   LINKS pkg:CLI11)
+lockstep_library(lockstep.kvsm.znodes.model.main.group
+  DIRECTORY kvsm/znodes/model
+  SOURCES log_model.cc model.cc rules.cc generator.cc
+  PARTS 1
+  LINKS absl::strings lockstep.kvsm.znodes.main.group)
+lockstep_library(lockstep.sim.zookeeper.main.group
+  DIRECTORY sim/zookeeper
+  SOURCES context.cc wire.cc ledger.cc tree_comparison.cc judge.cc watch_table.cc connection.cc lock_client.cc
+    random_client.cc request_generator.cc session.cc stalled_client.cc visitors.cc
+  PARTS 2
+  LINKS absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.effect lockstep.core.log
+    lockstep.core.message lockstep.core.options lockstep.core.types lockstep.kvsm.main.group
+    lockstep.kvsm.memory.main.group lockstep.kvsm.znodes.main.group lockstep.kvsm.znodes.model.main.group
+    lockstep.runtime.crc32c lockstep.runtime.files lockstep.runtime.memory.main.group lockstep.sim.main.group)
 lockstep_library(lockstep.sim.rocks.disk_engine_options
   DIRECTORY sim/rocks
   SOURCES disk_engine_options.cc
   LINKS absl::status lockstep.sim.rocks.main.group)
+lockstep_library(lockstep.server.zookeeper.files.testing.main.group
+  DIRECTORY server/zookeeper/files/testing
+  SOURCES ensemble.cc file_writer.cc
+  PARTS 1
+  LINKS absl::strings lockstep.core.check lockstep.kvsm.znodes.main.group lockstep.server.zookeeper.files.main.group
+    pkg:snappy pkg:zlib)
 lockstep_library(lockstep.sim.rocks.table_map
   DIRECTORY sim/rocks
   SOURCES table_map.cc
@@ -1222,19 +1257,21 @@ lockstep_library(lockstep.sim.member.main.group
   SOURCES context.cc directories.cc process.cc process_network.cc simulated_node.cc command_line.cc damage.cc
     restore_command.cc host.cc http1_exchange.cc http2_exchange.cc http_exchange.cc rpc_response.cc api.cc workload.cc
     procedure.cc operator.cc auth_clients.cc stalled_client.cc monitor.cc bad_requests.cc watcher.cc administrator.cc
-    visitors.cc etcd_wal.cc nemesis.cc typed_clients.cc typed_errands.cc typed_leases.cc typed_registers.cc
-    simulation.cc run.cc
+    visitors.cc etcd_wal.cc zookeeper_clients.cc zookeeper_import.cc nemesis.cc typed_clients.cc typed_errands.cc
+    typed_leases.cc typed_registers.cc simulation.cc run.cc
   PARTS 4
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.check lockstep.core.effect
     lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types lockstep.kvsm.api.api_proto
-    lockstep.kvsm.disk.main.group lockstep.kvsm.main.group lockstep.runtime.crc32c lockstep.runtime.driver.main.group
+    lockstep.kvsm.disk.main.group lockstep.kvsm.main.group lockstep.kvsm.znodes.main.group
+    lockstep.kvsm.znodes.model.main.group lockstep.runtime.crc32c lockstep.runtime.driver.main.group
     lockstep.runtime.files lockstep.runtime.group.main.group lockstep.runtime.memory.main.group
     lockstep.runtime.peers.peers lockstep.runtime.recording.recorder lockstep.server.etcd.files.etcd_files_proto
     lockstep.server.http.main.group lockstep.server.kv.local_client lockstep.server.kv.main.group
     lockstep.server.member.main.group lockstep.server.member.settings lockstep.server.rpc.introspection_proto
-    lockstep.server.rpc.rpc lockstep.server.telemetry.main.group lockstep.sim.disk_runner lockstep.sim.full.main.group
-    lockstep.sim.main.group lockstep.sim.rocks.disk_engine_options pkg:libcrypto pkg:libnghttp2 pkg:nlohmann_json
-    pkg:protobuf)
+    lockstep.server.rpc.rpc lockstep.server.telemetry.main.group lockstep.server.zookeeper.files.testing.main.group
+    lockstep.sim.disk_runner lockstep.sim.full.main.group lockstep.sim.main.group
+    lockstep.sim.rocks.disk_engine_options lockstep.sim.zookeeper.main.group pkg:libcrypto pkg:libnghttp2
+    pkg:nlohmann_json pkg:protobuf)
 lockstep_program(lockstep
   DIRECTORY cli
   SOURCES main.cc
@@ -1243,7 +1280,8 @@ lockstep_program(lockstep
 lockstep_program(lockstep-fuzz
   DIRECTORY cli
   SOURCES fuzz_main.cc
-  LINKS -l:libtcmalloc_minimal.so.4 lockstep.cli.fuzz_verb.group lockstep.sim.member.main.group)
+  LINKS -l:libtcmalloc_minimal.so.4 lockstep.cli.campaign_verbs.group lockstep.cli.fuzz_verb.group
+    lockstep.sim.member.main.group)
 lockstep_library(lockstep.server.lockstepd.main.group
   DIRECTORY server/lockstepd
   SOURCES flag_table.cc flags.cc log_file.cc zookeeper_flags.cc flag_settings.cc restore_flags.cc
