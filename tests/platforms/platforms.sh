@@ -107,12 +107,16 @@ check_static() {
 
   tar -xzf "$packages"/*.tar.gz
   for stack in core full service member; do
-    diff <(seed_results "$root/bazel-bin/cli/lockstep" "$stack") <(seed_results lockstep-*/bin/lockstep "$stack")
+    seed_results "$root/bazel-bin/cli/lockstep" "$stack" >dynamic.json
+    seed_results lockstep-*/bin/lockstep "$stack" >static.json
+    diff dynamic.json static.json
   done
 }
 
-# Prints the summary of 20 seeds without its timings.
-seed_results() { "$1" fuzz --stack="$2" --seeds=20 --jobs=1 --output=. 2>/dev/null | grep -vE ' (s|ms|second)\b' | grep .; }
+# Prints the counts of 20 seeds, without the time that they took.
+seed_results() {
+  "$1" fuzz --stack="$2" --start-seed=1 --seeds=20 --json | python3 -m json.tool | grep -v '"seconds"'
+}
 
 check_arm_crc() {
   install_debian g++-aarch64-linux-gnu qemu-user
