@@ -75,7 +75,8 @@ check_module() {
   sed -n 's/^    \(build --proto.*@lockstep.*\)/\1/p' "$root/docs/install.md" >.bazelrc
   cp "$root/examples/counter.cc" .
   echo 'cc_binary(name = "counter", srcs = ["counter.cc"], copts = ["-std=c++20"], deps = ["@lockstep//:node"])' >BUILD.bazel
-  "$bazel" --batch "--output_base=$PWD/../output" build "${options[@]}" //:counter
+  # Bazel 7's sandbox hides /tmp, where the clone may be.
+  "$bazel" --batch "--output_base=$PWD/../output" build "${options[@]}" --sandbox_add_mount_pair=/tmp //:counter
   { sleep 3 && echo 40 && echo 2; } | bazel-bin/counter 1 data 127.0.0.1:0 | grep -x 42
 }
 
