@@ -1,5 +1,5 @@
 // Lockstep::kv_server: the whole key-value server inside a program. It needs what Lockstep::kv_client needs, and
-// RocksDB and libcrypt.
+// RocksDB, libcrypt, Snappy and zlib.
 #ifndef LOCKSTEP_INCLUDE_LOCKSTEP_KV_SERVER_H_
 #define LOCKSTEP_INCLUDE_LOCKSTEP_KV_SERVER_H_
 
