@@ -128,7 +128,7 @@ void ZooKeeperClients::Parts::BeforeApply(const Host& host, std::span<const runt
       ledger.Inherit(store, cluster.parent == nullptr ? nullptr : &LedgerOf(*cluster.parent));
     }
   }
-  for (const runtime::Command& command : commands) ledger.Follow(command);
+  for (const runtime::Command& command : commands) ledger.Follow(host.number(), command);
   if (host.was_ready()) ledger.CheckInheritedUpTo(cluster.inherited_zxid);
   cluster.newest_zxid = ledger.zxid();
   if (store == nullptr || store->is_applying()) return;

@@ -114,7 +114,8 @@ void Ledger::Import(const std::shared_ptr<kvsm::Machine>& first, const Model& im
 
 // ---- The log.
 
-void Ledger::Follow(const runtime::Command& command) {
+void Ledger::Follow(uint32_t server, const runtime::Command& command) {
+  applied_micros_[server] = context_.world.now;
   if (context_.world.failed() || (!zxids_before_.empty() && command.index <= zxids_before_.rbegin()->first)) return;
   zxids_before_[command.index] = zxid();
   term_ = command.term;

@@ -78,8 +78,10 @@ class Ledger final : private znodes::Observer {
 
   // ---- The log.
 
-  // Takes a command that a member is about to apply, unless another member has applied it already.
-  void Follow(const runtime::Command& command);
+  // Takes a command that the member on `server` is about to apply. Only the first member's call executes it.
+  void Follow(uint32_t server, const runtime::Command& command);
+  // Returns when the member on `server` last applied a command. Requires: it has applied one.
+  int64_t applied_micros(uint32_t server) const { return applied_micros_.at(server); }
   // Checks that `replica` of the member on `server` has the model's znodes. Requires: it has applied the log up to the
   // command at `next_index`, which Follow has seen, or all of it if that is 0.
   void CheckReplica(uint32_t server, const kvsm::Machine& replica, Index next_index) const;
@@ -150,6 +152,8 @@ class Ledger final : private znodes::Observer {
   std::optional<znodes::BatchHeader> batch_;
   size_t applied_writes_ = 0;
   std::vector<Unrequested> unrequested_;
+
+  std::map<uint32_t, int64_t> applied_micros_;
 };
 
 }  // namespace lockstep::sim::zk
