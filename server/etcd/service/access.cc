@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <deque>
 #include <iterator>
 #include <limits>
 #include <utility>
@@ -254,16 +255,16 @@ void Access::ReleaseParked() {
 // Buffers the messages of a stream until its caller is admitted.
 class Access::Held final : public RpcStream {
  public:
-  // `total_bytes` counts the messages of all held streams, and outlives this object.
-  Held(std::shared_ptr<RpcCall> call, RpcBegin begin, size_t& total_bytes)
-      : call_(std::move(call)), begin_(std::move(begin)), total_bytes_(total_bytes) {}
+  // `access` outlives this object.
+  Held(std::shared_ptr<RpcCall> call, RpcBegin begin, Access& access)
+      : call_(std::move(call)), begin_(std::move(begin)), access_(access), total_bytes_(access.held_bytes_) {}
   ~Held() override {
     lifetime_.End();
     total_bytes_ -= bytes_;
   }
 
   void OnMessage(std::string_view message) override {
-    if (stream_ != nullptr) return stream_->OnMessage(message);
+    if (is_replayed_) return stream_->OnMessage(message);
     const size_t bytes = message.size() + kHeldMessageOverheadBytes;
     if (total_bytes_ + bytes > kHeldBytesMax) return call_->Finish(kTooMuchHeld);
     bytes_ += bytes;
@@ -272,7 +273,7 @@ class Access::Held final : public RpcStream {
   }
   void OnHalfClosed() override {
     half_closed_ = true;
-    if (stream_ != nullptr) stream_->OnHalfClosed();
+    if (is_replayed_) stream_->OnHalfClosed();
   }
   void OnProgress() override {
     if (stream_ != nullptr) stream_->OnProgress();
@@ -289,29 +290,50 @@ class Access::Held final : public RpcStream {
   }
 
  private:
-  // Starts the real stream and replays the buffered messages. The transport is unaware of the replay, so finishing the
-  // call may destroy this object. Local references keep the stream alive until the replay ends.
+  // Starts the real stream and replays the buffered messages, a slice in each turn. The transport is unaware of the
+  // replay, so finishing the call may destroy this object. Local references keep the stream alive meanwhile.
   void GoOn() {
     const std::shared_ptr<RpcCall> call = call_;
     const std::shared_ptr<const bool> alive = lifetime_.alive();
     const std::shared_ptr<RpcStream> stream = begin_(call);
     if (stream == nullptr || !*alive) return;
     stream_ = stream;
-    const bool half_closed = half_closed_;
-    total_bytes_ -= std::exchange(bytes_, 0);
-    for (const std::string& message : std::exchange(messages_, {})) {
-      if (!call->ended()) stream->OnMessage(message);
+    Turns& turns = access_.turns_;
+    const std::shared_ptr<kvsm::Machine> keys = access_.machine_.state();
+    if (!Replay(turns.Now(), keys->work())) return;
+    turns.Later(
+        keys, [this, alive, &work = keys->work()](const kvsm::Slice& slice) { return *alive && Replay(slice, work); });
+  }
+
+  // Passes buffered messages on until `slice`, which measures `work`, is over. Returns true if more remain.
+  bool Replay(const kvsm::Slice& slice, kvsm::Work& work) {
+    const std::shared_ptr<RpcCall> call = call_;
+    const std::shared_ptr<const bool> alive = lifetime_.alive();
+    const std::shared_ptr<RpcStream> stream = stream_;
+    while (*alive && !call->ended() && !messages_.empty()) {
+      if (slice.is_over()) return true;
+      const std::string message = std::move(messages_.front());
+      messages_.pop_front();
+      bytes_ -= message.size() + kHeldMessageOverheadBytes;
+      total_bytes_ -= message.size() + kHeldMessageOverheadBytes;
+      work.Spend(1);
+      stream->OnMessage(message);
     }
-    if (half_closed && !call->ended()) stream->OnHalfClosed();
+    if (!*alive || call->ended()) return false;
+    is_replayed_ = true;
+    if (half_closed_) stream->OnHalfClosed();
+    return false;
   }
 
   const std::shared_ptr<RpcCall> call_;
   const RpcBegin begin_;
+  Access& access_;
   std::shared_ptr<RpcStream> stream_;
-  std::vector<std::string> messages_;
+  std::deque<std::string> messages_;
   size_t bytes_ = 0;
   size_t& total_bytes_;
   bool half_closed_ = false;
+  bool is_replayed_ = false;
   Lifetime lifetime_;
 };
 
@@ -329,7 +351,7 @@ RpcMethod Access::Guard(const std::string& name, const RpcMethod& method) {
   return RpcBegin(
       [this, &row, inner = std::get<RpcBegin>(method)](std::shared_ptr<RpcCall> call) -> std::unique_ptr<RpcStream> {
         if (AdmitsNow(*call, row)) return inner(std::move(call));
-        auto held = std::make_unique<Held>(call, inner, held_bytes_);
+        auto held = std::make_unique<Held>(call, inner, *this);
         AdmitLater(std::move(call), row, held->Ready());
         return held;
       });

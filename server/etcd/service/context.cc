@@ -40,7 +40,7 @@ ServiceContext::ServiceContext(Clock& the_clock, Scheduler& the_scheduler, KvMac
       reads(clock, scheduler, options.request_timeout_micros, EtcdStatusOf),
       prefetcher(machine, options),
       collection(clock, scheduler, machine),
-      access(clock, scheduler, machine, options, submitter, reads),
+      access(clock, scheduler, machine, options, submitter, reads, turns),
       role_(scheduler) {
   AppendField(identity_, kClusterIdTag, options.cluster_id);
   AppendField(identity_, kMemberIdTag, self());

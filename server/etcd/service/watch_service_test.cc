@@ -401,5 +401,33 @@ TEST_F(WatchServiceTest, GoesOnAfterItsNodesStateCameFromASnapshot) {
   EXPECT_EQ(Events(*stream, 19), expected);
 }
 
+TEST_F(WatchServiceTest, RequestsThatWaitedForTheStartAreReplayedInSlicesAndInOrder) {
+  constexpr int kWatches = 300;
+  cluster = std::make_unique<ServiceCluster>(1);
+  cluster->options.slice = 20;
+  cluster->StartAll();
+  const auto stream = Stream(1);
+  const auto create = [&stream](int id) {
+    WatchCreateRequest request = All(0);
+    request.set_watch_id(id);
+    Write(*stream, request);
+  };
+  for (int id = 1; id < kWatches; ++id) create(id);
+
+  size_t watches = 0;
+  ASSERT_TRUE(cluster->clock().RunUntil([&] {
+    const size_t before = std::exchange(watches, cluster->services(1).figures().watches);
+    EXPECT_LE(watches - before, 20u);
+    // This request arrives during the replay, and must not overtake it.
+    if (before == 0 && watches > 0) create(kWatches);
+    return watches == kWatches;
+  }));
+  for (int id = 1; id <= kWatches; ++id) {
+    WatchResponse response;
+    ASSERT_TRUE(cluster->Next(*stream, &response));
+    ASSERT_EQ(response.watch_id(), id);
+  }
+}
+
 }  // namespace
 }  // namespace lockstep::runtime
