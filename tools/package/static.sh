@@ -29,12 +29,12 @@ user=65532
 image="$work/oci:$version"
 umoci init --layout "$work/oci"
 umoci new --image "$image"
-mkdir -p "$work/root/usr/local" "$work/root/usr/share/doc/lockstep" "$work/root/etc" "$work/root/var/lib" "$work/data"
-cp -r "$work/$name/bin" "$work/root/usr/local"
-if [[ -d $work/$name/licenses ]]; then cp -r "$work/$name/licenses" "$work/root/usr/share/doc/lockstep"; fi
-echo 'hosts: files dns' >"$work/root/etc/nsswitch.conf"
-mkdir -m 1777 "$work/root/tmp"
-tar -C "$work/root" --sort=name --owner=0 --group=0 --numeric-owner -cf "$work/layer.tar" .
+mkdir -p "$work/layer/usr/local" "$work/layer/usr/share/doc/lockstep" "$work/layer/etc" "$work/layer/var/lib" "$work/data"
+cp -r "$work/$name/bin" "$work/layer/usr/local"
+if [[ -d $work/$name/licenses ]]; then cp -r "$work/$name/licenses" "$work/layer/usr/share/doc/lockstep"; fi
+echo 'hosts: files dns' >"$work/layer/etc/nsswitch.conf"
+mkdir -m 1777 "$work/layer/tmp"
+tar -C "$work/layer" --sort=name --owner=0 --group=0 --numeric-owner -cf "$work/layer.tar" .
 tar -C "$work" --owner=$user --group=$user --numeric-owner --mode=700 --transform='s|data|./var/lib/lockstep|' \
   -rf "$work/layer.tar" data
 umoci raw add-layer --image "$image" "$work/layer.tar"
