@@ -9,6 +9,15 @@
 #include "server/member/members_page.h"
 
 namespace lockstep::runtime {
+namespace {
+
+// Returns true if the node leads, and has applied all entries of earlier terms.
+bool HasReplayedAsLeader(const State& state) {
+  return state.role == Role::kLeader && state.applied_index >= state.log.base_index() &&
+         state.log.TermAt(state.applied_index) == state.current_term;
+}
+
+}  // namespace
 
 // A single member that has added a second voter and then restarted cannot replay its log without that voter, which in
 // turn needs this page to learn its id. So the page then lists the log's configuration in place of the table.
@@ -21,6 +30,13 @@ MembersPage Pages::ListMembers() const {
   const ConfigurationEntry& entry = log.configuration();
   const MemberRecord& record = book_.record();
   const NodeSet members = entry.configuration.Members();
+  // Until a forced cluster's survivor has replayed its log, the table has the former members, whose ids nobody may
+  // take.
+  if (members == NodeSet{record.self} && !HasReplayedAsLeader(node_.state())) {
+    std::erase_if(page.members, [&record](const ListedMember& member) { return member.id != MemberOf(record.self); });
+    page.last_number = 0;  // The change may be uncommitted, so the page must show no removal.
+    return page;
+  }
   const bool is_pair = members.size() == 2 && entry.configuration.voters == members && members.contains(record.self);
   if (!is_pair || entry.index <= log.base_index() || log.TermAt(entry.index) != log.TermAt(log.last_index()))
     return page;
