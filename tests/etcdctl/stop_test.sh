@@ -36,6 +36,10 @@ for number in 1 2 3 4; do
   if [[ $(metric "$number" etcd_server_is_leader) == 1 ]]; then leader="$number"; else others+=("$number"); fi
 done
 [[ -n $leader ]] || fail 'nobody leads'
+# The entry that raises the cluster version must not be among the open ones below.
+await 'the cluster version is raised' "$("$lockstepd" --version | sed -n 's/^Cluster Version: //p')" \
+  metric "$leader" lockstep_cluster_version
+await 'the log is committed' 'open: 0' open_entries "$leader"
 
 for number in "${others[@]:1}"; do kill -STOP "${member_pid[$number]}"; done
 etcdctl --endpoints="${client_url[${others[0]}]}" --command-timeout=30s put key value >/dev/null 2>&1 &
