@@ -10,7 +10,7 @@ constexpr std::array kSharedWithMembers = {
     Fault::kLoss,        Fault::kDelay,    Fault::kPartition,   Fault::kOneWay,   Fault::kIsolateLeader,
     Fault::kCrash,       Fault::kCrashAll, Fault::kCrashLeader, Fault::kSlowDisk, Fault::kLoseUnsynced,
     Fault::kTornWrite,   Fault::kWipe,     Fault::kMembership,  Fault::kHalfOpen, Fault::kSplitRead,
-    Fault::kCrashAtFile, Fault::kLostFile, Fault::kDiskFull, Fault::kPause, Fault::kSuspend, Fault::kClockDrift};
+    Fault::kCrashAtFile, Fault::kLostFile, Fault::kDiskFull, Fault::kPause, Fault::kSuspend, Fault::kClockDrift, Fault::kClockJump, Fault::kWriteFailure, Fault::kSyncFailure, Fault::kDamagedRead};
 
 }  // namespace
 

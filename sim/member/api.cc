@@ -22,6 +22,15 @@ bool IsInternal(RpcCode code) {
          code == RpcCode::kUnimplemented;
 }
 
+// Returns true if `status` reports an I/O error of a kind that the run has injected.
+bool IsInjectedIoError(const World& world, const RpcStatus& status) {
+  const auto& faults = world.counters.faults;
+  const auto mentions = [&status](const char* text) { return status.text.find(text) != std::string::npos; };
+  return (faults[Fault::kDamagedRead] != 0 && mentions("Corruption")) ||
+         (faults[Fault::kWriteFailure] != 0 && mentions("cannot write: Input/output error")) ||
+         (faults[Fault::kSyncFailure] != 0 && mentions("cannot sync: Input/output error"));
+}
+
 // Browsers cannot set Authorization on a WebSocket, so it has two more places for a token.
 void AddToken(const std::string& token, Choices& choices, HttpCall& call) {
   if (token.empty()) return;
@@ -92,7 +101,7 @@ void Api::Start(const Host& host, const std::string& user, const Method& method,
                 const google::protobuf::Message& request, AddResponse add_response, Finish done) {
   Finish finish = [this, &host, user, name = method.grpc_name, generation = host.generation(),
                    done = std::move(done)](const RpcStatus& status) {
-    if (IsInternal(status.code)) {
+    if (IsInternal(status.code) && !IsInjectedIoError(context_.world, status)) {
       context_.world.Fail("WellFormedResponses", {host.number(), 0}, absl::StrCat(name, " fails with: ", status.text));
     }
     const bool needs_login = Is(status, kvsm::Error::kUserEmpty) || Is(status, kvsm::Error::kInvalidAuthToken) ||

@@ -239,7 +239,7 @@ void Host::OnFailure(const absl::Status& why) {
     context_.Reach(Goal::kPartialRestoreRefused);
   } else if (is_joining && (absl::IsUnavailable(why) || absl::IsFailedPrecondition(why))) {
     context_.Reach(Goal::kJoinRetried);
-  } else {
+  } else if (!process_->has_had_io_error()) {
     Fail("UnexpectedExit", why.ToString());
   }
 }

@@ -96,7 +96,22 @@ void Nemesis::MaybePause(Fault fault) {
   fault == Fault::kPause ? tasks.PauseUntil(world_.now + duration) : tasks.SuspendUntil(world_.now + duration);
 }
 
+// Only the wall clock reveals a suspend to its process, so it never goes back in a run with suspends.
+void Nemesis::MaybeSetWallClock() {
+  constexpr int64_t kOffsetMillisMax = 1000;
+  Host* const host = Victim(Fault::kClockJump);
+  if (host == nullptr) return;
+  TaskList& tasks = host->process()->tasks();
+  const int64_t least =
+      world_.scenario.fault_ppm[Fault::kSuspend] != 0 ? tasks.wall_offset_millis() : -kOffsetMillisMax;
+  tasks.SetWallOffset(world_.choices.Between(least, kOffsetMillisMax));
+}
+
 void Nemesis::StrikeProcesses() {
+  MaybeSetWallClock();
+  if (Host* host = Victim(Fault::kSyncFailure)) {
+    host->process()->FailSyncsUntil(world_.now + context_.DrawDuration() / 4);
+  }
   MaybePause(Fault::kPause);
   MaybePause(Fault::kSuspend);
   if (Host* host = Victim(Fault::kSlowDisk)) host->process()->SlowDiskUntil(world_.now + context_.DrawDuration());

@@ -29,6 +29,7 @@ class Nemesis {
   void StrikeProcesses();
   // `fault` is kPause or kSuspend.
   void MaybePause(Fault fault);
+  void MaybeSetWallClock();
   void StrikeDirectories();
   void StartProcedures();
   void CopyStrangersDirectory();

@@ -113,6 +113,35 @@ absl::Status Process::MaybeDie(uint32_t weight) {
   return absl::OkStatus();
 }
 
+void Process::InjectIoError(Fault fault) {
+  has_had_io_error_ = true;
+  world_.Inject(fault, FaultPhase::kOnce, {server_, 0});
+}
+
+absl::Status Process::OnWrite(const std::string& path, uint64_t /*offset*/, size_t /*size*/) {
+  MaybeDie(1).IgnoreError();
+  if (!can_have_io_error() || !world_.Strikes(Fault::kWriteFailure)) return absl::OkStatus();
+  InjectIoError(Fault::kWriteFailure);
+  return absl::DataLossError(path + ": cannot write: Input/output error");
+}
+
+absl::Status Process::OnSync(const std::string& path) {
+  MaybeDie(4).IgnoreError();
+  if (!can_have_io_error() || !world_.faults_on || world_.now >= syncs_fail_until_) return absl::OkStatus();
+  has_had_io_error_ = true;
+  return absl::DataLossError(path + ": cannot sync: Input/output error");
+}
+
+// A start cannot tell a damaged read at the end of its log from a torn write, so only later reads are damaged.
+absl::Status Process::OnRead(const std::string& /*path*/, uint64_t /*offset*/, std::span<char> bytes) {
+  if (!can_have_io_error() || is_starting_ || bytes.empty() || !world_.Strikes(Fault::kDamagedRead)) {
+    return absl::OkStatus();
+  }
+  InjectIoError(Fault::kDamagedRead);
+  bytes[world_.choices.Below(bytes.size())] ^= 1;
+  return absl::OkStatus();
+}
+
 int64_t Process::DelayMicros() {
   if (is_dead_) return 0;
   const int64_t delay = world_.DiskDelay();

@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -42,12 +43,14 @@ class Process final : public runtime::MemberEnvironment, private runtime::DiskFa
   void SlowDiskUntil(int64_t micros) { slow_until_ = micros; }
   // The disk has almost no free space until that time. The next process finds it with space again.
   void FillDiskUntil(int64_t micros);
+  void FailSyncsUntil(int64_t micros) { syncs_fail_until_ = micros; }
   void Kill();
   bool is_starting() const { return is_starting_; }
   bool is_dead() const { return is_dead_; }
   // Returns true if the process has died by calling Exit.
   bool has_exited() const { return has_exited_; }
   bool has_failed_stat() const { return has_failed_stat_; }
+  bool has_had_io_error() const { return has_had_io_error_; }
   bool has_had_full_disk() const { return has_had_full_disk_; }
 
   // Call this before destroying what runs in the process.
@@ -88,10 +91,9 @@ class Process final : public runtime::MemberEnvironment, private runtime::DiskFa
 
  private:
   uint64_t Draw() override { return random_.Bits(); }
-  absl::Status OnWrite(const std::string& /*path*/, uint64_t /*offset*/, size_t /*size*/) override {
-    return MaybeDie(1);
-  }
-  absl::Status OnSync(const std::string& /*path*/) override { return MaybeDie(4); }
+  absl::Status OnWrite(const std::string& path, uint64_t offset, size_t size) override;
+  absl::Status OnSync(const std::string& path) override;
+  absl::Status OnRead(const std::string& path, uint64_t offset, std::span<char> bytes) override;
   absl::Status OnNames(const std::string& /*path*/) override { return MaybeDie(8); }
   uint64_t capacity_bytes() override { return world_.now < full_until_ ? full_bytes_ : UINT64_MAX; }
   int64_t DelayMicros() override;
@@ -100,6 +102,8 @@ class Process final : public runtime::MemberEnvironment, private runtime::DiskFa
   bool is_stranger() const { return server_ > kServersMax; }
   // Draws whether the process dies before a file operation. It always returns OK.
   absl::Status MaybeDie(uint32_t weight);
+  bool can_have_io_error() const { return !is_dead_ && !is_stranger(); }
+  void InjectIoError(Fault fault);
   absl::Status CreateDirectory(const std::string& path);
   const kvsm::DiskOptions& engine_options();
 
@@ -122,6 +126,8 @@ class Process final : public runtime::MemberEnvironment, private runtime::DiskFa
   int64_t full_until_ = 0;
   uint64_t full_bytes_ = 0;
   bool has_had_full_disk_ = false;
+  int64_t syncs_fail_until_ = 0;
+  bool has_had_io_error_ = false;
   const std::shared_ptr<bool> has_engine_ended_ = std::make_shared<bool>(false);
   std::set<std::string> locked_;
   TaskList tasks_;

@@ -77,7 +77,8 @@ void RestoreCommand::Run(Process& process, const runtime::MemoryDisk& disk, cons
   } else if (status.ok() || (is_repeated && absl::IsFailedPrecondition(status))) {
     // A refusal means that an earlier attempt had come far enough.
     End();
-  } else if (!process.has_failed_stat() && !(process.has_had_full_disk() && absl::IsResourceExhausted(status))) {
+  } else if (!process.has_failed_stat() && !process.has_had_io_error() &&
+             !(process.has_had_full_disk() && absl::IsResourceExhausted(status))) {
     world.Fail("UnexpectedExit", {server_, 0}, "the restore failed: " + status.ToString());
   }
 }

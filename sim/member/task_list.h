@@ -24,10 +24,13 @@ class TaskList final : public runtime::Scheduler, public runtime::Clock {
   }
   void Cancel(runtime::TaskId id) override { tasks_.Cancel(id); }
   Now ReadMonotonic() const override { return {kBootMicros + own_time(), 0}; }
-  int64_t ReadWallMillis() const override { return kEpochMillis + now_ / 1000; }
+  int64_t ReadWallMillis() const override { return kEpochMillis + now_ / 1000 + wall_offset_millis_; }
 
-  // ---- Faults. The wall clock always shows true time.
+  // ---- Faults.
 
+  // Sets how far the wall clock is ahead of true time. The other faults do not affect that clock.
+  void SetWallOffset(int64_t millis) { wall_offset_millis_ = millis; }
+  int64_t wall_offset_millis() const { return wall_offset_millis_; }
   // Makes the monotonic clock and the timers run faster by `ppm`, or slower if it is negative.
   void SetDrift(int64_t ppm) {
     Rebase(now_);
@@ -79,6 +82,7 @@ class TaskList final : public runtime::Scheduler, public runtime::Clock {
   int64_t true_base_ = 0;
   int64_t rate_ppm_ = kMillion;
   int64_t paused_until_ = 0;
+  int64_t wall_offset_millis_ = 0;
   runtime::TaskQueue tasks_;
 };
 
