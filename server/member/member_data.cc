@@ -26,6 +26,13 @@ absl::StatusOr<std::optional<LogIdentity>> FindUsedNode(MemberEnvironment& env, 
   return absl::Status(identity.status().code(), absl::StrCat(folder, ": ", std::string(identity.status().message())));
 }
 
+// An earlier process may have died between renaming a file and syncing the directory. This start must not build on a
+// name that a power loss could still undo.
+absl::Status SyncDataDirectory(MemberEnvironment& env, const Settings& settings) {
+  const auto files = env.OpenDirectory(settings.data_dir);
+  return files.ok() ? (*files)->SyncDirectory("") : files.status();
+}
+
 // Refuses a directory that has lost some of its parts. The rest would otherwise be taken for a new member's.
 absl::Status CheckComplete(MemberEnvironment& env, const Settings& settings, const LogLines& log) {
   const auto record = ReadMemberFile(env, settings.data_dir);
@@ -65,7 +72,8 @@ absl::StatusOr<std::unique_ptr<MemberData>> MemberData::Open(MemberEnvironment& 
   auto lock = env.LockDirectory(settings.data_dir);
   if (!lock.ok()) return lock.status();
   data->lock_ = *std::move(lock);
-  absl::Status status = CheckComplete(env, settings, log);
+  absl::Status status = SyncDataDirectory(env, settings);
+  if (status.ok()) status = CheckComplete(env, settings, log);
   if (status.ok()) status = data->LoadIdentity();
   if (!status.ok()) return status;
   return data;

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "server/member/member_data.h"
 #include "server/member/member_file.h"
 #include "sim/member/goals.h"
 #include "sim/member/process.h"
@@ -67,6 +68,32 @@ TEST(MemberSimulationTest, FlagsAreRecordedOnAFullDisk) {
     EXPECT_TRUE(runtime::RecordFlags(process, "data", record).ok());
     EXPECT_TRUE(runtime::ReadMemberFile(process, "data").value() == record);
   }
+}
+
+// A process had died between the rename and its sync. The next one created a log, and a power loss then removed the
+// member file beside it.
+TEST(MemberSimulationTest, AStartMakesTheMemberFileDurable) {
+  const Scenario scenario = DrawScenario(1, {.stack = Stack::kMember});
+  Choices zeros = Choices::Replay({});
+  World world(scenario, zeros, nullptr, {});
+  Context context(world);
+  const auto disk = std::make_shared<runtime::MemoryDisk>();
+  Process process(context, 1, disk);
+  ASSERT_TRUE(runtime::WriteMemberFile(process, "data", {.cluster_id = 7, .self = {1, 0}, .name = "m1"}).ok());
+  const std::unique_ptr<runtime::Files> files = process.OpenDirectory("data").value();
+  ASSERT_TRUE(files->Rename("member.json", "unfinished").ok() && files->SyncDirectory("").ok());
+  ASSERT_TRUE(files->Rename("unfinished", "member.json").ok());
+  const auto survives = [&disk] {
+    runtime::MemoryDisk copy = disk->Clone();
+    copy.Crash([] { return false; });
+    return copy.Exists("data/member.json");
+  };
+  ASSERT_FALSE(survives());
+
+  const runtime::LogLines log(runtime::LogLevel::kError);
+  const runtime::Settings settings{.name = "m1", .data_dir = "data"};
+  ASSERT_EQ(runtime::MemberData::Open(process, settings, log).status(), absl::OkStatus());
+  EXPECT_TRUE(survives());
 }
 
 // The shrinker replaces draws by zeros.
