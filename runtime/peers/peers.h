@@ -26,6 +26,7 @@
 #include "runtime/entropy.h"
 #include "runtime/message_sender.h"
 #include "runtime/network.h"
+#include "runtime/peers/group_transport.h"
 #include "runtime/peers/topic.h"
 
 namespace lockstep::runtime {
@@ -60,12 +61,6 @@ inline constexpr uint32_t kMachineVersionBase = 1 << 16;
 // The name that a node's certificate must have, where connections are authenticated: "lockstep-node-3".
 std::string CertificateName(NodeId node);
 
-// Since this node first spoke to a peer, or heard of its present address.
-struct PeerTraffic {
-  uint64_t sent_bytes = 0;
-  uint64_t received_bytes = 0;
-};
-
 // Who is told of what concerns operators. None of it may call the peers.
 class PeersObserver {
  public:
@@ -79,7 +74,7 @@ class PeersObserver {
   virtual void OnTrouble(const std::string& /*whom*/, const absl::Status&) {}
 };
 
-class Peers final : public MessageSender {
+class Peers final : public GroupTransport {
  public:
   // `observer` may be null. Everything outlives this object.
   Peers(Scheduler& scheduler, Entropy& entropy, Network& network, const PeersOptions& options, PeersObserver* observer);
@@ -88,39 +83,38 @@ class Peers final : public MessageSender {
   // Begins to listen. Errors: those of the address.
   absl::Status Listen();
   // Where this node listens.
-  std::string address() const;
+  std::string address() const override;
 
   // Messages of `group` go to `receiver` from now on; null: to nobody.
-  void SetReceiver(uint64_t group, MessageReceiver* receiver);
+  void SetReceiver(uint64_t group, MessageReceiver* receiver) override;
   // Where a peer is reached. A peer whose address nobody has set is reached where its own hello says.
-  void SetAddress(NodeId peer, const std::string& address);
+  void SetAddress(NodeId peer, const std::string& address) override;
   // The same, as the cluster remembers it: only until somebody sets it, or the peer's own hello says another.
-  void SuggestAddress(NodeId peer, const std::string& address);
-  void Forget(NodeId peer);
+  void SuggestAddress(NodeId peer, const std::string& address) override;
+  void Forget(NodeId peer) override;
   // Undoes SetAddress. If the peer has a connection to this node, it is reached where that connection's hello says.
-  void UnsetAddress(NodeId peer);
+  void UnsetAddress(NodeId peer) override;
   // Where a node is reached, this one included, as far as is known here; else empty.
-  std::string AddressOf(NodeId node) const;
+  std::string AddressOf(NodeId node) const override;
   // Returns true if the peer's address comes from SetAddress.
-  bool IsAddressSet(NodeId peer) const;
+  bool IsAddressSet(NodeId peer) const override;
   // Why the last attempt to reach a peer failed, or its last connection ended; OK while there is one, or none was
   // needed.
-  absl::Status trouble(NodeId peer) const;
-  std::map<NodeId, PeerTraffic> traffic() const;
+  absl::Status trouble(NodeId peer) const override;
+  std::map<NodeId, PeerTraffic> traffic() const override;
 
   // Returns the application version of a peer that has a connection to this node, and nothing otherwise.
-  std::optional<uint32_t> ApplicationVersionOf(NodeId peer) const;
+  std::optional<uint32_t> ApplicationVersionOf(NodeId peer) const override;
   // Closes and refuses all connections with peers whose application version is below `minimum`. Must not be called from
   // a callback of this object.
-  void RequireApplicationVersion(uint32_t minimum);
+  void RequireApplicationVersion(uint32_t minimum) override;
 
   void Send(Envelope envelope) override;
 
   // ---- Notes: bytes that hosts say to each other beside the log. They go the way of messages and, like them, may get
   // lost. `receive` hears those of `group` and `topic` from now on; null: nobody. A note is below 4 MB.
-  using ReceiveNote = std::function<void(NodeId source, std::string_view bytes)>;
-  void SetNoteReceiver(uint64_t group, Topic topic, ReceiveNote receive);
-  void SendNote(uint64_t group, Topic topic, NodeId dest, std::string_view bytes);
+  void SetNoteReceiver(uint64_t group, Topic topic, ReceiveNote receive) override;
+  void SendNote(uint64_t group, Topic topic, NodeId dest, std::string_view bytes) override;
   // These two use Topic::kApplication.
   void SetNoteReceiver(uint64_t group, ReceiveNote receive);
   void SendNote(uint64_t group, NodeId dest, std::string_view bytes);

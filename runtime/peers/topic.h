@@ -22,7 +22,11 @@ enum class Topic : uint8_t {
   kMembers = 4,
   kStateComparison = 5,
   kMachineKind = 6,
+  // The following topics are used only between processes that host many groups.
+  kMachine = 7,  // It carries a state machine's side channel to the group's other replicas.
+  kPlacement = 8,
 };
+// The topics of a single-group node.
 inline constexpr std::array kTopics = {Topic::kApplication,     Topic::kBootstrap, Topic::kWitness,
                                        Topic::kClientAddresses, Topic::kMembers,   Topic::kStateComparison,
                                        Topic::kMachineKind};
@@ -44,6 +48,10 @@ constexpr uint64_t NoteKey(uint64_t group, Topic topic) {
       return ~group ^ (uint64_t{1} << 59);
     case Topic::kMachineKind:
       return ~group ^ (uint64_t{1} << 58);
+    case Topic::kMachine:
+      return ~group ^ (uint64_t{1} << 57);
+    case Topic::kPlacement:
+      return ~group ^ (uint64_t{1} << 56);
   }
   return group;
 }
