@@ -9,7 +9,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "cli/terminal.h"
-#include "server/etcd/history/told.h"
+#include "server/etcd/history/response_summary.h"
 #include "sim/incident/answers.h"
 #include "sim/incident/story.h"
 

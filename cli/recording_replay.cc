@@ -147,13 +147,13 @@ Json SummaryJson(const sim::Story& story, const sim::IncidentTotals& totals) {
 }  // namespace
 
 int ReplayRecordings(const std::vector<std::string>& paths, bool json, const std::string& scenario,
-                     const Stretch& stretch, const Palette& palette) {
+                     const TimeWindow& window, const Palette& palette) {
   const auto fail = [](const absl::Status& status) {
     std::fprintf(stderr, "replay: %s\n", std::string(status.message()).c_str());
     return kUnusable;
   };
   absl::StatusOr<int64_t> when = 0;
-  if (!stretch.at.empty()) when = ParseTime(stretch.at);
+  if (!window.at.empty()) when = ParseTime(window.at);
   if (!when.ok()) return fail(when.status());
   auto incident = sim::Incident::Open(paths);
   if (!incident.ok()) return fail(incident.status());
@@ -173,8 +173,8 @@ int ReplayRecordings(const std::vector<std::string>& paths, bool json, const std
     PrintSummary(story, totals, palette);
   }
   if (!scenario.empty()) {
-    const int64_t micros = stretch.at.empty() ? finder.micros() : *when;
-    const absl::Status written = WriteScenario(paths, micros, stretch.seconds, scenario);
+    const int64_t micros = window.at.empty() ? finder.micros() : *when;
+    const absl::Status written = WriteScenario(paths, micros, window.seconds, scenario);
     if (!written.ok()) return fail(absl::Status(written.code(), "no scenario file: " + std::string(written.message())));
     std::fprintf(json ? stderr : stdout, "Scenario: %s\n", scenario.c_str());
   }

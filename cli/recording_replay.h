@@ -12,9 +12,9 @@ namespace lockstep::cli {
 
 // Replays the recordings at `paths`, one for each member, and returns the verb's exit status. With `json`, prints one
 // object per line, the last of which is the summary. If `scenario` is not empty, writes a scenario file of that name
-// for the time window `stretch`.
+// for `window`.
 int ReplayRecordings(const std::vector<std::string>& paths, bool json, const std::string& scenario,
-                     const Stretch& stretch, const Palette& palette);
+                     const TimeWindow& window, const Palette& palette);
 
 }  // namespace lockstep::cli
 

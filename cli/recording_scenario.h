@@ -11,7 +11,7 @@
 namespace lockstep::cli {
 
 // A time window within the recordings.
-struct Stretch {
+struct TimeWindow {
   // The window's midpoint, in a format of time_text.h. If empty, it is chosen automatically.
   std::string at;
   double seconds = 4;  // The window's length.

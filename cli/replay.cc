@@ -46,7 +46,7 @@ struct Arguments {
   bool recorded = false;
   bool no_color = false;
   std::string scenario;
-  Stretch stretch;
+  TimeWindow stretch;
   uint64_t from = 0;
   uint64_t to = std::numeric_limits<uint64_t>::max();
 };

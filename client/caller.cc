@@ -15,7 +15,7 @@ Caller::Caller(const Host& host, const std::vector<std::string>& members, const 
     : host_(host),
       options_(options),
       initial_addresses_(members.begin(), members.end()),
-      cluster_(options.line.cluster),
+      cluster_(options.connection.cluster),
       last_error_(absl::UnavailableError("no member has been reached")),
       pump_timer_(host.scheduler),
       backoff_timer_(host.scheduler),
@@ -48,7 +48,8 @@ void Caller::Call(CallKind kind, std::string bytes, Done done, int64_t timeout_m
   const uint64_t id = ++last_id_;
   Open open{.kind = kind, .bytes = std::move(bytes), .done = std::move(done)};
   constexpr int64_t kTimeoutMicrosMax = INT64_MAX / 4;  // Adding the time to it cannot overflow.
-  open.timeout_micros = std::min(timeout_micros != 0 ? timeout_micros : options_.patience_micros, kTimeoutMicrosMax);
+  open.timeout_micros =
+      std::min(timeout_micros != 0 ? timeout_micros : options_.default_timeout_micros, kTimeoutMicrosMax);
   open.end_micros = host_.clock.ReadMonotonic().micros + open.timeout_micros;
   deadlines_.emplace(open.end_micros, id);
   open_.emplace(id, std::move(open));
@@ -60,31 +61,33 @@ void Caller::Call(CallKind kind, std::string bytes, Done done, int64_t timeout_m
 // ---- Members -------------------------------------------------------------------------------------------
 
 void Caller::AddLine(const std::string& address) {
-  std::unique_ptr<Line>& line = lines_[address];
-  if (line != nullptr) return;
-  Line::Callbacks callbacks;
-  callbacks.news = [this, at = &line] { OnStatus(**at); };
+  std::unique_ptr<MemberConnection>& connection = connections_[address];
+  if (connection != nullptr) return;
+  MemberConnection::Callbacks callbacks;
+  callbacks.member_status = [this, at = &connection] { OnStatus(**at); };
   callbacks.reply = [this](const ClientReply& reply) { OnReply(reply); };
-  callbacks.lost = [this, at = &line](const absl::Status& why) { OnLost(**at, why); };
-  line = std::make_unique<Line>(host_.scheduler, host_.entropy, host_.network, address, options_.line,
-                                std::move(callbacks));
+  callbacks.lost = [this, at = &connection](const absl::Status& why) { OnLost(**at, why); };
+  connection = std::make_unique<MemberConnection>(host_.scheduler, host_.entropy, host_.network, address,
+                                                  options_.connection, std::move(callbacks));
 }
 
 // If the addresses belong to several clusters by mistake, the client uses only one of them.
-bool Caller::IsOurs(const Line& line) const { return line.is_up() && line.welcome().cluster == cluster_; }
+bool Caller::IsOurs(const MemberConnection& connection) const {
+  return connection.is_up() && connection.welcome().cluster == cluster_;
+}
 
-void Caller::OnStatus(Line& line) {
-  if (cluster_ == 0) cluster_ = line.welcome().cluster;
-  if (!IsOurs(line)) {
-    last_error_ = absl::FailedPreconditionError(absl::StrCat(line.address(), " belongs to another cluster"));
+void Caller::OnStatus(MemberConnection& connection) {
+  if (cluster_ == 0) cluster_ = connection.welcome().cluster;
+  if (!IsOurs(connection)) {
+    last_error_ = absl::FailedPreconditionError(absl::StrCat(connection.address(), " belongs to another cluster"));
     return;
   }
-  const std::vector<std::string>& members = line.news().members;
+  const std::vector<std::string>& members = connection.member_status().members;
   for (const std::string& member : members) AddLine(member);
   ChooseLeader();
-  if (leader_ == &line && !members.empty()) {
+  if (leader_ == &connection && !members.empty()) {
     // Stop reconnecting to members that have left the cluster.
-    std::erase_if(lines_, [this, &members](const auto& entry) {
+    std::erase_if(connections_, [this, &members](const auto& entry) {
       return !entry.second->is_up() && !initial_addresses_.contains(entry.first) &&
              std::find(members.begin(), members.end(), entry.first) == members.end();
     });
@@ -92,31 +95,33 @@ void Caller::OnStatus(Line& line) {
   Pump();
 }
 
-void Caller::OnLost(Line& line, const absl::Status& why) {
-  last_error_ = absl::Status(why.code(), absl::StrCat(line.address(), ": ", std::string(why.message())));
-  if (leader_ == &line) leader_ = nullptr;
-  if (stale_ == &line) stale_ = nullptr;
-  RequeueAttempts([&line](const Attempt& attempt) { return attempt.line == &line; });
+void Caller::OnLost(MemberConnection& connection, const absl::Status& why) {
+  last_error_ = absl::Status(why.code(), absl::StrCat(connection.address(), ": ", std::string(why.message())));
+  if (leader_ == &connection) leader_ = nullptr;
+  if (stale_ == &connection) stale_ = nullptr;
+  RequeueAttempts([&connection](const Attempt& attempt) { return attempt.connection == &connection; });
   ChooseLeader();
   Pump();
 }
 
-// Returns the connected member after `line`, in the order of their addresses, or `line` itself if there is no other.
-Line* Caller::NextLine(Line& line) const {
-  Line* first = &line;
-  for (const auto& [address, other] : lines_) {
+// Returns the connected member after `connection`, in the order of their addresses, or `connection` itself if there is
+// no other.
+MemberConnection* Caller::NextConnection(MemberConnection& connection) const {
+  MemberConnection* first = &connection;
+  for (const auto& [address, other] : connections_) {
     if (!IsOurs(*other)) continue;
-    if (address > line.address()) return other.get();
+    if (address > connection.address()) return other.get();
     if (address < first->address()) first = other.get();
   }
   return first;
 }
 
 void Caller::ChooseLeader() {
-  Line* leader = nullptr;
-  for (const auto& [address, line] : lines_) {
-    const bool leads = IsOurs(*line) && line->news().leads;
-    if (leads && (leader == nullptr || line->news().term > leader->news().term)) leader = line.get();
+  MemberConnection* leader = nullptr;
+  for (const auto& [address, connection] : connections_) {
+    const bool leads = IsOurs(*connection) && connection->member_status().leads;
+    if (leads && (leader == nullptr || connection->member_status().term > leader->member_status().term))
+      leader = connection.get();
   }
   // A leader that steps down still answers its pending requests, but gets no new ones.
   const bool is_new = leader != nullptr && leader != leader_;
@@ -126,7 +131,7 @@ void Caller::ChooseLeader() {
   // Resend the requests in flight to other members, since they may be lost. The session deduplicates them.
   RequeueAttempts([this](const Attempt& attempt) {
     const bool is_stale = attempt.call != 0 && open_.at(attempt.call).kind == CallKind::kReadStale;
-    return attempt.line != leader_ && !is_stale;
+    return attempt.connection != leader_ && !is_stale;
   });
 }
 
@@ -136,24 +141,24 @@ void Caller::Pump() {
   if (backoff_timer_.is_set()) return;
   if (closed_ != nullptr) return EndSession();
   if (stale_ == nullptr) {
-    std::vector<Line*> up;
-    for (const auto& [address, line] : lines_) {
-      if (IsOurs(*line)) up.push_back(line.get());
+    std::vector<MemberConnection*> up;
+    for (const auto& [address, connection] : connections_) {
+      if (IsOurs(*connection)) up.push_back(connection.get());
     }
     if (!up.empty()) stale_ = up[host_.entropy.Draw() % up.size()];
   }
   for (size_t queue = 0; queue < kQueues; ++queue) {
-    Line* line = queue == kStaleReads ? stale_ : leader_;
+    MemberConnection* connection = queue == kStaleReads ? stale_ : leader_;
     std::set<uint64_t>& waiting = waiting_[queue];
-    while (line != nullptr && !waiting.empty() && attempts_.size() < options_.window) {
+    while (connection != nullptr && !waiting.empty() && attempts_.size() < options_.window) {
       const uint64_t id = *waiting.begin();
-      if (!Begin(id, open_.at(id), *line)) break;
+      if (!Begin(id, open_.at(id), *connection)) break;
     }
   }
 }
 
 // Returns whether the next one may be begun, too.
-bool Caller::Begin(uint64_t id, Open& open, Line& line) {
+bool Caller::Begin(uint64_t id, Open& open, MemberConnection& connection) {
   if (open.kind == CallKind::kPropose && open.session != session_ && open.may_have_happened) {
     GiveUp(id, absl::NotFoundError("its session has ended"));
     return true;
@@ -162,15 +167,15 @@ bool Caller::Begin(uint64_t id, Open& open, Line& line) {
   std::string bytes = open.kind == CallKind::kPropose ? runtime::EncodeSessionCommand(0, open.session, open.sequence,
                                                                                       *sequences_.begin(), open.bytes)
                                                       : open.bytes;
-  if (bytes.size() > line.welcome().command_bytes_max) {
+  if (bytes.size() > connection.welcome().command_bytes_max) {
     End(id, {Outcome::kRefused,
              absl::InvalidArgumentError(absl::StrCat("a request of ", bytes.size(), " bytes, at most ",
-                                                     line.welcome().command_bytes_max, " are allowed")),
+                                                     connection.welcome().command_bytes_max, " are allowed")),
              ""});
     return true;
   }
   waiting_[QueueOf(open.kind)].erase(id);
-  Send(id, line, open.kind, std::move(bytes));
+  Send(id, connection, open.kind, std::move(bytes));
   open.attempt = last_attempt_;
   return true;
 }
@@ -204,10 +209,10 @@ void Caller::EndSession() {
   session_attempt_ = last_attempt_;
 }
 
-void Caller::Send(uint64_t call, Line& line, CallKind kind, std::string bytes) {
+void Caller::Send(uint64_t call, MemberConnection& connection, CallKind kind, std::string bytes) {
   const uint64_t attempt = ++last_attempt_;
-  attempts_.emplace(attempt, Attempt{call, &line});
-  line.Send({attempt, kind, runtime::SharedBytes(std::move(bytes))});
+  attempts_.emplace(attempt, Attempt{call, &connection});
+  connection.Send({attempt, kind, runtime::SharedBytes(std::move(bytes))});
 }
 
 // ---- Replies -------------------------------------------------------------------------------------------
@@ -232,7 +237,7 @@ void Caller::OnReply(const ClientReply& reply) {
       break;
     case ClientVerdict::kTryAgain:
     case ClientVerdict::kMayHaveHappened:
-      if (open.kind == CallKind::kReadStale && stale_ == attempt.mapped().line) stale_ = NextLine(*stale_);
+      if (open.kind == CallKind::kReadStale && stale_ == attempt.mapped().connection) stale_ = NextConnection(*stale_);
       Requeue(id, open, reply.verdict == ClientVerdict::kMayHaveHappened);
       BackOff(reply.why);
       break;

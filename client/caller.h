@@ -3,10 +3,10 @@
 //     requests --> queued --> in flight to the leader --> answered
 //                    ^-----------'  the member disconnects, steps down, or asks for a retry
 //
-// Members announce when they lead (line.h), so a request is sent as soon as there is a leader. Commands belong to a
-// session (runtime/machine/sessions.h), so they take effect once even if they are resent to another member. A request
-// that times out is reported as refused if it certainly had no effect. Its sequence number is then abandoned, so that a
-// copy still in flight has no effect once a later command has arrived.
+// Members announce when they lead (member_connection.h), so a request is sent as soon as there is a leader. Commands
+// belong to a session (runtime/machine/sessions.h), so they take effect once even if they are resent to another member.
+// A request that times out is reported as refused if it certainly had no effect. Its sequence number is then abandoned,
+// so that a copy still in flight has no effect once a later command has arrived.
 //
 // Caller reaches the system only through the seams, so the simulator runs it unchanged. It is not thread-safe.
 #ifndef LOCKSTEP_CLIENT_CALLER_H_
@@ -24,7 +24,7 @@
 
 #include "absl/status/status.h"
 #include "client/answer.h"
-#include "client/line.h"
+#include "client/member_connection.h"
 #include "runtime/clock.h"
 #include "runtime/entropy.h"
 #include "runtime/group/clients/client_protocol.h"
@@ -34,8 +34,8 @@
 namespace lockstep::client {
 
 struct CallerOptions {
-  LineOptions line;
-  int64_t patience_micros = 10'000'000;
+  MemberConnectionOptions connection;
+  int64_t default_timeout_micros = 10'000'000;
   size_t window = 256;  // Maximum number of requests in flight; at most kOpenCommandsMax.
   int64_t session_ttl_millis = 600'000;
   int64_t retry_micros = 20'000;  // Backoff after a member has asked for a retry.
@@ -58,7 +58,7 @@ class Caller {
   // Cancels all pending requests. Requests that their callbacks make are dropped.
   ~Caller();
 
-  // Calls `done` exactly once, after this call has returned. A timeout of 0 means `patience_micros`.
+  // Calls `done` exactly once, after this call has returned. A timeout of 0 means `default_timeout_micros`.
   void Call(CallKind kind, std::string bytes, Done done, int64_t timeout_micros = 0);
   // Cancels all pending requests and ends the session, so that the members need not keep it until it expires. `closed`
   // runs later, once the leader has confirmed that or `timeout_micros` have passed. Later calls are dropped.
@@ -81,24 +81,24 @@ class Caller {
   };
   struct Attempt {
     uint64_t call = 0;  // The request's id, or 0 for a command that opens or ends the session.
-    Line* line = nullptr;
+    MemberConnection* connection = nullptr;
   };
 
   static Queue QueueOf(CallKind kind);
   void AddLine(const std::string& address);
-  bool IsOurs(const Line& line) const;
-  Line* NextLine(Line& line) const;
+  bool IsOurs(const MemberConnection& connection) const;
+  MemberConnection* NextConnection(MemberConnection& connection) const;
   void ChooseLeader();
   void Pump();
-  bool Begin(uint64_t id, Open& open, Line& line);
+  bool Begin(uint64_t id, Open& open, MemberConnection& connection);
   bool Number(Open& open);
   void OpenSession();
   void EndSession();
   void CancelAll();
-  void Send(uint64_t call, Line& line, CallKind kind, std::string bytes);
+  void Send(uint64_t call, MemberConnection& connection, CallKind kind, std::string bytes);
 
-  void OnStatus(Line& line);
-  void OnLost(Line& line, const absl::Status& why);
+  void OnStatus(MemberConnection& connection);
+  void OnLost(MemberConnection& connection, const absl::Status& why);
   void OnReply(const runtime::ClientReply& reply);
   void OnSession(const runtime::ClientReply& reply);
   void OnCommandDone(uint64_t id, Open& open, const runtime::ClientReply& reply);
@@ -113,10 +113,10 @@ class Caller {
   const Host host_;
   const CallerOptions options_;
   const std::set<std::string> initial_addresses_;
-  uint64_t cluster_ = 0;                                // The cluster id, or 0 until a member has been reached.
-  std::map<std::string, std::unique_ptr<Line>> lines_;  // Keyed by address.
-  Line* leader_ = nullptr;                              // The member that claims leadership in the highest term.
-  Line* stale_ = nullptr;                               // The member that receives stale reads.
+  uint64_t cluster_ = 0;  // The cluster id, or 0 until a member has been reached.
+  std::map<std::string, std::unique_ptr<MemberConnection>> connections_;  // Keyed by address.
+  MemberConnection* leader_ = nullptr;  // The member that claims leadership in the highest term.
+  MemberConnection* stale_ = nullptr;   // The member that receives stale reads.
 
   uint64_t last_id_ = 0;
   std::map<uint64_t, Open> open_;

@@ -221,7 +221,7 @@ TEST(CallerTest, OneMemberIsEnoughToFindTheLeader) {
 TEST(CallerTest, WithoutALeaderNothingIsDoneAndStaleReadsAreServed) {
   Members members(1);
   CallerOptions options;
-  options.patience_micros = 3'000'000;
+  options.default_timeout_micros = 3'000'000;
   Process process(members, 1, {Members::AddressOf(1), Members::AddressOf(2)}, options);
   EXPECT_TRUE(Await(members, process.caller, ClientCallKind::kPropose, "a").done());
   members.Stop(2, false);
@@ -247,8 +247,8 @@ TEST(CallerTest, OversizedRequestIsRefused) {
 TEST(CallerTest, MembersOfAnotherClusterAreIgnored) {
   Members members(1);
   CallerOptions options;
-  options.line.cluster = 43;
-  options.patience_micros = 1'000'000;
+  options.connection.cluster = 43;
+  options.default_timeout_micros = 1'000'000;
   Process process(members, 1, {Members::AddressOf(1)}, options);
   const Answer answer = Await(members, process.caller, ClientCallKind::kPropose, "a");
   EXPECT_EQ(answer.outcome, Outcome::kRefused);
@@ -361,7 +361,7 @@ void RunSeed(uint64_t seed) {
   Load::longest = 0;
   Load::stopped = false;
   CallerOptions options;
-  options.patience_micros = static_cast<int64_t>(200'000 + entropy.Draw() % 5'000'000);
+  options.default_timeout_micros = static_cast<int64_t>(200'000 + entropy.Draw() % 5'000'000);
   options.window = 1 + entropy.Draw() % 8;
   options.session_ttl_millis = static_cast<int64_t>(1'000 + entropy.Draw() % 20'000);
   std::vector<std::unique_ptr<Load>> loads;

@@ -63,9 +63,9 @@ class Client::Impl {
     if (!status_.ok()) return;
     network_ = std::make_unique<runtime::TcpNetwork>(loop_, std::move(tls));
     client::CallerOptions caller;
-    caller.line.cluster = options.cluster;
-    caller.line.checks_names = options.checks_certificate_names;
-    caller.patience_micros = options.patience_micros;
+    caller.connection.cluster = options.cluster;
+    caller.connection.checks_names = options.checks_certificate_names;
+    caller.default_timeout_micros = options.patience_micros;
     caller.window = options.window;
     caller.session_ttl_millis = options.session_micros / 1000;
     caller_ =

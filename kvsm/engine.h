@@ -162,7 +162,7 @@ class Engine {
 
   // ---- Lasting: of an engine whose state is found again at the next start (storage.h). By default nothing lasts.
 
-  virtual bool lasts() const { return false; }
+  virtual bool is_persistent() const { return false; }
   // Rows for what belongs to the state besides its versions. An empty value: there is none.
   virtual void SetRow(std::string_view, std::string_view) {}
   // Those whose name begins so, in their order.
@@ -179,7 +179,7 @@ class Engine {
   };
   // An empty value deletes the row.
   virtual void SetBulkRow(std::string_view /*name*/, std::string_view /*value*/) {}
-  // Returns the current bulk rows, which any one thread may read while this engine changes them. Requires: lasts().
+  // Returns the current bulk rows, which any one thread may read while this engine changes them. Requires: is_persistent().
   virtual std::unique_ptr<RowCursor> FreezeBulkRows() { return nullptr; }
 
   // No command is half applied: all that has been changed since the last call, rows too, is written at once, so that a

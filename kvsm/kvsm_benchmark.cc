@@ -43,7 +43,7 @@ std::unique_ptr<Engine> NewEngine(bool on_disk) {
   static const std::shared_ptr<DiskDatabase> database = [] {
     const char* const folder = std::getenv("TMPDIR");
     auto opened = DiskDatabase::Open(
-        {.folder = std::string(folder == nullptr ? "/tmp" : folder) + "/kvsm_benchmark", .lasts = false});
+        {.folder = std::string(folder == nullptr ? "/tmp" : folder) + "/kvsm_benchmark", .is_persistent = false});
     LOCKSTEP_CHECK(opened.ok());
     return *std::move(opened);
   }();

@@ -169,7 +169,7 @@ class Machine::ZnodesRest final : public Rest {
 
 Machine::Machine(std::unique_ptr<Engine> engine) : store_(std::move(engine), leases_), znodes_(std::make_unique<ZnodeHost>(store_.engine())) {
   leases_.UseThresholdsOf(work());
-  if (store_.engine().lasts()) leases_.KeepIn(&store_.engine());
+  if (store_.engine().is_persistent()) leases_.KeepIn(&store_.engine());
 }
 
 Machine::~Machine() = default;

@@ -47,7 +47,7 @@ class Storage {
   // ---- Persistence. By default, nothing is persistent.
 
   // Returns true if the state survives a restart.
-  virtual bool lasts() const { return false; }
+  virtual bool is_persistent() const { return false; }
   // Recovers the state as of one of the completed EndTurn calls. Returns null if none is stored. Errors: DataLoss.
   virtual absl::StatusOr<std::unique_ptr<Engine>> OpenEngine() { return nullptr; }
   // Returns a background task that makes everything durable that EndTurn has committed.

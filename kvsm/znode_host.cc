@@ -48,7 +48,7 @@ std::string ZooKeeperServerLines(const Members& members) {
 
 void ZnodeHost::Create() {
   state_ = std::make_unique<znodes::State>(engine_.work());
-  if (engine_.lasts()) state_->TrackChangedRows(/*all=*/true);
+  if (engine_.is_persistent()) state_->TrackChangedRows(/*all=*/true);
 }
 
 absl::Status ZnodeHost::Open() {
@@ -68,7 +68,7 @@ absl::Status ZnodeHost::Adopt(znodes::State::Loader& loader) {
   auto state = loader.Finish();
   if (!state.ok()) return state.status();
   state_ = *std::move(state);
-  if (engine_.lasts()) state_->TrackChangedRows(/*all=*/false);
+  if (engine_.is_persistent()) state_->TrackChangedRows(/*all=*/false);
   return absl::OkStatus();
 }
 
@@ -79,14 +79,14 @@ void ZnodeHost::FollowMembers(const Members& members) {
 }
 
 bool ZnodeHost::SaveSome(const Slice& slice) {
-  return engine_.lasts() && state_->TakeChangedRows(slice, [this](std::string_view name, std::string_view value) {
-    engine_.SetBulkRow(name, value);
-  });
+  return engine_.is_persistent() &&
+         state_->TakeChangedRows(
+             slice, [this](std::string_view name, std::string_view value) { engine_.SetBulkRow(name, value); });
 }
 
 absl::Status ZnodeLoader::Add(std::string_view name, std::string_view value) {
   absl::Status status = loader_.Add(name, value);
-  if (status.ok() && engine_.lasts()) engine_.SetBulkRow(name, value);
+  if (status.ok() && engine_.is_persistent()) engine_.SetBulkRow(name, value);
   return status;
 }
 

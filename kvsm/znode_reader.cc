@@ -14,7 +14,7 @@ std::unique_ptr<ZnodeReader> ZnodeReader::Open(const std::shared_ptr<Machine>& m
 ZnodeReader::ZnodeReader(const std::shared_ptr<Machine>& machine, Source source)
     : machine_(machine), slice_(machine->work().slice()) {
   Engine& engine = machine->store_.engine();
-  if (source == Source::kEngineIfPersistent && engine.lasts()) {
+  if (source == Source::kEngineIfPersistent && engine.is_persistent()) {
     stored_ = engine.FreezeBulkRows();
   } else {
     tree_ = machine->znodes_->state()->Freeze();

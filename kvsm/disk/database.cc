@@ -55,7 +55,7 @@ absl::StatusOr<std::shared_ptr<DiskDatabase>> DiskDatabase::Open(const DiskOptio
       {.folder = options.folder,
        .cache_bytes = thresholds.block_cache_bytes != 0 ? thresholds.block_cache_bytes : rest_bytes,
        .unwritten_bytes = options.cache_bytes / kMemtableDivisor,
-       .lasts = options.lasts,
+       .lasts = options.is_persistent,
        .failed = options.failed,
        .memory = options.memory,
        .is_killed = options.is_killed,
@@ -105,8 +105,8 @@ Storage::Poll DiskDatabase::Defragment() const {
 }
 
 std::string DiskDatabase::checkpoint_form() const {
-  return options_.lasts ? runtime::StateFiles::FormOf(std::string("lockstep keys ") + DiskEngine::kFormat)
-                        : std::string();
+  return options_.is_persistent ? runtime::StateFiles::FormOf(std::string("lockstep keys ") + DiskEngine::kFormat)
+                                : std::string();
 }
 
 std::function<absl::StatusOr<Storage::Copied>()> DiskDatabase::Copy(const std::string& name) {
@@ -154,8 +154,8 @@ bool DiskDatabase::ReadValue(StateNumber state, const rocksdb::Snapshot* snapsho
   return true;
 }
 
-DiskFigures DiskDatabase::figures() const {
-  DiskFigures figures{files_->figures()};
+DiskStatistics DiskDatabase::figures() const {
+  DiskStatistics figures{files_->figures()};
   figures.memory_bytes += keys_->GetUsage();
   figures.key_hits = statistics_->getTickerCount(rocksdb::ROW_CACHE_HIT);
   figures.key_misses = statistics_->getTickerCount(rocksdb::ROW_CACHE_MISS);

@@ -23,7 +23,7 @@ namespace lockstep::kvsm {
 
 using runtime::MakeFilesInMemory;
 
-struct DiskFigures : runtime::StateFigures {
+struct DiskStatistics : runtime::StateFigures {
   uint64_t key_hits = 0;  // Lookups that the key cache answered. The misses went to RocksDB.
   uint64_t key_misses = 0;
 };
@@ -43,7 +43,7 @@ class DiskDatabase final : public Storage, public std::enable_shared_from_this<D
 
   // Engines keep this object alive. Calls must not be concurrent.
   std::unique_ptr<Engine> MakeEngine() override;
-  bool lasts() const override { return options_.lasts; }
+  bool is_persistent() const override { return options_.is_persistent; }
   absl::StatusOr<std::unique_ptr<Engine>> OpenEngine() override;
   std::function<absl::Status()> Sync() override;
   std::string checkpoint_form() const override;
@@ -58,7 +58,7 @@ class DiskDatabase final : public Storage, public std::enable_shared_from_this<D
   bool is_new() const { return files_->is_new(); }
   // Returns true if Open has found a state.
   bool has_state() const { return files_->kept_state() != 0; }
-  DiskFigures figures() const;
+  DiskStatistics figures() const;
 
  private:
   friend class ChangeCursor;

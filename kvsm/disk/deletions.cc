@@ -32,12 +32,11 @@ bool DiskEngine::DeleteSome(const KeyRange& range, Revision revision, uint32_t& 
     }
     work().Spend(1);
     const KeyCounts::Place place = counts_.Find(from);
-    const KeyCounts::Bucket& stretch = counts_[place];
-    const Tombstone whole{stretch.first, counts_.EndOf(place), revision, sub,
-                          sub + static_cast<uint32_t>(stretch.count)};
+    const KeyCounts::Bucket& bucket = counts_[place];
+    const Tombstone whole{bucket.first, counts_.EndOf(place), revision, sub, sub + static_cast<uint32_t>(bucket.count)};
     const bool reaches_end = range.kind == KeyRange::Kind::kFrom || (!whole.end.empty() && whole.end <= range.end);
-    const bool wants_each = range.wants_values || stretch.weight.leased > 0 || stretch.last_changed == revision;
-    if (stretch.count == 0) {
+    const bool wants_each = range.wants_values || bucket.weight.leased > 0 || bucket.last_changed == revision;
+    if (bucket.count == 0) {
       // Nothing is there.
     } else if (from == whole.begin && reaches_end && !wants_each && !tombstones_.Overlap(whole)) {
       DeleteBucket(place, whole);

@@ -31,7 +31,7 @@ DiskEngine::DiskEngine(std::shared_ptr<DiskDatabase> database, StateNumber state
 
 DiskEngine::~DiskEngine() {
   // A state is deleted if it never became the active one, or if it is not persistent.
-  if (snapshot_ == nullptr && !(is_active_ && lasts())) Dismantle(Slice::Whole(work()));
+  if (snapshot_ == nullptr && !(is_active_ && is_persistent())) Dismantle(Slice::Whole(work()));
 }
 
 std::unique_ptr<Engine> DiskEngine::Freeze() const {
@@ -218,26 +218,26 @@ int64_t DiskEngine::Count(const KeyRange& range, Revision at) const {
 void DiskEngine::SplitBucket(std::string_view key, const KeyWeight& weight) {
   Flush();
   const KeyCounts::Place place = counts_.Find(key);
-  const KeyCounts::Bucket& stretch = counts_[place];
+  const KeyCounts::Bucket& bucket = counts_[place];
   const std::string end = counts_.EndOf(place);
   const auto is_within = [&end](const KeyCursor& walk) { return !walk.is_over() && (end.empty() || walk.key() < end); };
   KeyCursor behind = KeysOf(KeyRange::From(key).WithValues(false));
   behind.Next();
-  if (stretch.first < key && !is_within(behind)) return counts_.Split(key, 1, 0, weight);
-  const int64_t lower = (stretch.count + stretch.gone) / 2;
+  if (bucket.first < key && !is_within(behind)) return counts_.Split(key, 1, 0, weight);
+  const int64_t lower = (bucket.count + bucket.gone) / 2;
   int64_t passed = 0;
   int64_t there = 0;
   KeyWeight below;
   VersionView found;
-  KeyCursor walk = KeysOf(KeyRange::From(stretch.first).WithValues(false));
+  KeyCursor walk = KeysOf(KeyRange::From(bucket.first).WithValues(false));
   for (; passed < lower && is_within(walk); walk.Next(), ++passed) {
     if (!walk.Find(kNewest, found)) continue;
     ++there;
     below += WeightOf(found, walk.bytes_found());
   }
   if (!is_within(walk)) return counts_.SetGone(place, passed - there);
-  const int64_t gone_below = std::min(stretch.gone, passed - there);
-  counts_.Split(walk.key(), stretch.count - there, stretch.gone - gone_below, stretch.weight - below);
+  const int64_t gone_below = std::min(bucket.gone, passed - there);
+  counts_.Split(walk.key(), bucket.count - there, bucket.gone - gone_below, bucket.weight - below);
 }
 
 // ---- Changes.

@@ -72,7 +72,7 @@ class DiskEngine final : public Engine {
   std::function<void()> Prefetch(std::vector<WantedKey> keys) const override;
   std::function<void()> PrefetchForCommands(std::vector<WantedKey> keys) const override;
 
-  bool lasts() const override { return database_->lasts(); }
+  bool is_persistent() const override { return database_->is_persistent(); }
   void SetRow(std::string_view name, std::string_view value) override;
   void ScanRows(std::string_view begin, RowVisitor visitor) const override { rows_.Scan(begin, visitor); }
   void SetBulkRow(std::string_view name, std::string_view value) override;
@@ -137,7 +137,7 @@ class DiskEngine final : public Engine {
   // Continues to expand the oldest tombstone into single deletions.
   void ExpandTombstone(size_t keys_max);
 
-  // ---- turns.cc
+  // ---- batches.cc
   // Writes the batch before it is committed, so that iterators see its versions.
   void Flush() const;
   // Like Flush, but returns false without writing if the disk is full or RocksDB applies backpressure.

@@ -94,7 +94,7 @@ struct DiskOptions {
   // The total memory for the key cache, the block cache and the memtables.
   uint64_t cache_bytes = 512 << 20;
   // If false, the engine starts empty every time, whatever the directory holds.
-  bool lasts = true;
+  bool is_persistent = true;
   // A monotonic clock that limits the duration of a slice, since file reads can take any time. If it is null, as in the
   // simulator, only the amount of work limits a slice.
   std::function<int64_t()> clock_micros;

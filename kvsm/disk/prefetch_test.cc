@@ -81,7 +81,8 @@ class PrefetchTest : public testing::Test {
     return status;
   }
   void Open() {
-    auto database = DiskDatabase::Open({.folder = folder_, .cache_bytes = DiskOptions::kCacheBytesMin, .lasts = true});
+    auto database =
+        DiskDatabase::Open({.folder = folder_, .cache_bytes = DiskOptions::kCacheBytesMin, .is_persistent = true});
     ASSERT_TRUE(database.ok()) << database.status();
     database_ = *std::move(database);
   }

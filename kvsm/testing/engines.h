@@ -34,7 +34,7 @@ inline DiskOptions DiskOptionsOfTests(std::shared_ptr<rocksdb::Env> memory) {
 inline std::unique_ptr<Engine> MakeDiskEngineOfTests() {
   static const std::shared_ptr<DiskDatabase> database = [] {
     DiskOptions options = DiskOptionsOfTests(MakeFilesInMemory());
-    options.lasts = false;
+    options.is_persistent = false;
     auto opened = DiskDatabase::Open(options);
     LOCKSTEP_CHECK(opened.ok());
     return *std::move(opened);

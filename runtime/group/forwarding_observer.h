@@ -35,7 +35,7 @@ class ForwardingObserver : public NodeObserver {
     next_.OnDisconnected(peer, channel, why, was_up);
   }
   void OnTrouble(const std::string& whom, const absl::Status& why) override { next_.OnTrouble(whom, why); }
-  void OnFounding(const absl::Status& news) override { next_.OnFounding(news); }
+  void OnFounding(const absl::Status& status) override { next_.OnFounding(status); }
   void OnRemoved(const absl::Status& why) override { next_.OnRemoved(why); }
   void OnDiverged(NodeId node, const absl::Status& why) override { next_.OnDiverged(node, why); }
 

@@ -9,7 +9,7 @@
 #include "runtime/driver/driver.h"
 #include "runtime/driver/limits.h"
 #include "runtime/group/bootstrap/founder.h"
-#include "runtime/group/bootstrap/witness.h"
+#include "runtime/group/bootstrap/rollback_detector.h"
 #include "runtime/group/clients/client_addresses.h"
 #include "runtime/group/clients/client_port.h"
 #include "runtime/group/cluster_version.h"
@@ -230,13 +230,13 @@ absl::Status Group::StartDriver() {
                                                      removed, options_.member_poll_micros, is_responsive});
   members_->OnConfigurationChanged(state().log.configuration());
 
-  Witness::Callbacks callbacks;
+  RollbackDetector::Callbacks callbacks;
   callbacks.refused = [this](const absl::Status& why) {
     if (!options_.unsafe_may_vote_twice) StopAsOlderCopy(why);
   };
   callbacks.news = [this](const absl::Status& news) { relay_->OnFounding(news); };
-  witness_ = std::make_unique<Witness>(Witness::Host{host_.scheduler, host_.files, *peers_, options_.group, get_state},
-                                       std::move(callbacks));
+  rollback_detector_ = std::make_unique<RollbackDetector>(
+      RollbackDetector::Host{host_.scheduler, host_.files, *peers_, options_.group, get_state}, std::move(callbacks));
   StartMachineParts();
   if (hooks.driver_started) hooks.driver_started(*driver_);
   return absl::OkStatus();
@@ -273,7 +273,7 @@ void Group::StopAsOlderCopy(const absl::Status& why) {
 
 void Group::Flush() {
   if (driver_ != nullptr) data_.log->Rest();
-  if (witness_ != nullptr) witness_->Rest();
+  if (rollback_detector_ != nullptr) rollback_detector_->Flush();
 }
 
 // The callbacks of pending requests run here, and may call this object. The parts are therefore destroyed in order,
@@ -283,7 +283,7 @@ Group::~Group() {
   client_port_.reset();
   StopMachineParts();
   members_.reset();
-  witness_.reset();
+  rollback_detector_.reset();
   if (peers_ != nullptr) peers_->SetReceiver(options_.group, nullptr);
   if (driver_ != nullptr) {
     idle_state_ = driver_->state();

@@ -2,7 +2,7 @@
 //
 //     requests --> Group --> Driver --> log and snapshots (Files)
 //                    |         `-----> Peers (Network)
-//                    `--> Founder, Witness, Members, ClientPort, ClientAddresses,
+//                    `--> Founder, RollbackDetector, Members, ClientPort, ClientAddresses,
 //                         KindExchange, ClusterVersionKeeper, StateComparison
 //
 // This is the only assembly. Node (runtime/node) constructs it on Linux, and the simulator (sim/full) constructs it on
@@ -47,7 +47,7 @@ class Founder;
 class KindExchange;
 class Members;
 class StateComparison;
-class Witness;
+class RollbackDetector;
 
 // The resources that a group needs to open its data directory. All of them outlive the group.
 struct GroupHost {
@@ -221,7 +221,7 @@ class Group final : public Consensus {
   Requests refused_;
   Timer refuse_timer_;
   absl::Status removed_;
-  std::unique_ptr<Witness> witness_;
+  std::unique_ptr<RollbackDetector> rollback_detector_;
   std::unique_ptr<Members> members_;
   std::unique_ptr<KindExchange> kind_exchange_;
   std::unique_ptr<ClusterVersionKeeper> version_keeper_;

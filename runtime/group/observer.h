@@ -18,7 +18,7 @@ namespace lockstep::runtime {
 class NodeObserver : public DriverObserver, public PeersObserver {
  public:
   // NodeStatus::founding has changed, or this node has refused another founder for the given reason.
-  virtual void OnFounding(const absl::Status& /*news*/) {}
+  virtual void OnFounding(const absl::Status& /*status*/) {}
   // This node has been removed from the cluster. It keeps running without a vote until its program stops it.
   virtual void OnRemoved(const absl::Status& /*why*/) {}
   // A state comparison has found that `node`, which may be this one, differs from a majority of the voters. It is

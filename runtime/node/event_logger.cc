@@ -98,10 +98,10 @@ void EventLogger::OnTrouble(const std::string& whom, const absl::Status& why) {
   ForwardingObserver::OnTrouble(whom, why);
 }
 
-void EventLogger::OnFounding(const absl::Status& news) {
-  Log(news.ok() ? LogSeverity::kInfo : LogSeverity::kWarning,
-      news.ok() ? "the bootstrap is complete" : std::string(news.message()));
-  ForwardingObserver::OnFounding(news);
+void EventLogger::OnFounding(const absl::Status& status) {
+  Log(status.ok() ? LogSeverity::kInfo : LogSeverity::kWarning,
+      status.ok() ? "the bootstrap is complete" : std::string(status.message()));
+  ForwardingObserver::OnFounding(status);
 }
 
 void EventLogger::OnRemoved(const absl::Status& why) {

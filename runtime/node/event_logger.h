@@ -36,7 +36,7 @@ class EventLogger final : public ForwardingObserver {
   void OnConnected(NodeId peer, Channel channel) override;
   void OnDisconnected(NodeId peer, Channel channel, const absl::Status& why, bool was_up) override;
   void OnTrouble(const std::string& whom, const absl::Status& why) override;
-  void OnFounding(const absl::Status& news) override;
+  void OnFounding(const absl::Status& status) override;
   void OnRemoved(const absl::Status& why) override;
   void OnDiverged(NodeId node, const absl::Status& why) override;
 

@@ -104,8 +104,8 @@ void ObserverThread::OnTrouble(const std::string& whom, const absl::Status& why)
   Deliver([this, whom, why] { ForwardingObserver::OnTrouble(whom, why); }, /*is_optional=*/true);
 }
 
-void ObserverThread::OnFounding(const absl::Status& news) {
-  Deliver([this, news] { ForwardingObserver::OnFounding(news); });
+void ObserverThread::OnFounding(const absl::Status& status) {
+  Deliver([this, status] { ForwardingObserver::OnFounding(status); });
 }
 
 void ObserverThread::OnRemoved(const absl::Status& why) {

@@ -17,7 +17,7 @@ namespace lockstep::runtime {
 enum class Topic : uint8_t {
   kApplication = 0,
   kBootstrap = 1,
-  kWitness = 2,
+  kAcknowledgedPositions = 2,
   kClientAddresses = 3,
   kMembers = 4,
   kStateComparison = 5,
@@ -27,7 +27,7 @@ enum class Topic : uint8_t {
   kPlacement = 8,
 };
 // The topics of a single-group node.
-inline constexpr std::array kTopics = {Topic::kApplication,     Topic::kBootstrap, Topic::kWitness,
+inline constexpr std::array kTopics = {Topic::kApplication,     Topic::kBootstrap, Topic::kAcknowledgedPositions,
                                        Topic::kClientAddresses, Topic::kMembers,   Topic::kStateComparison,
                                        Topic::kMachineKind};
 
@@ -38,7 +38,7 @@ constexpr uint64_t NoteKey(uint64_t group, Topic topic) {
       return group;
     case Topic::kBootstrap:
       return ~group;
-    case Topic::kWitness:
+    case Topic::kAcknowledgedPositions:
       return ~group ^ (uint64_t{1} << 62);
     case Topic::kClientAddresses:
       return ~group ^ (uint64_t{1} << 61);

@@ -117,7 +117,7 @@ TEST_F(TopicTest, ANoteWithoutAReceiverDoesNotReachAnotherGroupWithItsKey) {
 }
 
 // Later topics have no key that a released node knows.
-constexpr std::array kReleasedTopics = {Topic::kApplication, Topic::kBootstrap, Topic::kWitness,
+constexpr std::array kReleasedTopics = {Topic::kApplication, Topic::kBootstrap, Topic::kAcknowledgedPositions,
                                         Topic::kClientAddresses, Topic::kMembers};
 
 TEST_F(TopicTest, ReleasedNodesFindTheHeaderThatTheyExpect) {

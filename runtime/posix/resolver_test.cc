@@ -45,8 +45,8 @@ class FakeNames final : public NameLookup {
 
 class ResolverTest : public testing::Test {
  protected:
-  // Returns the result that arrives within `patience`: addresses, an error, or "nothing yet".
-  std::string Resolve(const std::string& host, int64_t patience = 500'000) {
+  // Returns the result that arrives within `timeout_micros`: addresses, an error, or "nothing yet".
+  std::string Resolve(const std::string& host, int64_t timeout_micros = 500'000) {
     auto told = std::make_shared<std::string>("nothing yet");
     resolver.Resolve(host, [told](const NameLookup::Found& found) {
       *told = found.ok() ? absl::StrJoin(*found, " ",
@@ -57,7 +57,7 @@ class ResolverTest : public testing::Test {
                          : std::string(found.status().message());
     });
     EXPECT_EQ(*told, "nothing yet") << "not within the call";
-    clock.Advance(patience);
+    clock.Advance(timeout_micros);
     return *told;
   }
   void Set(const std::string& host, FakeNames::Answer six, FakeNames::Answer four) {

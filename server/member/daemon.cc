@@ -8,10 +8,10 @@
 #include "server/etcd/service/member_id.h"
 #include "server/http/shared_port.h"
 #include "server/member/auto_compaction.h"
-#include "server/member/certificate_watch.h"
+#include "server/member/certificate_monitor.h"
 #include "server/member/health_pages.h"
 #include "server/member/join.h"
-#include "server/member/member_watch.h"
+#include "server/member/member_monitor.h"
 #include "server/member/metrics_page.h"
 #include "server/member/networks.h"
 #include "server/member/pages.h"
@@ -62,9 +62,9 @@ struct Daemon::Parts {
                  .zookeeper = daemon.zookeeper_.get()}),
         pages(daemon.env_, daemon.settings_, daemon.book_, *daemon.node_, health, metrics) {}
 
-  MemberWatch members;
+  MemberMonitor members;
   AutoCompaction compaction;
-  CertificateWatch certificates;
+  CertificateMonitor certificates;
   HealthPages health;
   MetricsPage metrics;
   Pages pages;
@@ -163,13 +163,13 @@ void Daemon::AddMethods() {
   RpcMethods all;
   services_.Register(all);
   if (settings_.records_answers) {
-    answer_watch_ =
-        std::make_unique<AnswerWatch>(env_.clock(), AnswersSalt(book_.record().cluster_id, settings_.answers_salt),
+    response_recorder_ =
+        std::make_unique<ResponseRecorder>(env_.clock(), AnswersSalt(book_.record().cluster_id, settings_.answers_salt),
                                       [this](const traces::proto::Told& told) {
                                         if (node_ != nullptr && running_->recorder() != nullptr)
                                           running_->recorder()->Keep(told);
                                       });
-    all = answer_watch_->Watch(all);
+    all = response_recorder_->Watch(all);
   }
   const Refusals refusals = {
       .is_learner =

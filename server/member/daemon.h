@@ -1,7 +1,7 @@
 // Daemon: a member of the key-value store in this process: node, services and servers, put together and taken apart.
 //
 //     clients --> ClientServers --> Services --> Group <--> the other members
-//                      `--> Pages                 `--> NodeWatch, MemberWatch
+//                      `--> Pages                 `--> NodeMonitor, MemberMonitor
 //
 // Everything happens on the scheduler's thread. MemberServer (member_server.h) does what must come before.
 #ifndef LOCKSTEP_SERVER_MEMBER_DAEMON_H_
@@ -17,16 +17,16 @@
 #include "runtime/group/group.h"
 #include "runtime/lifetime.h"
 #include "server/etcd/gateway/json_gateway.h"
-#include "server/etcd/history/answer_watch.h"
+#include "server/etcd/history/response_recorder.h"
 #include "server/etcd/service/jwt.h"
 #include "server/etcd/service/services.h"
 #include "server/http/http_server.h"
 #include "server/member/client_servers.h"
 #include "server/member/environment.h"
-#include "server/member/founding_watch.h"
+#include "server/member/bootstrap_monitor.h"
 #include "server/member/member_book.h"
 #include "server/member/member_data.h"
-#include "server/member/node_watch.h"
+#include "server/member/node_monitor.h"
 #include "server/member/publication.h"
 #include "server/member/service_monitor.h"
 #include "server/member/settings.h"
@@ -113,10 +113,10 @@ class Daemon final : private SideChannel {
   MemberBook book_;
   ServiceMonitor service_monitor_;
   Services services_;
-  FoundingWatch founding_;
-  NodeWatch node_watch_;
+  BootstrapMonitor founding_;
+  NodeMonitor node_watch_;
 
-  std::unique_ptr<AnswerWatch> answer_watch_;  // Null: what clients are told is not recorded.
+  std::unique_ptr<ResponseRecorder> response_recorder_;  // Null: what clients are told is not recorded.
   Health health_;
   RpcMethods methods_;
   RpcMethods no_methods_;

@@ -150,7 +150,7 @@ void MetricsPage::AddZooKeeper(MetricsText& metrics) const {
 void MetricsPage::AddStorage(MetricsText& metrics) const {
   const auto* const disk = dynamic_cast<const kvsm::DiskDatabase*>(&from_.machine.storage());
   if (disk == nullptr) return;
-  const kvsm::DiskFigures figures = disk->figures();
+  const kvsm::DiskStatistics figures = disk->figures();
   metrics.Gauge("lockstep_storage_memory_bytes", "Memory in use of --cache-bytes.",
                 static_cast<double>(figures.memory_bytes));
   metrics.Counter("lockstep_storage_lookups_total", "Keys looked up: found in memory, or looked for in files.");

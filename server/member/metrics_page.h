@@ -8,11 +8,11 @@
 #include "runtime/group/group.h"
 #include "server/etcd/service/kv_machine.h"
 #include "server/etcd/service/services.h"
-#include "server/member/certificate_watch.h"
+#include "server/member/certificate_monitor.h"
 #include "server/member/client_servers.h"
 #include "server/member/environment.h"
 #include "server/member/health_pages.h"
-#include "server/member/node_watch.h"
+#include "server/member/node_monitor.h"
 #include "server/member/settings.h"
 #include "server/telemetry/metrics.h"
 #include "server/telemetry/timed_machine.h"
@@ -31,9 +31,9 @@ class MetricsPage {
     const TimedMachine& timed_machine;
     const Services& services;
     const Group& node;
-    const NodeWatch& node_watch;
+    const NodeMonitor& node_watch;
     const ClientServers& clients;
-    const CertificateWatch& certificates;
+    const CertificateMonitor& certificates;
     const HealthPages& health;
     const ZooKeeperPort* zookeeper = nullptr;  // It is null if the member has no ZooKeeper address.
   };

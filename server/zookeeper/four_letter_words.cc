@@ -95,13 +95,13 @@ class Report {
 
   void Server() {
     StrAppend(&out_, "Zookeeper version: ", Version(), "\n");
-    AppendServerFigures();
+    AppendServerStatistics();
   }
 
   void ServerAndClients() {
     StrAppend(&out_, "Zookeeper version: ", Version(), "\nClients:\n");
     AppendConnections(/*is_brief=*/true);
-    AppendServerFigures();
+    AppendServerStatistics();
   }
 
   void Connections() { AppendConnections(/*is_brief=*/false); }
@@ -203,7 +203,7 @@ class Report {
     return found == connections_.end() || found->id != id ? 0 : found->session;
   }
 
-  void AppendServerFigures() {
+  void AppendServerStatistics() {
     const Traffic& traffic = context_.traffic;
     StrAppendFormat(&out_, "Latency min/avg/max: %d/%.4f/%d\n", traffic.latency_millis_min,
                     traffic.latency_millis_mean(), traffic.latency_millis_max);

@@ -94,12 +94,12 @@ std::vector<std::string> AddressesOf(const Servers& servers) {
 client::CallerOptions OptionsOf(const Scenario& scenario) {
   const int64_t election = scenario.election_timeout_micros;
   client::CallerOptions options;
-  options.line.reconnect_min_micros = election / 10;
-  options.line.reconnect_max_micros = election;
-  options.line.connect_timeout_micros = 2 * election;
-  options.line.ping_micros = election / 2;
-  options.line.silence_micros = 2 * election;
-  options.patience_micros = scenario.request_timeout_micros;
+  options.connection.reconnect_min_micros = election / 10;
+  options.connection.reconnect_max_micros = election;
+  options.connection.connect_timeout_micros = 2 * election;
+  options.connection.ping_micros = election / 2;
+  options.connection.silence_micros = 2 * election;
+  options.default_timeout_micros = scenario.request_timeout_micros;
   options.session_ttl_millis = scenario.session_ttl_millis;
   if (scenario.caller_window != 0) options.window = scenario.caller_window;
   options.retry_micros = std::max<int64_t>(election / 10, 2);

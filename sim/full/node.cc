@@ -158,7 +158,7 @@ void StackNode::MakeReplica() {
   replica_ = application_.MakeReplica(host);
   if (runtime::DurableMachine* durable = replica_->machine().durable(); durable != nullptr) {
     // Until the driver has begun, the state is the one that was found on the disk.
-    durable_ = std::make_unique<DurableWatch>(
+    durable_ = std::make_unique<DurableMonitor>(
         *durable,
         [this](Index index) { begun_ ? CheckStateAfterBatch(index) : CheckState(index, ", opened from its disk,"); },
         [this] { snapshots_->Restored(); });

@@ -24,7 +24,7 @@
 #include "sim/full/application.h"
 #include "sim/full/disk_audit.h"
 #include "sim/full/divergence_check.h"
-#include "sim/full/durable_watch.h"
+#include "sim/full/durable_monitor.h"
 #include "sim/full/log_time_check.h"
 #include "sim/full/machine_faults.h"
 #include "sim/full/member_operator.h"
@@ -277,7 +277,7 @@ class StackNode final : public Server, private runtime::NodeObserver {
   std::unique_ptr<runtime::MemoryFiles> files_;
   std::unique_ptr<runtime::MemoryFiles> machine_thread_;  // Its background is that, and no disk holds it up.
   std::unique_ptr<Replica> replica_;
-  std::unique_ptr<DurableWatch> durable_;  // Of a replica that keeps its state on disk.
+  std::unique_ptr<DurableMonitor> durable_;  // Of a replica that keeps its state on disk.
   std::unique_ptr<runtime::DataStore> data_store_;
   std::unique_ptr<Machine> machine_;
   std::unique_ptr<runtime::MemoryHost> host_;

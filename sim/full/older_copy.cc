@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
-#include "runtime/group/bootstrap/witness.h"
+#include "runtime/group/bootstrap/rollback_detector.h"
 #include "runtime/memory/memory_clock.h"
 #include "runtime/memory/memory_entropy.h"
 #include "runtime/memory/memory_files.h"
@@ -30,9 +30,10 @@ struct Member {
     Start();
   }
   void Start() {
-    witness.emplace(
-        runtime::Witness::Host{clock, files, peers, 0, [this]() -> const State& { return state; }},
-        runtime::Witness::Callbacks{[this](const absl::Status&) { is_refused = true; }, [](const absl::Status&) {}});
+    detector.emplace(
+        runtime::RollbackDetector::Host{clock, files, peers, 0, [this]() -> const State& { return state; }},
+        runtime::RollbackDetector::Callbacks{[this](const absl::Status&) { is_refused = true; },
+                                             [](const absl::Status&) {}});
   }
 
   runtime::MemoryClock& clock;
@@ -43,7 +44,7 @@ struct Member {
   runtime::MemoryFiles files{disk, clock, none};
   runtime::MemoryHost host;
   runtime::Peers peers;
-  std::optional<runtime::Witness> witness;
+  std::optional<runtime::RollbackDetector> detector;
   bool is_refused = false;
 };
 
@@ -59,7 +60,7 @@ std::string CheckOlderCopy(const State& leader, const State& copy) {
   runtime::LinkFaults none;
   runtime::MemoryNetwork network(none);
   Member remembers(clock, network, leader);
-  remembers.witness->Rest();
+  remembers.detector->Flush();
   remembers.state.role = Role::kFollower;
   remembers.Start();
   remembers.peers.SetAddress(copy.id, StackWires::Address(copy.id.number));

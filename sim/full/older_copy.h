@@ -1,7 +1,7 @@
 // This file checks that a node which is started from an older copy of its files is detected.
 //
-// The leader's rollback detector (runtime/group/bootstrap/witness.h) saves its state and restarts from it. On a
-// separate network, it then meets the detector of the copy, which must refuse to continue if the copy lacks committed
+// The leader's rollback detector (runtime/group/bootstrap/rollback_detector.h) saves its state and restarts from it. On
+// a separate network, it then meets the detector of the copy, which must refuse to continue if the copy lacks committed
 // entries that its node has acknowledged. The run itself is not affected, because such a copy violates Raft's
 // assumptions about disks until it is detected.
 #ifndef LOCKSTEP_SIM_FULL_OLDER_COPY_H_

@@ -26,9 +26,9 @@ constexpr uint64_t kOperationsMax = 64;
 constexpr const char* kLast = "the last command";
 
 // This state machine records the state that it is restored to, and every command after that.
-class Witness final : public runtime::StateMachine {
+class ReplayedMachine final : public runtime::StateMachine {
  public:
-  explicit Witness(runtime::Files& files) : store_(files, {"data", 1}) {}
+  explicit ReplayedMachine(runtime::Files& files) : store_(files, {"data", 1}) {}
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     for (const runtime::Command& command : commands) {
       applied.emplace_back(command.bytes);
@@ -98,18 +98,18 @@ absl::StatusOr<Held> Read(runtime::MemoryDisk& disk, const runtime::DataDirector
   return held;
 }
 
-std::string Compare(const Held& held, const Witness& witness) {
-  if (witness.restored != held.snapshot) return "it begins with another state than the snapshot's";
+std::string Compare(const Held& held, const ReplayedMachine& replayed) {
+  if (replayed.restored != held.snapshot) return "it begins with another state than the snapshot's";
   const size_t count = held.commands.size();
-  if (witness.applied.size() != count + 1) {
-    return absl::StrCat("it has applied ", witness.applied.size(), " commands, and its disk held ", count,
+  if (replayed.applied.size() != count + 1) {
+    return absl::StrCat("it has applied ", replayed.applied.size(), " commands, and its disk held ", count,
                         " and the last");
   }
   for (size_t i = 0; i < count; ++i) {
-    if (witness.applied[i] != held.commands[i])
+    if (replayed.applied[i] != held.commands[i])
       return absl::StrCat("it has applied another command than the ", i, "th");
   }
-  return witness.applied.back() == kLast ? "" : "the last command is not the one that was given";
+  return replayed.applied.back() == kLast ? "" : "the last command is not the one that was given";
 }
 
 absl::Status SaveState(runtime::MemoryDisk& disk, const runtime::DataDirectoryOptions& options,
@@ -119,8 +119,8 @@ absl::Status SaveState(runtime::MemoryDisk& disk, const runtime::DataDirectoryOp
   runtime::DiskFaults none;
   runtime::MemoryFiles files(disk, clock, none);
   return WithStoredState(application, disk, [&](runtime::StateMachine* stored) {
-    Witness witness(files);
-    runtime::FileMachine machine(files, kStateFolder, witness);
+    ReplayedMachine replayed(files);
+    runtime::FileMachine machine(files, kStateFolder, replayed);
     return runtime::SaveSnapshot(files, entropy, options, stored != nullptr ? *stored : machine);
   });
 }
@@ -152,17 +152,17 @@ std::string CheckSurvivor(runtime::MemoryDisk disk, const runtime::LogIdentity& 
   runtime::MemoryFiles files(disk, clock, none);
   auto data = runtime::OpenDataDirectory(files, entropy, options);
   if (!data.ok()) return absl::StrCat("it does not become a new cluster: ", std::string(data.status().message()));
-  Witness witness(files);
+  ReplayedMachine replayed(files);
   runtime::MemoryMessages nowhere(clock, 1);
   runtime::DriverOptions driver;
   driver.id = identity.node;
   const auto node = runtime::Driver::Start(
-      {clock, clock, entropy, files, *data->log, *data->snapshots, witness, nowhere}, driver, data->stored, nullptr);
+      {clock, clock, entropy, files, *data->log, *data->snapshots, replayed, nowhere}, driver, data->stored, nullptr);
   if (!node.ok()) return absl::StrCat("it does not start: ", std::string(node.status().message()));
   const State& state = (*node)->state();
   const bool is_done =
       clock.RunUntil([&state] { return state.role == Role::kLeader && state.applied_index == state.log.last_index(); });
-  return is_done ? Compare(*held, witness) : "alone, it does not lead and apply what it has";
+  return is_done ? Compare(*held, replayed) : "alone, it does not lead and apply what it has";
 }
 
 }  // namespace lockstep::sim

@@ -167,8 +167,10 @@ void Leadership::Contact(int64_t micros, bool is_from_leader) {
   if (micros - contact_micros_ > timeout_micros_ && is_gap_known) Close(leader_, term_, micros);
   contact_micros_ = micros;
   has_gap_ = false;
-  const int64_t patience = !is_from_leader ? kLostTailMicros : cause_ == OutageCause::kHandedOver ? timeout_micros_ : 0;
-  if (micros - cause_micros_ > patience) cause_ = OutageCause::kUnknown;
+  const int64_t grace_micros = !is_from_leader                      ? kLostTailMicros
+                               : cause_ == OutageCause::kHandedOver ? timeout_micros_
+                                                                    : 0;
+  if (micros - cause_micros_ > grace_micros) cause_ = OutageCause::kUnknown;
 }
 
 void Leadership::Serve(NodeId leader, Term term) {

@@ -140,7 +140,7 @@ void ClientCalls::TimeOut(uint64_t timer) {
 }
 
 void ClientCalls::Call(uint32_t number, uint32_t server, const char* method, const std::string& request,
-                       int64_t patience, OnOutcome done, bool is_guest, std::string token) {
+                       int64_t timeout_micros, OnOutcome done, bool is_guest, std::string token) {
   const uint32_t client = is_guest ? kGuestsFrom + number : number;
   const uint64_t id = ++last_calling_;
   judge_.Reached(servers_[server - 1].leads() ? ServiceGoal::kAskedLeader : ServiceGoal::kAskedFollower);
@@ -157,10 +157,10 @@ void ClientCalls::Call(uint32_t number, uint32_t server, const char* method, con
       {[this, id](const std::string& message) { calling_.at(id).response += message; }, end}, std::move(token));
   connections_.Write(calling_[id].call, request);
   if (world_.Strikes(Fault::kCancel)) {
-    patience = world_.choices.Between(0, patience / 4);
+    timeout_micros = world_.choices.Between(0, timeout_micros / 4);
     world_.Inject(Fault::kCancel, FaultPhase::kOnce, {server, 0});
   }
-  Later(number, patience, [this, id, end, client, server] {
+  Later(number, timeout_micros, [this, id, end, client, server] {
     const auto at = calling_.find(id);
     if (at == calling_.end()) return;
     connections_.Cancel(at->second.call);

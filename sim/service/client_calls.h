@@ -55,8 +55,8 @@ class ClientCalls {
   bool is_open(uint32_t number) const { return clients_[number].open; }
   const std::string& words(uint32_t number) const { return clients_[number].words; }
 
-  // Makes a unary call with a timeout of `patience` microseconds.
-  void Call(uint32_t number, uint32_t server, const char* method, const std::string& request, int64_t patience,
+  // Makes a unary call with a timeout of `timeout_micros` microseconds.
+  void Call(uint32_t number, uint32_t server, const char* method, const std::string& request, int64_t timeout_micros,
             OnOutcome done, bool is_guest = false, std::string token = {});
   void Later(uint32_t client, int64_t micros, std::function<void()> what);
   void TimeOut(uint64_t timer);
@@ -81,7 +81,7 @@ class ClientCalls {
   std::string PlainKey();
   std::string MixedKey();
   int64_t ThinkTime() { return world_.choices.Between(0, world_.scenario.think_time_max_micros); }
-  int64_t Patience() const { return world_.scenario.request_timeout_micros; }
+  int64_t TimeoutMicros() const { return world_.scenario.request_timeout_micros; }
   // Serializes `request` and appends an unknown field that makes the bytes unique.
   template <typename Request>
   std::string Marked(const Request& request) {

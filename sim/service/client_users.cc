@@ -97,7 +97,7 @@ void UserClients::ChangeUsers(uint32_t number) {
   }
   calls_.Open(number, OperationKind::kWrite, absl::StrCat("users: ", method));
   const uint32_t server = calls_.ChooseServer();
-  calls_.Call(number, server, method, request, calls_.Patience(),
+  calls_.Call(number, server, method, request, calls_.TimeoutMicros(),
               [this, number, server, step = users_made_](const CallOutcome& outcome) {
                 const bool is_done = outcome.end == CallEnd::kOk || outcome.end == CallEnd::kError;
                 if (is_done && step == users_made_ && step < 6) ++users_made_;
@@ -135,7 +135,7 @@ void UserClients::VisitAsGuest(uint32_t number) {
     calls_.Close(number, outcome, server);
   };
   calls_.Call(number, server, in_txn ? "/etcdserverpb.KV/Txn" : "/etcdserverpb.KV/Range", asked.request,
-              calls_.Patience(), told,
+              calls_.TimeoutMicros(), told,
               /*is_guest=*/true);
 }
 
@@ -158,7 +158,7 @@ void UserClients::LogIn(uint32_t number) {
     }
     calls_.Close(number, outcome, server);
   };
-  calls_.Call(number, server, "/etcdserverpb.Auth/Authenticate", asked.request, calls_.Patience(), told,
+  calls_.Call(number, server, "/etcdserverpb.Auth/Authenticate", asked.request, calls_.TimeoutMicros(), told,
               /*is_guest=*/true);
 }
 
@@ -191,7 +191,7 @@ void UserClients::WriteAsGuest(uint32_t number) {
     }
     calls_.Close(number, outcome, server);
   };
-  calls_.Call(number, server, "/etcdserverpb.KV/Put", asked.request, calls_.Patience(), told, /*is_guest=*/true,
+  calls_.Call(number, server, "/etcdserverpb.KV/Put", asked.request, calls_.TimeoutMicros(), told, /*is_guest=*/true,
               login.token);
 }
 

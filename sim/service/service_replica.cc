@@ -70,10 +70,10 @@ ServiceReplica::ServiceReplica(World& world, const Habits& habits, Connections& 
   history_.was_old |= version_ < kvsm::kClusterVersionMax;
   services_.Register(methods_);
   if (world.observer == nullptr || !world.observer->wants_answers()) return;
-  answer_watch_ = std::make_unique<runtime::AnswerWatch>(host.clock, "", [this](const traces::proto::Told& told) {
+  response_recorder_ = std::make_unique<runtime::ResponseRecorder>(host.clock, "", [this](const traces::proto::Told& told) {
     if (!host_.ended()) world_.observer->OnAnswer(host_.node, told);
   });
-  methods_ = answer_watch_->Watch(methods_);
+  methods_ = response_recorder_->Watch(methods_);
 }
 
 ServiceReplica::~ServiceReplica() = default;

@@ -18,7 +18,7 @@
 #include "runtime/memory/memory_entropy.h"
 #include "runtime/peers/peers.h"
 #include "server/common/side_channel.h"
-#include "server/etcd/history/answer_watch.h"
+#include "server/etcd/history/response_recorder.h"
 #include "server/etcd/service/kv_machine.h"
 #include "server/etcd/service/services.h"
 #include "server/rpc/memory_rpc.h"
@@ -100,7 +100,7 @@ class ServiceReplica final : public Replica,
   runtime::MemoryEntropy entropy_;  // It is not the run's, whose draws may repeat in a replay, because tokens must not.
   runtime::KvMachine machine_;
   runtime::Services services_;
-  std::unique_ptr<runtime::AnswerWatch> answer_watch_;  // Null: nobody wants to know what clients are told.
+  std::unique_ptr<runtime::ResponseRecorder> response_recorder_;  // Null: nobody wants to know what clients are told.
   runtime::RpcMethods methods_;
   runtime::Driver* driver_ = nullptr;
   runtime::Peers* peers_ = nullptr;

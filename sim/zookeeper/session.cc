@@ -32,7 +32,7 @@ void Session::Forget() {
                                                options.session_timeout_millis_max);
   // ZooKeeper's clients wait for two thirds of the timeout. Hasty ones leave connect requests behind, and patient
   // ones stay with a member that has lost its lease.
-  patience_micros_ = timeout_micros_ * context_.Pick({8, 8, 8, 3, 36, 36}) / 12;
+  silence_micros_ = timeout_micros_ * context_.Pick({8, 8, 8, 3, 36, 36}) / 12;
   ledger_ = nullptr;
   safe_until_micros_ = 0;
   watches_ = {};
@@ -43,9 +43,8 @@ void Session::Tick() {
   timer_.Set(world_.choices.Between(20'000, 100'000), [this] { Tick(); });
   if (world_.now < silent_until_micros_) return;
   if (connection_ == nullptr || !connection_->is_open()) return Connect();
-  if (world_.now - connection_->heard_micros() > patience_micros_) return Reconnect();
-  if (is_connected() && world_.now - sent_micros_ > patience_micros_ / 3)
-    Send({{.op = znodes::OpCode::kPing}}, nullptr);
+  if (world_.now - connection_->heard_micros() > silence_micros_) return Reconnect();
+  if (is_connected() && world_.now - sent_micros_ > silence_micros_ / 3) Send({{.op = znodes::OpCode::kPing}}, nullptr);
 }
 
 void Session::Connect() {

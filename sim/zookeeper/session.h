@@ -74,7 +74,7 @@ class Session {
   const Ledger* ledger_ = nullptr;
   uint32_t server_ = 0;
   int64_t timeout_micros_ = 0;
-  int64_t patience_micros_ = 0;  // The client gives up on a server that has been silent for this long.
+  int64_t silence_micros_ = 0;  // The client gives up on a server that has been silent for this long.
   int64_t safe_until_micros_ = 0;
   WatchTable watches_;
 

@@ -55,7 +55,7 @@ std::vector<std::string> FuzzSeeds() {
   return {hello + propose + ToInput({FrameKind::kPing, {}, {}}) +
               input(runtime::ClientCall{2, runtime::ClientCallKind::kReadStale, SharedBytes("query")}),
           hello + propose + input(runtime::ClientWelcome{1, "reason", 42, {1, 0}, 1000}) +
-              input(runtime::ClientNews{3, true, {"a:1", "b:2"}}) +
+              input(runtime::ClientMemberStatus{3, true, {"a:1", "b:2"}}) +
               input(runtime::ClientReply{1, runtime::ClientVerdict::kTryAgain, absl::UnavailableError("later"),
                                          SharedBytes("reply")})};
 }

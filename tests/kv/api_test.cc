@@ -29,7 +29,7 @@ class ApiTest : public testing::TestWithParam<std::string> {
       server_ = Must(Server::Start(options));
     } else {
       daemon_ = std::make_unique<DaemonCluster>(GetParam() == "etcd" ? kEtcdPath : LockstepdPath(), 1);
-      remote_ = Must(Client::Connect({.endpoints = daemon_->client_urls(), .default_timeout = kPatience}));
+      remote_ = Must(Client::Connect({.endpoints = daemon_->client_urls(), .default_timeout = kTimeout}));
     }
     Must(store().WaitUntilReady());
   }
@@ -122,7 +122,7 @@ TEST_P(ApiTest, WatchesKeys) {
 
   Must(store().Compact(last));
   Watcher late = Must(store().Watch("w/a", {.start_revision = first}));
-  EXPECT_TRUE(absl::IsOutOfRange(late.Next(kPatience).status()));
+  EXPECT_TRUE(absl::IsOutOfRange(late.Next(kTimeout).status()));
 
   // These events exceed every buffer, so the stream is paused until the consumer takes them.
   const std::string large(256 << 10, 'x');
@@ -153,7 +153,7 @@ TEST_P(ApiTest, KeepsLeasesAndLocks) {
   const Record leader = *Must(store().Leader("election")).record;
   EXPECT_EQ(leader.value, "still first");
   EXPECT_EQ(leader.create_revision, first.fencing_token());
-  Future<Record> successor = store().WaitForLeaderAsync("election", leader.mod_revision, kPatience);
+  Future<Record> successor = store().WaitForLeaderAsync("election", leader.mod_revision, kTimeout);
   EXPECT_FALSE(candidacy.is_ready());
   EXPECT_TRUE(first.is_held());
   Must(first.Unlock());
@@ -169,7 +169,7 @@ TEST_P(ApiTest, KeepsLeasesAndLocks) {
   EXPECT_TRUE(absl::IsNotFound(lock_lost.get_future().get()));
   // The destructor of the first handle lets the second call through.
   Must(store().Lock("lock", {.ttl = seconds(600)}));
-  Must(store().Lock("lock", {}, kPatience));
+  Must(store().Lock("lock", {}, kTimeout));
 
   // The lease that is kept alive outlives a longer one that is not.
   EXPECT_THAT(TakeEvents(expiry, 2), ElementsAre("dropped=1", "-dropped"));

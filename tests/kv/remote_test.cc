@@ -16,7 +16,7 @@ class RemoteTest : public testing::TestWithParam<std::string> {
 
 TEST_P(RemoteTest, AWatchMissesNothingWhileEachMemberFails) {
   DaemonCluster cluster(program(), 3);
-  const auto client = Must(Client::Connect({.endpoints = cluster.client_urls(), .default_timeout = kPatience}));
+  const auto client = Must(Client::Connect({.endpoints = cluster.client_urls(), .default_timeout = kTimeout}));
   Must(client->WaitUntilReady());
   Watcher watcher = Must(client->Watch("counter"));
   // The value of the key is its version, so the repetition of a write that took effect changes nothing.
@@ -40,7 +40,7 @@ TEST_P(RemoteTest, AWatchMissesNothingWhileEachMemberFails) {
     cluster.Kill(member);
     write(5);
     cluster.Start(member);
-    Must(Must(Client::Connect({.endpoints = {cluster.client_urls()[member]}}))->WaitUntilReady(kPatience));
+    Must(Must(Client::Connect({.endpoints = {cluster.client_urls()[member]}}))->WaitUntilReady(kTimeout));
   }
   for (const std::string& event : TakeEvents(watcher, 10)) events.push_back(event);
   ASSERT_EQ(events.size(), 20u);
@@ -53,7 +53,7 @@ TEST_P(RemoteTest, LogsInOverTls) {
   ClientOptions options{.endpoints = cluster.client_urls(),
                         .tls = {.ca_file = tls.ca_file},
                         .credentials = {"root", "secret"},
-                        .default_timeout = kPatience};
+                        .default_timeout = kTimeout};
   const auto client = Must(Client::Connect(options));
   Must(client->WaitUntilReady());
   Must(client->Put("key", "before"));

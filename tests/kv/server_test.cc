@@ -27,7 +27,7 @@ std::vector<std::unique_ptr<Server>> StartAll(const std::vector<ServerOptions>& 
 
 // Repeats `attempt` until it returns true, for at most kPatience.
 bool Eventually(const std::function<bool()>& attempt) {
-  for (auto left = milliseconds(kPatience); left.count() > 0; left -= milliseconds(50)) {
+  for (auto left = milliseconds(kTimeout); left.count() > 0; left -= milliseconds(50)) {
     if (attempt()) return true;
     std::this_thread::sleep_for(milliseconds(50));
   }
@@ -47,7 +47,7 @@ TEST(ServerTest, TheDefaultsAreDurableAndLeaveTheProcessAlone) {
   getrlimit(RLIMIT_NOFILE, &files_before);
   const std::string directory = NewDirectory() + "/missing/parent";
   auto server = Must(Server::Start({.data_dir = directory}));
-  Must(server->client().Put("color", "red", {}, kPatience));
+  Must(server->client().Put("color", "red", {}, kTimeout));
   EXPECT_EQ(CountSockets(), sockets);
   for (const int number : {SIGPIPE, SIGXFSZ, SIGTERM, SIGINT}) {
     struct sigaction action {};
@@ -57,7 +57,7 @@ TEST(ServerTest, TheDefaultsAreDurableAndLeaveTheProcessAlone) {
   rlimit files_after{};
   getrlimit(RLIMIT_NOFILE, &files_after);
   EXPECT_EQ(files_after.rlim_cur, files_before.rlim_cur);
-  EXPECT_THAT(Must(server->client().Members(kPatience)).at(0).client_urls, testing::IsEmpty());
+  EXPECT_THAT(Must(server->client().Members(kTimeout)).at(0).client_urls, testing::IsEmpty());
 
   ServerOptions options = QuietOptions();
   options.data_dir = directory;
@@ -221,7 +221,7 @@ TEST(ServerTest, AsksClientsForCertificates) {
   options.client_tls = NewCertificates();
   const auto server = Must(Server::Start(options));
   Must(Must(Client::Connect({.endpoints = {server->client_url()}, .tls = options.client_tls}))
-           ->Put("a", "1", {}, kPatience));
+           ->Put("a", "1", {}, kTimeout));
   const auto stranger =
       Must(Client::Connect({.endpoints = {server->client_url()}, .tls = {.ca_file = options.client_tls.ca_file}}));
   EXPECT_EQ(stranger->Put("a", "2", {}, milliseconds(500)).outcome(), Outcome::kRefused);

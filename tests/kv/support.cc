@@ -36,7 +36,7 @@ std::string ValueOf(Client& client, const std::string& key) {
 std::vector<std::string> TakeEvents(Watcher& watcher, size_t count) {
   std::vector<std::string> events;
   while (events.size() < count) {
-    const WatchResponse response = Must(watcher.Next(kPatience));
+    const WatchResponse response = Must(watcher.Next(kTimeout));
     for (const Event& event : response.events) {
       events.push_back(event.is_delete ? "-" + event.record.key : event.record.key + "=" + event.record.value);
     }
@@ -56,7 +56,7 @@ std::vector<std::string> FreeUrls(size_t count) {
 }
 
 ServerOptions QuietOptions() {
-  return {.data_dir = NewDirectory() + "/data", .default_timeout = kPatience, .log = [](std::string_view) {}};
+  return {.data_dir = NewDirectory() + "/data", .default_timeout = kTimeout, .log = [](std::string_view) {}};
 }
 
 std::vector<ServerOptions> ClusterOptions(size_t members) {

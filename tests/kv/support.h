@@ -14,7 +14,7 @@
 namespace lockstep::kv {
 
 // A call that is expected to succeed gets this long, because the machine may be loaded.
-inline constexpr std::chrono::seconds kPatience(60);
+inline constexpr std::chrono::seconds kTimeout(60);
 
 // Returns the value of a result, and throws with the status if there is none. GoogleTest reports that as a failure.
 template <typename T>

@@ -113,7 +113,7 @@ class ZooKeeperClient final : private runtime::ConnectionHandler {
 // Retries for at most kPatience, because a new cluster refuses sessions until it has agreed on its version.
 std::unique_ptr<ZooKeeperClient> OpenSession(const std::string& address, const TlsOptions& tls = {}) {
   constexpr std::chrono::milliseconds kPause(50);
-  for (std::chrono::milliseconds left = kPatience; left.count() > 0; left -= kPause) {
+  for (std::chrono::milliseconds left = kTimeout; left.count() > 0; left -= kPause) {
     auto client = std::make_unique<ZooKeeperClient>(address, tls);
     if (client->has_session()) return client;
     std::this_thread::sleep_for(kPause);

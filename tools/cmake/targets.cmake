@@ -132,7 +132,7 @@ lockstep_library(lockstep.runtime.peers.peers
     lockstep.runtime.codec.main.group lockstep.runtime.crc32c lockstep.runtime.peers.outgoing)
 lockstep_library(lockstep.runtime.group.bootstrap.main.group
   DIRECTORY runtime/group/bootstrap
-  SOURCES founding.cc founding_text.cc founder.cc testimony.cc witness.cc
+  SOURCES founding.cc founding_text.cc founder.cc acknowledged_position.cc rollback_detector.cc
   PARTS 2
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.configuration lockstep.core.effect
     lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types lockstep.runtime.files
@@ -287,7 +287,7 @@ lockstep_library(lockstep.kvsm.znodes.main.group
 lockstep_library(lockstep.kvsm.main.group
   DIRECTORY kvsm
   SOURCES errors.cc command.cc auth.cc cluster_version.cc deferred_ranges.cc encoded.cc image.cc key_set.cc keys_of.cc
-    lasting.cc lease_terms.cc leases.cc machine.cc members.cc permission.cc query.cc range_request.cc sorter.cc
+    persistence.cc lease_terms.cc leases.cc machine.cc members.cc permission.cc query.cc range_request.cc sorter.cc
     state_hasher.cc store.cc txn.cc version_reader.cc znode_host.cc znode_reader.cc
   PARTS 3
   LINKS absl::btree absl::function_ref absl::status absl::statusor absl::strings lockstep.core.check
@@ -358,7 +358,7 @@ lockstep_library(lockstep.server.etcd.files.main.group
 lockstep_library(lockstep.kvsm.disk.main.group
   DIRECTORY kvsm/disk
   SOURCES key_counts.cc records.cc bulk_rows.cc collector.cc cursors.cc database.cc deletions.cc disk_engine.cc
-    garbage.cc key_cache.cc loader.cc prefetch.cc rows.cc tombstones.cc turns.cc
+    garbage.cc key_cache.cc loader.cc prefetch.cc rows.cc tombstones.cc batches.cc
   PARTS 2
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.check lockstep.kvsm.main.group
     lockstep.runtime.rocks.main.group pkg:rocksdb)
@@ -370,7 +370,7 @@ lockstep_library(lockstep.runtime.group.save_snapshot
     lockstep.runtime.files lockstep.runtime.group.main.group)
 lockstep_library(lockstep.server.telemetry.main.group
   DIRECTORY server/telemetry
-  SOURCES log_lines.cc process_metrics.cc peer_watch.cc snapshot_watch.cc
+  SOURCES log_lines.cc process_metrics.cc peer_monitor.cc snapshot_monitor.cc
   PARTS 1
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.configuration lockstep.core.effect
     lockstep.core.input lockstep.core.types lockstep.kvsm.main.group lockstep.runtime.peers.peers
@@ -402,10 +402,10 @@ lockstep_library(lockstep.server.common.request_router
     lockstep.server.common.request_error lockstep.server.rpc.rpc)
 lockstep_library(lockstep.server.etcd.service.main.group
   DIRECTORY server/etcd/service
-  SOURCES jwt.cc passwords.cc access.cc auth_service.cc cluster_service.cc cluster_versions.cc collection.cc
+  SOURCES jwt.cc passwords.cc access.cc auth_service.cc cluster_service.cc cluster_versions.cc garbage_collector.cc
     context.cc corruption_check.cc errors.cc kv_service.cc leaderless.cc leader_duties.cc lease_service.cc line.cc
     lock_service.cc long_writes.cc maintenance_service.cc prefetcher.cc range_stream.cc request_checks.cc
-    response_budget.cc services.cc submitter.cc turns.cc watch_hub.cc watch_service.cc znode_quota.cc
+    response_budget.cc services.cc submitter.cc slice_scheduler.cc watch_hub.cc watch_service.cc znode_quota.cc
   PARTS 3
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.configuration
     lockstep.core.effect lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types
@@ -420,14 +420,15 @@ lockstep_library(lockstep.server.etcd.gateway.main.group
   PARTS 1
   LINKS absl::statusor absl::strings lockstep.core.types lockstep.kvsm.api.api_proto lockstep.runtime.buffer_budget
     lockstep.server.rpc.rpc pkg:protobuf)
-lockstep_library(lockstep.server.etcd.history.told
+lockstep_library(lockstep.server.etcd.history.response_summary
   DIRECTORY server/etcd/history
-  SOURCES told.cc
+  SOURCES response_summary.cc
   LINKS lockstep.kvsm.api.api_proto lockstep.traces.trace_proto pkg:libcrypto)
-lockstep_library(lockstep.server.etcd.history.answer_watch
+lockstep_library(lockstep.server.etcd.history.response_recorder
   DIRECTORY server/etcd/history
-  SOURCES answer_watch.cc
-  LINKS lockstep.core.types lockstep.server.etcd.history.told lockstep.server.rpc.rpc lockstep.traces.trace_proto)
+  SOURCES response_recorder.cc
+  LINKS lockstep.core.types lockstep.server.etcd.history.response_summary lockstep.server.rpc.rpc
+    lockstep.traces.trace_proto)
 lockstep_protos(lockstep.server.rpc.introspection_proto
   PROTOS server/rpc/health.proto server/rpc/reflection.proto server/rpc/reflection_v1alpha.proto)
 lockstep_library(lockstep.server.rpc.health
@@ -473,9 +474,10 @@ lockstep_library(lockstep.server.member.main.group
   DIRECTORY server/member
   SOURCES join.cc member_file.cc members_page.cc etcd_advice.cc introduction.cc keys_on_disk.cc survivor.cc
     member_data.cc service_options.cc networks.cc auth_token.cc auto_compaction.cc full_disk_batch.cc
-    certificate_watch.cc client_servers.cc daemon.cc founding_watch.cc health_pages.cc member_book.cc member_watch.cc
-    metrics_page.cc node_watch.cc pages.cc publication.cc refusals.cc service_monitor.cc space_guard.cc
-    zookeeper_port.cc etcd_replay.cc backup_file.cc zookeeper_import.cc restore_finish.cc restore.cc member_server.cc
+    certificate_monitor.cc client_servers.cc daemon.cc bootstrap_monitor.cc health_pages.cc member_book.cc
+    member_monitor.cc metrics_page.cc node_monitor.cc pages.cc publication.cc refusals.cc service_monitor.cc
+    space_guard.cc zookeeper_port.cc etcd_replay.cc backup_file.cc zookeeper_import.cc restore_finish.cc restore.cc
+    member_server.cc
   PARTS 4
   LINKS absl::function_ref absl::status absl::statusor absl::str_format absl::strings lockstep.core.check
     lockstep.core.configuration lockstep.core.effect lockstep.core.input lockstep.core.log lockstep.core.message
@@ -484,7 +486,7 @@ lockstep_library(lockstep.server.member.main.group
     lockstep.runtime.driver.main.group lockstep.runtime.files lockstep.runtime.group.main.group
     lockstep.runtime.group.save_snapshot lockstep.runtime.peers.peers lockstep.runtime.recording.recorder
     lockstep.server.etcd.files.imports.group lockstep.server.etcd.files.main.group
-    lockstep.server.etcd.gateway.main.group lockstep.server.etcd.history.answer_watch
+    lockstep.server.etcd.gateway.main.group lockstep.server.etcd.history.response_recorder
     lockstep.server.etcd.restore.main.group lockstep.server.etcd.service.kv_machine
     lockstep.server.etcd.service.main.group lockstep.server.http.main.group lockstep.server.member.settings
     lockstep.server.rpc.health lockstep.server.rpc.reflection lockstep.server.rpc.rpc
@@ -523,7 +525,7 @@ lockstep_component(kv_server
   LINKS Lockstep::disk Lockstep::kv_client lockstep.server.embed.main.group)
 lockstep_library(lockstep.client.caller
   DIRECTORY client
-  SOURCES caller.cc line.cc
+  SOURCES caller.cc member_connection.cc
   LINKS absl::status absl::statusor absl::strings lockstep.core.types lockstep.runtime.codec.main.group
     lockstep.runtime.group.clients.main.group lockstep.runtime.machine.sessions)
 lockstep_library(lockstep.client.client
@@ -627,7 +629,7 @@ lockstep_library(lockstep.sim.service.main.group
     lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.main.group
     lockstep.kvsm.memory.poisoning_engine lockstep.kvsm.model.model lockstep.runtime.crc32c
     lockstep.runtime.driver.main.group lockstep.runtime.files lockstep.runtime.peers.peers
-    lockstep.server.etcd.history.answer_watch lockstep.server.etcd.service.kv_machine
+    lockstep.server.etcd.history.response_recorder lockstep.server.etcd.service.kv_machine
     lockstep.server.etcd.service.main.group lockstep.server.rpc.memory_rpc lockstep.server.rpc.rpc
     lockstep.sim.full.main.group lockstep.sim.main.group lockstep.spec.linearizability.main.group
     lockstep.spec.linearizability.online)
@@ -651,8 +653,8 @@ digest=$(cat $INPUTS | sha256sum | cut -c1-16)
 ]==])
 lockstep_generated(lockstep.sim.recording.make_build_fingerprint
   OUTPUT sim/recording/build_fingerprint.h
-  INPUTS client/answer.h client/caller.cc client/caller.h client/client.cc client/client.h client/line.cc
-    client/line.h core/action.cc core/action.h core/apply.cc core/apply.h core/check.cc core/check.h
+  INPUTS client/answer.h client/caller.cc client/caller.h client/client.cc client/client.h client/member_connection.cc
+    client/member_connection.h core/action.cc core/action.h core/apply.cc core/apply.h core/check.cc core/check.h
     core/configuration.cc core/configuration.h core/effect.cc core/effect.h core/election.cc core/election.h
     core/fingerprint.cc core/fingerprint.h core/following.cc core/following.h core/input.cc core/input.h core/log.cc
     core/log.h core/membership.cc core/membership.h core/message.cc core/message.h core/node_set.cc core/node_set.h
@@ -663,20 +665,20 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     kvsm/cluster_version.cc kvsm/cluster_version.h kvsm/command.cc kvsm/command.h kvsm/command.proto
     kvsm/deferred_ranges.cc kvsm/deferred_ranges.h kvsm/encoded.cc kvsm/encoded.h kvsm/engine.h kvsm/errors.cc
     kvsm/errors.h kvsm/fields.h kvsm/image.cc kvsm/image.h kvsm/key_set.cc kvsm/key_set.h kvsm/keys_of.cc
-    kvsm/keys_of.h kvsm/lasting.cc kvsm/lease_terms.cc kvsm/lease_terms.h kvsm/leases.cc kvsm/leases.h kvsm/machine.cc
-    kvsm/machine.h kvsm/members.cc kvsm/members.h kvsm/parse.h kvsm/permission.cc kvsm/permission.h kvsm/query.cc
+    kvsm/keys_of.h kvsm/lease_terms.cc kvsm/lease_terms.h kvsm/leases.cc kvsm/leases.h kvsm/machine.cc kvsm/machine.h
+    kvsm/members.cc kvsm/members.h kvsm/parse.h kvsm/permission.cc kvsm/permission.h kvsm/persistence.cc kvsm/query.cc
     kvsm/query.h kvsm/range_request.cc kvsm/range_request.h kvsm/sorter.cc kvsm/sorter.h kvsm/state_hasher.cc
     kvsm/state_hasher.h kvsm/storage.h kvsm/store.cc kvsm/store.h kvsm/txn.cc kvsm/txn.h kvsm/varint.h
     kvsm/version_reader.cc kvsm/version_reader.h kvsm/work.h kvsm/znode_host.cc kvsm/znode_host.h kvsm/znode_reader.cc
     kvsm/znode_reader.h kvsm/api/auth.proto kvsm/api/cluster.proto kvsm/api/election.proto kvsm/api/header.proto
     kvsm/api/health.proto kvsm/api/kv.proto kvsm/api/lease.proto kvsm/api/lock.proto kvsm/api/maintenance.proto
     kvsm/api/permission.proto kvsm/api/reflection.proto kvsm/api/reflection_v1alpha.proto kvsm/api/store.proto
-    kvsm/api/watch.proto kvsm/disk/bulk_rows.cc kvsm/disk/collector.cc kvsm/disk/collector.h kvsm/disk/cursors.cc
-    kvsm/disk/cursors.h kvsm/disk/database.cc kvsm/disk/database.h kvsm/disk/deletions.cc kvsm/disk/disk_engine.cc
-    kvsm/disk/disk_engine.h kvsm/disk/disk_options.h kvsm/disk/garbage.cc kvsm/disk/garbage.h kvsm/disk/key_cache.cc
-    kvsm/disk/key_cache.h kvsm/disk/key_counts.cc kvsm/disk/key_counts.h kvsm/disk/loader.cc kvsm/disk/loader.h
-    kvsm/disk/prefetch.cc kvsm/disk/records.cc kvsm/disk/records.h kvsm/disk/rows.cc kvsm/disk/rows.h
-    kvsm/disk/tombstones.cc kvsm/disk/tombstones.h kvsm/disk/turns.cc kvsm/memory/key_index.cc kvsm/memory/key_index.h
+    kvsm/api/watch.proto kvsm/disk/batches.cc kvsm/disk/bulk_rows.cc kvsm/disk/collector.cc kvsm/disk/collector.h
+    kvsm/disk/cursors.cc kvsm/disk/cursors.h kvsm/disk/database.cc kvsm/disk/database.h kvsm/disk/deletions.cc
+    kvsm/disk/disk_engine.cc kvsm/disk/disk_engine.h kvsm/disk/disk_options.h kvsm/disk/garbage.cc kvsm/disk/garbage.h
+    kvsm/disk/key_cache.cc kvsm/disk/key_cache.h kvsm/disk/key_counts.cc kvsm/disk/key_counts.h kvsm/disk/loader.cc
+    kvsm/disk/loader.h kvsm/disk/prefetch.cc kvsm/disk/records.cc kvsm/disk/records.h kvsm/disk/rows.cc
+    kvsm/disk/rows.h kvsm/disk/tombstones.cc kvsm/disk/tombstones.h kvsm/memory/key_index.cc kvsm/memory/key_index.h
     kvsm/memory/memory_engine.cc kvsm/memory/memory_engine.h kvsm/memory/poisoning_engine.cc
     kvsm/memory/poisoning_engine.h kvsm/memory/versions.cc kvsm/memory/versions.h kvsm/znodes/acl.cc kvsm/znodes/acl.h
     kvsm/znodes/batch.cc kvsm/znodes/batch.h kvsm/znodes/commands.cc kvsm/znodes/commands.h kvsm/znodes/journal.cc
@@ -717,34 +719,35 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/group/new_cluster.h runtime/group/observer.h runtime/group/offline_files.cc runtime/group/offline_files.h
     runtime/group/part_host.h runtime/group/promotion.h runtime/group/recorded_observer.h
     runtime/group/save_snapshot.cc runtime/group/save_snapshot.h runtime/group/state_comparison.cc
-    runtime/group/state_comparison.h runtime/group/bootstrap/founder.cc runtime/group/bootstrap/founder.h
-    runtime/group/bootstrap/founding.cc runtime/group/bootstrap/founding.h runtime/group/bootstrap/founding_text.cc
-    runtime/group/bootstrap/testimony.cc runtime/group/bootstrap/testimony.h runtime/group/bootstrap/witness.cc
-    runtime/group/bootstrap/witness.h runtime/group/clients/client_addresses.cc
-    runtime/group/clients/client_addresses.h runtime/group/clients/client_port.cc runtime/group/clients/client_port.h
-    runtime/group/clients/client_protocol.cc runtime/group/clients/client_protocol.h runtime/machine/durable_machine.h
-    runtime/machine/exceptions.h runtime/machine/file_machine.cc runtime/machine/file_machine.h
-    runtime/machine/forwarding_machine.h runtime/machine/map_machine.cc runtime/machine/map_machine.h
-    runtime/machine/position_row.h runtime/machine/rest_of_source.h runtime/machine/retired.h
-    runtime/machine/session_format.cc runtime/machine/session_format.h runtime/machine/sessions.cc
-    runtime/machine/sessions.h runtime/machine/state_machine.h runtime/machine/text_source.h
-    runtime/memory/memory_clock.cc runtime/memory/memory_clock.h runtime/memory/memory_entropy.h
-    runtime/memory/memory_files.cc runtime/memory/memory_files.h runtime/memory/memory_log.cc
-    runtime/memory/memory_log.h runtime/memory/memory_messages.h runtime/memory/memory_network.cc
-    runtime/memory/memory_network.h runtime/memory/memory_snapshots.cc runtime/memory/memory_snapshots.h
-    runtime/peers/outgoing.cc runtime/peers/outgoing.h runtime/peers/peers.cc runtime/peers/peers.h
-    runtime/peers/topic.h runtime/rocks/background_work.h runtime/rocks/deferring_file_system.cc
-    runtime/rocks/deferring_file_system.h runtime/rocks/disk_tables.cc runtime/rocks/disk_tables.h
-    runtime/rocks/ingestion_file_system.cc runtime/rocks/ingestion_file_system.h runtime/rocks/rocksdb_options.cc
-    runtime/rocks/rocksdb_options.h runtime/rocks/rocksdb_versions.h runtime/rocks/sorted_files.cc
-    runtime/rocks/sorted_files.h runtime/rocks/state_copy.cc runtime/rocks/state_copy.h runtime/rocks/state_files.cc
-    runtime/rocks/state_files.h runtime/rocks/state_files_writes.cc runtime/rocks/state_folders.cc
-    runtime/rocks/state_folders.h runtime/rocks/storage_environment.cc runtime/rocks/storage_environment.h
-    runtime/storage/blobs/data_log.cc runtime/storage/blobs/data_log.h runtime/storage/blobs/file_data_store.cc
-    runtime/storage/blobs/file_data_store.h runtime/storage/snapshots/checkpoint_image.cc
-    runtime/storage/snapshots/checkpoint_image.h runtime/storage/snapshots/file_snapshot_store.cc
-    runtime/storage/snapshots/file_snapshot_store.h runtime/storage/snapshots/image.cc
-    runtime/storage/snapshots/image.h runtime/storage/snapshots/incoming_image.cc
+    runtime/group/state_comparison.h runtime/group/bootstrap/acknowledged_position.cc
+    runtime/group/bootstrap/acknowledged_position.h runtime/group/bootstrap/founder.cc
+    runtime/group/bootstrap/founder.h runtime/group/bootstrap/founding.cc runtime/group/bootstrap/founding.h
+    runtime/group/bootstrap/founding_text.cc runtime/group/bootstrap/rollback_detector.cc
+    runtime/group/bootstrap/rollback_detector.h runtime/group/bootstrap/testimony.h runtime/group/bootstrap/witness.h
+    runtime/group/clients/client_addresses.cc runtime/group/clients/client_addresses.h
+    runtime/group/clients/client_port.cc runtime/group/clients/client_port.h runtime/group/clients/client_protocol.cc
+    runtime/group/clients/client_protocol.h runtime/machine/durable_machine.h runtime/machine/exceptions.h
+    runtime/machine/file_machine.cc runtime/machine/file_machine.h runtime/machine/forwarding_machine.h
+    runtime/machine/map_machine.cc runtime/machine/map_machine.h runtime/machine/position_row.h
+    runtime/machine/rest_of_source.h runtime/machine/retired.h runtime/machine/session_format.cc
+    runtime/machine/session_format.h runtime/machine/sessions.cc runtime/machine/sessions.h
+    runtime/machine/state_machine.h runtime/machine/text_source.h runtime/memory/memory_clock.cc
+    runtime/memory/memory_clock.h runtime/memory/memory_entropy.h runtime/memory/memory_files.cc
+    runtime/memory/memory_files.h runtime/memory/memory_log.cc runtime/memory/memory_log.h
+    runtime/memory/memory_messages.h runtime/memory/memory_network.cc runtime/memory/memory_network.h
+    runtime/memory/memory_snapshots.cc runtime/memory/memory_snapshots.h runtime/peers/outgoing.cc
+    runtime/peers/outgoing.h runtime/peers/peers.cc runtime/peers/peers.h runtime/peers/topic.h
+    runtime/rocks/background_work.h runtime/rocks/deferring_file_system.cc runtime/rocks/deferring_file_system.h
+    runtime/rocks/disk_tables.cc runtime/rocks/disk_tables.h runtime/rocks/ingestion_file_system.cc
+    runtime/rocks/ingestion_file_system.h runtime/rocks/rocksdb_options.cc runtime/rocks/rocksdb_options.h
+    runtime/rocks/rocksdb_versions.h runtime/rocks/sorted_files.cc runtime/rocks/sorted_files.h
+    runtime/rocks/state_copy.cc runtime/rocks/state_copy.h runtime/rocks/state_files.cc runtime/rocks/state_files.h
+    runtime/rocks/state_files_writes.cc runtime/rocks/state_folders.cc runtime/rocks/state_folders.h
+    runtime/rocks/storage_environment.cc runtime/rocks/storage_environment.h runtime/storage/blobs/data_log.cc
+    runtime/storage/blobs/data_log.h runtime/storage/blobs/file_data_store.cc runtime/storage/blobs/file_data_store.h
+    runtime/storage/snapshots/checkpoint_image.cc runtime/storage/snapshots/checkpoint_image.h
+    runtime/storage/snapshots/file_snapshot_store.cc runtime/storage/snapshots/file_snapshot_store.h
+    runtime/storage/snapshots/image.cc runtime/storage/snapshots/image.h runtime/storage/snapshots/incoming_image.cc
     runtime/storage/snapshots/incoming_image.h runtime/storage/snapshots/read_ahead.cc
     runtime/storage/snapshots/read_ahead.h runtime/storage/snapshots/stored_checkpoint.cc
     runtime/storage/snapshots/stored_checkpoint.h runtime/storage/wal/log.cc runtime/storage/wal/log.h
@@ -768,9 +771,9 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/etcd/restore/staging.h server/etcd/service/access.cc server/etcd/service/access.h
     server/etcd/service/auth_service.cc server/etcd/service/auth_service.h server/etcd/service/cluster_service.cc
     server/etcd/service/cluster_service.h server/etcd/service/cluster_versions.cc
-    server/etcd/service/cluster_versions.h server/etcd/service/collection.cc server/etcd/service/collection.h
-    server/etcd/service/context.cc server/etcd/service/context.h server/etcd/service/corruption_check.cc
-    server/etcd/service/corruption_check.h server/etcd/service/errors.cc server/etcd/service/errors.h
+    server/etcd/service/cluster_versions.h server/etcd/service/context.cc server/etcd/service/context.h
+    server/etcd/service/corruption_check.cc server/etcd/service/corruption_check.h server/etcd/service/errors.cc
+    server/etcd/service/errors.h server/etcd/service/garbage_collector.cc server/etcd/service/garbage_collector.h
     server/etcd/service/jwt.cc server/etcd/service/jwt.h server/etcd/service/keys.cc server/etcd/service/keys.h
     server/etcd/service/kv_machine.cc server/etcd/service/kv_machine.h server/etcd/service/kv_service.cc
     server/etcd/service/kv_service.h server/etcd/service/leader_duties.cc server/etcd/service/leader_duties.h
@@ -784,8 +787,8 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/etcd/service/range_stream.h server/etcd/service/request_checks.cc server/etcd/service/request_checks.h
     server/etcd/service/response_budget.cc server/etcd/service/response_budget.h
     server/etcd/service/service_observer.h server/etcd/service/services.cc server/etcd/service/services.h
-    server/etcd/service/submitter.cc server/etcd/service/submitter.h server/etcd/service/turns.cc
-    server/etcd/service/turns.h server/etcd/service/watch_hub.cc server/etcd/service/watch_hub.h
+    server/etcd/service/slice_scheduler.cc server/etcd/service/slice_scheduler.h server/etcd/service/submitter.cc
+    server/etcd/service/submitter.h server/etcd/service/watch_hub.cc server/etcd/service/watch_hub.h
     server/etcd/service/watch_service.cc server/etcd/service/watch_service.h server/etcd/service/znode_quota.cc
     server/etcd/service/znode_quota.h server/http/grpc_format.cc server/http/grpc_format.h server/http/http1_parser.cc
     server/http/http1_parser.h server/http/http1_request.cc server/http/http1_request.h server/http/http1_session.cc
@@ -802,18 +805,18 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/kv/operations.cc server/kv/operations.h server/kv/result.h server/kv/types.cc server/kv/types.h
     server/kv/watch_stream.cc server/kv/watch_stream.h server/member/auth_token.cc server/member/auth_token.h
     server/member/auto_compaction.cc server/member/auto_compaction.h server/member/backup_file.cc
-    server/member/backup_file.h server/member/certificate_watch.cc server/member/certificate_watch.h
-    server/member/client_servers.cc server/member/client_servers.h server/member/daemon.cc server/member/daemon.h
-    server/member/environment.h server/member/etcd_advice.cc server/member/etcd_advice.h server/member/etcd_replay.cc
-    server/member/etcd_replay.h server/member/founding_watch.cc server/member/founding_watch.h
+    server/member/backup_file.h server/member/bootstrap_monitor.cc server/member/bootstrap_monitor.h
+    server/member/certificate_monitor.cc server/member/certificate_monitor.h server/member/client_servers.cc
+    server/member/client_servers.h server/member/daemon.cc server/member/daemon.h server/member/environment.h
+    server/member/etcd_advice.cc server/member/etcd_advice.h server/member/etcd_replay.cc server/member/etcd_replay.h
     server/member/full_disk_batch.cc server/member/full_disk_batch.h server/member/health_pages.cc
     server/member/health_pages.h server/member/introduction.cc server/member/introduction.h server/member/join.cc
     server/member/join.h server/member/keys_on_disk.cc server/member/keys_on_disk.h server/member/member_book.cc
     server/member/member_book.h server/member/member_data.cc server/member/member_data.h server/member/member_file.cc
-    server/member/member_file.h server/member/member_server.cc server/member/member_server.h
-    server/member/member_watch.cc server/member/member_watch.h server/member/members_page.cc
+    server/member/member_file.h server/member/member_monitor.cc server/member/member_monitor.h
+    server/member/member_server.cc server/member/member_server.h server/member/members_page.cc
     server/member/members_page.h server/member/metrics_page.cc server/member/metrics_page.h server/member/networks.cc
-    server/member/networks.h server/member/node_watch.cc server/member/node_watch.h server/member/pages.cc
+    server/member/networks.h server/member/node_monitor.cc server/member/node_monitor.h server/member/pages.cc
     server/member/pages.h server/member/publication.cc server/member/publication.h server/member/refusals.cc
     server/member/refusals.h server/member/restore.cc server/member/restore.h server/member/restore_finish.cc
     server/member/restore_finish.h server/member/restore_options.h server/member/restore_progress.h
@@ -826,8 +829,8 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     server/rpc/reflection.h server/rpc/reflection.proto server/rpc/reflection_v1alpha.proto server/rpc/rpc.cc
     server/rpc/rpc.h server/rpc/rpc_channel.h server/rpc/rpc_client.h server/telemetry/log_lines.cc
     server/telemetry/log_lines.h server/telemetry/log_rotation.h server/telemetry/metrics.h
-    server/telemetry/peer_watch.cc server/telemetry/peer_watch.h server/telemetry/process_metrics.cc
-    server/telemetry/round_trips.h server/telemetry/snapshot_watch.cc server/telemetry/snapshot_watch.h
+    server/telemetry/peer_monitor.cc server/telemetry/peer_monitor.h server/telemetry/process_metrics.cc
+    server/telemetry/round_trips.h server/telemetry/snapshot_monitor.cc server/telemetry/snapshot_monitor.h
     server/telemetry/timed_machine.h server/telemetry/write_times.h server/zookeeper/batcher.cc
     server/zookeeper/batcher.h server/zookeeper/channel.cc server/zookeeper/channel.h
     server/zookeeper/client_connection.cc server/zookeeper/client_connection.h server/zookeeper/context.h
@@ -856,7 +859,7 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/core/node_requests.cc sim/core/store.cc sim/core/store.h sim/full/application.h sim/full/atlas.cc
     sim/full/atlas.h sim/full/calling_clients.cc sim/full/calling_clients.h sim/full/convergence.cc
     sim/full/convergence.h sim/full/disk_audit.cc sim/full/disk_audit.h sim/full/disk_damage.cc sim/full/disk_damage.h
-    sim/full/divergence_check.cc sim/full/divergence_check.h sim/full/durable_watch.h sim/full/embedder_faults.cc
+    sim/full/divergence_check.cc sim/full/divergence_check.h sim/full/durable_monitor.h sim/full/embedder_faults.cc
     sim/full/embedder_faults.h sim/full/goals.cc sim/full/goals.h sim/full/log_time_check.cc sim/full/log_time_check.h
     sim/full/machine_faults.cc sim/full/machine_faults.h sim/full/map_application.cc sim/full/map_application.h
     sim/full/member_operator.cc sim/full/member_operator.h sim/full/node.cc sim/full/node.h sim/full/node_checks.cc
@@ -1203,7 +1206,7 @@ lockstep_library(lockstep.cli.other_verbs.group
     check_file.cc
   PARTS 2
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.cli.fuzz_verb.group
-    lockstep.cli.replay_verbs.group lockstep.runtime.posix.main.group lockstep.server.etcd.history.told
+    lockstep.cli.replay_verbs.group lockstep.runtime.posix.main.group lockstep.server.etcd.history.response_summary
     lockstep.server.http.main.group lockstep.server.member.posix.main.group lockstep.sim.explore.main.group
     lockstep.sim.incident.answers lockstep.sim.incident.main.group lockstep.spec.linearizability.declared.main.group
     lockstep.spec.linearizability.etcd.etcd_check lockstep.spec.linearizability.format.main.group

@@ -1,47 +1,18 @@
-// A Testimony is a log position that one node knows another to have acknowledged as durable.
-//
-// A node cannot detect that its data directory was replaced by an older copy; only its peers can. Three facts hold:
-//
-//     a durable term never decreases;
-//     while a node stays in a term, it keeps that term's entries: only a later leader truncates them, and that
-//     leader's term becomes durable first;
-//     a committed entry is never truncated from a log that has it.
-//
-// Nothing else is guaranteed: an acknowledged entry that was never committed may be truncated in a later term.
+// This header keeps the names that earlier releases used for acknowledged_position.h.
 #ifndef LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_TESTIMONY_H_
 #define LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_TESTIMONY_H_
 
-#include <map>
-#include <string>
 #include <string_view>
 
-#include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "core/state.h"
-#include "runtime/group/bootstrap/founding.h"
+#include "runtime/group/bootstrap/acknowledged_position.h"
 
 namespace lockstep::runtime {
 
-struct Testimony {
-  Term term = 0;        // The term in which the node acknowledged `index`.
-  Index index = 0;      // The node has that term's entries up to this index.
-  Index committed = 0;  // The node has every entry up to this index, and they are committed.
+using Testimony = AcknowledgedPosition;
+using Testimonies = AcknowledgedPositions;
 
-  friend bool operator==(const Testimony&, const Testimony&) = default;
-};
-using Testimonies = std::map<NodeId, Testimony>;
-
-// Updates `testimonies` from `state`, which is a leader's. Returns true if anything changed.
-bool Learn(const State& state, Testimonies& testimonies);
-
-// Checks the local `state` against the position that the peer `witness` knows this node to have acknowledged.
-// Errors: DataLoss, with advice for the operator, if the node has less, which means that its disk is an older copy.
-absl::Status Examine(const State& state, NodeId witness, const Testimony& testimony);
-
-// Encodes the positions as lines of text.
-std::string ToText(const Testimonies& testimonies);
-// Errors: InvalidArgument if `text` is malformed.
-absl::StatusOr<Testimonies> ParseTestimonies(std::string_view text);
+inline absl::StatusOr<Testimonies> ParseTestimonies(std::string_view text) { return ParseAcknowledgedPositions(text); }
 
 }  // namespace lockstep::runtime
 

@@ -1,68 +1,13 @@
-// Witness detects a data directory that was rolled back to an older copy. It is unrelated to witness voters in Raft.
-//
-// A leader records the positions that the other members have acknowledged, and saves them to a small file every few
-// seconds in the background, so the log never waits for it. After a start, each node exchanges these positions with its
-// peers. A rollback is thus detected whenever a peer that remembers is reachable, even if all members were restarted.
+// This header keeps the name that earlier releases used for rollback_detector.h.
 #ifndef LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_WITNESS_H_
 #define LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_WITNESS_H_
 
-#include <cstdint>
-#include <functional>
-#include <memory>
-#include <set>
-#include <string_view>
-
-#include "absl/status/status.h"
-#include "runtime/clock.h"
-#include "runtime/files.h"
+#include "runtime/group/bootstrap/rollback_detector.h"
 #include "runtime/group/bootstrap/testimony.h"
-#include "runtime/lifetime.h"
-#include "runtime/peers/peers.h"
 
 namespace lockstep::runtime {
 
-class Witness final {
- public:
-  struct Host {
-    Scheduler& scheduler;
-    Files& files;
-    Peers& peers;
-    uint64_t group = 0;
-    // Returns the core's current state.
-    std::function<const State&()> state;
-  };
-  // `refused` is called if this node's disk is an older copy; the node must then stop. It is called at most once, and
-  // never from within a method of Peers. `news` is called if another node's disk is an older copy.
-  struct Callbacks {
-    std::function<void(const absl::Status&)> refused;
-    std::function<void(const absl::Status&)> news;
-  };
-  Witness(const Host& host, Callbacks callbacks);
-  ~Witness();
-  Witness(const Witness&) = delete;
-  Witness& operator=(const Witness&) = delete;
-
-  // Writes unsaved positions to disk. Call on clean shutdown.
-  void Rest();
-
- private:
-  void Poll();
-  void Save();
-  void SendPositions(NodeId dest, char kind);
-  void Receive(NodeId source, std::string_view bytes);
-
-  const Host host_;
-  const Callbacks callbacks_;
-  Lifetime lifetime_;
-  Testimonies testimonies_;
-  std::set<NodeId> answered_;  // The peers that have sent their positions since this node started.
-  int polls_ = 0;
-  bool unsaved_ = false;
-  bool saving_ = false;
-  bool refused_ = false;
-  Timer poll_timer_;
-  Timer refuse_timer_;
-};
+using Witness = RollbackDetector;
 
 }  // namespace lockstep::runtime
 

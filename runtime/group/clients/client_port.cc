@@ -197,7 +197,7 @@ void ClientPort::HandleHello(ClientConnection& client, const ClientHello& hello)
   client.Write(welcome);
   if (welcome.version == 0) return client.Retire();
   client.Welcome();
-  client.Write(News());
+  client.Write(CurrentStatus());
 }
 
 void ClientPort::HandleCall(ClientConnection& client, const ClientCall& call) {
@@ -225,7 +225,7 @@ void ClientPort::Reply(uint64_t client, ClientReply reply) {
 
 // ---- Status announcements ------------------------------------------------------------------------------
 
-ClientNews ClientPort::News() const {
+ClientMemberStatus ClientPort::CurrentStatus() const {
   const State& state = member_.state();
   return {state.current_term, state.role == Role::kLeader, members_};
 }
@@ -240,9 +240,9 @@ void ClientPort::SetMembers(std::vector<std::string> members) {
 }
 
 void ClientPort::AnnounceStatus() {
-  ClientNews news = News();
-  if (news == announced_) return;
-  announced_ = std::move(news);
+  ClientMemberStatus announcement = CurrentStatus();
+  if (announcement == announced_) return;
+  announced_ = std::move(announcement);
   for (const auto& [number, client] : clients_) {
     if (client->is_welcome()) client->Write(announced_);
   }

@@ -72,7 +72,7 @@ class ClientPort {
   void HandleCall(ClientConnection& client, const ClientCall& call);
   void Reply(uint64_t client, ClientReply reply);
   void Retire(ClientConnection& client);
-  ClientNews News() const;
+  ClientMemberStatus CurrentStatus() const;
   void AnnounceStatus();
 
   Scheduler& scheduler_;
@@ -82,7 +82,7 @@ class ClientPort {
   Lifetime lifetime_;
   const std::unique_ptr<BufferBudget> budget_;
   std::vector<std::string> members_;
-  ClientNews announced_;
+  ClientMemberStatus announced_;
   std::unique_ptr<Listener> listener_;
   std::map<uint64_t, std::unique_ptr<ClientConnection>> clients_;  // Keyed by connection number.
   uint64_t next_client_ = 1;

@@ -60,7 +60,7 @@ class Reader {
   bool complete_ = true;
 };
 
-enum class Type : uint8_t { kHello = 1, kWelcome, kNews, kCall, kReply };
+enum class Type : uint8_t { kHello = 1, kWelcome, kStatus, kCall, kReply };
 
 absl::Status Malformed() { return absl::InvalidArgumentError("malformed client protocol message"); }
 
@@ -95,12 +95,12 @@ std::vector<SharedBytes> EncodeClientMessage(const ClientMessage& message) {
     write(welcome->node.number);
     write(welcome->node.incarnation);
     write(welcome->command_bytes_max);
-  } else if (const auto* news = std::get_if<ClientNews>(&message)) {
-    write(static_cast<uint8_t>(Type::kNews));
-    write(news->term);
-    write(static_cast<uint8_t>(news->leads ? 1 : 0));
-    write(static_cast<uint32_t>(news->members.size()));
-    for (const std::string& member : news->members) write(member);
+  } else if (const auto* announcement = std::get_if<ClientMemberStatus>(&message)) {
+    write(static_cast<uint8_t>(Type::kStatus));
+    write(announcement->term);
+    write(static_cast<uint8_t>(announcement->leads ? 1 : 0));
+    write(static_cast<uint32_t>(announcement->members.size()));
+    for (const std::string& member : announcement->members) write(member);
   } else if (const auto* call = std::get_if<ClientCall>(&message)) {
     write(static_cast<uint8_t>(Type::kCall));
     write(call->id);
@@ -143,14 +143,14 @@ absl::StatusOr<ClientMessage> DecodeClientMessage(const Frame& frame) {
     welcome.node.incarnation = read.Take<uint32_t>();
     welcome.command_bytes_max = read.Take<uint64_t>();
     message = std::move(welcome);
-  } else if (type == Type::kNews) {
-    ClientNews news;
-    news.term = read.Take<uint64_t>();
-    news.leads = read.Take<uint8_t>() != 0;
+  } else if (type == Type::kStatus) {
+    ClientMemberStatus announcement;
+    announcement.term = read.Take<uint64_t>();
+    announcement.leads = read.Take<uint8_t>() != 0;
     const auto count = read.Take<uint32_t>();
     is_known = count <= kMembersMax;
-    for (uint32_t i = 0; i < count && is_known && read.complete(); ++i) news.members.push_back(read.TakeText());
-    message = std::move(news);
+    for (uint32_t i = 0; i < count && is_known && read.complete(); ++i) announcement.members.push_back(read.TakeText());
+    message = std::move(announcement);
   } else if (type == Type::kCall) {
     ClientCall call;
     call.id = read.Take<uint64_t>();

@@ -1,7 +1,7 @@
 // The protocol between a client and a member. Each message is one frame (codec/frame.h).
 //
 //     client   Hello                    Call Call          Call
-//     member          Welcome  News          Reply   News       Reply
+//     member          Welcome  Status        Reply   Status     Reply
 //
 // The member announces whether it leads, and the members' client addresses, after the handshake and on every change, so
 // clients need not poll. Integers are little-endian. Fields that a later version appends to a message are skipped.
@@ -42,13 +42,15 @@ struct ClientWelcome {
   friend bool operator==(const ClientWelcome&, const ClientWelcome&) = default;
 };
 
-struct ClientNews {
+struct ClientMemberStatus {
   Term term = 0;
   bool leads = false;
   std::vector<std::string> members;  // The members' client addresses, as far as the sender knows them.
 
-  friend bool operator==(const ClientNews&, const ClientNews&) = default;
+  friend bool operator==(const ClientMemberStatus&, const ClientMemberStatus&) = default;
 };
+
+using ClientNews = ClientMemberStatus;  // Earlier releases used this name.
 
 enum class ClientCallKind : uint8_t { kPropose = 1, kReadLinearizable, kReadLease, kReadStale };
 
@@ -77,7 +79,7 @@ struct ClientReply {
   friend bool operator==(const ClientReply&, const ClientReply&) = default;
 };
 
-using ClientMessage = std::variant<ClientHello, ClientWelcome, ClientNews, ClientCall, ClientReply>;
+using ClientMessage = std::variant<ClientHello, ClientWelcome, ClientMemberStatus, ClientCall, ClientReply>;
 
 // Returns the message's frame as buffers to be written in order.
 std::vector<SharedBytes> EncodeClientMessage(const ClientMessage& message);

@@ -37,7 +37,7 @@ void ArrivesAsSaid(const ClientMessage& message) {
 TEST(ClientProtocolTest, MessagesRoundTrip) {
   ArrivesAsSaid(ClientHello{1, 3, 42});
   ArrivesAsSaid(ClientWelcome{0, "upgrade", 42, {3, 1}, 1 << 20});
-  ArrivesAsSaid(ClientNews{7, true, {"127.0.0.1:1", "[::1]:2"}});
+  ArrivesAsSaid(ClientMemberStatus{7, true, {"127.0.0.1:1", "[::1]:2"}});
   ArrivesAsSaid(ClientCall{9, ClientCallKind::kReadLease, SharedBytes(std::string(100'000, 'x'))});
   ArrivesAsSaid(ClientReply{9, ClientVerdict::kRefused, absl::NotFoundError("no such key"), {}});
   ArrivesAsSaid(ClientReply{9, ClientVerdict::kDone, absl::OkStatus(), SharedBytes(std::string("5"))});

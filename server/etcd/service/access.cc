@@ -298,7 +298,7 @@ class Access::Held final : public RpcStream {
     const std::shared_ptr<RpcStream> stream = begin_(call);
     if (stream == nullptr || !*alive) return;
     stream_ = stream;
-    Turns& turns = access_.turns_;
+    SliceScheduler& turns = access_.slices_;
     const std::shared_ptr<kvsm::Machine> keys = access_.machine_.state();
     if (!Replay(turns.Now(), keys->work())) return;
     turns.Later(

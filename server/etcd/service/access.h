@@ -26,8 +26,8 @@
 #include "server/common/fresh_reads.h"
 #include "server/etcd/service/kv_machine.h"
 #include "server/etcd/service/options.h"
+#include "server/etcd/service/slice_scheduler.h"
 #include "server/etcd/service/submitter.h"
-#include "server/etcd/service/turns.h"
 #include "server/rpc/rpc.h"
 
 namespace lockstep::runtime {
@@ -35,13 +35,13 @@ namespace lockstep::runtime {
 class Access {
  public:
   Access(Clock& clock, Scheduler& scheduler, const KvMachine& machine, const ServiceOptions& options,
-         Submitter& submitter, FreshReads& reads, Turns& turns)
+         Submitter& submitter, FreshReads& reads, SliceScheduler& turns)
       : clock_(clock),
         machine_(machine),
         options_(options),
         submitter_(submitter),
         reads_(reads),
-        turns_(turns),
+        slices_(turns),
         keep_(scheduler),
         release_(scheduler) {}
 
@@ -101,7 +101,7 @@ class Access {
   const ServiceOptions& options_;
   Submitter& submitter_;
   FreshReads& reads_;
-  Turns& turns_;
+  SliceScheduler& slices_;
   std::map<std::string, int64_t> kept_;  // When this member last extended each token, by hash.
   kvsm::proto::ChangeAuth to_keep_;
   Timer keep_;

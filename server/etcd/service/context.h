@@ -17,7 +17,7 @@
 #include "server/common/own_tasks.h"
 #include "server/common/side_channel.h"
 #include "server/etcd/service/access.h"
-#include "server/etcd/service/collection.h"
+#include "server/etcd/service/garbage_collector.h"
 #include "server/etcd/service/errors.h"
 #include "server/etcd/service/kv_machine.h"
 #include "server/etcd/service/leader_duties.h"
@@ -27,7 +27,7 @@
 #include "server/etcd/service/prefetcher.h"
 #include "server/etcd/service/response_budget.h"
 #include "server/etcd/service/submitter.h"
-#include "server/etcd/service/turns.h"
+#include "server/etcd/service/slice_scheduler.h"
 #include "server/rpc/rpc.h"
 
 namespace lockstep::runtime {
@@ -67,13 +67,13 @@ struct ServiceContext {
   SideChannel* channel = nullptr;
   LeaseIds lease_ids;
   LogClock log_clock;
-  Turns turns;
+  SliceScheduler turns;
   ResponseBudget responses;
   Submitter submitter;
   LeaderDuties duties;
   FreshReads reads;
   Prefetcher prefetcher;
-  Collection collection;
+  GarbageCollector collection;
   Access access;
 
  private:

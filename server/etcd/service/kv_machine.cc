@@ -124,7 +124,7 @@ size_t KvMachine::ApplySome(std::span<const Command> commands, std::vector<std::
     machine.Collect(std::min(units, machine.work().slice()));
   }
   // What waits for the disk goes with the next turn.
-  if (!storage_->lasts()) machine.EndTurn().IgnoreError();
+  if (!storage_->is_persistent()) machine.EndTurn().IgnoreError();
   if (!old_.empty()) EndOld();
   if (applied > 0 && applied_) applied_();
   return applied;

@@ -31,7 +31,7 @@ class KvMachine final : public StateMachine, private DurableMachine {
   absl::Status Restore(SnapshotSource& source) override;
   void OnRestored() override;
   // Returns null unless the storage is persistent.
-  DurableMachine* durable() override { return storage_->lasts() ? this : nullptr; }
+  DurableMachine* durable() override { return storage_->is_persistent() ? this : nullptr; }
 
   // Returns the current state, which OnRestored replaces. Call it only on the host's thread.
   const std::shared_ptr<kvsm::Machine>& state() const { return state_; }

@@ -31,9 +31,9 @@ RpcStatus Explained(Error error, const std::string& explanation) {
 
 }  // namespace
 
-ResponseBudget::ResponseBudget(Clock& clock, Scheduler& scheduler, Turns& turns, const ServiceOptions& options)
+ResponseBudget::ResponseBudget(Clock& clock, Scheduler& scheduler, SliceScheduler& turns, const ServiceOptions& options)
     : clock_(clock),
-      turns_(turns),
+      slices_(turns),
       limit_(options.response_bytes_max),
       small_bytes_(std::min<size_t>(limit_, options.Threshold(kSmallBytes))),
       timeout_micros_(options.request_timeout_micros),
@@ -68,7 +68,7 @@ bool ResponseBudget::WaitsForBudget(uint64_t id, const Building& building) const
 
 void ResponseBudget::Resume(uint64_t id) {
   queue_.insert(id);
-  turns_.Later(building_.at(id).response.keys, [this, id](const kvsm::Slice& slice) { return Step(id, slice); });
+  slices_.Later(building_.at(id).response.keys, [this, id](const kvsm::Slice& slice) { return Step(id, slice); });
 }
 
 bool ResponseBudget::Step(uint64_t id, const kvsm::Slice& slice) {

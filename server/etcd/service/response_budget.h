@@ -26,14 +26,14 @@
 #include "runtime/bytes.h"
 #include "runtime/clock.h"
 #include "server/etcd/service/options.h"
-#include "server/etcd/service/turns.h"
+#include "server/etcd/service/slice_scheduler.h"
 #include "server/rpc/rpc.h"
 
 namespace lockstep::runtime {
 
 class ResponseBudget {
  public:
-  ResponseBudget(Clock& clock, Scheduler& scheduler, Turns& turns, const ServiceOptions& options);
+  ResponseBudget(Clock& clock, Scheduler& scheduler, SliceScheduler& turns, const ServiceOptions& options);
 
   size_t limit() const { return limit_; }
   // Returns the size that the reply to a write may have now.
@@ -45,7 +45,7 @@ class ResponseBudget {
   struct Response {
     std::shared_ptr<kvsm::Machine> keys;  // The state that it reads.
     std::shared_ptr<RpcCall> call;
-    Turns::Step step;               // Continues the response, and finishes the call at its end.
+    SliceScheduler::Step step;      // Continues the response, and finishes the call at its end.
     std::function<size_t()> bytes;  // Returns the memory that it takes so far.
     std::function<void()> give_up;  // Finishes the call with an error.
   };
@@ -84,7 +84,7 @@ class ResponseBudget {
   void Poll();
 
   Clock& clock_;
-  Turns& turns_;
+  SliceScheduler& slices_;
   const size_t limit_;
   const size_t small_bytes_;
   const int64_t timeout_micros_;

@@ -5,7 +5,7 @@
 
 #include "core/check.h"
 #include "kvsm/range_request.h"
-#include "server/etcd/service/turns.h"
+#include "server/etcd/service/slice_scheduler.h"
 
 namespace lockstep::runtime {
 
@@ -100,10 +100,10 @@ void WatchHub::Run() {
   const kvsm::Slice slice(counted->work());
   while (pass_.has_value() || BeginPass()) {
     if (!slice.is_over() && !GoOn(slice)) continue;
-    // Within a revision of very many changes it rests as other long work does (turns.h), once later writes have come.
-    const bool is_long = pass_.has_value() && pass_->next.sub > Turns::kLongSlices * options_.slice;
+    // Within a revision of very many changes it rests as other long work does (slice_scheduler.h), once later writes have come.
+    const bool is_long = pass_.has_value() && pass_->next.sub > SliceScheduler::kLongSlices * options_.slice;
     if (!is_long || keys_->revision() == pass_->to) return WakeUp();
-    return wake_.Set(Turns::RestOf(counted->work()), [this] { Run(); });
+    return wake_.Set(SliceScheduler::PauseMicrosOf(counted->work()), [this] { Run(); });
   }
   if (machine_.restores() != restores_) WakeUp();
 }

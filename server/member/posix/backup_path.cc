@@ -60,7 +60,7 @@ absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> OpenScratchEngine(const Rest
   kvsm::DiskOptions options;
   options.folder = context.files.PlaceOf(absl::StrCat(kRestoreDirectory, "/keys"));
   options.cache_bytes = kScratchCacheBytes;
-  options.lasts = false;
+  options.is_persistent = false;
   options.failed = [&log = context.log](const absl::Status& why) {
     log.Error("the restore failed: run it again", {{"why", std::string(why.message())}});
     std::_Exit(2);

@@ -1,0 +1,119 @@
+#include "client/member_connection.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "runtime/codec/frame.h"
+
+namespace lockstep::client {
+
+using runtime::ClientMemberStatus;
+using runtime::ClientMessage;
+using runtime::ClientReply;
+using runtime::ClientWelcome;
+using runtime::FrameKind;
+
+MemberConnection::MemberConnection(runtime::Scheduler& scheduler, runtime::Entropy& entropy, runtime::Network& network,
+                                   std::string address, const MemberConnectionOptions& options, Callbacks callbacks)
+    : entropy_(entropy),
+      network_(network),
+      address_(std::move(address)),
+      options_(options),
+      callbacks_(std::move(callbacks)),
+      reader_(runtime::FrameLimits{}),
+      reconnect_micros_(options.reconnect_min_micros),
+      timer_(scheduler) {
+  timer_.Set(0, [this] { Connect(); });
+}
+
+MemberConnection::~MemberConnection() = default;
+
+void MemberConnection::Send(const runtime::ClientCall& call) { connection_->Write(EncodeClientMessage(call)); }
+
+void MemberConnection::Connect() {
+  ended_.reset();
+  stage_ = Stage::kConnecting;
+  reader_ = runtime::FrameReader(runtime::FrameLimits{});
+  silent_micros_ = 0;
+  connection_ = network_.Connect(address_, *this);
+  timer_.Set(options_.ping_micros, [this] { Ping(); });
+}
+
+void MemberConnection::OnConnected() {
+  if (connection_ == nullptr) return;
+  stage_ = Stage::kHandshaking;
+  connection_->Write(EncodeClientMessage(runtime::ClientHello{.cluster = options_.cluster}));
+}
+
+// Counts timer ticks rather than elapsed time, so that a pause of this process does not count against the member.
+void MemberConnection::Ping() {
+  silent_micros_ += options_.ping_micros;
+  const int64_t allowed = stage_ == Stage::kUp ? options_.silence_micros : options_.connect_timeout_micros;
+  if (silent_micros_ > allowed) {
+    return End(absl::DeadlineExceededError(absl::StrCat("no answer for ", silent_micros_ / 1000, " ms")));
+  }
+  if (stage_ == Stage::kUp) connection_->Write({runtime::EncodeFrameHead(FrameKind::kPing, "", 0)});
+  timer_.Set(options_.ping_micros, [this] { Ping(); });
+}
+
+void MemberConnection::OnBytes(size_t count) {
+  reader_.Filled(count);
+  silent_micros_ = 0;
+  while (connection_ != nullptr) {
+    const auto frame = reader_.Next();
+    if (!frame.ok()) return End(frame.status());
+    if (!frame->has_value()) return;
+    HandleFrame(**frame);
+  }
+}
+
+void MemberConnection::HandleFrame(const runtime::Frame& frame) {
+  if (frame.kind == FrameKind::kPing) return;
+  const auto message = runtime::DecodeClientMessage(frame);
+  if (!message.ok()) return End(message.status());
+  const auto* welcome = std::get_if<ClientWelcome>(&*message);
+  const auto* member_status = std::get_if<ClientMemberStatus>(&*message);
+  const auto* reply = std::get_if<ClientReply>(&*message);
+  if (stage_ == Stage::kHandshaking && welcome != nullptr) {
+    if (absl::Status status = Check(*welcome); !status.ok()) return End(status);
+    welcome_ = *welcome;
+  } else if (welcome_.version != 0 && member_status != nullptr) {
+    stage_ = Stage::kUp;
+    reconnect_micros_ = options_.reconnect_min_micros;
+    member_status_ = *member_status;
+    callbacks_.member_status();
+  } else if (stage_ == Stage::kUp && reply != nullptr) {
+    callbacks_.reply(*reply);
+  } else {
+    End(absl::InvalidArgumentError("the member sent an unexpected message"));
+  }
+}
+
+// Returns an error if the member has rejected the client, or if its version or certificate name is unacceptable.
+absl::Status MemberConnection::Check(const ClientWelcome& welcome) const {
+  if (welcome.version == 0) return absl::PermissionDeniedError(welcome.reason);
+  if (welcome.version < runtime::kClientVersionMin || welcome.version > runtime::kClientVersionMax) {
+    return absl::InvalidArgumentError(absl::StrCat("the member chose version ", welcome.version));
+  }
+  const std::string name = connection_->peer_name();
+  const std::string expected = absl::StrCat("lockstep-node-", welcome.node.number);
+  if (options_.checks_names && !name.empty() && name != expected) {
+    return absl::PermissionDeniedError(absl::StrCat("the certificate is of ", name, ", not of ", expected));
+  }
+  return absl::OkStatus();
+}
+
+void MemberConnection::End(const absl::Status& why) {
+  if (connection_ == nullptr) return;
+  stage_ = Stage::kIdle;
+  welcome_ = {};
+  // Destroy the connection later, because this may run within one of its callbacks.
+  ended_ = std::move(connection_);
+  const int64_t delay = entropy_.DrawBetween(reconnect_micros_ / 2, reconnect_micros_);
+  reconnect_micros_ = std::min(2 * reconnect_micros_, options_.reconnect_max_micros);
+  timer_.Set(delay, [this] { Connect(); });
+  callbacks_.lost(why);
+}
+
+}  // namespace lockstep::client

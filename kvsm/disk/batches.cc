@@ -1,0 +1,198 @@
+// The disk engine commits its batches here, and recovers the state of the last committed batch at startup.
+#include <initializer_list>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "kvsm/disk/disk_engine.h"
+#include "kvsm/varint.h"
+
+namespace lockstep::kvsm {
+namespace {
+
+// The engine's metadata rows hold the counts of a key bucket, the bytes that a compaction frees in a revision bucket
+// and in a large revision, and the engine's counters.
+constexpr std::string_view kCountRow = "\1c";
+constexpr std::string_view kGarbageRow = "\1g";
+constexpr std::string_view kSummaryRow = "\1s";
+constexpr std::string_view kNumbersRow = "\1n";
+constexpr std::string_view kFormatRow = "\1f";  // DiskEngine::kFormat
+
+std::string RowOf(std::initializer_list<int64_t> numbers) {
+  std::string row;
+  for (const int64_t number : numbers) AppendVarint(row, static_cast<uint64_t>(number));
+  return row;
+}
+
+}  // namespace
+
+void DiskEngine::Flush() const {
+  if (turn_->batch.Count() > 0) database_->Write(turn_->batch, /*may_refuse=*/false).IgnoreError();
+  turn_->held.clear();
+  turn_->holds_all = true;
+}
+
+bool DiskEngine::TryFlush() const {
+  if (turn_->batch.Count() > 0 && !database_->Write(turn_->batch, /*may_refuse=*/true).ok()) return false;
+  Flush();
+  return true;
+}
+
+// Writes that a full disk refuses stay in the batch until EndTurn, whose caller can wait for space.
+void DiskEngine::WriteEarly() {
+  if (is_persistent() && rows_.unwritten() + counts_.changed() >= database_->options_.unwritten_rows_max &&
+      TryFlush()) {
+    SetCountRows();
+    rows_.WriteUndoably();
+  }
+  if (turn_->batch.Count() >= database_->thresholds().batch_records) TryFlush();
+  if (turn_->batch.GetDataSize() > database_->thresholds().batch_bytes) Flush();
+}
+
+absl::Status DiskEngine::EndTurn() {
+  if (is_persistent()) AddRows();
+  if (turn_->batch.Count() > 0) {
+    // The first commit of a state blocks instead of failing, because a failure would mean loading the state again.
+    absl::Status status = database_->Write(turn_->batch, /*may_refuse=*/is_active_);
+    if (!status.ok()) return status;
+  }
+  Flush();
+  is_active_ = true;
+  compacted_before_ = compacted_;
+  if (is_persistent() && unsynced_ >= database_->thresholds().unsynced_changes) {
+    unsynced_ = 0;
+    database_->files_->BeginSync();
+  }
+  return absl::OkStatus();
+}
+
+void DiskEngine::SetRow(std::string_view name, std::string_view value) {
+  rows_.Set(name, value);
+  // A state that is not active yet is invisible to recovery, so its rows can be written before the commit.
+  if (is_active_ || rows_.unwritten() < database_->thresholds().loaded_rows) return;
+  rows_.Write();
+  Flush();
+}
+
+void DiskEngine::SetCountRows() {
+  counts_.TakeChanged([this](const std::string& first, const KeyCounts::Bucket* bucket) {
+    if (bucket == nullptr) return SetRow(std::string(kCountRow) + first, {});
+    const KeyWeight& weight = bucket->weight;
+    SetRow(std::string(kCountRow) + first,
+           RowOf({bucket->count, bucket->gone, weight.bytes, weight.deletion_bytes, weight.leased}));
+  });
+}
+
+void DiskEngine::MarkHasBulkRows() {
+  if (!std::exchange(has_bulk_rows_, true) && is_active_) rows_.Set(kFormatRow, kFormatWithBulkRows);
+}
+
+void DiskEngine::AddRows() {
+  SetCountRows();
+  garbage_.TakeChanged([this](int64_t bucket, std::optional<int64_t> bytes) {
+    SetRow(std::string(kGarbageRow) + ChangePlace(0, {bucket, 0}), bytes.has_value() ? RowOf({*bytes}) : "");
+  });
+  garbage_.TakeChangedSummaries([this](Revision revision, const Garbage::Freed* freed) {
+    SetRow(std::string(kSummaryRow) + ChangePlace(0, {revision, 0}),
+           freed != nullptr ? RowOf({freed->at_once, freed->later}) : "");
+  });
+  SetRow(kNumbersRow,
+         RowOf({bytes_, compacted_, last_change_.revision, last_change_.sub, collector_->changes_begin()}));
+  rows_.Write();
+  if (is_active_) return;
+  rows_.WriteOne(kFormatRow, has_bulk_rows_ ? kFormatWithBulkRows : kFormat);
+  database_->SetServing(state_, turn_->batch);
+}
+
+// ---- Recovery.
+
+absl::Status DiskEngine::Load() {
+  is_active_ = true;
+  const std::string& folder = database_->options_.folder;
+  std::string format = "1";
+  ScanRows(kFormatRow, [&format](std::string_view, std::string_view row) { format = row; });
+  if (format != "2" && format != kFormat && format != kFormatWithBulkRows) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        folder, ": the keys lie there in format ", format, ", and this program knows formats 2 to ",
+        kFormatWithBulkRows,
+        ": start the program that wrote them, or remove this member and add it again with an empty folder"));
+  }
+  if (!rows_.Undo()) return absl::DataLossError(folder + ": an undo record is damaged");
+  Flush();
+  if (!LoadRows()) return absl::DataLossError(folder + ": its numbers are damaged");
+  RemoveUnended();
+  // Undo may have rolled the format back.
+  ScanRows(kFormatRow, [this](std::string_view, std::string_view row) { has_bulk_rows_ = row == kFormatWithBulkRows; });
+  if (format == "2") WeighAll();
+  return absl::OkStatus();
+}
+
+bool DiskEngine::LoadRows() {
+  bool is_valid = true;
+  const auto take = [&is_valid](std::string_view& row) {
+    uint64_t number = 0;
+    is_valid = TakeVarint(row, number) && is_valid;
+    return static_cast<int64_t>(number);
+  };
+  bool has_numbers = false;
+  Revision changes_begin = 0;
+  ScanRows(kNumbersRow, [&](std::string_view, std::string_view row) {
+    has_numbers = true;
+    bytes_ = take(row);
+    compacted_ = compacted_before_ = take(row);
+    last_change_.revision = take(row);
+    last_change_.sub = static_cast<uint32_t>(take(row));
+    changes_begin = take(row);
+  });
+  ScanRows(kCountRow, [&](std::string_view name, std::string_view row) {
+    KeyCounts::Bucket bucket{std::string(name.substr(kCountRow.size())), take(row)};
+    if (!row.empty()) bucket.gone = take(row);
+    if (!row.empty()) bucket.weight = {take(row), take(row), take(row)};
+    bucket.last_gone = last_change_.revision;  // This is an upper bound.
+    counts_.Load(bucket);
+  });
+  ScanRows(kGarbageRow, [&](std::string_view name, std::string_view row) {
+    garbage_.Load(PositionOfChange(name).revision, take(row));
+  });
+  ScanRows(kSummaryRow, [&](std::string_view name, std::string_view row) {
+    garbage_.LoadSummary(PositionOfChange(name).revision, {take(row), take(row)});
+  });
+  ScanRows(Tombstone::kRow, [&](std::string_view name, std::string_view row) {
+    std::optional<Tombstone> tombstone = Tombstone::FromRow(row);
+    if (!tombstone.has_value()) {
+      is_valid = false;
+    } else if (tombstone->revision > last_change_.revision) {
+      rows_.WriteOne(name, {});  // Its turn never ended.
+    } else {
+      tombstones_.Add(*std::move(tombstone));
+    }
+  });
+  std::string collected;
+  ScanRows(Collector::kRow, [&](std::string_view, std::string_view row) { collected = row; });
+  return has_numbers && is_valid && collector_->Load(changes_begin, collected);
+}
+
+void DiskEngine::RemoveUnended() {
+  for (ChangeCursor later = ChangesFrom({last_change_.revision, last_change_.sub + 1}); !later.is_over();
+       later.Next()) {
+    const VersionView& change = later.change();
+    const std::string place = VersionPlace(KeyPrefix(state_, change.key), change.mod_revision, change.sub);
+    database_->Check(turn_->batch.Delete(database_->versions_, place));
+    const ChangePosition position{change.mod_revision, change.sub};
+    database_->Check(turn_->batch.Delete(database_->changes_, ChangePlace(state_, position)));
+  }
+  Flush();
+}
+
+void DiskEngine::WeighAll() {
+  VersionView found;
+  for (KeyCursor walk = KeysOf(KeyRange::From("").WithValues(false)); !walk.is_over(); walk.Next()) {
+    if (walk.Find(kNewest, found)) counts_.Weigh(walk.key(), WeightOf(found, walk.bytes_found()), found.mod_revision);
+  }
+  SetRow(kFormatRow, kFormat);
+  AddRows();
+  Flush();
+}
+
+}  // namespace lockstep::kvsm

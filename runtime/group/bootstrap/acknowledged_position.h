@@ -1,0 +1,48 @@
+// An AcknowledgedPosition is a log position that one node knows another to have acknowledged as durable.
+//
+// A node cannot detect that its data directory was replaced by an older copy; only its peers can. Three facts hold:
+//
+//     a durable term never decreases;
+//     while a node stays in a term, it keeps that term's entries: only a later leader truncates them, and that
+//     leader's term becomes durable first;
+//     a committed entry is never truncated from a log that has it.
+//
+// Nothing else is guaranteed: an acknowledged entry that was never committed may be truncated in a later term.
+#ifndef LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_ACKNOWLEDGED_POSITION_H_
+#define LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_ACKNOWLEDGED_POSITION_H_
+
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "core/state.h"
+#include "runtime/group/bootstrap/founding.h"
+
+namespace lockstep::runtime {
+
+struct AcknowledgedPosition {
+  Term term = 0;        // The term in which the node acknowledged `index`.
+  Index index = 0;      // The node has that term's entries up to this index.
+  Index committed = 0;  // The node has every entry up to this index, and they are committed.
+
+  friend bool operator==(const AcknowledgedPosition&, const AcknowledgedPosition&) = default;
+};
+using AcknowledgedPositions = std::map<NodeId, AcknowledgedPosition>;
+
+// Updates `positions` from `state`, which is a leader's. Returns true if anything changed.
+bool Learn(const State& state, AcknowledgedPositions& positions);
+
+// Checks the local `state` against the position that `peer` knows this node to have acknowledged.
+// Errors: DataLoss, with advice for the operator, if the node has less, which means that its disk is an older copy.
+absl::Status Examine(const State& state, NodeId peer, const AcknowledgedPosition& position);
+
+// Encodes the positions as lines of text.
+std::string ToText(const AcknowledgedPositions& positions);
+// Errors: InvalidArgument if `text` is malformed.
+absl::StatusOr<AcknowledgedPositions> ParseAcknowledgedPositions(std::string_view text);
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_ACKNOWLEDGED_POSITION_H_

@@ -1,0 +1,31 @@
+#include "server/etcd/service/garbage_collector.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace lockstep::runtime {
+namespace {
+
+constexpr int64_t kFirstStepMicros = 1000;
+constexpr int64_t kPauseMicrosMin = 400;
+constexpr int64_t kPauseMicrosMax = 20'000;
+constexpr int64_t kPausePerStep = 5;
+constexpr int64_t kBusyMicros = 20'000;  // How long the member counts as busy after a write.
+
+}  // namespace
+
+void GarbageCollector::WakeUp() {
+  if (!next_.is_set()) next_.Set(kFirstStepMicros, [this] { Step(); });
+}
+
+void GarbageCollector::Step() {
+  const int64_t begun = clock_.ReadMonotonic().micros;
+  if (!machine_.Collect()) return;
+  const int64_t now = clock_.ReadMonotonic().micros;
+  const kvsm::Revision revision = machine_.state()->revision();
+  if (std::exchange(revision_, revision) != revision) busy_until_micros_ = now + kBusyMicros;
+  const int64_t rest = now < busy_until_micros_ ? kPausePerStep * (now - begun) : 0;
+  next_.Set(std::clamp(rest, kPauseMicrosMin, kPauseMicrosMax), [this] { Step(); });
+}
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,35 @@
+// GarbageCollector is the garbage collector: it makes the state machine free compacted versions incrementally, between
+// other work.
+//
+// It pauses between steps. While commands are being applied, each pause is several times as long as a step.
+#ifndef LOCKSTEP_SERVER_ETCD_SERVICE_GARBAGE_COLLECTOR_H_
+#define LOCKSTEP_SERVER_ETCD_SERVICE_GARBAGE_COLLECTOR_H_
+
+#include <cstdint>
+
+#include "runtime/clock.h"
+#include "server/etcd/service/kv_machine.h"
+
+namespace lockstep::runtime {
+
+class GarbageCollector {
+ public:
+  GarbageCollector(Clock& clock, Scheduler& scheduler, KvMachine& machine)
+      : clock_(clock), machine_(machine), next_(scheduler) {}
+
+  // Starts collecting, and continues until no garbage is left.
+  void WakeUp();
+
+ private:
+  void Step();
+
+  Clock& clock_;
+  KvMachine& machine_;
+  kvsm::Revision revision_ = 0;  // The revision at the last step.
+  int64_t busy_until_micros_ = 0;
+  Timer next_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_ETCD_SERVICE_GARBAGE_COLLECTOR_H_

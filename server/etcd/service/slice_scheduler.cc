@@ -1,0 +1,59 @@
+#include "server/etcd/service/slice_scheduler.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace lockstep::runtime {
+namespace {
+
+constexpr int kPausesAfterOthers = 8;
+
+}  // namespace
+
+const kvsm::Slice& SliceScheduler::Now() {
+  if (!now_.has_value()) {
+    pauses_left_ = kPausesAfterOthers;
+    counted_ = machine_.state();
+    now_.emplace(counted_->work());
+    next_turn_.Set(0, [this] {
+      now_.reset();
+      counted_ = nullptr;
+    });
+  }
+  return *now_;
+}
+
+void SliceScheduler::Later(std::shared_ptr<kvsm::Machine> keys, Step step) {
+  const bool may_be_pausing = waiting_.size() == long_;
+  waiting_.push_back({std::move(keys), std::move(step)});
+  if (may_be_pausing || !run_timer_.is_set()) run_timer_.Set(0, [this] { RunSlice(); });
+}
+
+void SliceScheduler::RunSlice() {
+  if (waiting_.empty()) return;
+  const std::shared_ptr<kvsm::Machine> counted = waiting_.front().counted;
+  const kvsm::Slice slice(counted->work());
+  while (!waiting_.empty() && waiting_.front().counted == counted && !slice.is_over()) {
+    Waiting first = std::move(waiting_.front());
+    waiting_.pop_front();
+    if (first.slices == kLongSlices) --long_;
+    // Unfinished work goes to the back of the queue (round robin).
+    if (first.step(slice)) {
+      first.slices = std::min(first.slices + 1, kLongSlices);
+      if (first.slices == kLongSlices) ++long_;
+      waiting_.push_back(std::move(first));
+    }
+    counted->work().Spend(1);
+  }
+  if (!waiting_.empty()) run_timer_.Set(PauseMicros(), [this] { RunSlice(); });
+}
+
+int64_t SliceScheduler::PauseMicros() {
+  const kvsm::Machine& keys = *machine_.state();
+  if (std::exchange(revision_, keys.revision()) != keys.revision()) pauses_left_ = kPausesAfterOthers;
+  if (pauses_left_ == 0 || waiting_.size() > long_) return 0;
+  --pauses_left_;
+  return PauseMicrosOf(keys.work());
+}
+
+}  // namespace lockstep::runtime

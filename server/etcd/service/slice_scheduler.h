@@ -1,0 +1,70 @@
+// SliceScheduler schedules clients' long-running work, one slice in each turn (event loop iteration) of the node's
+// thread.
+//
+//     turn 1   a b c.      a and b are short and finish at once; c is long, or arrived after the slice was used up
+//     turn 2   c.          all queued work shares one slice per turn, so votes, heartbeats and the log are delayed
+//     turn 3   .c d.       by at most one slice, whatever clients request
+//
+// A write takes several turns, and would be delayed by a slice in each. So while other clients are being served, long
+// work pauses after each slice.
+#ifndef LOCKSTEP_SERVER_ETCD_SERVICE_SLICE_SCHEDULER_H_
+#define LOCKSTEP_SERVER_ETCD_SERVICE_SLICE_SCHEDULER_H_
+
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "kvsm/machine.h"
+#include "kvsm/work.h"
+#include "runtime/clock.h"
+#include "server/etcd/service/kv_machine.h"
+
+namespace lockstep::runtime {
+
+class SliceScheduler {
+ public:
+  // Work counts as long once it has used this many slices.
+  static constexpr int kLongSlices = 8;
+  // Returns the length of a pause in microseconds, which is about the duration of a slice.
+  static int64_t PauseMicrosOf(const kvsm::Work& work) { return static_cast<int64_t>(work.slice() / 2); }
+
+  SliceScheduler(Scheduler& scheduler, const KvMachine& machine)
+      : machine_(machine), next_turn_(scheduler), run_timer_(scheduler) {}
+
+  // Returns this turn's slice, which all callers share. The reference is valid until the turn ends.
+  const kvsm::Slice& Now();
+  // Works until the slice is over. Returns true if work remains.
+  using Step = std::function<bool(const kvsm::Slice& slice)>;
+  // Runs `step` in later turns until it returns false. `keys` is the state that it works on, by default the current
+  // one. That state is kept alive and is charged for the slices, even after a snapshot has replaced it.
+  void Later(std::shared_ptr<kvsm::Machine> keys, Step step);
+  void Later(Step step) { Later(machine_.state(), std::move(step)); }
+
+  size_t waiting() const { return waiting_.size(); }
+
+ private:
+  struct Waiting {
+    std::shared_ptr<kvsm::Machine> counted;
+    Step step;
+    int slices = 0;  // The number of slices used so far, up to kLongSlices.
+  };
+
+  void RunSlice();
+  int64_t PauseMicros();
+
+  const KvMachine& machine_;
+  std::shared_ptr<kvsm::Machine> counted_;  // The state whose work `now_` measures.
+  std::optional<kvsm::Slice> now_;
+  std::deque<Waiting> waiting_;
+  size_t long_ = 0;              // The number of long items in `waiting_`.
+  kvsm::Revision revision_ = 0;  // The revision after the last slice.
+  int pauses_left_ = 0;          // The pauses left until other clients are considered idle.
+  Timer next_turn_;
+  Timer run_timer_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_ETCD_SERVICE_SLICE_SCHEDULER_H_

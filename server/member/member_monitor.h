@@ -1,0 +1,62 @@
+// MemberMonitor follows membership changes. It gives the node the addresses of new members, makes it forget removed
+// ones, and reports the removal of this member.
+#ifndef LOCKSTEP_SERVER_MEMBER_MEMBER_MONITOR_H_
+#define LOCKSTEP_SERVER_MEMBER_MEMBER_MONITOR_H_
+
+#include <functional>
+#include <memory>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "runtime/group/group.h"
+#include "runtime/lifetime.h"
+#include "runtime/network.h"
+#include "server/etcd/service/services.h"
+#include "server/http/http_get.h"
+#include "server/member/environment.h"
+#include "server/member/member_book.h"
+#include "server/member/members_page.h"
+#include "server/telemetry/log_lines.h"
+#include "server/telemetry/peer_monitor.h"
+
+namespace lockstep::runtime {
+
+class MemberMonitor {
+ public:
+  // `network` is used to query other members. `removed` is called with Cancelled when this member has been removed. All
+  // references must outlive this object.
+  MemberMonitor(MemberEnvironment& env, const LogLines& log, Network& network, MemberBook& book,
+                const Services& services, PeerMonitor& peers, Group& node,
+                std::function<void(const absl::Status&)> removed);
+
+  // Starts a periodic check: while no leader is known, this member asks the others whether it has been removed.
+  void Begin();
+  void Stop() { ask_timer_.Stop(); }
+  void OnMembersChanged();
+
+ private:
+  void ForgetLater(NodeId member);
+  void Leave(int polls);
+  void AskWhetherMember();
+  void OnPage(const absl::StatusOr<MembersPage>& page);
+  void AddNewMemberAddresses(const MembersPage& page);
+
+  MemberEnvironment& env_;
+  const LogLines& log_;
+  Network& network_;
+  MemberBook& book_;
+  const Services& services_;
+  PeerMonitor& peers_;
+  Group& node_;
+  const std::function<void(const absl::Status&)> removed_;
+  Lifetime lifetime_;
+  bool was_listed_ = false;  // True once this member has appeared in the member table.
+  std::unique_ptr<HttpGet> members_request_;
+  Timer ask_timer_;
+  Timer leave_timer_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_MEMBER_MEMBER_MONITOR_H_

@@ -1,0 +1,69 @@
+#include "server/telemetry/peer_monitor.h"
+
+#include <vector>
+
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "kvsm/members.h"
+
+namespace lockstep::runtime {
+namespace {
+
+std::string IdText(NodeId node) { return absl::StrFormat("%x", kvsm::MemberId(node.number, node.incarnation)); }
+
+}  // namespace
+
+void PeerMonitor::OnConnected(NodeId peer) {
+  Peer& its = peers_[peer];
+  its.reach = Reach::kUp;
+  if (!std::exchange(its.logged_up, true)) log_.Info("connected", {{"member", name_of_(peer)}});
+}
+
+void PeerMonitor::OnDisconnected(NodeId peer, const absl::Status& why, bool was_up) {
+  Peer& its = peers_[peer];
+  its.reach = was_up ? Reach::kUnknown : Reach::kDown;
+  if (was_up) ++its.losses;
+  ++its.failures;
+  const bool logged = seldom_.Info(was_up ? "a member is lost" : "a member cannot be reached",
+                                   {{"member", name_of_(peer)}, {"why", std::string(why.message())}});
+  if (logged) its.logged_up = false;
+}
+
+void PeerMonitor::TellWhatIsMissing(const Configuration& configuration, NodeId self) {
+  const auto is_missing = [&](NodeId id) {
+    const auto at = peers_.find(id);
+    return id != self && at != peers_.end() && at->second.reach == Reach::kDown;
+  };
+  const VoteResult quorum =
+      configuration.QuorumVote([&](NodeId id) { return is_missing(id) ? VoteResult::kLost : VoteResult::kWon; });
+  if (quorum != VoteResult::kLost) return;
+  std::vector<std::string> missing;
+  for (const NodeId id : configuration.Members()) {
+    if (configuration.IsVoter(id) && is_missing(id)) missing.push_back(name_of_(id));
+  }
+  seldom_.Info("this member waits for a quorum", {{"missing", absl::StrJoin(missing, ", ")}});
+}
+
+void PeerMonitor::AddMetrics(MetricsText& metrics, NodeId self, const std::map<NodeId, PeerTraffic>& traffic,
+                             const std::map<NodeId, Durations>& round_trips) const {
+  metrics.Gauge("etcd_network_active_peers", "Whether there is a connection to a member.");
+  for (const auto& [id, peer] : peers_) {
+    if (peer.reach == Reach::kUnknown) continue;
+    metrics.Value(peer.reach == Reach::kUp, {{"Local", IdText(self)}, {"Remote", IdText(id)}});
+  }
+  metrics.Counter("etcd_network_disconnected_peers_total", "Connections to a member that were lost.");
+  for (const auto& [id, peer] : peers_) {
+    metrics.Value(static_cast<double>(peer.losses), {{"Local", IdText(self)}, {"Remote", IdText(id)}});
+  }
+  metrics.Counter("etcd_network_peer_sent_failures_total", "Failed and lost connections to a member.");
+  for (const auto& [id, peer] : peers_) metrics.Value(static_cast<double>(peer.failures), {{"To", IdText(id)}});
+  metrics.Counter("etcd_network_peer_sent_bytes_total", "Bytes sent to a member.");
+  for (const auto& [id, its] : traffic) metrics.Value(static_cast<double>(its.sent_bytes), {{"To", IdText(id)}});
+  metrics.Counter("etcd_network_peer_received_bytes_total", "Bytes received from a member.");
+  for (const auto& [id, its] : traffic) metrics.Value(static_cast<double>(its.received_bytes), {{"From", IdText(id)}});
+  metrics.Histogram("etcd_network_peer_round_trip_time_seconds",
+                    "Round-trip time of heartbeats to a member, measured while this member leads.");
+  for (const auto& [id, durations] : round_trips) metrics.Value(durations, {{"To", IdText(id)}});
+}
+
+}  // namespace lockstep::runtime

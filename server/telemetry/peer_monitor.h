@@ -1,0 +1,59 @@
+// PeerMonitor tracks which peers this member can reach, for the log and the metrics.
+#ifndef LOCKSTEP_SERVER_TELEMETRY_PEER_MONITOR_H_
+#define LOCKSTEP_SERVER_TELEMETRY_PEER_MONITOR_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+
+#include "absl/status/status.h"
+#include "core/configuration.h"
+#include "runtime/peers/peers.h"
+#include "server/telemetry/log_lines.h"
+#include "server/telemetry/metrics.h"
+
+namespace lockstep::runtime {
+
+class PeerMonitor {
+ public:
+  // Returns the name by which operators know a member.
+  using NameOf = std::function<std::string(NodeId)>;
+
+  // `log` and `seldom` must outlive this object.
+  PeerMonitor(const LogLines& log, SeldomLines& seldom, NameOf name_of)
+      : log_(log), seldom_(seldom), name_of_(std::move(name_of)) {}
+
+  void OnConnected(NodeId peer);
+  // `was_up` is true if a connection was lost, and false if an attempt to connect failed.
+  void OnDisconnected(NodeId peer, const absl::Status& why, bool was_up);
+  void Forget(NodeId peer) { peers_.erase(peer); }
+
+  // Logs the unreachable voters if they prevent a quorum. Call it while no leader is known.
+  void TellWhatIsMissing(const Configuration& configuration, NodeId self);
+
+  // Adds the connection, traffic and round-trip metrics of each peer, under etcd's names.
+  void AddMetrics(MetricsText& metrics, NodeId self, const std::map<NodeId, PeerTraffic>& traffic,
+                  const std::map<NodeId, Durations>& round_trips) const;
+
+ private:
+  // A member connects to a peer only when it has something to send, so the state of a peer is unknown after a lost
+  // connection.
+  enum class Reach : uint8_t { kUnknown, kUp, kDown };
+  struct Peer {
+    Reach reach = Reach::kUnknown;
+    // True if the log last reported the peer as connected. Every logged loss is followed by a logged reconnection.
+    bool logged_up = false;
+    uint64_t losses = 0;
+    uint64_t failures = 0;  // Lost connections plus failed attempts to connect.
+  };
+
+  const LogLines& log_;
+  SeldomLines& seldom_;
+  const NameOf name_of_;
+  std::map<NodeId, Peer> peers_;  // The peers for which a connection was ever attempted.
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_SERVER_TELEMETRY_PEER_MONITOR_H_

@@ -1,0 +1,100 @@
+#include "server/telemetry/peer_monitor.h"
+
+#include <gtest/gtest.h>
+
+#include "runtime/memory/memory_clock.h"
+#include "server/telemetry/round_trips.h"
+
+namespace lockstep::runtime {
+namespace {
+
+// Checks the log lines and metrics that an operator sees.
+class PeerMonitorTest : public testing::Test {
+ protected:
+  template <typename Act>
+  std::string Lines(const Act& act) {
+    testing::internal::CaptureStderr();
+    act();
+    return testing::internal::GetCapturedStderr();
+  }
+  static absl::Status Refused() { return absl::UnavailableError("connection refused"); }
+
+  MemoryClock clock;
+  const LogLines log{LogLevel::kInfo};
+  SeldomLines seldom{log, clock};
+  PeerMonitor watch{log, seldom, [](NodeId id) { return "m" + std::to_string(id.number); }};
+  const NodeId self{1, 0};
+  const Configuration three{.voters = {{1, 0}, {2, 0}, {3, 0}}};
+};
+
+TEST_F(PeerMonitorTest, LogsDisconnectionWithReasonAndReconnection) {
+  const auto lose_and_return = [this] {
+    watch.OnDisconnected({2, 0}, absl::UnavailableError("reset"), true);
+    for (int i = 0; i < 1000; ++i) watch.OnDisconnected({2, 0}, Refused(), false);
+    watch.OnConnected({2, 0});
+  };
+  watch.OnConnected({2, 0});
+  const std::string lines = Lines(lose_and_return);
+  EXPECT_NE(lines.find(R"("msg":"a member is lost","member":"m2","why":"reset")"), std::string::npos) << lines;
+  EXPECT_NE(lines.find(R"("msg":"a member cannot be reached","member":"m2","why":"connection refused")"),
+            std::string::npos)
+      << lines;
+  EXPECT_NE(lines.find(R"("msg":"connected","member":"m2")"), std::string::npos) << lines;
+  EXPECT_EQ(std::count(lines.begin(), lines.end(), '\n'), 3) << lines;
+  EXPECT_EQ(Lines([&] {
+              for (int i = 0; i < 1000; ++i) lose_and_return();
+            }),
+            "")
+      << "it flaps";
+  MetricsText metrics;
+  watch.AddMetrics(metrics, self, {{{2, 0}, {.sent_bytes = 5, .received_bytes = 6}}}, {});
+  EXPECT_NE(metrics.text().find(R"(etcd_network_disconnected_peers_total{Local="1",Remote="2"} 1001)"),
+            std::string::npos)
+      << metrics.text();
+}
+
+TEST_F(PeerMonitorTest, ExportsPeerMetrics) {
+  watch.OnDisconnected({2, 0}, Refused(), false);
+  RoundTrips trips(clock);
+  const auto step = [&trips](const std::vector<Effect>& effects, const MessageBody& received) {
+    EffectSink sink;
+    for (const Effect& effect : effects) sink.Add(effect);
+    trips.OnStep({.event = input::Receive{{.source = {2, 0}, .dest = {1, 0}, .term = 1, .body = received}}}, sink);
+  };
+  const auto beat = [](uint64_t round) -> Effect {
+    return effect::Send{{.source = {1, 0}, .dest = {2, 0}, .term = 1, .body = Heartbeat{.round = round}}};
+  };
+  step({beat(1)}, TimeoutNow{});
+  clock.Advance(3000);
+  step({beat(2)}, HeartbeatReply{.round = 1});
+  step({beat(3)}, HeartbeatReply{.round = 1});  // A duplicate reply is ignored.
+  clock.Advance(20'000);
+  step({beat(1)}, HeartbeatReply{.round = 3});  // The reply to round 2 was lost, and a new term begins.
+  step({}, HeartbeatReply{.round = 2});
+  MetricsText metrics;
+  watch.AddMetrics(metrics, self, {{{2, 0}, {.sent_bytes = 5, .received_bytes = 6}}}, trips.durations());
+  for (const char* line :
+       {"etcd_network_peer_sent_failures_total{To=\"2\"} 1", "etcd_network_peer_sent_bytes_total{To=\"2\"} 5",
+        "etcd_network_peer_received_bytes_total{From=\"2\"} 6",
+        "etcd_network_peer_round_trip_time_seconds_bucket{To=\"2\",le=\"0.004\"} 1",
+        "etcd_network_peer_round_trip_time_seconds_bucket{To=\"2\",le=\"0.032\"} 2",
+        "etcd_network_peer_round_trip_time_seconds_count{To=\"2\"} 2"}) {
+    EXPECT_NE(metrics.text().find(std::string(line) + "\n"), std::string::npos) << line << "\n" << metrics.text();
+  }
+}
+
+TEST_F(PeerMonitorTest, LogsTheVotersMissingForAQuorum) {
+  const auto ask = [this] { watch.TellWhatIsMissing(three, self); };
+  EXPECT_EQ(Lines(ask), "") << "nobody has been called yet";
+  watch.OnDisconnected({2, 0}, Refused(), false);
+  EXPECT_EQ(Lines(ask), "") << "two of three are enough";
+  watch.OnDisconnected({3, 0}, Refused(), false);
+  const std::string line = Lines(ask);
+  EXPECT_NE(line.find(R"("msg":"this member waits for a quorum","missing":"m2, m3")"), std::string::npos) << line;
+  EXPECT_EQ(Lines(ask), "") << "not every time";
+  watch.OnConnected({3, 0});
+  EXPECT_EQ(Lines(ask), "");
+}
+
+}  // namespace
+}  // namespace lockstep::runtime
