@@ -1,0 +1,74 @@
+// The resources of a process that a GroupSet runs on, and the hooks through which it is observed.
+#ifndef LOCKSTEP_RUNTIME_MULTI_ENVIRONMENT_H_
+#define LOCKSTEP_RUNTIME_MULTI_ENVIRONMENT_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "runtime/clock.h"
+#include "runtime/entropy.h"
+#include "runtime/files.h"
+#include "runtime/group/group.h"
+#include "runtime/group/observer.h"
+#include "runtime/log_store.h"
+#include "runtime/multi/replica_machine.h"
+#include "runtime/network.h"
+#include "runtime/peers/peers.h"
+
+namespace lockstep::runtime {
+
+// Selects the process's directory or its directory for bulk data. The two may be the same directory.
+enum class DiskRole : uint8_t { kLog, kData };
+
+// Provides the directories of replicas, and the workers that run their background work.
+class ReplicaDisks {
+ public:
+  virtual ~ReplicaDisks() = default;
+
+  // Returns a view whose root is `directory`, which need not exist and is not created by this call. MakeDirectory("")
+  // creates it. Each view has its own serial queue of background work, which runs on a pool that all views share.
+  virtual std::unique_ptr<Files> OpenView(DiskRole disk, const std::string& directory) = 0;
+  // Durably removes `directory` with all that it contains. It succeeds if there is no such directory. It blocks, and
+  // is called from the background work of a view.
+  virtual absl::Status RemoveTree(DiskRole disk, const std::string& directory) = 0;
+};
+
+// Each hook is optional, and is called on the scheduler's thread. A hook must not call the GroupSet.
+struct GroupSetHooks {
+  // Returns the observer of a replica that is about to start, or null. It is destroyed right after the replica's Group.
+  std::function<std::unique_ptr<NodeObserver>(GroupId group, const GroupOptions& options)> make_observer;
+  // Reports that a replica could not be opened, or that its files could not be deleted yet.
+  std::function<void(GroupId group, NodeId replica, const absl::Status& why)> replica_failed;
+  // Reports that a replica has been stopped for its removal. Its tombstone is not durable yet.
+  std::function<void(GroupId group, NodeId replica)> replica_removing;
+  // Reports that a replica's tombstone is durable and its files are gone.
+  std::function<void(GroupId group, NodeId replica)> replica_removed;
+
+  // ---- For test harnesses.
+
+  // Returns the hooks of a replica's Group. It is called after make_observer. Its `wrap_snapshots` receives the
+  // result of ReplicaMachine::WrapSnapshots.
+  std::function<GroupHooks(GroupId group, NodeId replica)> make_group_hooks;
+  // Returns the log that a replica uses. A wrapper forwards to `log` and outlives the replica's Group.
+  std::function<LogStore&(GroupId group, NodeId replica, LogStore& log, const StoredLog& stored)> wrap_log;
+};
+
+// All that this refers to outlives the GroupSet.
+struct GroupSetEnvironment {
+  Clock& clock;
+  Scheduler& scheduler;
+  Entropy& entropy;
+  Network& network;  // It carries the connections between processes.
+  Files& files;      // Its root is the process's directory. Only the shared log uses its background.
+  ReplicaDisks& disks;
+  MachineFactory make_machine;
+  PeersObserver* peers_observer = nullptr;
+  GroupSetHooks hooks;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_MULTI_ENVIRONMENT_H_

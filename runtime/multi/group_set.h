@@ -1,0 +1,166 @@
+// GroupSet hosts this process's replicas of many Raft groups, assembled on the abstract interfaces.
+//
+//     Find(7)->Propose --> Group 7 --+--> SharedLog        one write and one sync for all groups
+//     client port -------> Group 8 --+--> MultiTransport   one port and one set of connections
+//                          ...       `--> groups/<id>-<incarnation>/   snapshots and the machine's files
+//
+// This is the only assembly: MultiNode constructs it on Linux, and the simulator on simulated disks and networks. Only
+// a call creates a replica, never a message. All calls and callbacks happen on the scheduler's thread. A completion
+// runs exactly once, and never within the call that takes it.
+//
+// A replica has a NodeId of its own in its group (transport/replica_id.h), because a replica that is created again has
+// lost its votes and must be a new node to the group.
+#ifndef LOCKSTEP_RUNTIME_MULTI_GROUP_SET_H_
+#define LOCKSTEP_RUNTIME_MULTI_GROUP_SET_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "core/configuration.h"
+#include "runtime/group/group.h"
+#include "runtime/multi/environment.h"
+#include "runtime/multi/group_id.h"
+#include "runtime/multi/group_set_options.h"
+#include "runtime/multi/replica_machine.h"
+
+namespace lockstep::runtime {
+
+class MultiTransport;
+class SharedLog;
+
+inline constexpr size_t kKindBytesMax = 1024;
+
+// Returns the first configuration of a group whose voters are the first replicas on `processes`.
+Configuration FoundersOn(const std::vector<NodeId>& processes);
+
+enum class ReplicaPhase : uint8_t {
+  kCreating,  // The replica's first records are not durable yet.
+  kRunning,   // The replica has a Group, whose status says whether it works.
+  kFailed,    // The replica could not be opened. Its data stays until it is removed.
+  kRemoving,  // The replica has stopped, and its data is being deleted.
+};
+
+struct ReplicaStatus {
+  GroupId group = 0;
+  NodeId id;
+  std::string kind;
+  ReplicaPhase phase = ReplicaPhase::kCreating;
+  absl::Status failure;         // The reason for kFailed, or the last error of a removal that is being retried.
+  NodeStatus node;              // It is meaningful only in kRunning.
+  uint64_t log_live_bytes = 0;  // The replica's records in the shared log that are still needed.
+};
+
+// The present use of the budgets in GroupSetOptions.
+struct GroupSetUsage {
+  uint64_t replicas = 0;
+  uint64_t requests = 0;
+  uint64_t request_bytes = 0;
+  uint64_t payload_cache_bytes = 0;
+};
+
+// Says whether RemoveReplica may remove a replica that its group still counts on.
+enum class Removal : uint8_t {
+  kIfNotVoter,  // A running voter is refused.
+  kForced,      // To the group, the effect is that of a lost disk.
+};
+
+class GroupSet final {
+ public:
+  // Opens or creates the process's directory, listens, reopens all replicas and resumes interrupted removals. A replica
+  // that cannot be opened does not fail this call: its phase is kFailed.
+  //
+  // Errors: InvalidArgument for the options; FailedPrecondition for the directory of a Node or of another process;
+  // DataLoss if the shared log is damaged or missing; those of the disk and of the address.
+  static absl::StatusOr<std::unique_ptr<GroupSet>> Open(const GroupSetEnvironment& environment,
+                                                        const GroupSetOptions& options);
+  // Saves data that speeds up the next start and helps to detect rollbacks. Call it on a clean shutdown.
+  void Flush();
+  // Writes nothing, so it can stand for a crash. Pending requests and completions are answered, and may have taken
+  // effect. No background work of the replicas may be running or start afterwards.
+  ~GroupSet();
+  GroupSet(const GroupSet&) = delete;
+  GroupSet& operator=(const GroupSet&) = delete;
+
+  // ---- Creating replicas. `kind` is stored and passed to the machine factory at every start. `done` runs once the
+  // replica is durable and running. Repeating a call that has succeeded succeeds again and changes nothing.
+  //
+  // Errors: InvalidArgument; AlreadyExists if another replica of the group is here; FailedPrecondition if the group was
+  // destroyed or the replica's id is not above the tombstone; Unavailable while a replica of the group is being
+  // removed; ResourceExhausted at `replicas_max` or if the disk is full; those of the factory and of the disk.
+
+  using ReplicaDone = std::function<void(absl::StatusOr<NodeId>)>;  // It receives the replica's id.
+
+  // Creates this process's founder of a new group. Every process in `founders` (see FoundersOn) must make the same
+  // call, and the group serves requests only once all of them have been up at the same time.
+  void CreateGroup(GroupId group, const std::string& kind, const Configuration& founders, ReplicaDone done);
+  // Creates an empty replica of an existing group. It waits until the leader adds its id (Group::AddMember).
+  void AddReplica(GroupId group, const std::string& kind, ReplicaDone done);
+  // Creates a new group whose only member is on this process, and whose state is that of a backup (Group::Backup).
+  // `backup` must outlive the completion. A restore that fails or is interrupted can be repeated; one that has
+  // succeeded is then refused with AlreadyExists. Further errors: FailedPrecondition if `group` is the backup's group
+  // or ever had a replica here; NotFound and DataLoss for the backup.
+  void RestoreGroup(GroupId group, const std::string& kind, Files& backup, ReplicaDone done);
+
+  // ---- Removing replicas. The replica stops at once. Its files are deleted once its tombstone is durable, and `done`
+  // runs after that. Disk errors are retried, and a removal that a crash interrupts after the tombstone is finished by
+  // the next Open.
+
+  // Removes this process's replica of `group`. It succeeds if the replica was removed before.
+  // Errors: NotFound; FailedPrecondition as `removal` says; Unavailable while the replica is being created.
+  void RemoveReplica(GroupId group, Removal removal, Completion done);
+  // Removes this process's replica of `group`, if any, and refuses the group's id from now on. Call it on every process
+  // that has a replica. Errors: InvalidArgument; Unavailable while the replica is being created; those of the disk.
+  void DestroyGroup(GroupId group, Completion done);
+
+  // ---- Using replicas.
+
+  // Returns the running replica of `group`, or null. The pointer is valid until the current task of the scheduler ends.
+  // Its Flush, ServeClients and peers must not be called.
+  Group* Find(GroupId group);
+  // Returns the machine of the running replica of `group`, or null. The pointer is valid for equally long.
+  ReplicaMachine* FindMachine(GroupId group);
+  // Returns OK if Find returns a replica, and otherwise the reason: NotFound if there is none, FailedPrecondition if
+  // the group was destroyed, Unavailable if the replica is not running.
+  absl::Status CheckRunning(GroupId group) const;
+  // Returns the groups that have a replica here, in any phase, in ascending order.
+  std::vector<GroupId> groups() const;
+  std::optional<ReplicaStatus> status(GroupId group) const;
+
+  // ---- Clients in other processes (client/client.h).
+
+  // Serves the clients of all groups at `address` on `network`, which outlives this object. Clients are told to use
+  // `announced`, or the listening address if it is empty. Errors: FailedPrecondition if clients are served already;
+  // those of the address.
+  absl::Status ServeClients(Network& network, const std::string& address, const std::string& announced = "");
+  // Returns the address at which clients are served, or an empty string.
+  std::string client_address() const;
+
+  // ---- The process.
+
+  const GroupSetOptions& options() const;
+  // Returns the address at which this process listens for its peers.
+  std::string address() const;
+  // Returns true if Open created the directory.
+  bool is_new() const;
+  GroupSetUsage usage() const;
+  // These two give access to statistics, to the addresses of other processes and to notes between processes.
+  const SharedLog& log() const;
+  MultiTransport& transport();
+
+ private:
+  class Impl;
+
+  explicit GroupSet(std::unique_ptr<Impl> impl);
+
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_MULTI_GROUP_SET_H_

@@ -1,0 +1,99 @@
+// GroupSetOptions: the identity, addresses, timeouts and budgets of a process that hosts many groups.
+#ifndef LOCKSTEP_RUNTIME_MULTI_GROUP_SET_OPTIONS_H_
+#define LOCKSTEP_RUNTIME_MULTI_GROUP_SET_OPTIONS_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "absl/status/status.h"
+#include "runtime/codec/hello.h"
+#include "runtime/driver/host.h"
+#include "runtime/group/group_options.h"
+#include "runtime/multi/group_id.h"
+
+namespace lockstep::runtime {
+
+// The options that may differ between groups. GroupOptions describes each field. They should be the same for all
+// replicas of one group.
+struct ReplicaOptions {
+  ReplicaOptions() {
+    driver.election_timeout_micros = 1'000'000;
+    driver.heartbeat_micros = 100'000;
+    driver.snapshot_log_bytes = 64 << 20;
+    driver.core.snapshot_trailing_entries = 1024;
+    driver.core.snapshot_trailing_bytes = 16 << 20;
+  }
+
+  // Set `driver.machine_thread` for a machine that can be slow and does not say so itself (StateMachine::takes_long).
+  // Otherwise its calls run on the scheduler's thread and delay all groups.
+  DriverOptions driver;
+  CommandEncoding command_encoding = CommandEncoding::kDetect;
+  int64_t state_check_micros = 0;
+  bool stops_if_diverged = false;
+  bool derives_lease = false;
+  int64_t member_poll_micros = 1'000'000;
+};
+
+struct GroupSetOptions {
+  // ---- Identity. The directory records it and does not open under another one.
+
+  // The cluster id is a random non-zero number, the same on all processes.
+  ClusterId cluster = 0;
+  // Processes are numbered from 1. A process that lost its disk returns with the next incarnation and an empty
+  // directory.
+  NodeId id;
+
+  // ---- Locations.
+
+  std::string directory;                       // GroupSet only names it in errors.
+  std::string listen_address = "127.0.0.1:0";  // The form is "host:port". Port 0 selects a free port.
+  std::string announced_address;               // Peers connect to this address. The default is the listening one.
+  // The addresses of the other processes, by process id. One that is not listed is reached at the address that
+  // Group::AddMember replicated or that its own hello announces.
+  std::map<NodeId, std::string> addresses;
+  // See GroupOptions for these two.
+  bool checks_certificate_names = true;
+  bool checks_certificate_hosts = false;
+
+  // ---- Groups.
+
+  // These options apply to every replica whose machine does not adjust them (ReplicaMachine::AdjustOptions). The
+  // election timeout also sets the timeouts of the connections.
+  ReplicaOptions replica;
+  // If true, a replica that learns of its removal from its group is deleted, as by GroupSet::RemoveReplica.
+  bool deletes_removed_replicas = true;
+  // Creating more replicas than this fails with ResourceExhausted.
+  uint64_t replicas_max = 100'000;
+
+  // ---- Budgets of the whole process. A group takes no more of a budget than remains free, so a group that is stuck
+  // cannot starve the others, and a single busy group gets half. The limits in `replica.driver` apply as well.
+
+  uint64_t requests_max = 200'000;           // The number of pending requests.
+  uint64_t request_bytes_max = 512 << 20;    // The total size of the pending requests.
+  uint64_t payload_cache_bytes = 32 << 20;   // Recent commands that are kept in memory for slow followers.
+  uint64_t client_buffer_bytes = 256 << 20;  // Calls and replies that are buffered for clients.
+  // Above this many live bytes in the shared log, the groups with the most take snapshots. It bounds the log's size and
+  // the time that a start takes. Zero disables it.
+  uint64_t log_live_bytes_max = 256 << 20;
+  uint64_t segment_bytes = 16 << 20;  // The largest size of a segment file of the shared log.
+  // At most this many groups receive a snapshot or a long log at once. More finish no sooner, and slow all others.
+  uint32_t catch_ups_max = 4;
+
+  // ---- Connections. See GroupOptions.
+
+  uint64_t send_bytes_max = 128 << 20;
+  int64_t reconnect_min_micros = 20'000;
+  int64_t reconnect_max_micros = 1'000'000;
+  int64_t hello_timeout_micros = 2'000'000;
+};
+
+// Returns InvalidArgument, naming the field, if no process can run with these options.
+absl::Status ValidateGroupSetOptions(const GroupSetOptions& options);
+
+// Returns the options of the Group that runs the replica `id` of `group`.
+GroupOptions MakeGroupOptions(const GroupSetOptions& options, const ReplicaOptions& replica, GroupId group, NodeId id);
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_MULTI_GROUP_SET_OPTIONS_H_

@@ -1,0 +1,84 @@
+// The interface through which a GroupSet obtains the state machine of each replica.
+#ifndef LOCKSTEP_RUNTIME_MULTI_REPLICA_MACHINE_H_
+#define LOCKSTEP_RUNTIME_MULTI_REPLICA_MACHINE_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "core/state.h"
+#include "runtime/clock.h"
+#include "runtime/entropy.h"
+#include "runtime/files.h"
+#include "runtime/machine/sessions.h"
+#include "runtime/machine/state_machine.h"
+#include "runtime/multi/group_id.h"
+#include "runtime/multi/group_set_options.h"
+#include "runtime/peers/group_transport.h"
+#include "runtime/snapshot_store.h"
+
+namespace lockstep::runtime {
+
+class Group;
+
+// Describes a replica to the factory of its state machine. This object and all that it refers to outlive the machine.
+struct ReplicaContext {
+  GroupId group = 0;
+  NodeId id;         // The replica's id in its group.
+  std::string kind;  // The string that was given when the replica was created.
+  Clock& clock;
+  Scheduler& scheduler;
+  Entropy& entropy;
+  // The replica's directory on the log's disk. It is created with its first file, and deleted with the replica. The
+  // subdirectory `snapshots` is reserved. Calls of a machine with its own thread run in this object's background.
+  Files& files;
+  // The replica's directory for bulk data, which may be on another disk. It is created and deleted likewise. The calls
+  // of the machine's DataStore run in this object's background.
+  Files& data_files;
+  // Notes with Topic::kMachine are the machine's side channel to the group's other replicas.
+  GroupTransport& transport;
+};
+
+// Owns the state machine of one replica. All methods are called on the scheduler's thread. The object is destroyed
+// after the replica's Group, once the background work that was queued until then has ended.
+class ReplicaMachine {
+ public:
+  virtual ~ReplicaMachine() = default;
+
+  // Returns the freshly constructed state machine. To serve clients it must be a SessionMachine.
+  virtual StateMachine& machine() = 0;
+  // Adjusts a copy of GroupSetOptions::replica before the replica starts.
+  virtual void AdjustOptions(ReplicaOptions& /*options*/) {}
+  // Returns the snapshot store that the replica uses. A wrapper forwards to `store`, which outlives this object.
+  virtual SnapshotStore& WrapSnapshots(SnapshotStore& store) { return store; }
+  // Reports that the replica has started. `group` is valid until OnStopping.
+  virtual void OnStarted(Group& /*group*/) {}
+  // Reports that the replica's Group is about to be destroyed. The machine must queue no further background work.
+  virtual void OnStopping() {}
+};
+
+// Creates the machine of a replica that is being created or reopened. An error affects only that replica.
+using MachineFactory = std::function<absl::StatusOr<std::unique_ptr<ReplicaMachine>>(const ReplicaContext&)>;
+
+// Runs a machine of type `Machine` inside a SessionMachine, so that clients can use it:
+//
+//     return std::make_unique<ReplicaWithSessions<Counter>>();
+template <typename Machine>
+class ReplicaWithSessions : public ReplicaMachine {
+ public:
+  template <typename... Arguments>
+  explicit ReplicaWithSessions(Arguments&&... arguments) : inner_(std::forward<Arguments>(arguments)...) {}
+
+  StateMachine& machine() override { return sessions_; }
+  Machine& inner() { return inner_; }
+
+ private:
+  Machine inner_;
+  SessionMachine sessions_{inner_};
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_MULTI_REPLICA_MACHINE_H_
