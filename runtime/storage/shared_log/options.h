@@ -1,0 +1,64 @@
+// The options of a SharedLog, and the values that it reports.
+#ifndef LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_OPTIONS_H_
+#define LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_OPTIONS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "absl/status/status.h"
+#include "core/types.h"
+
+namespace lockstep::runtime {
+
+struct SharedLogOptions {
+  std::string directory = "log";
+  // These two identify the process. A log that another process created is refused.
+  uint64_t cluster = 0;
+  NodeId process;
+  // The usual size of a segment, from 4 KiB to 128 MiB. An empty log takes two segments. Large commits get segments of
+  // up to 16 times this size, or as large as they need. Raise it if the log fills dozens of segments per second.
+  uint64_t segment_bytes = 4 << 20;
+  // Released segments are kept for reuse up to this total size, because a new segment must first be filled with zeros.
+  // Choose about as much as the groups compact at once.
+  uint64_t spare_bytes_max = 128 << 20;
+  // Rewriting adds about this much to a group commit, or twice what the groups have written since its last step if that
+  // is more. A smaller step delays commits less, and reclaims the space of an idle log more slowly.
+  uint64_t rewrite_step_bytes = 256 << 10;
+};
+
+// What the log knows about a group.
+struct LoggedGroup {
+  enum class State : uint8_t {
+    kUnknown,    // The log has no record of the group.
+    kLive,       // The log holds a replica.
+    kRemoved,    // A tombstone refuses incarnations up to that of `replica`.
+    kDestroyed,  // A tombstone refuses the group's number for good.
+  };
+  State state = State::kUnknown;
+  NodeId replica;  // The live replica or the last one, if there was one.
+  // The size of the group's records that a restart needs.
+  uint64_t live_bytes = 0;
+};
+
+struct SharedLogStats {
+  size_t segments = 0;      // The number of segments that a restart would read.
+  uint64_t file_bytes = 0;  // The size of all files, including the preallocated segment and the spares.
+  uint64_t live_bytes = 0;  // The size of the records that a restart needs.
+  // These count from the opening of the log.
+  uint64_t syncs = 0;            // Successful group commits.
+  uint64_t commits = 0;          // The requests that those carried.
+  uint64_t written_bytes = 0;    // Their size, including rewritten records.
+  uint64_t rewritten_bytes = 0;  // The size of the records that were copied out of old segments.
+  uint64_t released_segments = 0;
+  // These describe the opening.
+  uint64_t replayed_bytes = 0;
+  uint64_t torn_bytes = 0;  // The size of the unacknowledged write that a crash had interrupted.
+  // The error of the last attempt to read records for rewriting. DataLoss names a damaged entry, which keeps its
+  // segment and all later ones until its group compacts it.
+  absl::Status rewrite_status;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_OPTIONS_H_

@@ -1,0 +1,132 @@
+// SharedLog is one write-ahead log for all Raft groups of a process.
+//
+//     LogStore of group 1 --.
+//     LogStore of group 2 ---+--> queue --> one write and one sync --> segments --> rewriting of the oldest
+//     metadata, tombstones -'
+//
+// The requests of one event loop iteration, and those that arrive during a sync, form one group commit. Requests become
+// durable in the order in which they were made, and each is atomic. A request that fails has no effect in this process,
+// but it may be found after a restart unless a later request has succeeded.
+//
+// When the segments hold more garbage than live records, the live records of the oldest segment are copied to the end
+// of the log, a step at a time, and the segment is released. No group takes part in that, so an idle one pins nothing.
+//
+// All calls and callbacks happen on the scheduler's thread. If a method that takes a Completion returns an error, the
+// callback is never called. Otherwise it is called once and never within the call, unless the log is destroyed first.
+// The callback's errors are ResourceExhausted for a full disk and those of a failing disk. Queries report durable state.
+#ifndef LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_SHARED_LOG_H_
+#define LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_SHARED_LOG_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "core/log.h"
+#include "core/types.h"
+#include "runtime/clock.h"
+#include "runtime/entropy.h"
+#include "runtime/files.h"
+#include "runtime/log_store.h"
+#include "runtime/storage/shared_log/options.h"
+
+namespace lockstep::runtime {
+
+namespace shared_log {
+class Committer;
+}  // namespace shared_log
+
+class SharedLog {
+ public:
+  // Metadata under this group number belongs to the process, and needs no replica.
+  static constexpr uint64_t kProcess = 0;
+  // Metadata is also kept in memory. These limits apply to each key and each value.
+  static constexpr size_t kKeyBytesMax = 255;
+  static constexpr size_t kValueBytesMax = 1 << 20;
+
+  using Metadata = std::map<std::string, std::string>;
+
+  // Creates an empty log durably. Errors: AlreadyExists; InvalidArgument for the options; those of the disk.
+  static absl::Status Create(Files& files, Entropy& entropy, const SharedLogOptions& options);
+  // Recovers the log. `files` and `scheduler` must outlive it. Reads and segment allocation run in the background of
+  // `files`, so slow work should not share it.
+  // Errors: NotFound if there is no log; FailedPrecondition for another process's log or an unknown format; DataLoss,
+  // with file and offset, for damage or a missing segment; InvalidArgument for the options; those of the disk.
+  static absl::StatusOr<std::unique_ptr<SharedLog>> Open(Files& files, Scheduler& scheduler,
+                                                         const SharedLogOptions& options);
+  // Writes nothing. Every LogStore must have been destroyed.
+  ~SharedLog();
+  SharedLog(const SharedLog&) = delete;
+  SharedLog& operator=(const SharedLog&) = delete;
+
+  // ---- Replicas. While a creation or removal is pending, all other requests for its group return Unavailable.
+
+  // Returns the groups that have a live replica, in ascending order.
+  std::vector<uint64_t> LiveGroups() const;
+  LoggedGroup Find(uint64_t group) const;
+
+  // Creates a replica with `metadata`, and with an empty log that continues after `base`, where `configuration` is in
+  // effect. Errors: InvalidArgument for group 0 or oversized metadata; AlreadyExists if the group has a live replica;
+  // FailedPrecondition if it was destroyed, or if the incarnation is not higher than that of its tombstone.
+  absl::Status CreateReplica(uint64_t group, NodeId replica, LogPosition base, const ConfigurationEntry& configuration,
+                             const Metadata& metadata, Completion done);
+
+  struct Replica {
+    // Destroying the store cancels its callbacks. Its pending commit may still become durable.
+    std::unique_ptr<LogStore> log;
+    StoredLog stored;
+  };
+  // Returns the log of a live replica. Errors: NotFound; FailedPrecondition if its LogStore exists; Unavailable while a
+  // commit of its previous LogStore is pending (see AwaitPending).
+  absl::StatusOr<Replica> OpenReplica(uint64_t group);
+
+  // Replaces a replica's vote, entries and metadata with a tombstone. Delete its other files only after `done` reports
+  // success. Errors: NotFound without a live replica; FailedPrecondition if its LogStore exists.
+  absl::Status RemoveReplica(uint64_t group, Completion done);
+  // Does the same with a tombstone that refuses the group for good. The group need not have a replica.
+  absl::Status DestroyGroup(uint64_t group, Completion done);
+
+  // ---- Metadata: small values that are stored and removed with a replica.
+
+  // Sets the given keys atomically, and leaves the others. An empty value erases its key.
+  // Errors: NotFound without a live replica; InvalidArgument for an oversized key or value.
+  absl::Status SetMetadata(uint64_t group, const Metadata& metadata, Completion done);
+  std::optional<std::string> GetMetadata(uint64_t group, std::string_view key) const;
+
+  // ---- The log as a whole.
+
+  // Calls `done` when all earlier requests have succeeded or failed. Its own status says nothing about them.
+  void AwaitPending(Completion done);
+  // Records that the last commit is durable, so that later damage to it cannot pass for a torn write. The log does this
+  // by itself after 10 ms without a commit. Call it on a clean shutdown.
+  void Flush();
+  // Returns ResourceExhausted if the disk has no space for the next segment, and `pending_bytes` more would reach the
+  // last quarter of the current one. Writes still succeed then, so the caller can keep the rest for votes and
+  // compactions. The log retries the allocation once a second.
+  absl::Status space(uint64_t pending_bytes) const;
+  // Removes the segments that are kept for reuse.
+  void RemoveSpares();
+  SharedLogStats stats() const;
+
+ private:
+  explicit SharedLog(std::unique_ptr<shared_log::Committer> committer);
+  absl::Status CheckNotChanging(uint64_t group) const;
+  absl::Status WriteTombstone(uint64_t group, LoggedGroup::State state, Completion done);
+  // Marks the group as changing until the returned callback has been called.
+  Completion BeginChange(uint64_t group, Completion done);
+
+  std::set<uint64_t> changing_;  // The groups whose creation or removal is pending.
+  std::set<uint64_t> open_;      // The groups whose LogStore exists.
+  const std::unique_ptr<shared_log::Committer> committer_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_SHARED_LOG_H_
