@@ -1,0 +1,32 @@
+// Lockstep::groups hosts many replicated groups in one process. It has the dependencies of Lockstep::node.
+//
+//     auto node = lockstep::MultiNode::Start(options, [](const lockstep::ReplicaContext&) {
+//       return std::make_unique<lockstep::ReplicaWithSessions<Counter>>();  // `Counter` is your own StateMachine.
+//     });
+//     (*node)->CreateGroup(7, "counter", {{1, 0}, {2, 0}, {3, 0}});
+#ifndef LOCKSTEP_INCLUDE_LOCKSTEP_GROUPS_H_
+#define LOCKSTEP_INCLUDE_LOCKSTEP_GROUPS_H_
+
+static_assert(__cplusplus >= 202002L, "Lockstep needs C++20: compile with -std=c++20");
+
+#include "lockstep/node.h"
+#include "runtime/node/multi/multi_node.h"
+
+namespace lockstep {
+
+using runtime::GroupId;
+using runtime::MachineFactory;
+using runtime::MultiNode;
+using runtime::MultiNodeOptions;
+using runtime::NewReplica;
+using runtime::Removal;
+using runtime::ReplicaContext;
+using runtime::ReplicaMachine;
+using runtime::ReplicaOptions;
+using runtime::ReplicaPhase;
+using runtime::ReplicaStatus;
+using runtime::ReplicaWithSessions;
+
+}  // namespace lockstep
+
+#endif  // LOCKSTEP_INCLUDE_LOCKSTEP_GROUPS_H_

@@ -1,0 +1,155 @@
+// MultiNode hosts this process's replicas of many Raft groups on Linux.
+//
+//     any thread --> MultiNode: event loop, worker pool, directory locks, TCP, TLS, metrics, recording
+//                      `--> GroupSet (runtime/multi/group_set.h): everything that the simulator runs too
+//
+// All groups share one port, one event loop, one log and one worker pool. Each has its own members, leader, snapshots
+// and state machine. docs/groups.md has an example.
+//
+// All methods are thread-safe. Callbacks run one at a time on the event loop, and must be brief. They may call the
+// methods that take a callback; a method that waits returns FailedPrecondition there. A state machine must not call a
+// method that waits.
+//
+// A call that exceeds its timeout returns Unknown: it may have taken effect, or may still do so.
+#ifndef LOCKSTEP_RUNTIME_NODE_MULTI_MULTI_NODE_H_
+#define LOCKSTEP_RUNTIME_NODE_MULTI_MULTI_NODE_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "runtime/bytes.h"
+#include "runtime/driver/requests.h"
+#include "runtime/multi/group_set.h"
+#include "runtime/multi/replica_machine.h"
+#include "runtime/node/multi/multi_node_options.h"
+
+namespace lockstep::runtime {
+
+// Identifies an empty replica that waits to join its group. Pass it to the process that leads the group.
+struct NewReplica {
+  NodeId id;            // The replica's id in its group, which differs from the id of its process.
+  std::string address;  // The address at which the other processes reach its process.
+};
+
+class MultiNode final {
+ public:
+  static constexpr int64_t kDefaultTimeoutMicros = 10'000'000;
+
+  // Locks and opens the directories, or creates them, listens, and reopens all replicas. `make_machine` is called for
+  // each replica that is created or reopened, one call at a time. All groups wait for it, so it should be brief.
+  //
+  // Errors: InvalidArgument for the options; Unavailable if another process uses a directory; FailedPrecondition for a
+  // directory of a Node or of another process; DataLoss; those of the disk, the addresses and the certificates.
+  static absl::StatusOr<std::unique_ptr<MultiNode>> Start(const MultiNodeOptions& options, MachineFactory make_machine);
+  // Waits for the calls of state machines that are running, and stops. Pending requests are answered, and may have
+  // taken effect. Call HandOver first, so that the groups need not wait for an election. It must not be called from a
+  // callback, or while another thread is in a call of this object.
+  ~MultiNode();
+  MultiNode(const MultiNode&) = delete;
+  MultiNode& operator=(const MultiNode&) = delete;
+
+  // ---- Creating and removing replicas. These calls concern only this process, and are durable when they return. The
+  // `kind` is stored, and passed to the machine factory at every start. GroupSet lists the errors.
+
+  // Creates this process's replica of a new group whose voters are the processes `founders`, which include this one.
+  // Each of them must make the same call, and the group serves requests once all have been up at the same time.
+  // Repeating the call, as at every start, succeeds while that replica exists. After its removal the call is refused.
+  absl::Status CreateGroup(GroupId group, const std::string& kind, const std::vector<NodeId>& founders,
+                           int64_t timeout_micros = kDefaultTimeoutMicros);
+  // Creates an empty replica of an existing group, for AddMember or MoveReplica. It is safe to repeat.
+  absl::StatusOr<NewReplica> AddReplica(GroupId group, const std::string& kind,
+                                        int64_t timeout_micros = kDefaultTimeoutMicros);
+  // Deletes this process's replica, and leaves a tombstone so that it never votes again. A voter is refused unless
+  // `removal` is kForced. A replica that learns that its group has removed it is deleted without this call.
+  absl::Status RemoveReplica(GroupId group, Removal removal = Removal::kIfNotVoter,
+                             int64_t timeout_micros = kDefaultTimeoutMicros);
+  // Deletes this process's replica, if any, and refuses the group's id from now on. Call it on every process that has a
+  // replica.
+  absl::Status DestroyGroup(GroupId group, int64_t timeout_micros = kDefaultTimeoutMicros);
+
+  // ---- Commands and queries. Only a group's leader accepts commands; Answer::leader names it. A Client finds it by
+  // itself. The answer is NotFound if this process has no replica of the group.
+
+  Answer Propose(GroupId group, std::string command, int64_t timeout_micros = kDefaultTimeoutMicros);
+  Answer Read(GroupId group, std::string query, ReadLevel level = ReadLevel::kLinearizable,
+              int64_t timeout_micros = kDefaultTimeoutMicros);
+  // These two return at once, and call `done` exactly once unless they return an error.
+  // Errors: ResourceExhausted if too many requests wait for the event loop; InvalidArgument if `done` is null.
+  absl::Status Propose(GroupId group, SharedBytes command, AnswerDone done,
+                       int64_t timeout_micros = kDefaultTimeoutMicros);
+  absl::Status Read(GroupId group, std::string query, ReadLevel level, AnswerDone done,
+                    int64_t timeout_micros = kDefaultTimeoutMicros);
+  // Waits until this process's replica is a member, has a leader, and has applied everything committed before the call.
+  // Errors: DeadlineExceeded with the last obstacle; NotFound; the replica's error if it has failed or stopped.
+  absl::Status WaitUntilReady(GroupId group, int64_t timeout_micros = kDefaultTimeoutMicros);
+
+  // ---- Membership and leadership. Only a group's leader accepts these requests. A member is named by the number of
+  // its process.
+
+  // Adds `replica` as a learner. The answer is Unavailable if it does not respond.
+  Answer AddMember(GroupId group, const NewReplica& replica, int64_t timeout_micros = kDefaultTimeoutMicros);
+  // Makes a learner a voter. The answer is Unavailable until it has caught up.
+  Answer Promote(GroupId group, uint32_t process, int64_t timeout_micros = kDefaultTimeoutMicros);
+  // Removes a member. The answer is Unavailable if the remaining voters that respond would not be a majority.
+  Answer RemoveMember(GroupId group, uint32_t process, int64_t timeout_micros = kDefaultTimeoutMicros);
+  // Adds `to`, waits until it has caught up, promotes it, and removes the member on the process `from`, which may be
+  // this one. After any failure, repeat the call on the group's leader; it continues where it stopped.
+  Answer MoveReplica(GroupId group, uint32_t from, const NewReplica& to, int64_t timeout_micros);
+  // Unless MultiNodeOptions::balances_leaders is false, the leadership may move again later.
+  Answer TransferLeadership(GroupId group, uint32_t process, int64_t timeout_micros = kDefaultTimeoutMicros);
+  // Prepares for a shutdown: stops attracting leaderships, and transfers those of all groups that have another voter.
+  // Errors: Unavailable, naming a group that is still led here.
+  absl::Status HandOver(int64_t timeout_micros = kDefaultTimeoutMicros);
+
+  // ---- Backups.
+
+  // Creates `directory`, which must be missing or empty, and writes the state of this process's replica into it. At
+  // kStale it needs no quorum. Otherwise the backup includes everything committed before the call.
+  Answer Backup(GroupId group, const std::string& directory, ReadLevel level, int64_t timeout_micros);
+  // Creates a new group whose only member is on this process, and whose state is that of the backup in `directory`.
+  // `group` must be an id that was never used. Add the other members afterwards.
+  absl::Status RestoreGroup(GroupId group, const std::string& kind, const std::string& directory,
+                            int64_t timeout_micros);
+
+  // ---- Clients in other processes (client/client.h).
+
+  // Serves the clients of all groups at `address` ("host:port"; port 0 selects a free one). Clients are told to use
+  // `announced`, or the listening address if it is empty. Only groups with a SessionMachine accept clients.
+  // Errors: FailedPrecondition if clients are served already; those of the address and of the certificates.
+  absl::Status ServeClients(const std::string& address, const std::string& announced = "");
+
+  // ---- Status.
+
+  // Errors: NotFound if this process has no replica of `group`.
+  absl::StatusOr<ReplicaStatus> status(GroupId group);
+  // Returns the status of all replicas, in ascending order of their groups.
+  std::vector<ReplicaStatus> replicas();
+  // Returns the metrics of the process and of each group in Prometheus's text format.
+  std::string Metrics();
+  // These return the addresses at which peers, clients and metrics are served, or an empty string.
+  std::string address();
+  std::string client_address();
+  std::string metrics_address();
+
+  // Sets the address of another process until this one stops. Errors: InvalidArgument.
+  absl::Status SetAddress(NodeId process, const std::string& address);
+  // Runs `work` on the event loop and waits for it, for what this class does not offer. From a callback it does nothing
+  // and returns FailedPrecondition.
+  absl::Status Run(const std::function<void(GroupSet&)>& work);
+
+ private:
+  class Impl;
+
+  explicit MultiNode(std::unique_ptr<Impl> impl);
+
+  const std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_NODE_MULTI_MULTI_NODE_H_

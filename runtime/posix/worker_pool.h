@@ -1,0 +1,106 @@
+// WorkerPool runs the jobs of many serial queues on a few shared threads.
+//
+// The jobs of one queue run in order and never overlap. Queues take turns, one job at a time. A thread whose job has
+// been running for a long time no longer counts towards the pool's size, and a spare thread takes its place until that
+// job returns. A job that hangs therefore delays only its own queue.
+//
+// All methods are thread-safe.
+#ifndef LOCKSTEP_RUNTIME_POSIX_WORKER_POOL_H_
+#define LOCKSTEP_RUNTIME_POSIX_WORKER_POOL_H_
+
+#include <condition_variable>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <list>
+#include <memory>
+#include <mutex>
+#include <thread>
+
+#include "absl/status/statusor.h"
+
+namespace lockstep::runtime {
+
+struct WorkerPoolOptions {
+  // The number of threads. Choose about the number of cores that background work may use.
+  size_t threads = 4;
+  // At most this many spare threads replace blocked ones. If more jobs than that hang at once, other queues wait.
+  size_t spare_threads_max = 64;
+  // A job counts as blocked once it has run for between one and two times this long.
+  int64_t blocked_micros = 25'000;
+};
+
+class WorkerPool {
+ public:
+  using Job = std::function<void()>;
+
+  // A serial queue. It has no thread, and an empty one takes about 100 bytes.
+  class Queue {
+   private:
+    friend class WorkerPool;
+    std::list<Job> jobs_;
+    bool is_scheduled_ = false;  // True while the queue waits for a thread or has a job running.
+  };
+
+  struct Stats {
+    size_t threads = 0;         // This includes the spare threads.
+    size_t blocked = 0;         // The number of threads whose job counts as blocked.
+    size_t waiting_queues = 0;  // The number of queues that wait for a thread.
+    uint64_t completed_jobs = 0;
+  };
+
+  // Starts the threads, and one more that detects blocked jobs.
+  // Errors: InvalidArgument for the options; ResourceExhausted if the system refuses a thread.
+  static absl::StatusOr<std::unique_ptr<WorkerPool>> Start(const WorkerPoolOptions& options);
+  // Calls Stop.
+  ~WorkerPool();
+  WorkerPool(const WorkerPool&) = delete;
+  WorkerPool& operator=(const WorkerPool&) = delete;
+
+  // Appends `job` to `queue`, which may be used with only one pool. The job is destroyed before the next one starts.
+  void Add(const std::shared_ptr<Queue>& queue, Job job);
+  // Drops the jobs of `queue` that have not started. It does not wait for one that is running.
+  void Clear(Queue& queue);
+  // Waits for the running jobs. No other job starts afterwards. It must not be called from a job.
+  void Stop();
+
+  Stats stats() const;
+
+ private:
+  struct Thread {
+    std::thread thread;
+    bool is_busy = false;
+    uint64_t job_began = 0;  // The value of `ticks_` when the current job began.
+    bool is_blocked = false;
+    bool has_ended = false;
+  };
+
+  explicit WorkerPool(const WorkerPoolOptions& options) : options_(options) {}
+  // These three require the mutex.
+  bool AddThread();
+  void WakeThread();
+  void ReplaceBlockedThreads();
+  void Work(Thread& self);
+  void Monitor();
+
+  const WorkerPoolOptions options_;
+  mutable std::mutex mutex_;  // It guards the members below, and all queues.
+  std::condition_variable has_work_;
+  std::condition_variable monitor_wakeup_;
+  std::deque<std::shared_ptr<Queue>> ready_;
+  std::list<Thread> threads_;
+  size_t running_ = 0;  // The number of threads that have not ended.
+  size_t idle_ = 0;
+  size_t blocked_ = 0;
+  uint64_t ticks_ = 0;
+  uint64_t completed_jobs_ = 0;
+  bool is_waking_ = false;  // True if a thread has been notified and has not run yet.
+  bool is_monitor_parked_ = false;
+  bool is_stopping_ = false;
+  std::thread monitor_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_POSIX_WORKER_POOL_H_
