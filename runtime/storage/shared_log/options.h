@@ -12,7 +12,7 @@
 namespace lockstep::runtime {
 
 struct SharedLogOptions {
-  std::string directory = "log";
+  std::string directory = "shared-log";
   // These two identify the process. A log that another process created is refused.
   uint64_t cluster = 0;
   NodeId process;

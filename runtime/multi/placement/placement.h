@@ -1,0 +1,89 @@
+// Placement spreads the leaders of a GroupSet's groups over the processes, and moves replicas between processes.
+//
+// The owner of a GroupSet constructs one Placement after GroupSet::Open, and destroys it before the GroupSet. It keeps
+// nothing on disk and needs no coordinator. All calls and callbacks happen on the scheduler's thread.
+#ifndef LOCKSTEP_RUNTIME_MULTI_PLACEMENT_PLACEMENT_H_
+#define LOCKSTEP_RUNTIME_MULTI_PLACEMENT_PLACEMENT_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "core/types.h"
+#include "runtime/clock.h"
+#include "runtime/driver/requests.h"
+#include "runtime/entropy.h"
+#include "runtime/multi/group_id.h"
+
+namespace lockstep::runtime {
+
+class GroupSet;
+class LeaderBalancer;
+class ReplicaMover;
+
+struct PlacementOptions {
+  // If false, this process neither asks for leaders nor gives them up. Disable it if the program chooses its leaders,
+  // because the balancer may undo a transfer.
+  bool balances_leaders = true;
+  // Processes compare their numbers of leaders about this often. It should be several round trips at least.
+  int64_t balance_micros = 1'000'000;
+  // A process takes at most this many leaders per interval, and gives up at most this many at a time. Each transfer
+  // pauses its group's writes for a few round trips.
+  uint32_t transfers_max = 8;
+  // A move checks its progress this often.
+  int64_t move_poll_micros = 100'000;
+  // A move is answered DeadlineExceeded after this long without progress. It must exceed the time that the new replica
+  // may wait for its turn to catch up, and the time that it takes to install a snapshot.
+  int64_t move_stall_micros = 120'000'000;
+};
+
+// Returns InvalidArgument, naming the field, if a Placement cannot run with these options.
+absl::Status ValidatePlacementOptions(const PlacementOptions& options);
+
+struct ReplicaMove {
+  GroupId group = 0;
+  NodeId from;          // The id of the replica that leaves the group.
+  NodeId to;            // The id that GroupSet::AddReplica has returned on the destination.
+  std::string address;  // The address at which the destination listens for its peers.
+};
+
+// These count from the construction of the Placement.
+struct PlacementStats {
+  uint64_t leaders_given = 0;     // Leaders that the balancer has transferred to other processes.
+  uint64_t transfers_failed = 0;  // Such transfers that were refused or timed out.
+  uint64_t moves_completed = 0;
+};
+
+class Placement {
+ public:
+  // The arguments must outlive this object, and the options must be valid.
+  Placement(Scheduler& scheduler, Entropy& entropy, GroupSet& groups, const PlacementOptions& options);
+  // Answers pending moves with Cancelled.
+  ~Placement();
+  Placement(const Placement&) = delete;
+  Placement& operator=(const Placement&) = delete;
+
+  // Adds `move.to` as a learner, waits until it has caught up, makes it a voter if `move.from` is one, and removes
+  // `move.from`, which may be the leader. Call it on the process that leads the group. `done` runs exactly once, and
+  // never within the call.
+  //
+  // A move that fails may have taken some of its steps, none of which lowers the number of voters below that at its
+  // start. Repeating the call, on whichever process leads then, resumes it, and a completed move succeeds again. To
+  // abandon a move, remove `move.to` (Group::Remove).
+  //
+  // Errors: InvalidArgument; those of GroupSet::CheckRunning; Reason::kNotLeader, with the leader if it is known;
+  // FailedPrecondition if neither replica is a member; Unavailable while another move of the group is pending here;
+  // DeadlineExceeded, with the step and its last error, after `move_stall_micros` without progress.
+  void MoveReplica(const ReplicaMove& move, AnswerDone done);
+
+  PlacementStats stats() const;
+
+ private:
+  const std::unique_ptr<ReplicaMover> mover_;
+  const std::unique_ptr<LeaderBalancer> balancer_;  // It is null if balancing is disabled.
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_MULTI_PLACEMENT_PLACEMENT_H_
