@@ -11,7 +11,9 @@
 #define LOCKSTEP_RUNTIME_DATA_STORE_H_
 
 #include <cstdint>
+#include <functional>
 #include <span>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -42,6 +44,8 @@ class DataStore {
   // Whether commands of this size go here. Called on the host's thread, as is Open, before all else. The others may
   // block and come in the background, one after the other; Load may also come on the host's thread at the same time.
   virtual bool Takes(uint32_t bytes) const = 0;
+  // A store that decides by a command's content overrides this method as well.
+  virtual bool TakesCommand(std::string_view command) const { return Takes(static_cast<uint32_t>(command.size())); }
 
   // The node starts; its log refers to `held`, ascending. Whatever else is stored is left over and may be removed.
   // Errors: DataLoss saying which of them is not there as a whole, as far as can be seen without reading it; the node
@@ -55,6 +59,11 @@ class DataStore {
 
   // The data of `reference`; the caller verifies its checksum. Errors: those of the disk; the node then stops.
   virtual absl::StatusOr<SharedBytes> Load(const DataReference& reference) = 0;
+
+  // Called on the host's thread after Load has failed or returned damaged data. Returns false if the store has no other
+  // source; the node then stops. Otherwise `done` runs later on that thread, with intact data or the reason to stop.
+  using Repaired = std::function<void(absl::StatusOr<SharedBytes>)>;
+  virtual bool Repair(const DataReference& /*reference*/, const Repaired& /*done*/) { return false; }
 
   // The log refers to these no more: an entry was replaced, or a snapshot covers it. What a state still needs of them
   // is the machine's matter.

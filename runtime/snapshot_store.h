@@ -54,6 +54,12 @@ class SnapshotStore {
 
   // Stores a part of an image that another node sends; offset 0 begins anew.
   virtual void StoreChunk(LogPosition last_included, uint64_t offset, const Payload& chunk, Completion done) = 0;
+  // Opens the content of the image that StoreChunk has stored, before Install. The source verifies what it reads, and
+  // is to be read in the background. Errors: DataLoss if the image is damaged or is not that of `snapshot`.
+  using Opened = std::function<void(absl::StatusOr<std::shared_ptr<SnapshotSource>>)>;
+  virtual void OpenIncoming(const Snapshot& /*snapshot*/, const Opened& done) {
+    done(absl::UnimplementedError("this snapshot store cannot read a snapshot before it is installed"));
+  }
   // Verifies what has been stored; if it is the whole and undamaged image of `snapshot`, makes it durable and current.
   // Errors: DataLoss if it is not.
   virtual void Install(const Snapshot& snapshot, Completion done) = 0;

@@ -82,7 +82,8 @@ void Applier::ApplyCommands(Index last, std::vector<Payload> payloads) {
     if (entry.kind != EntryKind::kCommand) continue;
     const size_t at = batch->commands.size();
     LOCKSTEP_CHECK(at < batch->payloads.size());
-    batch->commands.push_back({index, entry.term, batch->payloads[at].bytes.view()});
+    const Payload& payload = batch->payloads[at];
+    batch->commands.push_back({index, entry.term, payload.bytes.view(), 0, 0, payload.bytes.view(), payload.crc32c});
   }
   const bool may_wait = calls_.has_thread() || batch->commands.empty();
   std::function<void()> prefetch = may_wait ? nullptr : PrefetchWork(host_.machine, batch->commands);

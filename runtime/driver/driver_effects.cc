@@ -74,7 +74,7 @@ const Payload* Driver::FindPayload(LogPosition entry) const {
   return cache_.Find(entry.index);
 }
 
-// The payloads of the entries of `append`. False if the log cannot give one back; then the node has stopped.
+// The payloads of the entries of `append`. Returns false if the log cannot give one back.
 bool Driver::AttachEntries(const AppendEntries& append, std::vector<Payload>& payloads) {
   const Index first = append.previous.index + 1;
   // What is not at hand lies before what is.
@@ -86,6 +86,8 @@ bool Driver::AttachEntries(const AppendEntries& append, std::vector<Payload>& pa
   if (missing != 0) {
     absl::StatusOr<std::vector<Payload>> read = host_.log.Read(first, missing);
     if (!read.ok()) {
+      // The data is being repaired. The message counts as lost.
+      if (data_log_ != nullptr && absl::IsAborted(read.status())) return false;
       Stop(read.status());
       return false;
     }
@@ -136,6 +138,10 @@ void Driver::Do(effect::LoadEntries& load) {
   host_.log.ReadInBackground(load.first, held - 1,
                              lifetime_.Guard([this, load, terms = std::move(terms),
                                               tail = std::move(tail)](absl::StatusOr<std::vector<Payload>> read) {
+                               // A repair may fail because all members have compacted the entries meanwhile.
+                               if (!read.ok() && data_log_ != nullptr && load.first < state_.log.first_index()) {
+                                 return FinishLoad(load, terms, {});
+                               }
                                if (!read.ok()) return Stop(read.status());
                                read->insert(read->end(), tail.begin(), tail.end());
                                FinishLoad(load, terms, *std::move(read));

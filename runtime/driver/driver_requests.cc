@@ -156,6 +156,12 @@ void Driver::AnswerLookups() {
     const Lookup& lookup = lookups[i];
     const Request* request = requests_.Find(lookup.id);
     if (request == nullptr) continue;
+    if (host_.machine.data() != nullptr) {
+      const auto done = lifetime_.Guard([this, lookup](absl::StatusOr<std::string> reply) {
+        if (requests_.Find(lookup.id) != nullptr) AnswerLookup(lookup, std::move(reply));
+      });
+      if (host_.machine.StartLookup(request->query, done)) continue;
+    }
     AnswerLookup(lookup, LookUp(host_.machine, request->query));
   }
 }

@@ -131,6 +131,11 @@ bool Group::RefusesWithoutDriver(const AnswerDone& done) {
 
 void Group::Backup(Files& destination, ReadLevel level, AnswerDone done) {
   if (RefusesWithoutDriver(done)) return;
+  if (!parts_->machine.snapshots_are_complete()) {
+    return AnswerLater(absl::FailedPreconditionError("a backup of this group would list its data without containing "
+                                                     "it: copy the data with a client instead"),
+                       std::move(done));
+  }
   if (level == ReadLevel::kStale) return ExportBackup(destination, done);
   // An answer that is OK comes from a driver that still exists.
   const auto id = driver_->AwaitCurrentState([this, &destination, done](const Answer& answer) {

@@ -34,6 +34,8 @@ class ForwardingMachine : public StateMachine {
   bool takes_long() const override { return inner_.takes_long(); }
   void ExpectLookups(std::span<const std::string> queries) override { inner_.ExpectLookups(queries); }
   absl::StatusOr<std::string> Lookup(std::string_view query) override { return inner_.Lookup(query); }
+  bool StartLookup(std::string_view query, const LookupDone& done) override { return inner_.StartLookup(query, done); }
+  bool snapshots_are_complete() const override { return inner_.snapshots_are_complete(); }
   std::unique_ptr<SnapshotSource> Freeze() override { return inner_.Freeze(); }
   absl::Status Restore(SnapshotSource& source) override { return inner_.Restore(source); }
   void OnRestored() override { inner_.OnRestored(); }

@@ -184,7 +184,8 @@ void SessionMachine::Pass(const Command& command, std::string_view bytes, Pendin
   pending.reply = replies.size();
   replies.emplace_back();
   pending_.push_back(pending);
-  passing_.push_back({command.index, command.term, bytes, log_millis_, cluster_version_});
+  passing_.push_back(
+      {command.index, command.term, bytes, log_millis_, cluster_version_, command.logged, command.logged_crc32c});
 }
 
 void SessionMachine::Flush(std::vector<std::string>& replies) {

@@ -33,6 +33,10 @@ struct Command {
   // they are the same on every replica and in every replay.
   int64_t log_millis = 0;        // This clock never goes back, and advances only while there is a leader.
   uint32_t cluster_version = 0;  // Every member supports this version of the state machine.
+  // These describe the command as it is in the log, with the headers that wrapping machines have removed from the front
+  // of `bytes`. With the position, they identify the command in a DataStore. The checksum has been verified.
+  std::string_view logged = {};
+  uint32_t logged_crc32c = 0;
 };
 
 class SessionMachine;
@@ -43,7 +47,7 @@ class TimedCommands {
   virtual ~TimedCommands() = default;
   // The time of the state as it is now.
   virtual int64_t log_millis() const = 0;
-  // `command` as it is when proposed at `millis`: as long as it was.
+  // `command` as it is when proposed at `millis`. The result is what the leader appends to the log.
   virtual std::string ProposedAt(int64_t millis, std::string_view command) const = 0;
   // Returns this object if it is a SessionMachine, and otherwise null.
   virtual SessionMachine* AsSessionMachine() { return nullptr; }
@@ -81,6 +85,15 @@ class StateMachine {
 
   // Answers a question about the state without changing it.
   virtual absl::StatusOr<std::string> Lookup(std::string_view query) = 0;
+
+  // Offers a query to a machine that may have to wait for a disk or a peer. Returns false to get it through Lookup
+  // instead. Otherwise `done` must run once, after this call and on the host's thread, with the reply for the state as
+  // of this call. Only a machine that has data() and no thread of its own is offered queries. It must not throw.
+  using LookupDone = std::function<void(absl::StatusOr<std::string>)>;
+  virtual bool StartLookup(std::string_view /*query*/, const LookupDone& /*done*/) { return false; }
+
+  // Returns false if the result of Freeze only refers to data in data(). A backup would lack that data, and is refused.
+  virtual bool snapshots_are_complete() const { return true; }
 
   // The state as it is now, to be read between later calls of Apply, which do not change what it yields.
   virtual std::unique_ptr<SnapshotSource> Freeze() = 0;

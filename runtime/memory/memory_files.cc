@@ -316,6 +316,11 @@ MemoryFiles::~MemoryFiles() {
   }
 }
 
+uint64_t MemoryFiles::FreeBytes() {
+  const uint64_t capacity = faults_.capacity_bytes();
+  return capacity == UINT64_MAX ? capacity : capacity - std::min(capacity, disk_.used_bytes());
+}
+
 absl::Status MemoryFiles::ReserveBytes(const std::string& path, uint64_t more) const {
   const uint64_t capacity = faults_.capacity_bytes();
   if (capacity == UINT64_MAX || disk_.used_bytes() + more <= capacity) return absl::OkStatus();

@@ -129,6 +129,7 @@ class MemoryFiles final : public Files {
   absl::Status MakeDirectory(const std::string& directory) override;
   absl::Status SyncDirectory(const std::string& directory) override;
   std::string PlaceOf(const std::string& path) const override;
+  uint64_t FreeBytes() override;
   void RunInBackground(std::function<absl::Status()> work, Completion done) override;
 
   // The following changes are durable once the directory that holds the name is synced.

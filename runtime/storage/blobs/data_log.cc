@@ -40,7 +40,7 @@ void DataLog::Append(const effect::AppendLog& write, std::vector<Payload> payloa
     if (entry.kind != EntryKind::kCommand) continue;
     LOCKSTEP_CHECK(payload != payloads.end());
     bytes += entry.bytes;
-    if (entry.bytes > 0 && data_.Takes(entry.bytes)) {
+    if (entry.bytes > 0 && data_.TakesCommand(payload->bytes.view())) {
       const DataReference reference{{write.first + i, entry.term}, entry.bytes, payload->crc32c};
       outside.push_back(reference);
       collected_.data.push_back({reference, std::exchange(payload->bytes, {})});
@@ -160,6 +160,9 @@ absl::StatusOr<std::vector<Payload>> DataLog::Read(Index first, Index last) {
   std::vector<Payload> all;
   for (const Part& part : PartsOf(first, last)) {
     auto read = part.outside != nullptr ? Load(data_, *part.outside) : log_.Read(part.first, part.last);
+    if (!read.ok() && part.outside != nullptr && data_.Repair(*part.outside, [](const auto&) {})) {
+      return absl::AbortedError(absl::StrCat("being repaired: ", read.status().message()));
+    }
     if (!read.ok()) return read.status();
     std::move(read->begin(), read->end(), std::back_inserter(all));
   }
@@ -204,7 +207,18 @@ void DataLog::ReadInBackground(Index first, Index last, ReadDone done) {
           reading->parts[i] = Load(store, reference);
           return absl::OkStatus();
         },
-        [told](const absl::Status&) { told(); });
+        lifetime_.Guard([this, reading, told, i, reference = *parts[i].outside](const absl::Status&) {
+          if (reading->parts[i].ok()) return told();
+          const auto repaired = [reading, told, i, reference](const absl::StatusOr<SharedBytes>& bytes) {
+            if (bytes.ok()) {
+              reading->parts[i] = std::vector<Payload>{{*bytes, reference.crc32c}};
+            } else {
+              reading->parts[i] = bytes.status();
+            }
+            told();
+          };
+          if (!data_.Repair(reference, repaired)) told();
+        }));
   }
 }
 

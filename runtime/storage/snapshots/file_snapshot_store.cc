@@ -351,6 +351,27 @@ void FileSnapshotStore::StoreChunk(LogPosition last_included, uint64_t offset, c
   if (is_told) done(absl::OkStatus());
 }
 
+// The background runs this after the writes of all chunks.
+void FileSnapshotStore::OpenIncoming(const Snapshot& snapshot, const Opened& done) {
+  auto source = std::make_shared<std::shared_ptr<SnapshotSource>>();
+  files_.RunInBackground(
+      [&files = files_, source, expected = HeaderOf(snapshot), path = PartPath("incoming")]() -> absl::Status {
+        auto reader = ImageReader::Open(files, path);
+        if (!reader.ok()) return reader.status();
+        if ((*reader)->header() != expected) {
+          return absl::DataLossError(absl::StrCat(path, " is not the snapshot that was announced"));
+        }
+        *source = *std::move(reader);
+        return absl::OkStatus();
+      },
+      lifetime_.Guard([this, source, done](absl::Status status) {
+        // A failed write explains an incomplete image.
+        if (incoming_.has_value() && !incoming_->status.ok()) status = incoming_->status;
+        if (!status.ok()) return done(status);
+        done(std::move(*source));
+      }));
+}
+
 void FileSnapshotStore::Install(const Snapshot& snapshot, Completion done) {
   const bool whole =
       incoming_.has_value() && incoming_->last_included == snapshot.last_included && incoming_->bytes == snapshot.bytes;

@@ -38,6 +38,7 @@ class FileSnapshotStore final : public SnapshotStore {
   void Take(LogPosition last_included, const ConfigurationEntry& configuration, std::unique_ptr<SnapshotSource> source,
             Taken done) override;
   void StoreChunk(LogPosition last_included, uint64_t offset, const Payload& chunk, Completion done) override;
+  void OpenIncoming(const Snapshot& snapshot, const Opened& done) override;
   void Install(const Snapshot& snapshot, Completion done) override;
   void ReadChunk(LogPosition last_included, uint64_t offset, uint32_t bytes, ChunkRead done) override {
     ahead_.Read(last_included, offset, bytes, std::move(done));
