@@ -122,7 +122,13 @@ namespace lockstep::sim {
   X(Upgrade, "upgrade", Embedders, 50'000, 500'000,                                                                    \
     "nodes begin on an older release, and an operator upgrades one; per interval")                                     \
   X(Backup, "backup", Embedders, 10'000, 100'000, "an operator takes a backup and restores it; per interval")          \
-  X(ClientRestart, "client-restart", Embedders, 20'000, 300'000, "a client is closed and replaced; per interval")
+  X(ClientRestart, "client-restart", Embedders, 20'000, 300'000, "a client is closed and replaced; per interval")      \
+  /* Of processes that host many groups (Stack::kMulti). */                                                            \
+  X(CrashAtCleanup, "crash-at-cleanup", Groups, 5'000, 150'000,                                                        \
+    "a process ends while it rewrites its log, removes a replica or collects packs; per file operation of these")      \
+  X(GroupChange, "group-change", Groups, 50'000, 600'000, "an operator creates or destroys a group; per interval")     \
+  X(ReusedId, "reused-id", Groups, 50'000, 600'000,                                                                    \
+    "an operator reuses the number of a destroyed group or the id of a removed replica; per interval")
 
 enum class Fault : uint8_t {
 #define LOCKSTEP_FAULT_ENUMERATOR(fault, name, servers, rate_min, rate_max, description) k##fault,
@@ -136,12 +142,13 @@ enum class Stack : uint8_t {
   kFull,     // A whole node: driver, log files, snapshot files, codec, connections, state machine.
   kService,  // The same with the key-value store's services on it, and clients of theirs.
   kMember,   // The whole key-value server, from its start-up to its HTTP port, with operators (sim/member).
+  kMulti,    // A process that hosts many groups and stores objects, with operators (sim/multi).
 };
 const char* ToString(Stack stack);
 std::optional<Stack> StackNamed(std::string_view name);
 
 struct FaultRow {
-  enum class Servers : uint8_t { kAll, kBareCores, kWholeNodes, kMembers, kEmbedders };
+  enum class Servers : uint8_t { kAll, kBareCores, kWholeNodes, kMembers, kEmbedders, kGroups };
 
   Fault fault;
   const char* name;

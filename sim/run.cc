@@ -1,5 +1,6 @@
 #include "sim/run.h"
 
+#include <string>
 #include <utility>
 
 #include "sim/core/core_cluster.h"
@@ -19,6 +20,7 @@ std::unique_ptr<Cluster> MakeCluster(World& world) {
     case Stack::kService:
       return MakeStackCluster(world, MakeServiceApplication(world));
     case Stack::kMember:
+    case Stack::kMulti:
     case Stack::kCore:
       break;
   }
@@ -28,9 +30,11 @@ std::unique_ptr<Cluster> MakeCluster(World& world) {
 }  // namespace
 
 RunResult Run(const Scenario& scenario, Choices& choices, Observer* observer, const Checks& checks) {
-  if (scenario.stack() == Stack::kMember) {
+  if (scenario.stack() == Stack::kMember || scenario.stack() == Stack::kMulti) {
     RunResult refused;
-    refused.violation = {.property = "UnsupportedStack", .evidence = "this program does not link the member stack"};
+    refused.violation = {
+        .property = "UnsupportedStack",
+        .evidence = std::string("this program does not link the ") + ToString(scenario.stack()) + " stack"};
     return refused;
   }
   World world(scenario, choices, observer, checks);

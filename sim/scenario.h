@@ -19,6 +19,8 @@ struct Scenario {
 
   // Servers run the whole key-value server (Stack::kMember).
   bool member_stack = false;
+  // Servers host many groups (Stack::kMulti).
+  bool multi_stack = false;
 
   // If true, operators of whole nodes use AddMember, Promote and Remove, and nodes are given only founders' addresses.
   bool by_members = false;
@@ -102,6 +104,7 @@ struct Scenario {
 
   Stack stack() const {
     if (member_stack) return Stack::kMember;
+    if (multi_stack) return Stack::kMulti;
     if (services) return Stack::kService;
     return full_stack ? Stack::kFull : Stack::kCore;
   }
@@ -116,6 +119,7 @@ void VisitFields(ScenarioT& s, Visitor&& visit) {
   visit("full_stack", s.full_stack);
   visit("services", s.services);
   visit("member_stack", s.member_stack);
+  visit("multi_stack", s.multi_stack);
   visit("by_client", s.by_client);
   visit("by_members", s.by_members);
   visit("clients_per_caller", s.clients_per_caller);

@@ -276,6 +276,28 @@ void DrawMembers(Choices& choices, const SwarmOptions& options, Scenario& scenar
   }
 }
 
+// A run has several groups, so it has fewer operations and election timeouts in each than a run of one group.
+void DrawGroups(Choices& choices, const SwarmOptions& options, Scenario& scenario) {
+  static constexpr uint32_t kProcesses[] = {3, 3, 4, 4, 5};
+  scenario.servers = scenario.founders = options.servers.value_or(OneOf(choices, kProcesses));
+  scenario.founding_learners = 0;
+  const int64_t election = scenario.election_timeout_micros;
+  scenario.safety_micros = election * choices.Between(15, 45);
+  scenario.liveness_bound_micros = 400 * election;
+  scenario.fault_interval_micros = election * choices.Between(2, 8) / 4;
+  scenario.think_time_max_micros = election / choices.Between(1, 5);
+  scenario.session_ttl_millis = 3'600'000;
+  static constexpr uint64_t kSnapshotEntries[] = {0, 5, 10, 10, 25};
+  scenario.options.snapshot_interval_entries = OneOf(choices, kSnapshotEntries);
+  // A removed replica runs until an operator deletes it, and must not disturb its group meanwhile.
+  scenario.options.pre_vote = scenario.options.check_quorum = true;
+  MaybeAdd(choices, options, {Fault::kCrashAtCleanup, Fault::kLoseUnsynced, Fault::kTornWrite}, scenario);
+  MaybeAdd(choices, options, {Fault::kMembership, Fault::kGroupChange, Fault::kReusedId}, scenario);
+  for (const FaultRow& row : FaultTable()) {
+    if (!row.known(Stack::kMulti)) scenario.fault_ppm[row.fault] = 0;
+  }
+}
+
 // These faults test features rather than the protocol. They come on top of the others, so that they do not thin them
 // out.
 void DrawEmbedderFaults(Choices& choices, const SwarmOptions& options, Scenario& scenario) {
@@ -296,6 +318,7 @@ Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
   scenario.full_stack = options.stack != Stack::kCore;
   scenario.services = options.stack == Stack::kService;
   scenario.member_stack = options.stack == Stack::kMember;
+  scenario.multi_stack = options.stack == Stack::kMulti;
   DrawCluster(choices, options, scenario);
   DrawTiming(choices, scenario);
   DrawLimits(choices, scenario);
@@ -314,6 +337,7 @@ Scenario DrawScenario(uint64_t seed, const SwarmOptions& options) {
   if (scenario.full_stack) DrawHost(choices, scenario);
   if (scenario.services) DrawServices(choices, scenario);
   if (scenario.member_stack) DrawMembers(choices, options, scenario);
+  if (scenario.multi_stack) DrawGroups(choices, options, scenario);
   scenario.by_client = scenario.stack() == Stack::kFull && choices.Below(3) == 0;
   if (scenario.stack() == Stack::kFull && choices.Below(3) == 0) {
     scenario.durable_every = static_cast<uint32_t>(choices.Between(1, 3));

@@ -15,7 +15,7 @@
 #include "sim/full/wires.h"
 #include "sim/history.h"
 #include "sim/member/goals.h"
-#include "sim/member/task_list.h"
+#include "sim/process/task_list.h"
 #include "sim/world.h"
 
 namespace lockstep::runtime {

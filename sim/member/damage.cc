@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "sim/member/command_line.h"
-#include "sim/member/directories.h"
+#include "sim/process/directories.h"
 
 namespace lockstep::sim::member {
 namespace {

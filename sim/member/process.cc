@@ -7,8 +7,8 @@
 #include "absl/strings/escaping.h"
 #include "kvsm/disk/database.h"
 #include "sim/member/command_line.h"
-#include "sim/member/directories.h"
 #include "sim/member/simulated_node.h"
+#include "sim/process/directories.h"
 #include "sim/rocks/disk_engine_options.h"
 #include "sim/server_disk.h"
 
@@ -212,7 +212,7 @@ absl::StatusOr<bool> Process::HasContent(const std::string& path) {
   return !files_.List(path)->empty() || !files_.ListDirectories(path)->empty();
 }
 
-absl::Status Process::RemoveTree(const std::string& path) { return member::RemoveTree(files_, *disk_, path); }
+absl::Status Process::RemoveTree(const std::string& path) { return sim::RemoveTree(files_, *disk_, path); }
 
 absl::StatusOr<std::string> Process::ReadFile(const std::string& path) {
   if (path == kJwtKeyPath) return JwtKey();

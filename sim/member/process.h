@@ -18,8 +18,8 @@
 #include "server/member/environment.h"
 #include "sim/choices.h"
 #include "sim/member/context.h"
-#include "sim/member/process_network.h"
-#include "sim/member/task_list.h"
+#include "sim/process/process_network.h"
+#include "sim/process/task_list.h"
 
 namespace lockstep::sim::member {
 

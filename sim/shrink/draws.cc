@@ -34,6 +34,7 @@ bool StandsAlone(std::string_view name) {
                                                 "full_stack",
                                                 "services",
                                                 "member_stack",
+                                                "multi_stack",
                                                 "servers",
                                                 "founders",
                                                 "founding_learners",

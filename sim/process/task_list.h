@@ -1,6 +1,6 @@
 // TaskList is the scheduler and the clock of one simulated process, or of everything outside the servers.
-#ifndef LOCKSTEP_SIM_MEMBER_TASK_LIST_H_
-#define LOCKSTEP_SIM_MEMBER_TASK_LIST_H_
+#ifndef LOCKSTEP_SIM_PROCESS_TASK_LIST_H_
+#define LOCKSTEP_SIM_PROCESS_TASK_LIST_H_
 
 #include <algorithm>
 #include <cstdint>
@@ -10,7 +10,7 @@
 #include "runtime/clock.h"
 #include "runtime/task_queue.h"
 
-namespace lockstep::sim::member {
+namespace lockstep::sim {
 
 class TaskList final : public runtime::Scheduler, public runtime::Clock {
  public:
@@ -86,6 +86,6 @@ class TaskList final : public runtime::Scheduler, public runtime::Clock {
   runtime::TaskQueue tasks_;
 };
 
-}  // namespace lockstep::sim::member
+}  // namespace lockstep::sim
 
-#endif  // LOCKSTEP_SIM_MEMBER_TASK_LIST_H_
+#endif  // LOCKSTEP_SIM_PROCESS_TASK_LIST_H_

@@ -1,11 +1,11 @@
-#include "sim/member/directories.h"
+#include "sim/process/directories.h"
 
 #include <utility>
 
 #include "core/check.h"
 #include "runtime/memory/memory_clock.h"
 
-namespace lockstep::sim::member {
+namespace lockstep::sim {
 namespace {
 
 using runtime::MemoryDisk;
@@ -93,4 +93,4 @@ void Copy(const MemoryDisk& from, MemoryDisk& to, const std::string& path) {
   }
 }
 
-}  // namespace lockstep::sim::member
+}  // namespace lockstep::sim

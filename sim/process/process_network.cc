@@ -1,9 +1,9 @@
-#include "sim/member/process_network.h"
+#include "sim/process/process_network.h"
 
 #include <utility>
 #include <vector>
 
-namespace lockstep::sim::member {
+namespace lockstep::sim {
 namespace {
 
 using runtime::Connection;
@@ -63,4 +63,4 @@ void ProcessNetwork::Inject(const std::string& address, std::unique_ptr<Connecti
   listeners_.at(address)(std::move(connection));
 }
 
-}  // namespace lockstep::sim::member
+}  // namespace lockstep::sim

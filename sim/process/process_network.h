@@ -1,6 +1,6 @@
 // The network as one simulated process sees it.
-#ifndef LOCKSTEP_SIM_MEMBER_PROCESS_NETWORK_H_
-#define LOCKSTEP_SIM_MEMBER_PROCESS_NETWORK_H_
+#ifndef LOCKSTEP_SIM_PROCESS_PROCESS_NETWORK_H_
+#define LOCKSTEP_SIM_PROCESS_PROCESS_NETWORK_H_
 
 #include <map>
 #include <memory>
@@ -10,7 +10,7 @@
 #include "runtime/memory/memory_network.h"
 #include "runtime/network.h"
 
-namespace lockstep::sim::member {
+namespace lockstep::sim {
 
 class ProcessNetwork {
  public:
@@ -35,6 +35,6 @@ class ProcessNetwork {
   std::map<std::string, runtime::Network::Accept> listeners_;
 };
 
-}  // namespace lockstep::sim::member
+}  // namespace lockstep::sim
 
-#endif  // LOCKSTEP_SIM_MEMBER_PROCESS_NETWORK_H_
+#endif  // LOCKSTEP_SIM_PROCESS_PROCESS_NETWORK_H_

@@ -1,6 +1,6 @@
 // Operations on whole directories of a simulated disk.
-#ifndef LOCKSTEP_SIM_MEMBER_DIRECTORIES_H_
-#define LOCKSTEP_SIM_MEMBER_DIRECTORIES_H_
+#ifndef LOCKSTEP_SIM_PROCESS_DIRECTORIES_H_
+#define LOCKSTEP_SIM_PROCESS_DIRECTORIES_H_
 
 #include <memory>
 #include <string>
@@ -11,7 +11,7 @@
 #include "runtime/files.h"
 #include "runtime/memory/memory_files.h"
 
-namespace lockstep::sim::member {
+namespace lockstep::sim {
 
 // Returns a process's view of the existing directory `root`, with background queues of its own.
 std::unique_ptr<runtime::Files> OpenSubdirectory(runtime::MemoryDisk& disk, runtime::Scheduler& scheduler,
@@ -29,6 +29,6 @@ void Erase(runtime::MemoryDisk& disk, const std::string& path);
 // Copies the files at `path` over those of `to`, and leaves its other files alone.
 void Copy(const runtime::MemoryDisk& from, runtime::MemoryDisk& to, const std::string& path);
 
-}  // namespace lockstep::sim::member
+}  // namespace lockstep::sim
 
-#endif  // LOCKSTEP_SIM_MEMBER_DIRECTORIES_H_
+#endif  // LOCKSTEP_SIM_PROCESS_DIRECTORIES_H_

@@ -1,0 +1,57 @@
+// StepQueue holds the steps that a simulated person carries out one after the other, retrying each until it works.
+#ifndef LOCKSTEP_SIM_PROCESS_STEP_QUEUE_H_
+#define LOCKSTEP_SIM_PROCESS_STEP_QUEUE_H_
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <string>
+#include <utility>
+
+#include "runtime/clock.h"
+
+namespace lockstep::sim {
+
+class StepQueue {
+ public:
+  // An attempt calls this once, with true if it has succeeded.
+  using Done = std::function<void(bool)>;
+  using Attempt = std::function<void(Done)>;
+  using Log = std::function<void(const std::string&)>;
+
+  // `scheduler` outlives this object. `log` receives a line for each named step that succeeds.
+  StepQueue(runtime::Scheduler& scheduler, int64_t retry_micros, Log log)
+      : scheduler_(scheduler), retry_micros_(retry_micros), log_(std::move(log)), timer_(scheduler) {}
+
+  // Each of the following appends a step. `what` names the step in the trace and in violations.
+  void Do(std::function<void()> action);
+  void Await(std::string what, std::function<bool()> condition);
+  void Sleep(int64_t micros);
+  void Retry(std::string what, Attempt attempt);
+
+  // Records why the current step has not succeeded yet.
+  void SetError(std::string error) { last_error_ = std::move(error); }
+
+  bool is_idle() const { return steps_.empty(); }
+  // Describes the step that is not done yet. Requires: !is_idle().
+  std::string Describe() const;
+
+ private:
+  struct Step {
+    std::string what;
+    Attempt attempt;
+  };
+
+  void RunStep();
+
+  runtime::Scheduler& scheduler_;
+  const int64_t retry_micros_;
+  const Log log_;
+  std::deque<Step> steps_;
+  std::string last_error_;
+  runtime::Timer timer_;
+};
+
+}  // namespace lockstep::sim
+
+#endif  // LOCKSTEP_SIM_PROCESS_STEP_QUEUE_H_
