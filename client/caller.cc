@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/port_connection.h"
 
 namespace lockstep::client {
 
@@ -12,23 +13,36 @@ using runtime::ClientReply;
 using runtime::ClientVerdict;
 
 Caller::Caller(const Host& host, const std::vector<std::string>& members, const CallerOptions& options)
+    : Caller(host, Connect([this](const std::string& address, MemberConnection::Callbacks callbacks) {
+               return std::make_unique<PortConnection>(host_.scheduler, host_.entropy, host_.network, address,
+                                                       options_.connection, std::move(callbacks));
+             }),
+             options) {
+  initial_addresses_.insert(members.begin(), members.end());
+  for (const std::string& member : members) AddMember(member);
+}
+
+Caller::Caller(const Host& host, Connect connect, const CallerOptions& options)
     : host_(host),
       options_(options),
-      initial_addresses_(members.begin(), members.end()),
+      connect_(std::move(connect)),
       cluster_(options.connection.cluster),
       last_error_(absl::UnavailableError("no member has been reached")),
       pump_timer_(host.scheduler),
       backoff_timer_(host.scheduler),
       deadline_timer_(host.scheduler),
-      close_timer_(host.scheduler) {
-  for (const std::string& member : members) AddLine(member);
-}
+      close_timer_(host.scheduler) {}
 
 Caller::~Caller() { CancelAll(); }
 
 void Caller::CancelAll() {
   ending_ = true;
   while (!open_.empty()) GiveUp(open_.begin()->first, absl::CancelledError("the client has been closed"));
+}
+
+void Caller::FailPending(const absl::Status& why) {
+  const uint64_t last = last_id_;
+  while (!open_.empty() && open_.begin()->first <= last) GiveUp(open_.begin()->first, why);
 }
 
 void Caller::Close(int64_t timeout_micros, std::function<void()> closed) {
@@ -46,7 +60,7 @@ Caller::Queue Caller::QueueOf(CallKind kind) {
 void Caller::Call(CallKind kind, std::string bytes, Done done, int64_t timeout_micros) {
   if (ending_) return;
   const uint64_t id = ++last_id_;
-  Open open{.kind = kind, .bytes = std::move(bytes), .done = std::move(done)};
+  Open open{.kind = kind, .bytes = runtime::SharedBytes(std::move(bytes)), .done = std::move(done)};
   constexpr int64_t kTimeoutMicrosMax = INT64_MAX / 4;  // Adding the time to it cannot overflow.
   open.timeout_micros =
       std::min(timeout_micros != 0 ? timeout_micros : options_.default_timeout_micros, kTimeoutMicrosMax);
@@ -60,15 +74,14 @@ void Caller::Call(CallKind kind, std::string bytes, Done done, int64_t timeout_m
 
 // ---- Members -------------------------------------------------------------------------------------------
 
-void Caller::AddLine(const std::string& address) {
+void Caller::AddMember(const std::string& address) {
   std::unique_ptr<MemberConnection>& connection = connections_[address];
   if (connection != nullptr) return;
   MemberConnection::Callbacks callbacks;
   callbacks.member_status = [this, at = &connection] { OnStatus(**at); };
   callbacks.reply = [this](const ClientReply& reply) { OnReply(reply); };
   callbacks.lost = [this, at = &connection](const absl::Status& why) { OnLost(**at, why); };
-  connection = std::make_unique<MemberConnection>(host_.scheduler, host_.entropy, host_.network, address,
-                                                  options_.connection, std::move(callbacks));
+  connection = connect_(address, std::move(callbacks));
 }
 
 // If the addresses belong to several clusters by mistake, the client uses only one of them.
@@ -83,7 +96,7 @@ void Caller::OnStatus(MemberConnection& connection) {
     return;
   }
   const std::vector<std::string>& members = connection.member_status().members;
-  for (const std::string& member : members) AddLine(member);
+  for (const std::string& member : members) AddMember(member);
   ChooseLeader();
   if (leader_ == &connection && !members.empty()) {
     // Stop reconnecting to members that have left the cluster.
@@ -164,18 +177,20 @@ bool Caller::Begin(uint64_t id, Open& open, MemberConnection& connection) {
     return true;
   }
   if (open.kind == CallKind::kPropose && !Number(open)) return false;
-  std::string bytes = open.kind == CallKind::kPropose ? runtime::EncodeSessionCommand(0, open.session, open.sequence,
-                                                                                      *sequences_.begin(), open.bytes)
-                                                      : open.bytes;
-  if (bytes.size() > connection.welcome().command_bytes_max) {
+  const std::string prefix =
+      open.kind == CallKind::kPropose
+          ? runtime::EncodeSessionCommand(0, open.session, open.sequence, *sequences_.begin(), "")
+          : "";
+  const size_t size = prefix.size() + open.bytes.size();
+  if (size > connection.welcome().command_bytes_max) {
     End(id, {Outcome::kRefused,
-             absl::InvalidArgumentError(absl::StrCat("a request of ", bytes.size(), " bytes, at most ",
+             absl::InvalidArgumentError(absl::StrCat("a request of ", size, " bytes, at most ",
                                                      connection.welcome().command_bytes_max, " are allowed")),
              ""});
     return true;
   }
   waiting_[QueueOf(open.kind)].erase(id);
-  Send(id, connection, open.kind, std::move(bytes));
+  Send(id, connection, open.kind, prefix, open.bytes);
   open.attempt = last_attempt_;
   return true;
 }
@@ -209,10 +224,11 @@ void Caller::EndSession() {
   session_attempt_ = last_attempt_;
 }
 
-void Caller::Send(uint64_t call, MemberConnection& connection, CallKind kind, std::string bytes) {
+void Caller::Send(uint64_t call, MemberConnection& connection, CallKind kind, std::string_view prefix,
+                  runtime::SharedBytes bytes) {
   const uint64_t attempt = ++last_attempt_;
   attempts_.emplace(attempt, Attempt{call, &connection});
-  connection.Send({attempt, kind, runtime::SharedBytes(std::move(bytes))});
+  connection.Send({attempt, kind, std::move(bytes)}, prefix);
 }
 
 // ---- Replies -------------------------------------------------------------------------------------------

@@ -19,6 +19,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -55,6 +56,9 @@ class Caller {
   // `members` lists the client addresses of some members; the others are discovered. The objects in `host` must outlive
   // this object.
   Caller(const Host& host, const std::vector<std::string>& members, const CallerOptions& options);
+  // This Caller knows no member until AddMember, and gets its connections from `connect`.
+  using Connect = std::function<std::unique_ptr<MemberConnection>(const std::string&, MemberConnection::Callbacks)>;
+  Caller(const Host& host, Connect connect, const CallerOptions& options);
   // Cancels all pending requests. Requests that their callbacks make are dropped.
   ~Caller();
 
@@ -64,13 +68,18 @@ class Caller {
   // runs later, once the leader has confirmed that or `timeout_micros` have passed. Later calls are dropped.
   void Close(int64_t timeout_micros, std::function<void()> closed);
 
+  // Connects to the member at `address`, unless it is known already.
+  void AddMember(const std::string& address);
+  // Ends all pending requests with `why`, as a timeout would. Later requests are not affected.
+  void FailPending(const absl::Status& why);
+
  private:
   // Each class of requests has its own queue, which is sent in submission order.
   enum Queue : uint8_t { kCommands, kFreshReads, kStaleReads, kQueues };
 
   struct Open {
     CallKind kind = CallKind::kPropose;
-    std::string bytes;
+    runtime::SharedBytes bytes;
     Done done;
     int64_t timeout_micros = 0;
     int64_t end_micros = 0;
@@ -85,7 +94,6 @@ class Caller {
   };
 
   static Queue QueueOf(CallKind kind);
-  void AddLine(const std::string& address);
   bool IsOurs(const MemberConnection& connection) const;
   MemberConnection* NextConnection(MemberConnection& connection) const;
   void ChooseLeader();
@@ -95,7 +103,8 @@ class Caller {
   void OpenSession();
   void EndSession();
   void CancelAll();
-  void Send(uint64_t call, MemberConnection& connection, CallKind kind, std::string bytes);
+  void Send(uint64_t call, MemberConnection& connection, CallKind kind, std::string_view prefix,
+            runtime::SharedBytes bytes = {});
 
   void OnStatus(MemberConnection& connection);
   void OnLost(MemberConnection& connection, const absl::Status& why);
@@ -112,7 +121,8 @@ class Caller {
 
   const Host host_;
   const CallerOptions options_;
-  const std::set<std::string> initial_addresses_;
+  const Connect connect_;
+  std::set<std::string> initial_addresses_;
   uint64_t cluster_ = 0;  // The cluster id, or 0 until a member has been reached.
   std::map<std::string, std::unique_ptr<MemberConnection>> connections_;  // Keyed by address.
   MemberConnection* leader_ = nullptr;  // The member that claims leadership in the highest term.

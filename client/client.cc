@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <atomic>
 #include <future>
+#include <optional>
 #include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "client/caller.h"
+#include "client/multi_caller.h"
 #include "runtime/posix/event_loop.h"
 #include "runtime/posix/posix_entropy.h"
 #include "runtime/posix/socket_address.h"
@@ -19,6 +21,9 @@ namespace {
 using runtime::ClientCallKind;
 
 constexpr int64_t kCloseMicros = 1'000'000;
+
+// A request has no group if it is for the members of a single group.
+using GroupId = std::optional<uint64_t>;
 
 ClientCallKind KindOf(ReadLevel level) {
   if (level == ReadLevel::kLease) return ClientCallKind::kReadLease;
@@ -48,9 +53,10 @@ absl::Status Check(const std::vector<std::string>& members, const ClientOptions&
 
 class Client::Impl {
  public:
-  Impl(std::vector<std::string> members, const ClientOptions& options) : options_(options), entropy_(loop_.calls()) {
+  Impl(std::vector<std::string> members, const ClientOptions& options)
+      : addresses_(std::move(members)), options_(options), entropy_(loop_.calls()) {
     status_ = loop_.status();
-    if (status_.ok()) status_ = Check(members, options);
+    if (status_.ok()) status_ = Check(addresses_, options);
     std::shared_ptr<runtime::TlsContext> tls;
     if (status_.ok() && options.tls.has_value()) {
       runtime::TlsPolicy policy;
@@ -62,30 +68,42 @@ class Client::Impl {
     }
     if (!status_.ok()) return;
     network_ = std::make_unique<runtime::TcpNetwork>(loop_, std::move(tls));
-    client::CallerOptions caller;
+    client::CallerOptions& caller = caller_options_.caller;
     caller.connection.cluster = options.cluster;
     caller.connection.checks_names = options.checks_certificate_names;
     caller.default_timeout_micros = options.patience_micros;
     caller.window = options.window;
     caller.session_ttl_millis = options.session_micros / 1000;
-    caller_ =
-        std::make_unique<client::Caller>(client::Caller::Host{loop_, loop_, entropy_, *network_}, members, caller);
+    caller_ = std::make_unique<client::Caller>(host(), addresses_, caller);
     thread_ = std::thread([this] {
       loop_.Run();
       caller_.reset();
+      multi_caller_.reset();
     });
   }
 
   ~Impl() {
     if (!thread_.joinable()) return;
     // This task runs after all requests that have been posted.
-    loop_.Post([this] { caller_->Close(kCloseMicros, [this] { loop_.Stop(); }); });
+    loop_.Post([this] {
+      closing_callers_ = (caller_ != nullptr ? 1 : 0) + (multi_caller_ != nullptr ? 1 : 0);
+      const auto closed = [this] {
+        if (--closing_callers_ == 0) loop_.Stop();
+      };
+      if (caller_ != nullptr) caller_->Close(kCloseMicros, closed);
+      if (multi_caller_ != nullptr) multi_caller_->Close(kCloseMicros, closed);
+    });
     thread_.join();
   }
 
   const absl::Status& status() const { return status_; }
 
-  void Call(ClientCallKind kind, std::string bytes, Done done, int64_t timeout_micros) {
+  absl::Status Post(std::function<void(client::MultiCaller&)> task) {
+    if (status_.ok()) loop_.Post([this, task = std::move(task)] { task(UseMultiCaller()); });
+    return status_;
+  }
+
+  void Call(GroupId group, ClientCallKind kind, std::string bytes, Done done, int64_t timeout_micros) {
     if (!status_.ok()) return done({Outcome::kRefused, status_, ""});
     const uint64_t size = bytes.size();
     const size_t count = ++open_;
@@ -94,39 +112,59 @@ class Client::Impl {
       Release(size);
       return done({Outcome::kRefused, absl::ResourceExhaustedError("too many requests of this client are open"), ""});
     }
-    loop_.Post([this, kind, bytes = std::move(bytes), size, timeout_micros, done = std::move(done)]() mutable {
-      caller_->Call(
-          kind, std::move(bytes),
-          [this, size, done = std::move(done)](Answer answer) {
-            Release(size);
-            done(std::move(answer));
-          },
-          timeout_micros);
+    loop_.Post([this, group, kind, bytes = std::move(bytes), size, timeout_micros, done = std::move(done)]() mutable {
+      auto finish = [this, size, done = std::move(done)](Answer answer) {
+        Release(size);
+        done(std::move(answer));
+      };
+      if (group.has_value()) {
+        UseMultiCaller().Call(*group, kind, std::move(bytes), std::move(finish), timeout_micros);
+      } else {
+        UseCaller().Call(kind, std::move(bytes), std::move(finish), timeout_micros);
+      }
     });
   }
 
-  std::future<Answer> Begin(ClientCallKind kind, std::string bytes, int64_t timeout_micros) {
+  std::future<Answer> Begin(GroupId group, ClientCallKind kind, std::string bytes, int64_t timeout_micros) {
     auto told = std::make_shared<std::promise<Answer>>();
     auto answer = told->get_future();
     Call(
-        kind, std::move(bytes), [told](Answer given) { told->set_value(std::move(given)); }, timeout_micros);
+        group, kind, std::move(bytes), [told](Answer given) { told->set_value(std::move(given)); }, timeout_micros);
     return answer;
   }
 
-  Answer Await(ClientCallKind kind, std::string bytes, int64_t timeout_micros) {
+  Answer Await(GroupId group, ClientCallKind kind, std::string bytes, int64_t timeout_micros) {
     if (std::this_thread::get_id() == thread_.get_id()) {
       return {Outcome::kRefused, absl::FailedPreconditionError("a callback may not wait for its own client"), ""};
     }
-    return Begin(kind, std::move(bytes), timeout_micros).get();
+    return Begin(group, kind, std::move(bytes), timeout_micros).get();
   }
 
  private:
+  client::Caller::Host host() { return {loop_, loop_, entropy_, *network_}; }
+
+  client::Caller& UseCaller() {
+    has_used_caller_ = true;
+    if (caller_ == nullptr) caller_ = std::make_unique<client::Caller>(host(), addresses_, caller_options_.caller);
+    return *caller_;
+  }
+
+  // The Caller was started before the program showed which kind of processes it talks to. They would refuse it.
+  client::MultiCaller& UseMultiCaller() {
+    if (multi_caller_ != nullptr) return *multi_caller_;
+    if (!has_used_caller_ && closing_callers_ == 0) caller_.reset();
+    multi_caller_ = std::make_unique<client::MultiCaller>(host(), addresses_, caller_options_);
+    return *multi_caller_;
+  }
+
   void Release(uint64_t bytes) {
     --open_;
     open_bytes_ -= bytes;
   }
 
+  const std::vector<std::string> addresses_;
   const ClientOptions options_;
+  client::MultiCallerOptions caller_options_;
   absl::Status status_;
   std::atomic<size_t> open_{0};
   std::atomic<uint64_t> open_bytes_{0};
@@ -134,6 +172,9 @@ class Client::Impl {
   runtime::PosixEntropy entropy_;
   std::unique_ptr<runtime::TcpNetwork> network_;
   std::unique_ptr<client::Caller> caller_;
+  std::unique_ptr<client::MultiCaller> multi_caller_;
+  bool has_used_caller_ = false;
+  int closing_callers_ = 0;
   std::thread thread_;
 };
 
@@ -153,27 +194,55 @@ Answer Client::Propose(std::string command) { return Propose(std::move(command),
 Answer Client::Read(std::string query, ReadLevel level) { return Read(std::move(query), level, int64_t{0}); }
 
 void Client::Propose(std::string command, Done done, int64_t timeout_micros) {
-  impl_->Call(ClientCallKind::kPropose, std::move(command), std::move(done), timeout_micros);
+  impl_->Call(std::nullopt, ClientCallKind::kPropose, std::move(command), std::move(done), timeout_micros);
 }
 
 void Client::Read(std::string query, ReadLevel level, Done done, int64_t timeout_micros) {
-  impl_->Call(KindOf(level), std::move(query), std::move(done), timeout_micros);
+  impl_->Call(std::nullopt, KindOf(level), std::move(query), std::move(done), timeout_micros);
 }
 
 Answer Client::Propose(std::string command, int64_t timeout_micros) {
-  return impl_->Await(ClientCallKind::kPropose, std::move(command), timeout_micros);
+  return impl_->Await(std::nullopt, ClientCallKind::kPropose, std::move(command), timeout_micros);
 }
 
 Answer Client::Read(std::string query, ReadLevel level, int64_t timeout_micros) {
-  return impl_->Await(KindOf(level), std::move(query), timeout_micros);
+  return impl_->Await(std::nullopt, KindOf(level), std::move(query), timeout_micros);
 }
 
 std::future<Answer> Client::ProposeAsync(std::string command, int64_t timeout_micros) {
-  return impl_->Begin(ClientCallKind::kPropose, std::move(command), timeout_micros);
+  return impl_->Begin(std::nullopt, ClientCallKind::kPropose, std::move(command), timeout_micros);
 }
 
 std::future<Answer> Client::ReadAsync(std::string query, ReadLevel level, int64_t timeout_micros) {
-  return impl_->Begin(KindOf(level), std::move(query), timeout_micros);
+  return impl_->Begin(std::nullopt, KindOf(level), std::move(query), timeout_micros);
+}
+
+GroupClient Client::group(uint64_t group) { return {*impl_, group}; }
+
+absl::Status Client::Post(std::function<void(client::MultiCaller&)> task) { return impl_->Post(std::move(task)); }
+
+void GroupClient::Propose(std::string command, Client::Done done, int64_t timeout_micros) const {
+  client_->Call(group_, ClientCallKind::kPropose, std::move(command), std::move(done), timeout_micros);
+}
+
+void GroupClient::Read(std::string query, ReadLevel level, Client::Done done, int64_t timeout_micros) const {
+  client_->Call(group_, KindOf(level), std::move(query), std::move(done), timeout_micros);
+}
+
+Answer GroupClient::Propose(std::string command, int64_t timeout_micros) const {
+  return client_->Await(group_, ClientCallKind::kPropose, std::move(command), timeout_micros);
+}
+
+Answer GroupClient::Read(std::string query, ReadLevel level, int64_t timeout_micros) const {
+  return client_->Await(group_, KindOf(level), std::move(query), timeout_micros);
+}
+
+std::future<Answer> GroupClient::ProposeAsync(std::string command, int64_t timeout_micros) const {
+  return client_->Begin(group_, ClientCallKind::kPropose, std::move(command), timeout_micros);
+}
+
+std::future<Answer> GroupClient::ReadAsync(std::string query, ReadLevel level, int64_t timeout_micros) const {
+  return client_->Begin(group_, KindOf(level), std::move(query), timeout_micros);
 }
 
 }  // namespace lockstep

@@ -6,6 +6,10 @@
 // The client finds the leader, and follows leader and membership changes. A command takes effect at most once, however
 // often it is resent. Members accept clients at the address given to Node::ServeClients.
 //
+// Processes that host many groups are addressed through a handle, and share one connection among all groups:
+//
+//     const lockstep::Answer answer = client.group(7).Propose("add 5");
+//
 // All methods are thread-safe. Callbacks run one at a time on the client's own thread. A callback may submit further
 // requests, but must not wait for them.
 #ifndef LOCKSTEP_CLIENT_CLIENT_H_
@@ -24,6 +28,12 @@
 
 namespace lockstep {
 
+namespace client {
+class MultiCaller;
+}  // namespace client
+
+class GroupClient;
+
 // Paths of PEM files. A client's certificate may have any name except a member's.
 struct ClientTls {
   std::string certificate;
@@ -36,7 +46,7 @@ struct ClientOptions {
   uint64_t cluster = 0;  // The members' `NodeOptions::cluster`. If 0, the first member reached determines it.
   int64_t patience_micros = 10'000'000;
   // Limits on the number and total size of pending requests; further requests are refused. At most `window` requests,
-  // which may not exceed 1024, are in flight at a time.
+  // which may not exceed 1024, are in flight to a group at a time.
   size_t requests_max = 100'000;
   uint64_t bytes_max = 256 << 20;
   size_t window = 256;
@@ -80,9 +90,42 @@ class Client final {
   std::future<Answer> ReadAsync(std::string query, ReadLevel level = ReadLevel::kLinearizable,
                                 int64_t timeout_micros = 0);
 
+  // Returns the handle of a group, for addresses of processes that host many groups. The call costs nothing.
+  GroupClient group(uint64_t group);
+
+  // Runs `task` on the client's thread, where it may use the MultiCaller until the client is destroyed. It is meant for
+  // libraries on top of Client. Their calls do not count against `requests_max` and `bytes_max`. If status() is an
+  // error, this returns it and `task` does not run.
+  absl::Status Post(std::function<void(client::MultiCaller&)> task);
+
  private:
+  friend class GroupClient;
   class Impl;
   const std::unique_ptr<Impl> impl_;
+};
+
+// GroupClient sends requests to one of many groups. Its methods behave like those of Client. It may be copied, and must
+// not be used after its Client has been destroyed.
+//
+// A request is refused with NotFound if all known processes respond and none hosts the group.
+class GroupClient final {
+ public:
+  uint64_t id() const { return group_; }
+
+  void Propose(std::string command, Client::Done done, int64_t timeout_micros = 0) const;
+  void Read(std::string query, ReadLevel level, Client::Done done, int64_t timeout_micros = 0) const;
+  Answer Propose(std::string command, int64_t timeout_micros = 0) const;
+  Answer Read(std::string query, ReadLevel level = ReadLevel::kLinearizable, int64_t timeout_micros = 0) const;
+  std::future<Answer> ProposeAsync(std::string command, int64_t timeout_micros = 0) const;
+  std::future<Answer> ReadAsync(std::string query, ReadLevel level = ReadLevel::kLinearizable,
+                                int64_t timeout_micros = 0) const;
+
+ private:
+  friend class Client;
+  GroupClient(Client::Impl& client, uint64_t group) : client_(&client), group_(group) {}
+
+  Client::Impl* client_;
+  uint64_t group_;
 };
 
 }  // namespace lockstep

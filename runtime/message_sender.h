@@ -13,6 +13,9 @@ class MessageSender {
   virtual ~MessageSender() = default;
   // Sends to envelope.message.dest, if it can. Never blocks; what does not fit its budgets is dropped.
   virtual void Send(Envelope envelope) = 0;
+  // Returns true if a snapshot chunk or old entries for `peer` would be dropped, because it waits for its turn to catch
+  // up. The caller can then avoid reading them. The call also renews the request for that turn.
+  virtual bool DefersCatchUp(NodeId /*peer*/) { return false; }
 };
 
 // Who is told of what arrives.

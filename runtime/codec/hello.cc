@@ -85,6 +85,9 @@ HelloReply AnswerHello(const Hello& hello, ClusterId cluster, NodeId self) {
                                         "address or the data of another cluster",
                                         cluster, hello.cluster));
   }
+  if (hello.version_min == kMultiGroupProtocolVersion) {
+    return Refuse(self, "this is a node of a single group, and the caller hosts many groups: check the address");
+  }
   if (hello.dest != self) {
     return Refuse(self, absl::StrCat("this is node ", ToString(self), ", not ", ToString(hello.dest),
                                      ": if it lost its disk, replace the member by its new incarnation"));
@@ -99,6 +102,20 @@ HelloReply AnswerHello(const Hello& hello, ClusterId cluster, NodeId self) {
                                kProtocolVersionMin, "..", kProtocolVersionMax, ": upgrade the older one"));
   }
   return {version, "", self};
+}
+
+HelloReply AnswerMultiGroupHello(const Hello& hello, ClusterId cluster, NodeId self) {
+  if (hello.version_max < kMultiGroupProtocolVersion) {
+    return Refuse(self, "this process hosts many groups, and the caller is a node of a single group: check the address");
+  }
+  if (hello.version_min > kMultiGroupProtocolVersion) {
+    return Refuse(self, absl::StrCat("the caller needs protocol version ", hello.version_min, ", and this process speaks ",
+                                     kMultiGroupProtocolVersion, ": upgrade this process"));
+  }
+  // The other checks are those of a single-group node.
+  HelloReply reply = AnswerHello({.cluster = hello.cluster, .source = hello.source, .dest = hello.dest}, cluster, self);
+  if (reply.version != 0) reply.version = kMultiGroupProtocolVersion;
+  return reply;
 }
 
 }  // namespace lockstep::runtime

@@ -21,6 +21,9 @@ inline constexpr uint32_t kProtocolVersionMin = 1;
 inline constexpr uint32_t kProtocolVersionMax = 2;
 // From this one on whoever was called answers pings.
 inline constexpr uint32_t kProtocolVersionPings = 2;
+// Processes that host many groups speak only this version, so they and single-group nodes refuse each other. Their
+// frames are described in runtime/multi/transport/records.h.
+inline constexpr uint32_t kMultiGroupProtocolVersion = 1001;
 
 // What a connection carries: so that a snapshot never delays a heartbeat.
 enum class Channel : uint8_t { kMessages = 0, kSnapshots = 1 };
@@ -65,6 +68,8 @@ absl::StatusOr<HelloReply> DecodeHelloReply(const Frame& frame);
 
 // What `self` of `cluster` answers to `hello`.
 HelloReply AnswerHello(const Hello& hello, ClusterId cluster, NodeId self);
+// Returns the answer of a process that hosts many groups.
+HelloReply AnswerMultiGroupHello(const Hello& hello, ClusterId cluster, NodeId self);
 
 }  // namespace lockstep::runtime
 

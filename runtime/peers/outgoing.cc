@@ -97,7 +97,7 @@ void Outgoing::OnBytes(size_t count) {
 
 void Outgoing::OnProgress() {
   if (backlogged_) silent_tests_ = 0;
-  Pump();
+  Refill();
 }
 
 // While a connection is being made, and while it is up.
@@ -121,7 +121,7 @@ void Outgoing::TakeReply(const Frame& frame) {
   const auto reply = DecodeHelloReply(frame);
   if (!reply.ok()) return End(reply.status());
   if (reply->version == 0) return End(absl::PermissionDeniedError(reply->reason));
-  if (reply->version < kProtocolVersionMin || reply->version > kProtocolVersionMax) {
+  if (reply->version < options_.hello.version_min || reply->version > options_.hello.version_max) {
     return End(absl::InvalidArgumentError(absl::StrCat("the peer chose version ", reply->version)));
   }
   peer_version_ = ApplicationVersion(*reply);
@@ -135,7 +135,12 @@ void Outgoing::TakeReply(const Frame& frame) {
   // One of the first release says nothing more: its connections are TCP's to judge.
   if (reply->version < kProtocolVersionPings) timer_.Stop();
   callbacks_.connected();
+  Refill();
+}
+
+void Outgoing::Refill() {
   Pump();
+  if (stage_ == Stage::kUp && queued_bytes_ == 0 && callbacks_.writable != nullptr) callbacks_.writable();
 }
 
 // Hands frames on, as long as little enough lies with the connection that an urgent one need not wait for it.

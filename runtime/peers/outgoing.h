@@ -44,6 +44,8 @@ class Outgoing final : private ConnectionHandler {
     std::function<void(const absl::Status&, bool was_up)> trouble;
     // Returns an error if a peer with this application version must be refused. May be null.
     std::function<absl::Status(uint32_t version)> check_version;
+    // Reports that the connection is up and has taken every queued frame. It may call Send, and may be null.
+    std::function<void()> writable;
   };
   Outgoing(Scheduler& scheduler, Entropy& entropy, Network& network, std::string address, OutgoingOptions options,
            Callbacks callbacks);
@@ -59,6 +61,8 @@ class Outgoing final : private ConnectionHandler {
   const std::string& address() const { return address_; }
   // Frames; hellos and pings are not counted.
   uint64_t sent_bytes() const { return sent_bytes_; }
+  // Returns the bytes of the frames that the connection has not taken yet.
+  uint64_t queued_bytes() const { return queued_bytes_; }
   // Something waits here.
   bool is_sending() const { return queued_bytes_ > 0 || (connection_ != nullptr && connection_->unsent_bytes() > 0); }
 
@@ -79,6 +83,7 @@ class Outgoing final : private ConnectionHandler {
   void TakeReply(const Frame& frame);
   void Test();
   void Pump();
+  void Refill();
   void End(const absl::Status& why);
 
   Entropy& entropy_;

@@ -104,6 +104,11 @@ class Peers::Incoming final : public ConnectionHandler {
       if (connection_->unsent_bytes() < kUnsentEchoBytesMax) Write(EncodeFrameHead(FrameKind::kPing, "", 0));
       return;
     }
+    if (peers_.multiplexer_ != nullptr) {
+      const absl::Status status = peers_.multiplexer_->OnFrame(hello_->source, frame);
+      if (!status.ok()) peers_.Drop(this, status);
+      return;
+    }
     if (frame.kind == FrameKind::kNote) return peers_.DeliverNote(hello_->source, frame);
     if (frame.kind != FrameKind::kMessage) {
       return peers_.Drop(this, absl::InvalidArgumentError("a second hello"));
@@ -248,12 +253,27 @@ void Peers::Send(Envelope envelope) {
   outgoing.Send(EncodeMessage(envelope), urgent);
 }
 
+bool Peers::IsWritable(NodeId dest, Channel channel) const {
+  const auto at = peers_.find(dest);
+  if (at == peers_.end()) return true;
+  const std::unique_ptr<Outgoing>& outgoing = at->second->channels[static_cast<size_t>(channel)];
+  return outgoing == nullptr || outgoing->queued_bytes() == 0;
+}
+
+bool Peers::SendFrame(NodeId dest, Channel channel, std::vector<SharedBytes> frame) {
+  const auto at = peers_.find(dest);
+  if (at == peers_.end()) return false;
+  ChannelTo(dest, *at->second, channel).Send(std::move(frame), /*urgent=*/false);
+  return true;
+}
+
 Outgoing& Peers::ChannelTo(NodeId dest, Peer& peer, Channel channel) {
   std::unique_ptr<Outgoing>& outgoing = peer.channels[static_cast<size_t>(channel)];
   if (outgoing == nullptr) {
     Hello hello{.cluster = options_.cluster, .source = options_.self, .dest = dest, .channel = channel};
     hello.address = options_.announced_address.empty() ? address() : options_.announced_address;
     hello.application_version = options_.application_version;
+    if (multiplexer_ != nullptr) hello.version_min = hello.version_max = kMultiGroupProtocolVersion;
     outgoing = std::make_unique<Outgoing>(
         scheduler_, entropy_, network_, peer.address,
         OutgoingOptions{hello, options_.checks_names ? CertificateName(dest) : "", options_.frames,
@@ -263,13 +283,20 @@ Outgoing& Peers::ChannelTo(NodeId dest, Peer& peer, Channel channel) {
         Outgoing::Callbacks{[this, dest, &peer, channel] {
                               peer.trouble = absl::OkStatus();
                               if (observer_ != nullptr) observer_->OnConnected(dest, channel);
+                              if (multiplexer_ != nullptr) multiplexer_->OnConnected(dest, channel);
                             },
-                            [this, dest](const absl::Status&) { LoseContact(dest); },
+                            [this, dest, channel](const absl::Status&) {
+                              if (multiplexer_ != nullptr) multiplexer_->OnLost(dest, channel);
+                              LoseContact(dest);
+                            },
                             [this, dest, &peer, channel](const absl::Status& why, bool was_up) {
                               peer.trouble = why;
                               if (observer_ != nullptr) observer_->OnDisconnected(dest, channel, why, was_up);
                             },
-                            [this, dest](uint32_t version) { return CheckApplicationVersion(dest, version); }});
+                            [this, dest](uint32_t version) { return CheckApplicationVersion(dest, version); },
+                            [this, dest, channel] {
+                              if (multiplexer_ != nullptr) multiplexer_->OnWritable(dest, channel);
+                            }});
   }
   return *outgoing;
 }
@@ -378,7 +405,8 @@ absl::Status Peers::CheckCertificate(const Incoming& incoming, const Hello& hell
 }
 
 void Peers::Greet(Incoming* incoming, const Hello& hello) {
-  HelloReply reply = AnswerHello(hello, options_.cluster, options_.self);
+  const auto answer = multiplexer_ != nullptr ? AnswerMultiGroupHello : AnswerHello;
+  HelloReply reply = answer(hello, options_.cluster, options_.self);
   if (reply.version != 0) {
     reply.application_version = options_.application_version;
     absl::Status status = CheckCertificate(*incoming, hello);
@@ -398,6 +426,7 @@ void Peers::Greet(Incoming* incoming, const Hello& hello) {
   }
   incoming->Welcome(hello);
   std::unique_ptr<Peer>& peer = peers_[hello.source];
+  if (multiplexer_ != nullptr && hello.channel == Channel::kMessages) multiplexer_->OnAccepted(hello.source);
   const bool learn = !hello.address.empty() && (peer == nullptr || (!peer->is_set && peer->address != hello.address));
   if (learn) {
     const std::string suggested = peer == nullptr ? "" : peer->suggested;

@@ -18,6 +18,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "runtime/clock.h"
@@ -74,6 +75,22 @@ class PeersObserver {
   virtual void OnTrouble(const std::string& /*whom*/, const absl::Status&) {}
 };
 
+// A Multiplexer encodes and queues the messages of many groups itself, and uses Peers only for the connections.
+class Multiplexer {
+ public:
+  virtual ~Multiplexer() = default;
+  // Handles a frame from `peer`. An error closes the connection.
+  virtual absl::Status OnFrame(NodeId peer, const Frame& frame) = 0;
+  // Reports that `peer` has made a new connection for messages to this node.
+  virtual void OnAccepted(NodeId peer) = 0;
+  // Reports that this node's connection to `peer` is up.
+  virtual void OnConnected(NodeId peer, Channel channel) = 0;
+  // Reports that Peers::IsWritable holds.
+  virtual void OnWritable(NodeId peer, Channel channel) = 0;
+  // Reports that frames which were sent to `peer` may have been lost.
+  virtual void OnLost(NodeId peer, Channel channel) = 0;
+};
+
 class Peers final : public GroupTransport {
  public:
   // `observer` may be null. Everything outlives this object.
@@ -119,6 +136,15 @@ class Peers final : public GroupTransport {
   void SetNoteReceiver(uint64_t group, ReceiveNote receive);
   void SendNote(uint64_t group, NodeId dest, std::string_view bytes);
 
+  // ---- Multiplexing. These replace messages, notes and their receivers.
+
+  // Makes this object speak kMultiGroupProtocolVersion. Call it before Listen. `multiplexer` outlives this object.
+  void SetMultiplexer(Multiplexer& multiplexer) { multiplexer_ = &multiplexer; }
+  // Returns true if no earlier frame waits for the connection.
+  bool IsWritable(NodeId dest, Channel channel) const;
+  // Queues a frame, and connects if necessary. Returns false if the address of `dest` is unknown.
+  bool SendFrame(NodeId dest, Channel channel, std::vector<SharedBytes> frame);
+
  private:
   class Incoming;
   struct Peer;
@@ -140,6 +166,7 @@ class Peers final : public GroupTransport {
   Network& network_;
   const PeersOptions options_;
   PeersObserver* const observer_;
+  Multiplexer* multiplexer_ = nullptr;
   std::unique_ptr<Listener> listener_;
   std::map<uint64_t, MessageReceiver*> receivers_;
   std::map<std::pair<uint64_t, Topic>, ReceiveNote> note_receivers_;

@@ -16,6 +16,8 @@ constexpr int64_t kLingerMicros = 100'000;
 constexpr size_t kPauseBytes = 1 << 20;
 // The memory that a queued message takes in addition to its bytes.
 constexpr size_t kMessageOverheadBytes = 128;
+// The memory that a client's watch of one group takes.
+constexpr size_t kWatchBytes = 64;
 
 ClientVerdict VerdictOn(const absl::Status& status) {
   switch (status.code()) {
@@ -60,6 +62,7 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
         account_(port.budget_->OpenAccount([this] { Retire(0); })),
         frame_charge_(account_),
         unsent_charge_(account_),
+        watch_charge_(account_),
         timer_(port.scheduler_) {
     connection_->SetHandler(*this);
     timer_.Set(port_.options_.hello_timeout_micros, [this] { port_.Retire(*this); });
@@ -75,6 +78,16 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
     timer_.Stop();
   }
   void Write(const ClientMessage& message) { Send(EncodeClientMessage(message)); }
+  bool watches(uint64_t group) const { return watched_.contains(group); }
+  // Returns false if the budget has no room for the watch.
+  bool Watch(const ClientWatch& watch) {
+    if (watch.watches) {
+      watched_.insert(watch.group);
+    } else {
+      watched_.erase(watch.group);
+    }
+    return watch_charge_.TrySet(watched_.size() * kWatchBytes);
+  }
   // Stops reading, and closes the connection after `delay_micros`, in which queued messages can still leave.
   void Retire(int64_t delay_micros = kLingerMicros) {
     if (std::exchange(is_retired_, true) && delay_micros > 0) return;
@@ -137,7 +150,10 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
       if (const auto* hello = std::get_if<ClientHello>(&*message)) return port_.HandleHello(*this, *hello);
     }
     if (message.ok() && is_welcome_) {
-      if (const auto* call = std::get_if<ClientCall>(&*message)) return port_.HandleCall(*this, *call);
+      const auto* call = std::get_if<ClientCall>(&*message);
+      if (call != nullptr && (call->group != 0) == port_.serves_many()) return port_.HandleCall(*this, *call);
+      const auto* watch = std::get_if<ClientWatch>(&*message);
+      if (watch != nullptr && port_.serves_many()) return port_.HandleWatch(*this, *watch);
     }
     port_.Retire(*this);
   }
@@ -149,6 +165,8 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
   const std::shared_ptr<BufferAccount> account_;
   BufferCharge frame_charge_;   // The incomplete frame in reader_.
   BufferCharge unsent_charge_;  // The messages that connection_ has not sent.
+  BufferCharge watch_charge_;
+  std::set<uint64_t> watched_;
   size_t unsent_bytes_ = 0;
   size_t unsent_messages_ = 0;
   bool is_welcome_ = false;
@@ -163,6 +181,11 @@ ClientPort::ClientPort(Scheduler& scheduler, Network& network, Member member, Cl
       options_(std::move(options)),
       budget_(std::make_unique<BufferBudget>(scheduler, options_.buffer_bytes_max, options_.unsent_bytes_max)),
       announce_timer_(scheduler) {}
+
+ClientPort::ClientPort(Scheduler& scheduler, Network& network, FindGroup find_group, ClientPortOptions options)
+    : ClientPort(scheduler, network, Member{}, std::move(options)) {
+  find_group_ = std::move(find_group);
+}
 
 ClientPort::~ClientPort() { lifetime_.End(); }
 
@@ -184,12 +207,18 @@ void ClientPort::Retire(ClientConnection& client) { client.Retire(); }
 void ClientPort::HandleHello(ClientConnection& client, const ClientHello& hello) {
   ClientWelcome welcome{
       .cluster = options_.cluster, .node = options_.self, .command_bytes_max = options_.command_bytes_max};
-  const uint32_t version = std::min(hello.version_max, kClientVersionMax);
+  const uint32_t version_min = serves_many() ? kMultiGroupClientVersion : kClientVersionMin;
+  const uint32_t version_max = serves_many() ? kMultiGroupClientVersion : kClientVersionMax;
+  const uint32_t version = std::min(hello.version_max, version_max);
   if (hello.cluster != 0 && hello.cluster != options_.cluster) {
     welcome.reason =
         absl::StrFormat("this member belongs to cluster %016x, not to %016x", options_.cluster, hello.cluster);
-  } else if (version < std::max(hello.version_min, kClientVersionMin)) {
-    welcome.reason = absl::StrCat("versions ", kClientVersionMin, "..", kClientVersionMax,
+  } else if (serves_many() && hello.version_max < kMultiGroupClientVersion) {
+    welcome.reason = "this process hosts many groups: address one of them with Client::group";
+  } else if (!serves_many() && hello.version_min == kMultiGroupClientVersion) {
+    welcome.reason = "this member hosts a single group: call it without Client::group";
+  } else if (version < std::max(hello.version_min, version_min)) {
+    welcome.reason = absl::StrCat("versions ", version_min, "..", version_max,
                                   " are supported here: upgrade the client or the member");
   } else {
     welcome.version = version;
@@ -202,13 +231,31 @@ void ClientPort::HandleHello(ClientConnection& client, const ClientHello& hello)
 
 void ClientPort::HandleCall(ClientConnection& client, const ClientCall& call) {
   const bool is_read = call.kind != ClientCallKind::kPropose;
-  const auto done = lifetime_.Guard([this, client = client.number(), id = call.id, is_read](Answer answer) {
-    const ClientVerdict verdict = VerdictOn(answer, is_read);
-    Reply(client, {id, verdict, std::move(answer.status), SharedBytes(std::move(answer.reply))});
-  });
-  const auto asked = is_read ? member_.read(std::string(call.bytes.view()), LevelOf(call.kind), done)
-                             : member_.propose(call.bytes, done);
-  if (!asked.ok()) Reply(client.number(), {call.id, VerdictOn(asked.status()), asked.status(), {}});
+  auto done =
+      lifetime_.Guard([this, client = client.number(), id = call.id, group = call.group, is_read](Answer answer) {
+        const ClientVerdict verdict = VerdictOn(answer, is_read);
+        Reply(client, {id, verdict, std::move(answer.status), SharedBytes(std::move(answer.reply)), group});
+      });
+  const auto asked = Submit(call, std::move(done));
+  if (!asked.ok()) Reply(client.number(), {call.id, VerdictOn(asked.status()), asked.status(), {}, call.group});
+}
+
+absl::StatusOr<RequestId> ClientPort::Submit(const ClientCall& call, AnswerDone done) {
+  const bool is_read = call.kind != ClientCallKind::kPropose;
+  if (!serves_many()) {
+    return is_read ? member_.read(std::string(call.bytes.view()), LevelOf(call.kind), std::move(done))
+                   : member_.propose(call.bytes, std::move(done));
+  }
+  const absl::StatusOr<Consensus*> replica = find_group_(call.group);
+  // The replica may have just moved, so another process may accept the call.
+  if (!replica.ok()) return absl::UnavailableError(replica.status().message());
+  return is_read ? (*replica)->Read(std::string(call.bytes.view()), LevelOf(call.kind), std::move(done))
+                 : (*replica)->Propose(call.bytes, std::move(done));
+}
+
+void ClientPort::HandleWatch(ClientConnection& client, const ClientWatch& watch) {
+  if (!client.Watch(watch)) return Retire(client);
+  if (watch.watches) client.Write(CurrentStatus(watch.group));
 }
 
 void ClientPort::Reply(uint64_t client, ClientReply reply) {
@@ -226,8 +273,23 @@ void ClientPort::Reply(uint64_t client, ClientReply reply) {
 // ---- Status announcements ------------------------------------------------------------------------------
 
 ClientMemberStatus ClientPort::CurrentStatus() const {
+  if (serves_many()) return {.members = members_};
   const State& state = member_.state();
   return {state.current_term, state.role == Role::kLeader, members_};
+}
+
+ClientGroupStatus ClientPort::CurrentStatus(uint64_t group) const {
+  if (group == 0) return {.group = group, .serving = absl::InvalidArgumentError("the ids of groups start at 1")};
+  const absl::StatusOr<Consensus*> replica = find_group_(group);
+  if (!replica.ok()) return {.group = group, .serving = replica.status()};
+  const State& state = (*replica)->state();
+  return {group, absl::OkStatus(), state.current_term, state.role == Role::kLeader};
+}
+
+void ClientPort::OnGroupChanged(uint64_t group) {
+  if (clients_.empty()) return;
+  changed_groups_.insert(group);
+  OnRoleChanged();
 }
 
 void ClientPort::OnRoleChanged() {
@@ -240,6 +302,12 @@ void ClientPort::SetMembers(std::vector<std::string> members) {
 }
 
 void ClientPort::AnnounceStatus() {
+  for (const uint64_t group : std::exchange(changed_groups_, {})) {
+    const ClientMessage status = CurrentStatus(group);
+    for (const auto& [number, client] : clients_) {
+      if (client->watches(group)) client->Write(status);
+    }
+  }
   ClientMemberStatus announcement = CurrentStatus();
   if (announcement == announced_) return;
   announced_ = std::move(announcement);

@@ -7,6 +7,8 @@
 // A client that violates the protocol is disconnected. Buffered calls and replies count against a BufferBudget: the
 // port stops reading from a client that does not read its replies, and disconnects a client whose next call or reply
 // does not fit.
+//
+// A port serves either the one group of a node, or all groups of a process that hosts many.
 #ifndef LOCKSTEP_RUNTIME_GROUP_CLIENTS_CLIENT_PORT_H_
 #define LOCKSTEP_RUNTIME_GROUP_CLIENTS_CLIENT_PORT_H_
 
@@ -14,6 +16,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -22,6 +25,7 @@
 #include "core/state.h"
 #include "runtime/clock.h"
 #include "runtime/codec/hello.h"
+#include "runtime/driver/consensus.h"
 #include "runtime/driver/driver.h"
 #include "runtime/group/clients/client_protocol.h"
 #include "runtime/lifetime.h"
@@ -52,6 +56,11 @@ class ClientPort {
   };
   // `scheduler`, `network` and the node must outlive this object.
   ClientPort(Scheduler& scheduler, Network& network, Member member, ClientPortOptions options);
+  // Returns this process's replica of `group`, which takes commands that are encoded for a SessionMachine. The port
+  // does not keep the pointer. Clients are told the error (ClientGroupStatus::serving).
+  using FindGroup = std::function<absl::StatusOr<Consensus*>(uint64_t group)>;
+  // Serves all groups of a process. `options.self` is the id of the process.
+  ClientPort(Scheduler& scheduler, Network& network, FindGroup find_group, ClientPortOptions options);
   ~ClientPort();
 
   // Returns an error if the address is invalid or cannot be bound.
@@ -60,7 +69,9 @@ class ClientPort {
 
   // Call when the role, the term or the leader may have changed. It is safe to call from a driver observer.
   void OnRoleChanged();
-  // Sets the members' client addresses, which the port announces to its clients.
+  // A port for many groups needs this call instead, and also whenever the result of FindGroup may have changed.
+  void OnGroupChanged(uint64_t group);
+  // Sets the client addresses of the members, or of the known processes, which the port announces to its clients.
   void SetMembers(std::vector<std::string> members);
   const std::vector<std::string>& members() const { return members_; }
 
@@ -70,19 +81,25 @@ class ClientPort {
   void Accept(std::unique_ptr<Connection> connection);
   void HandleHello(ClientConnection& client, const ClientHello& hello);
   void HandleCall(ClientConnection& client, const ClientCall& call);
+  void HandleWatch(ClientConnection& client, const ClientWatch& watch);
+  absl::StatusOr<RequestId> Submit(const ClientCall& call, AnswerDone done);
   void Reply(uint64_t client, ClientReply reply);
   void Retire(ClientConnection& client);
   ClientMemberStatus CurrentStatus() const;
+  ClientGroupStatus CurrentStatus(uint64_t group) const;
   void AnnounceStatus();
+  bool serves_many() const { return find_group_ != nullptr; }
 
   Scheduler& scheduler_;
   Network& network_;
-  const Member member_;
+  const Member member_;  // Only one of these two is set.
+  FindGroup find_group_;
   const ClientPortOptions options_;
   Lifetime lifetime_;
   const std::unique_ptr<BufferBudget> budget_;
   std::vector<std::string> members_;
   ClientMemberStatus announced_;
+  std::set<uint64_t> changed_groups_;
   std::unique_ptr<Listener> listener_;
   std::map<uint64_t, std::unique_ptr<ClientConnection>> clients_;  // Keyed by connection number.
   uint64_t next_client_ = 1;

@@ -13,6 +13,8 @@ namespace {
 constexpr uint64_t kMagic = 0x7473'7465'7563'6f6c;
 constexpr uint32_t kTextBytesMax = 4096;
 constexpr uint32_t kMembersMax = 1000;
+// A call of at most this size is copied behind its prefix, which is cheaper than writing two buffers.
+constexpr size_t kCopiedBytesMax = 1024;
 
 // Writes the fields of a message, one after the other.
 class Writer {
@@ -25,6 +27,10 @@ class Writer {
     text = text.substr(0, kTextBytesMax);
     AppendLittle(to_, static_cast<uint32_t>(text.size()));
     to_ += text;
+  }
+  void operator()(const absl::Status& status) {
+    (*this)(static_cast<uint8_t>(status.code()));
+    (*this)(std::string(status.message()));
   }
 
  private:
@@ -53,6 +59,11 @@ class Reader {
     from_.remove_prefix(size);
     return text;
   }
+  absl::Status TakeStatus() {
+    const auto code = static_cast<absl::StatusCode>(Take<uint8_t>());
+    complete_ = complete_ && code <= absl::StatusCode::kUnauthenticated;
+    return {code, TakeText()};
+  }
   bool complete() const { return complete_; }
 
  private:
@@ -60,7 +71,18 @@ class Reader {
   bool complete_ = true;
 };
 
-enum class Type : uint8_t { kHello = 1, kWelcome, kStatus, kCall, kReply };
+// A call or reply that names a group has a type of its own, because version 1 would skip an appended field.
+enum class Type : uint8_t {
+  kHello = 1,
+  kWelcome,
+  kStatus,
+  kCall,
+  kReply,
+  kGroupCall,
+  kGroupReply,
+  kWatch,
+  kGroupStatus
+};
 
 absl::Status Malformed() { return absl::InvalidArgumentError("malformed client protocol message"); }
 
@@ -76,6 +98,25 @@ std::vector<SharedBytes> Frames(const std::string& header, const SharedBytes& pa
 }
 
 }  // namespace
+
+std::vector<SharedBytes> EncodeClientCall(const ClientCall& call, std::string_view prefix) {
+  std::string header;
+  Writer write(header);
+  write(static_cast<uint8_t>(call.group == 0 ? Type::kCall : Type::kGroupCall));
+  if (call.group != 0) write(call.group);
+  write(call.id);
+  write(static_cast<uint8_t>(call.kind));
+  write(ExtendCrc32c(Crc32c(prefix), call.bytes.view()));
+  if (prefix.empty()) return Frames(header, call.bytes);
+  if (call.bytes.size() <= kCopiedBytesMax) {
+    std::string bytes;
+    bytes.reserve(prefix.size() + call.bytes.size());
+    bytes.append(prefix).append(call.bytes.view());
+    return Frames(header, SharedBytes(std::move(bytes)));
+  }
+  return {EncodeFrameHead(FrameKind::kClient, header, prefix.size() + call.bytes.size()),
+          SharedBytes(std::string(prefix)), call.bytes};
+}
 
 std::vector<SharedBytes> EncodeClientMessage(const ClientMessage& message) {
   std::string header;
@@ -102,19 +143,25 @@ std::vector<SharedBytes> EncodeClientMessage(const ClientMessage& message) {
     write(static_cast<uint32_t>(announcement->members.size()));
     for (const std::string& member : announcement->members) write(member);
   } else if (const auto* call = std::get_if<ClientCall>(&message)) {
-    write(static_cast<uint8_t>(Type::kCall));
-    write(call->id);
-    write(static_cast<uint8_t>(call->kind));
-    write(Crc32c(call->bytes.view()));
-    return Frames(header, call->bytes);
+    return EncodeClientCall(*call, "");
   } else if (const auto* reply = std::get_if<ClientReply>(&message)) {
-    write(static_cast<uint8_t>(Type::kReply));
+    write(static_cast<uint8_t>(reply->group == 0 ? Type::kReply : Type::kGroupReply));
+    if (reply->group != 0) write(reply->group);
     write(reply->id);
     write(static_cast<uint8_t>(reply->verdict));
-    write(static_cast<uint8_t>(reply->why.code()));
-    write(std::string(reply->why.message()));
+    write(reply->why);
     write(Crc32c(reply->bytes.view()));
     return Frames(header, reply->bytes);
+  } else if (const auto* watch = std::get_if<ClientWatch>(&message)) {
+    write(static_cast<uint8_t>(Type::kWatch));
+    write(watch->group);
+    write(static_cast<uint8_t>(watch->watches ? 1 : 0));
+  } else if (const auto* status = std::get_if<ClientGroupStatus>(&message)) {
+    write(static_cast<uint8_t>(Type::kGroupStatus));
+    write(status->group);
+    write(status->serving);
+    write(status->term);
+    write(static_cast<uint8_t>(status->leads ? 1 : 0));
   }
   return Frames(header, {});
 }
@@ -151,26 +198,37 @@ absl::StatusOr<ClientMessage> DecodeClientMessage(const Frame& frame) {
     is_known = count <= kMembersMax;
     for (uint32_t i = 0; i < count && is_known && read.complete(); ++i) announcement.members.push_back(read.TakeText());
     message = std::move(announcement);
-  } else if (type == Type::kCall) {
+  } else if (type == Type::kCall || type == Type::kGroupCall) {
     ClientCall call;
+    if (type == Type::kGroupCall) call.group = read.Take<uint64_t>();
     call.id = read.Take<uint64_t>();
     call.kind = static_cast<ClientCallKind>(read.Take<uint8_t>());
     is_known = IsAmong(call.kind, ClientCallKind::kPropose, ClientCallKind::kReadStale);
     sum = read.Take<uint32_t>();
     call.bytes = frame.payload;
     message = std::move(call);
-  } else if (type == Type::kReply) {
+  } else if (type == Type::kReply || type == Type::kGroupReply) {
     ClientReply reply;
+    if (type == Type::kGroupReply) reply.group = read.Take<uint64_t>();
     reply.id = read.Take<uint64_t>();
     reply.verdict = static_cast<ClientVerdict>(read.Take<uint8_t>());
-    const auto code = static_cast<absl::StatusCode>(read.Take<uint8_t>());
-    is_known = IsAmong(reply.verdict, ClientVerdict::kDone, ClientVerdict::kReplyCannotBeHad) &&
-               IsAmong(code, absl::StatusCode::kOk, absl::StatusCode::kUnauthenticated);
-    const std::string text = read.TakeText();
-    reply.why = absl::Status(code, text);
+    is_known = IsAmong(reply.verdict, ClientVerdict::kDone, ClientVerdict::kReplyCannotBeHad);
+    reply.why = read.TakeStatus();
     sum = read.Take<uint32_t>();
     reply.bytes = frame.payload;
     message = std::move(reply);
+  } else if (type == Type::kWatch) {
+    ClientWatch watch;
+    watch.group = read.Take<uint64_t>();
+    watch.watches = read.Take<uint8_t>() != 0;
+    message = watch;
+  } else if (type == Type::kGroupStatus) {
+    ClientGroupStatus status;
+    status.group = read.Take<uint64_t>();
+    status.serving = read.TakeStatus();
+    status.term = read.Take<uint64_t>();
+    status.leads = read.Take<uint8_t>() != 0;
+    message = std::move(status);
   } else {
     return Malformed();
   }

@@ -5,11 +5,16 @@
 //
 // The member announces whether it leads, and the members' client addresses, after the handshake and on every change, so
 // clients need not poll. Integers are little-endian. Fields that a later version appends to a message are skipped.
+//
+// A process that hosts many groups speaks version 2. Its Status lists the client addresses of the processes that it
+// knows, and calls and replies name a group. The client sends a Watch for each group that it uses. The process answers
+// with a GroupStatus, and sends another one on every change.
 #ifndef LOCKSTEP_RUNTIME_GROUP_CLIENTS_CLIENT_PROTOCOL_H_
 #define LOCKSTEP_RUNTIME_GROUP_CLIENTS_CLIENT_PROTOCOL_H_
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -21,8 +26,10 @@
 
 namespace lockstep::runtime {
 
+// The member of a single group speaks these versions.
 inline constexpr uint32_t kClientVersionMin = 1;
 inline constexpr uint32_t kClientVersionMax = 1;
+inline constexpr uint32_t kMultiGroupClientVersion = 2;
 
 struct ClientHello {
   uint32_t version_min = kClientVersionMin;
@@ -58,6 +65,7 @@ struct ClientCall {
   uint64_t id = 0;  // Chosen by the client, and unique within a connection.
   ClientCallKind kind = ClientCallKind::kPropose;
   SharedBytes bytes;
+  uint64_t group = 0;  // It is 0 in version 1. In version 2, `id` need only be unique within the group.
 
   friend bool operator==(const ClientCall&, const ClientCall&) = default;
 };
@@ -75,14 +83,36 @@ struct ClientReply {
   ClientVerdict verdict = ClientVerdict::kDone;
   absl::Status why;  // OK if the verdict is kDone.
   SharedBytes bytes;
+  uint64_t group = 0;  // This is the group of the call.
 
   friend bool operator==(const ClientReply&, const ClientReply&) = default;
 };
 
-using ClientMessage = std::variant<ClientHello, ClientWelcome, ClientMemberStatus, ClientCall, ClientReply>;
+struct ClientWatch {
+  uint64_t group = 0;
+  bool watches = true;  // False ends the announcements.
+
+  friend bool operator==(const ClientWatch&, const ClientWatch&) = default;
+};
+
+struct ClientGroupStatus {
+  uint64_t group = 0;
+  // This is OK if the process takes calls for the group, Unavailable if it may do so later, NotFound if it has no
+  // replica, and another error if the group cannot be used.
+  absl::Status serving;
+  Term term = 0;
+  bool leads = false;
+
+  friend bool operator==(const ClientGroupStatus&, const ClientGroupStatus&) = default;
+};
+
+using ClientMessage = std::variant<ClientHello, ClientWelcome, ClientMemberStatus, ClientCall, ClientReply, ClientWatch,
+                                   ClientGroupStatus>;
 
 // Returns the message's frame as buffers to be written in order.
 std::vector<SharedBytes> EncodeClientMessage(const ClientMessage& message);
+// Returns the frame of `call` with `prefix` in front of its bytes. Large bytes are not copied.
+std::vector<SharedBytes> EncodeClientCall(const ClientCall& call, std::string_view prefix);
 // Errors: InvalidArgument if the frame is of another kind or malformed.
 absl::StatusOr<ClientMessage> DecodeClientMessage(const Frame& frame);
 

@@ -1,4 +1,4 @@
-#include "client/member_connection.h"
+#include "client/port_connection.h"
 
 #include <algorithm>
 #include <utility>
@@ -14,24 +14,36 @@ using runtime::ClientReply;
 using runtime::ClientWelcome;
 using runtime::FrameKind;
 
-MemberConnection::MemberConnection(runtime::Scheduler& scheduler, runtime::Entropy& entropy, runtime::Network& network,
-                                   std::string address, const MemberConnectionOptions& options, Callbacks callbacks)
+PortConnection::PortConnection(runtime::Scheduler& scheduler, runtime::Entropy& entropy, runtime::Network& network,
+                               std::string address, const MemberConnectionOptions& options, Callbacks callbacks,
+                               OnGroupStatus on_group_status)
     : entropy_(entropy),
       network_(network),
       address_(std::move(address)),
       options_(options),
       callbacks_(std::move(callbacks)),
+      on_group_status_(std::move(on_group_status)),
       reader_(runtime::FrameLimits{}),
       reconnect_micros_(options.reconnect_min_micros),
       timer_(scheduler) {
   timer_.Set(0, [this] { Connect(); });
 }
 
-MemberConnection::~MemberConnection() = default;
+PortConnection::~PortConnection() = default;
 
-void MemberConnection::Send(const runtime::ClientCall& call) { connection_->Write(EncodeClientMessage(call)); }
+void PortConnection::Send(runtime::ClientCall call, std::string_view prefix) {
+  connection_->Write(EncodeClientCall(call, prefix));
+}
 
-void MemberConnection::Connect() {
+void PortConnection::Send(const runtime::ClientWatch& watch) { connection_->Write(EncodeClientMessage(watch)); }
+
+runtime::ClientHello PortConnection::Hello() const {
+  runtime::ClientHello hello{.cluster = options_.cluster};
+  if (on_group_status_ != nullptr) hello.version_min = hello.version_max = runtime::kMultiGroupClientVersion;
+  return hello;
+}
+
+void PortConnection::Connect() {
   ended_.reset();
   stage_ = Stage::kConnecting;
   reader_ = runtime::FrameReader(runtime::FrameLimits{});
@@ -40,14 +52,14 @@ void MemberConnection::Connect() {
   timer_.Set(options_.ping_micros, [this] { Ping(); });
 }
 
-void MemberConnection::OnConnected() {
+void PortConnection::OnConnected() {
   if (connection_ == nullptr) return;
   stage_ = Stage::kHandshaking;
-  connection_->Write(EncodeClientMessage(runtime::ClientHello{.cluster = options_.cluster}));
+  connection_->Write(EncodeClientMessage(Hello()));
 }
 
 // Counts timer ticks rather than elapsed time, so that a pause of this process does not count against the member.
-void MemberConnection::Ping() {
+void PortConnection::Ping() {
   silent_micros_ += options_.ping_micros;
   const int64_t allowed = stage_ == Stage::kUp ? options_.silence_micros : options_.connect_timeout_micros;
   if (silent_micros_ > allowed) {
@@ -57,7 +69,7 @@ void MemberConnection::Ping() {
   timer_.Set(options_.ping_micros, [this] { Ping(); });
 }
 
-void MemberConnection::OnBytes(size_t count) {
+void PortConnection::OnBytes(size_t count) {
   reader_.Filled(count);
   silent_micros_ = 0;
   while (connection_ != nullptr) {
@@ -68,13 +80,14 @@ void MemberConnection::OnBytes(size_t count) {
   }
 }
 
-void MemberConnection::HandleFrame(const runtime::Frame& frame) {
+void PortConnection::HandleFrame(const runtime::Frame& frame) {
   if (frame.kind == FrameKind::kPing) return;
   const auto message = runtime::DecodeClientMessage(frame);
   if (!message.ok()) return End(message.status());
   const auto* welcome = std::get_if<ClientWelcome>(&*message);
   const auto* member_status = std::get_if<ClientMemberStatus>(&*message);
   const auto* reply = std::get_if<ClientReply>(&*message);
+  const auto* group_status = std::get_if<runtime::ClientGroupStatus>(&*message);
   if (stage_ == Stage::kHandshaking && welcome != nullptr) {
     if (absl::Status status = Check(*welcome); !status.ok()) return End(status);
     welcome_ = *welcome;
@@ -85,15 +98,17 @@ void MemberConnection::HandleFrame(const runtime::Frame& frame) {
     callbacks_.member_status();
   } else if (stage_ == Stage::kUp && reply != nullptr) {
     callbacks_.reply(*reply);
+  } else if (stage_ == Stage::kUp && group_status != nullptr && on_group_status_ != nullptr) {
+    on_group_status_(*group_status);
   } else {
     End(absl::InvalidArgumentError("the member sent an unexpected message"));
   }
 }
 
 // Returns an error if the member has rejected the client, or if its version or certificate name is unacceptable.
-absl::Status MemberConnection::Check(const ClientWelcome& welcome) const {
+absl::Status PortConnection::Check(const ClientWelcome& welcome) const {
   if (welcome.version == 0) return absl::PermissionDeniedError(welcome.reason);
-  if (welcome.version < runtime::kClientVersionMin || welcome.version > runtime::kClientVersionMax) {
+  if (welcome.version < Hello().version_min || welcome.version > Hello().version_max) {
     return absl::InvalidArgumentError(absl::StrCat("the member chose version ", welcome.version));
   }
   const std::string name = connection_->peer_name();
@@ -104,7 +119,7 @@ absl::Status MemberConnection::Check(const ClientWelcome& welcome) const {
   return absl::OkStatus();
 }
 
-void MemberConnection::End(const absl::Status& why) {
+void PortConnection::End(const absl::Status& why) {
   if (connection_ == nullptr) return;
   stage_ = Stage::kIdle;
   welcome_ = {};

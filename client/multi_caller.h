@@ -1,0 +1,96 @@
+// MultiCaller sends requests to any group of a cluster whose processes host many groups.
+//
+//     Call(7, ...) --> Caller of group 7 --.--> one connection to each process
+//     Call(9, ...) --> Caller of group 9 --'
+//
+// It connects to the given processes and to all that they know, and asks each to announce the status of the groups in
+// use. It therefore follows changes of leader and replicas that move. Each group has its own Caller, and with it its
+// own session, window and backoff.
+//
+// MultiCaller reaches the system only through the seams, so the simulator runs it unchanged. It is not thread-safe.
+#ifndef LOCKSTEP_CLIENT_MULTI_CALLER_H_
+#define LOCKSTEP_CLIENT_MULTI_CALLER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "client/caller.h"
+#include "runtime/clock.h"
+#include "runtime/group/clients/client_protocol.h"
+
+namespace lockstep::client {
+
+struct MultiCallerOptions {
+  CallerOptions caller;  // These apply to each group.
+  // Requests are refused once no process has hosted their group for this long. The delay covers a group that is just
+  // being created, and a process that has yet to be discovered.
+  int64_t unknown_group_micros = 1'000'000;
+  // Beyond this many groups, the least recently used ones without pending requests are forgotten. Their sessions
+  // expire.
+  size_t groups_max = 10'000;
+};
+
+class MultiCaller {
+ public:
+  using Host = Caller::Host;
+  using Done = Caller::Done;
+  using CallKind = Caller::CallKind;
+
+  // `processes` lists the client addresses of some processes; the others are discovered. The objects in `host` must
+  // outlive this object.
+  MultiCaller(const Host& host, const std::vector<std::string>& processes, const MultiCallerOptions& options);
+  // Cancels all pending requests. Requests that their callbacks make are dropped.
+  ~MultiCaller();
+
+  // Calls `done` exactly once, after this call has returned. A timeout of 0 means `default_timeout_micros`. The bytes
+  // of a large command are not copied. The error is NotFound if all known processes respond and none hosts `group`.
+  void Call(uint64_t group, CallKind kind, std::string bytes, Done done, int64_t timeout_micros = 0);
+  // Cancels all pending requests and ends all sessions. `closed` runs later, once the leaders have confirmed that or
+  // `timeout_micros` have passed. Later calls are dropped.
+  void Close(int64_t timeout_micros, std::function<void()> closed);
+
+  const Host& host() const { return host_; }
+  const MultiCallerOptions& options() const { return options_; }
+
+ private:
+  class GroupConnection;
+  struct Group;
+  struct Process;
+
+  void AddProcess(const std::string& address);
+  void OnProcessStatus(Process& process);
+  void OnProcessLost(Process& process, const absl::Status& why);
+  void ScheduleForgetting();
+  void ForgetDepartedProcesses();
+  Group& UseGroup(uint64_t id);
+  void OnGroupStatus(Process& process, const runtime::ClientGroupStatus& status);
+  void OnReply(const Process& process, const runtime::ClientReply& reply);
+  void ForgetIdleGroups();
+  absl::Status FindRefusal(const Group& group) const;
+  void ScheduleRefusal(Group& group);
+  absl::Status ExplainTimeout(const Group& group, const absl::Status& timeout) const;
+
+  const Host host_;
+  const MultiCallerOptions options_;
+  const std::set<std::string> initial_addresses_;
+  uint64_t cluster_ = 0;                                       // It is 0 until a process has been reached.
+  std::map<std::string, std::unique_ptr<Process>> processes_;  // The key is the address.
+  std::map<uint64_t, std::unique_ptr<Group>> groups_;
+  uint64_t calls_ = 0;       // It counts the calls of Call.
+  uint64_t sent_calls_ = 0;  // It counts the calls that were sent, including retries.
+  bool ending_ = false;
+  size_t closing_groups_ = 0;
+  runtime::Timer forget_timer_;
+  runtime::Timer close_timer_;
+};
+
+}  // namespace lockstep::client
+
+#endif  // LOCKSTEP_CLIENT_MULTI_CALLER_H_

@@ -1,0 +1,76 @@
+// PortConnection is a connection to one client port. It reconnects with exponential backoff and jitter.
+//
+// A network partition produces no error. The client therefore pings the member every `ping_micros`, and closes the
+// connection if nothing has arrived for `silence_micros`.
+#ifndef LOCKSTEP_CLIENT_PORT_CONNECTION_H_
+#define LOCKSTEP_CLIENT_PORT_CONNECTION_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "client/member_connection.h"
+#include "runtime/clock.h"
+#include "runtime/entropy.h"
+#include "runtime/group/clients/client_protocol.h"
+#include "runtime/network.h"
+
+namespace lockstep::client {
+
+class PortConnection final : public MemberConnection, private runtime::ConnectionHandler {
+ public:
+  using OnGroupStatus = std::function<void(const runtime::ClientGroupStatus&)>;
+  // If `on_group_status` is set, the other side must host many groups, and otherwise a single one.
+  PortConnection(runtime::Scheduler& scheduler, runtime::Entropy& entropy, runtime::Network& network,
+                 std::string address, const MemberConnectionOptions& options, Callbacks callbacks,
+                 OnGroupStatus on_group_status = nullptr);
+  ~PortConnection() override;
+
+  bool is_up() const override { return stage_ == Stage::kUp; }
+  const std::string& address() const override { return address_; }
+  const runtime::ClientWelcome& welcome() const override { return welcome_; }
+  const runtime::ClientMemberStatus& member_status() const override { return member_status_; }
+  void Send(runtime::ClientCall call, std::string_view prefix) override;
+  // Requires: is_up().
+  void Send(const runtime::ClientWatch& watch);
+
+ private:
+  enum class Stage : uint8_t { kIdle, kConnecting, kHandshaking, kUp };
+
+  void OnConnected() override;
+  std::span<char> SpaceForBytes() override { return reader_.Space(); }
+  void OnBytes(size_t count) override;
+  void OnProgress() override { silent_micros_ = 0; }
+  void OnClosed(const absl::Status& why) override { End(why); }
+
+  runtime::ClientHello Hello() const;
+  void Connect();
+  void Ping();
+  void HandleFrame(const runtime::Frame& frame);
+  absl::Status Check(const runtime::ClientWelcome& welcome) const;
+  void End(const absl::Status& why);
+
+  runtime::Entropy& entropy_;
+  runtime::Network& network_;
+  const std::string address_;
+  const MemberConnectionOptions options_;
+  const Callbacks callbacks_;
+  const OnGroupStatus on_group_status_;
+
+  Stage stage_ = Stage::kIdle;
+  std::unique_ptr<runtime::Connection> connection_;
+  std::unique_ptr<runtime::Connection> ended_;  // A closed connection, kept until its own callback has returned.
+  runtime::FrameReader reader_;
+  runtime::ClientWelcome welcome_;
+  runtime::ClientMemberStatus member_status_;
+  int64_t reconnect_micros_;
+  int64_t silent_micros_ = 0;
+  runtime::Timer timer_;  // Schedules the next ping or the next connection attempt.
+};
+
+}  // namespace lockstep::client
+
+#endif  // LOCKSTEP_CLIENT_PORT_CONNECTION_H_

@@ -1,0 +1,151 @@
+// MultiTransport carries the messages and notes of all groups of a process over one set of connections.
+//
+//     replica --> its queues --.                  .-- control connection: votes, heartbeats, replies, small notes
+//     replica --> its queues ---+-- fair shares --+
+//     replica --> its queues --'                  '-- bulk connection: entries, snapshots, large notes
+//
+// The small messages of one event loop iteration share a frame, and large payloads are never copied. If the queues
+// exceed their budget, the longest one is dropped and only its replica is told. A process receives snapshots and long
+// logs for a limited number of groups at a time.
+//
+// All calls and callbacks happen on the scheduler's thread.
+#ifndef LOCKSTEP_RUNTIME_MULTI_TRANSPORT_MULTI_TRANSPORT_H_
+#define LOCKSTEP_RUNTIME_MULTI_TRANSPORT_MULTI_TRANSPORT_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "runtime/clock.h"
+#include "runtime/entropy.h"
+#include "runtime/multi/transport/replica_id.h"
+#include "runtime/network.h"
+#include "runtime/peers/group_transport.h"
+#include "runtime/peers/peers.h"
+
+namespace lockstep::runtime {
+
+class CatchUpLimiter;
+class ReplicaTransport;
+class SendQueues;
+struct TransportRecord;
+
+// A replica catches up while it receives a snapshot, or entries that are far behind its leader's commit index.
+struct CatchUpOptions {
+  // This many groups may catch up on this process at once. More use a fast network and disk better, and fewer leave
+  // more of both to the groups that are up to date.
+  size_t groups_max = 4;
+  // A replica needs a slot if about this many bytes of committed entries are still to be sent to it.
+  uint64_t lag_bytes = 4 << 20;
+  // A group loses its slot after this long without progress. Choose at least ten heartbeat intervals.
+  int64_t stall_micros = 2'000'000;
+  // If others wait, a group gives up its slot after this long. It continues where it stopped when its turn comes again.
+  int64_t turn_micros = 30'000'000;
+};
+
+struct MultiTransportOptions {
+  // `self` is the id of the process. `send_bytes_max` and `application_version` are not used.
+  PeersOptions peers;
+  // This is the budget for the entries, snapshot chunks and large notes that wait to be sent, of all groups and to all
+  // peers. Choose several times core.inflight_bytes_max.
+  uint64_t bulk_bytes_max = 256 << 20;
+  // This is the budget for all other messages and notes that wait to be sent.
+  uint64_t control_bytes_max = 16 << 20;
+  CatchUpOptions catch_up;
+};
+
+// Returns InvalidArgument, naming the option, if no transport can run with `options`.
+absl::Status ValidateMultiTransportOptions(const MultiTransportOptions& options);
+
+struct MultiTransportStatistics {
+  // These count since the start. A record is a message, a note or one of the transport's own messages.
+  uint64_t sent_frames = 0;
+  uint64_t sent_records = 0;
+  uint64_t dropped_over_budget = 0;        // Records that were not sent because their queue was the longest.
+  uint64_t dropped_unknown_group = 0;      // Records that arrived for a group without a replica here.
+  uint64_t dropped_other_incarnation = 0;  // Records that arrived for an earlier or later replica of the group.
+  uint64_t dropped_old_version = 0;        // Records whose sender is below the group's cluster version.
+  // These describe the present.
+  uint64_t queued_bytes = 0;
+  size_t catching_up = 0;
+  size_t waiting_to_catch_up = 0;
+};
+
+class MultiTransport final : private Multiplexer {
+ public:
+  struct Host {
+    Clock& clock;
+    Scheduler& scheduler;
+    Entropy& entropy;
+    Network& network;
+    PeersObserver* observer = nullptr;  // It is told the ids of processes, not of replicas.
+  };
+  // The objects in `host` must outlive this object. Requires: ValidateMultiTransportOptions(options) is OK.
+  MultiTransport(const Host& host, const MultiTransportOptions& options);
+  // Requires: every result of Attach has been destroyed.
+  ~MultiTransport() override;
+
+  // Starts to listen. Errors: those of the address.
+  absl::Status Listen() { return peers_.Listen(); }
+
+  // Returns the transport of this process's replica of `group`. Records for the group are dropped before this call and
+  // after the result has been destroyed. The other replicas see `application_version` in ApplicationVersionOf.
+  //
+  // An address is shared by all groups, so the result treats SetAddress and SuggestAddress alike: it uses the address
+  // only while the peer's process has no working one.
+  //
+  // Requires: group != 0, ProcessOf(replica) is this process, and no other replica of `group` is attached.
+  std::unique_ptr<GroupTransport> Attach(uint64_t group, NodeId replica, uint32_t application_version = 0);
+
+  // Returns the connections, which take the ids of processes. Use them for addresses and status only. An address that
+  // is set here takes precedence over those that groups know.
+  Peers& peers() { return peers_; }
+  const Peers& peers() const { return peers_; }
+  // Closes the connections to a process that has left for good, and stops announcing it to clients.
+  void Forget(NodeId process);
+
+  // Announces the address at which this process serves clients to the processes that it talks to. `changed` is called,
+  // within this call and later, with the sorted client addresses of this process and of those. It may be null.
+  void ExchangeClientAddresses(std::string own, std::function<void(std::vector<std::string>)> changed);
+
+  MultiTransportStatistics statistics() const;
+
+ private:
+  friend class ReplicaTransport;
+  struct ClientAddress {
+    uint32_t incarnation = 0;
+    std::string address;
+  };
+
+  absl::Status OnFrame(NodeId process, const Frame& frame) override;
+  void OnAccepted(NodeId process) override;
+  void OnConnected(NodeId process, Channel channel) override;
+  void OnWritable(NodeId process, Channel channel) override;
+  void OnLost(NodeId process, Channel channel) override;
+
+  absl::Status Deliver(const TransportRecord& record);
+  void SendClientAddress(NodeId process);
+  void LearnClientAddress(NodeId process, std::string address);
+  void ReportClientAddresses();
+
+  const Host host_;
+  const MultiTransportOptions options_;
+  Peers peers_;
+  MultiTransportStatistics statistics_;
+  const std::unique_ptr<SendQueues> queues_;
+  const std::unique_ptr<CatchUpLimiter> limiter_;
+  std::map<uint64_t, ReplicaTransport*> replicas_;  // The key is the group.
+  std::map<NodeId, uint64_t> accepted_;             // It counts the control connections that each process has made.
+  std::string client_address_;
+  std::map<uint32_t, ClientAddress> client_addresses_;  // The key is the number of the process.
+  std::function<void(std::vector<std::string>)> client_addresses_changed_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_MULTI_TRANSPORT_MULTI_TRANSPORT_H_
