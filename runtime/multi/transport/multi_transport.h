@@ -129,6 +129,7 @@ class MultiTransport final : private Multiplexer {
   void OnLost(NodeId process, Channel channel) override;
 
   absl::Status Deliver(const TransportRecord& record);
+  void ReportTrouble(NodeId process, const absl::Status& why) const;
   void SendClientAddress(NodeId process);
   void LearnClientAddress(NodeId process, std::string address);
   void ReportClientAddresses();

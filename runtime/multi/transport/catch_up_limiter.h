@@ -1,0 +1,57 @@
+// CatchUpLimiter decides which groups may send snapshots and long logs to this process.
+//
+// There is a fixed number of slots, and groups get them in the order of their first request. A group loses its slot if
+// it makes no progress, or if it has had a full turn while others wait. A waiting group must repeat its request, and
+// loses its place otherwise, so that no slot goes to a leader that is gone.
+#ifndef LOCKSTEP_RUNTIME_MULTI_TRANSPORT_CATCH_UP_LIMITER_H_
+#define LOCKSTEP_RUNTIME_MULTI_TRANSPORT_CATCH_UP_LIMITER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+
+#include "runtime/clock.h"
+#include "runtime/multi/transport/multi_transport.h"
+
+namespace lockstep::runtime {
+
+class CatchUpLimiter {
+ public:
+  // Reports that a group has been given a slot or has lost it. It must not call the limiter.
+  using OnChanged = std::function<void(uint64_t group, bool has_slot)>;
+  // `clock` and `scheduler` must outlive this object.
+  CatchUpLimiter(const Clock& clock, Scheduler& scheduler, const CatchUpOptions& options, OnChanged on_changed);
+
+  // Asks for a slot, unless the group has one. OnChanged runs within the call if one is free.
+  void Request(uint64_t group);
+  void RecordProgress(uint64_t group);
+  // Frees the group's slot, or its place among those that wait. OnChanged is not called for this group.
+  void Release(uint64_t group);
+
+  size_t holders() const { return holders_.size(); }
+  size_t waiting() const { return requested_micros_.size(); }
+
+ private:
+  struct Slot {
+    int64_t granted_micros = 0;
+    int64_t progress_micros = 0;
+  };
+
+  int64_t now_micros() const { return clock_.ReadMonotonic().micros; }
+  void GrantFreeSlots();
+  void Expire();
+
+  const Clock& clock_;
+  const CatchUpOptions options_;
+  const OnChanged on_changed_;
+  std::map<uint64_t, Slot> holders_;
+  std::deque<uint64_t> order_;                    // It has the groups that wait.
+  std::map<uint64_t, int64_t> requested_micros_;  // It has the time of the latest request of each of those.
+  Timer timer_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_MULTI_TRANSPORT_CATCH_UP_LIMITER_H_

@@ -1,0 +1,161 @@
+#include "runtime/multi/transport/multi_transport.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "core/check.h"
+#include "runtime/multi/transport/catch_up_limiter.h"
+#include "runtime/multi/transport/records.h"
+#include "runtime/multi/transport/replica_transport.h"
+#include "runtime/multi/transport/send_queues.h"
+
+namespace lockstep::runtime {
+namespace {
+
+constexpr size_t kClientAddressBytesMax = 1024;
+// The client protocol carries at most 1000 addresses, including this process's own.
+constexpr size_t kClientAddressesMax = 999;
+
+}  // namespace
+
+absl::Status ValidateMultiTransportOptions(const MultiTransportOptions& options) {
+  const NodeId self = options.peers.self;
+  if (self.number == 0 || self.incarnation > kProcessIncarnationMax) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("the id of a process needs a number from 1 and an incarnation up to ", kProcessIncarnationMax,
+                     ", but is ", ToString(self)));
+  }
+  if (options.bulk_bytes_max == 0 || options.control_bytes_max == 0) {
+    return absl::InvalidArgumentError("`bulk_bytes_max` and `control_bytes_max` must be positive");
+  }
+  const CatchUpOptions& catch_up = options.catch_up;
+  if (catch_up.groups_max == 0 || catch_up.stall_micros <= 0 || catch_up.turn_micros <= 0) {
+    return absl::InvalidArgumentError("`groups_max`, `stall_micros` and `turn_micros` of `catch_up` must be positive");
+  }
+  return absl::OkStatus();
+}
+
+MultiTransport::MultiTransport(const Host& host, const MultiTransportOptions& options)
+    : host_(host),
+      options_(options),
+      peers_(host.scheduler, host.entropy, host.network, options.peers, host.observer),
+      queues_(std::make_unique<SendQueues>(
+          host.scheduler, peers_,
+          SendQueues::Options{{options.control_bytes_max, options.bulk_bytes_max}, options.peers.frames})),
+      limiter_(std::make_unique<CatchUpLimiter>(
+          host.clock, host.scheduler, options.catch_up,
+          [this](uint64_t group, bool has_slot) { replicas_.at(group)->OnSlotChanged(has_slot); })) {
+  LOCKSTEP_CHECK(ValidateMultiTransportOptions(options).ok());
+  peers_.SetMultiplexer(*this);
+}
+
+MultiTransport::~MultiTransport() { LOCKSTEP_CHECK(replicas_.empty()); }
+
+std::unique_ptr<GroupTransport> MultiTransport::Attach(uint64_t group, NodeId replica, uint32_t application_version) {
+  LOCKSTEP_CHECK(group != 0 && ProcessOf(replica) == options_.peers.self);
+  return std::make_unique<ReplicaTransport>(*this, group, replica, application_version);
+}
+
+void MultiTransport::Forget(NodeId process) {
+  peers_.Forget(process);
+  for (const Channel channel : {Channel::kMessages, Channel::kSnapshots}) queues_->OnLost(process, channel);
+  const auto at = client_addresses_.find(process.number);
+  if (at == client_addresses_.end() || at->second.incarnation != process.incarnation) return;
+  client_addresses_.erase(at);
+  ReportClientAddresses();
+}
+
+MultiTransportStatistics MultiTransport::statistics() const {
+  MultiTransportStatistics statistics = statistics_;
+  statistics.sent_frames = queues_->counters().sent_frames;
+  statistics.sent_records = queues_->counters().sent_records;
+  statistics.dropped_over_budget = queues_->counters().dropped_records;
+  statistics.queued_bytes = queues_->queued_bytes();
+  statistics.catching_up = limiter_->holders();
+  statistics.waiting_to_catch_up = limiter_->waiting();
+  return statistics;
+}
+
+void MultiTransport::ReportTrouble(NodeId process, const absl::Status& why) const {
+  if (host_.observer != nullptr) host_.observer->OnTrouble("node " + ToString(process), why);
+}
+
+// ---- Connections ---------------------------------------------------------------------------------------
+
+absl::Status MultiTransport::OnFrame(NodeId process, const Frame& frame) {
+  if (frame.kind != FrameKind::kMessage || frame.header.empty()) {
+    return absl::InvalidArgumentError("a frame holds no records");
+  }
+  if (process.incarnation > kProcessIncarnationMax) {
+    return absl::InvalidArgumentError("the incarnation of the process is out of range");
+  }
+  for (TransportRecordReader reader(frame, process, options_.peers.self); !reader.at_end();) {
+    const absl::StatusOr<TransportRecord> record = reader.Next();
+    if (!record.ok()) return record.status();
+    if (absl::Status status = Deliver(*record); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status MultiTransport::Deliver(const TransportRecord& record) {
+  if (record.kind == TransportRecordKind::kClientAddress && record.label.group == 0) {
+    if (record.header.empty() || record.header.size() > kClientAddressBytesMax) {
+      return absl::InvalidArgumentError("a client address is empty or too long");
+    }
+    LearnClientAddress(ProcessOf(record.label.source), std::string(record.header));
+    return absl::OkStatus();
+  }
+  const auto at = replicas_.find(record.label.group);
+  if (at != replicas_.end()) return at->second->Deliver(record);
+  ++statistics_.dropped_unknown_group;
+  return absl::OkStatus();
+}
+
+void MultiTransport::OnAccepted(NodeId process) { ++accepted_[process]; }
+
+void MultiTransport::OnConnected(NodeId process, Channel channel) {
+  if (channel == Channel::kMessages) SendClientAddress(process);
+}
+
+void MultiTransport::OnWritable(NodeId process, Channel channel) { queues_->OnWritable(process, channel); }
+
+void MultiTransport::OnLost(NodeId process, Channel channel) { queues_->OnLost(process, channel); }
+
+// ---- Client addresses ----------------------------------------------------------------------------------
+
+void MultiTransport::ExchangeClientAddresses(std::string own, std::function<void(std::vector<std::string>)> changed) {
+  client_address_ = std::move(own);
+  client_addresses_changed_ = std::move(changed);
+  for (const auto& [process, traffic] : peers_.traffic()) SendClientAddress(process);
+  ReportClientAddresses();
+}
+
+// The address needs no retries, because it is sent on every new connection.
+void MultiTransport::SendClientAddress(NodeId process) {
+  if (client_address_.empty() || client_address_.size() > kClientAddressBytesMax || process == options_.peers.self)
+    return;
+  peers_.SendFrame(process, Channel::kMessages,
+                   EncodeRecordFrame(EncodeControlRecord(TransportRecordKind::kClientAddress, {}, client_address_)));
+}
+
+void MultiTransport::LearnClientAddress(NodeId process, std::string address) {
+  if (client_addresses_.size() >= kClientAddressesMax && !client_addresses_.contains(process.number)) return;
+  ClientAddress& known = client_addresses_[process.number];
+  if (process.incarnation < known.incarnation) return;
+  known.incarnation = process.incarnation;
+  if (known.address == address) return;
+  known.address = std::move(address);
+  ReportClientAddresses();
+}
+
+void MultiTransport::ReportClientAddresses() {
+  if (client_addresses_changed_ == nullptr) return;
+  std::vector<std::string> addresses;
+  if (!client_address_.empty()) addresses.push_back(client_address_);
+  for (const auto& [number, known] : client_addresses_) addresses.push_back(known.address);
+  std::ranges::sort(addresses);
+  client_addresses_changed_(std::move(addresses));
+}
+
+}  // namespace lockstep::runtime

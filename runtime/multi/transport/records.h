@@ -1,0 +1,104 @@
+// Records are what processes that host many groups send each other. A frame of kind kMessage (codec/frame.h) holds
+// one or more of them, and docs/formats.md describes their bytes.
+//
+//     frame header    record, record, ...    each with its payload inline
+//     frame payload   empty
+//
+// A record with a large payload is alone in its frame, and the payload is the frame's. It is copied on neither side.
+// The receiver copies an inline payload, so that an entry of an idle group does not keep a whole frame in memory.
+#ifndef LOCKSTEP_RUNTIME_MULTI_TRANSPORT_RECORDS_H_
+#define LOCKSTEP_RUNTIME_MULTI_TRANSPORT_RECORDS_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "runtime/bytes.h"
+#include "runtime/codec/frame.h"
+#include "runtime/payload.h"
+#include "runtime/peers/topic.h"
+
+namespace lockstep::runtime {
+
+// The values are on the wire.
+enum class TransportRecordKind : uint8_t {
+  kMessage = 1,
+  kHeartbeat = 2,  // These two avoid protobuf, because they are nearly all that idle groups send.
+  kHeartbeatReply = 3,
+  kNote = 4,
+  kCatchUpRequest = 5,  // A leader asks for a slot, and the other three answer it.
+  kCatchUpGranted = 6,
+  kCatchUpDeferred = 7,
+  kCatchUpEnded = 8,
+  kClientAddress = 9,  // This one is from a process to a process, and has group 0.
+};
+
+struct RecordLabel {
+  uint64_t group = 0;
+  NodeId source;  // These two are replicas.
+  NodeId dest;
+  uint32_t application_version = 0;  // This is the source's.
+};
+
+struct OutgoingRecord {
+  std::string head;                  // It goes into the header of a frame.
+  std::vector<SharedBytes> payload;  // It is empty if the payload is inline.
+  uint64_t payload_bytes = 0;        // This is the size of `payload`.
+
+  uint64_t bytes() const { return head.size() + payload_bytes; }
+};
+
+// A received record. It refers to its frame, which must outlive it.
+struct TransportRecord {
+  TransportRecordKind kind = TransportRecordKind::kMessage;
+  RecordLabel label;
+  std::string_view header;
+  std::string_view payload;
+  const SharedBytes* frame_payload = nullptr;  // It is null if the payload is inline.
+  uint64_t bytes = 0;                          // This is the record's size on the wire.
+};
+
+struct DecodedNote {
+  Topic topic = Topic::kApplication;
+  std::string_view bytes;
+};
+
+// A payload is inline if it has at most this many bytes, and the record fits into a frame header.
+inline constexpr uint64_t kInlinePayloadBytesMax = 32 << 10;
+
+OutgoingRecord EncodeMessageRecord(const Envelope& envelope, uint32_t application_version, const FrameLimits& limits);
+OutgoingRecord EncodeNoteRecord(const RecordLabel& label, Topic topic, std::string_view bytes,
+                                const FrameLimits& limits);
+// Encodes one of the transport's own records, which have no payload.
+OutgoingRecord EncodeControlRecord(TransportRecordKind kind, const RecordLabel& label, std::string_view header = "");
+
+// Returns a frame that holds only `record`.
+std::vector<SharedBytes> EncodeRecordFrame(OutgoingRecord record);
+
+// Reads the records of a frame that process `source` has sent to process `dest`.
+class TransportRecordReader {
+ public:
+  TransportRecordReader(const Frame& frame, NodeId source, NodeId dest)
+      : frame_(frame), source_(source), dest_(dest), unread_(frame.header.view()) {}
+
+  bool at_end() const { return unread_.empty(); }
+  // Errors: InvalidArgument if the record is malformed or of an unknown kind.
+  absl::StatusOr<TransportRecord> Next();
+
+ private:
+  const Frame& frame_;
+  const NodeId source_;
+  const NodeId dest_;
+  std::string_view unread_;
+};
+
+// These verify the checksums of the payloads. Errors: InvalidArgument.
+absl::StatusOr<Envelope> DecodeMessageRecord(const TransportRecord& record);
+absl::StatusOr<DecodedNote> DecodeNoteRecord(const TransportRecord& record);
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_MULTI_TRANSPORT_RECORDS_H_

@@ -1,0 +1,125 @@
+// ReplicaTransport is one replica's part of a MultiTransport.
+//
+// A leader needs a slot on the follower's process before it sends a snapshot chunk or old entries:
+//
+//     leader                                  follower's process
+//     keeps the message, and asks   ------>   CatchUpLimiter
+//     sends it and those that follow  <----   granted
+//     drops them, and asks again      <----   deferred; the grant follows when a slot is free
+//     asks before the next one        <----   ended: the replica has caught up, has stalled or has had its turn
+//
+// Any of these records may be lost. A leader repeats its request, and a chunk or old entries that arrive without a
+// slot count as a request. The core resends what was dropped when a later heartbeat is answered.
+#ifndef LOCKSTEP_RUNTIME_MULTI_TRANSPORT_REPLICA_TRANSPORT_H_
+#define LOCKSTEP_RUNTIME_MULTI_TRANSPORT_REPLICA_TRANSPORT_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "runtime/multi/transport/multi_transport.h"
+#include "runtime/multi/transport/records.h"
+#include "runtime/multi/transport/send_queues.h"
+#include "runtime/peers/group_transport.h"
+
+namespace lockstep::runtime {
+
+class ReplicaTransport final : public GroupTransport {
+ public:
+  // The arguments are those of MultiTransport::Attach.
+  ReplicaTransport(MultiTransport& shared, uint64_t group, NodeId self, uint32_t application_version);
+  ~ReplicaTransport() override;
+
+  void Send(Envelope envelope) override;
+  bool DefersCatchUp(NodeId peer) override;
+  void SetReceiver(uint64_t group, MessageReceiver* receiver) override;
+  void SetNoteReceiver(uint64_t group, Topic topic, ReceiveNote receive) override;
+  void SendNote(uint64_t group, Topic topic, NodeId dest, std::string_view bytes) override;
+
+  std::string address() const override { return shared_.peers_.address(); }
+  void SetAddress(NodeId peer, const std::string& address) override { SuggestAddress(peer, address); }
+  void SuggestAddress(NodeId peer, const std::string& address) override;
+  void UnsetAddress(NodeId peer) override { RouteTo(peer).address.clear(); }
+  void Forget(NodeId peer) override { routes_.erase(peer); }
+  std::string AddressOf(NodeId node) const override { return shared_.peers_.AddressOf(ProcessOf(node)); }
+  bool IsAddressSet(NodeId) const override { return false; }
+
+  absl::Status trouble(NodeId peer) const override;
+  std::map<NodeId, PeerTraffic> traffic() const override;
+  std::optional<uint32_t> ApplicationVersionOf(NodeId peer) const override;
+  void RequireApplicationVersion(uint32_t minimum) override;
+
+  // Handles a record of this group. Errors: InvalidArgument if it is malformed.
+  absl::Status Deliver(const TransportRecord& record);
+  // Call this for the events of CatchUpLimiter.
+  void OnSlotChanged(bool has_slot);
+
+ private:
+  // This says whether this replica, as a leader, may send catch-up traffic to a peer.
+  enum class Permission : uint8_t { kNone, kRequested, kDeferred, kGranted };
+
+  // The state for one other replica of the group.
+  struct Route {
+    Route(ReplicaTransport& owner, NodeId peer_id);
+
+    const NodeId peer;
+    SendQueues::Queue control;
+    SendQueues::Queue bulk;
+    std::string address;    // This is where the group believes the peer's process to be.
+    bool was_lost = false;  // Contact was lost after the last record was queued.
+    uint64_t received_bytes = 0;
+    uint32_t application_version = 0;
+    uint64_t version_connection = 0;  // It numbers the connection that stated the version (MultiTransport::accepted_).
+    Permission permission = Permission::kNone;
+    int64_t requested_micros = 0;
+    std::pair<LogPosition, uint64_t> last_chunk;  // These are the snapshot and the offset.
+  };
+
+  // The state of this replica's own catch-up, while it has a slot.
+  struct Slot {
+    std::optional<Index> target;  // The slot is freed when the log reaches it. It is unset until traffic has arrived.
+    Index match_index = 0;
+    std::optional<uint64_t> snapshot_offset;
+  };
+
+  Route& RouteTo(NodeId peer);
+  Route& PrepareRoute(NodeId peer);
+  void OfferAddress(const Route& route);
+  void LoseContact(Route& route);
+  void SendControl(Route& route, TransportRecordKind kind);
+  absl::Status CheckVersion(const Route& route) const;
+  void RecordVersion(Route& route, uint32_t version);
+  absl::Status DeliverMessage(Route& route, const TransportRecord& record);
+  absl::Status DeliverNote(const TransportRecord& record);
+
+  // These are in replica_catch_up.cc.
+  SendQueues::Purpose PurposeOf(const Message& message) const;
+  bool AdmitCatchUp(Route& route, const Message& message);
+  void RequestSlot(Route& route);
+  void RenewRequest(Route& route);
+  void SetPermission(Route& route, Permission permission);
+  void OnSlotRequested(Route& route);
+  void OnCatchUpReceived(Route& route, const Message& message);
+  void TrackProgress(const Message& reply);
+  void RecordProgress();
+  int64_t now_micros() const { return shared_.host_.clock.ReadMonotonic().micros; }
+
+  MultiTransport& shared_;
+  const uint64_t group_;
+  const NodeId self_;
+  const uint32_t application_version_;
+  uint32_t application_version_min_ = 0;
+  MessageReceiver* receiver_ = nullptr;
+  std::map<Topic, ReceiveNote> note_receivers_;
+  std::map<NodeId, Route> routes_;
+  std::optional<Slot> slot_;
+  NodeId slot_requester_;  // This is the leader that asked last.
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_MULTI_TRANSPORT_REPLICA_TRANSPORT_H_

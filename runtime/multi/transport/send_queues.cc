@@ -1,0 +1,177 @@
+#include "runtime/multi/transport/send_queues.h"
+
+#include <algorithm>
+#include <string>
+
+namespace lockstep::runtime {
+namespace {
+
+// A queue may send this many bytes in each round.
+constexpr uint64_t kQuantumBytes = 64 << 10;
+// Records are added to a frame up to this size.
+constexpr uint64_t kSharedFrameBytesMax = 256 << 10;
+// A queued record takes about this much memory in addition to its bytes.
+constexpr uint64_t kRecordOverheadBytes = 128;
+
+uint64_t ChargeOf(const OutgoingRecord& record) { return record.bytes() + kRecordOverheadBytes; }
+
+size_t IndexOf(Channel channel) { return static_cast<size_t>(channel); }
+
+}  // namespace
+
+// ---- One queue -----------------------------------------------------------------------------------------
+
+SendQueues::Queue::Queue(SendQueues& queues, NodeId process, Channel channel, std::function<void()> lost)
+    : queues_(queues),
+      lane_(queues.LaneTo(process, channel)),
+      position_(lane_.queues.insert(lane_.queues.end(), this)),
+      lost_(std::move(lost)) {}
+
+SendQueues::Queue::~Queue() {
+  Clear();
+  if (is_active_) std::erase(lane_.active, this);
+  lane_.queues.erase(position_);
+}
+
+void SendQueues::Queue::Push(OutgoingRecord record, Purpose purpose) {
+  // The peer would close the connection, which all groups share, on a frame that exceeds its limits.
+  const FrameLimits& limits = queues_.options_.frames;
+  if (record.head.size() > limits.header_bytes_max || record.payload_bytes > limits.payload_bytes_max) {
+    ++queues_.counters_.dropped_records;
+    return lost_();
+  }
+  charged_bytes_ += ChargeOf(record);
+  queues_.charged_bytes_[IndexOf(lane_.channel)] += ChargeOf(record);
+  items_.push_back({std::move(record), purpose});
+  is_used_ = true;
+  Activate();
+  queues_.EnforceBudget(lane_.channel);
+}
+
+void SendQueues::Queue::SetPaused(bool paused) {
+  is_paused_ = paused;
+  Activate();
+}
+
+bool SendQueues::Queue::Contains(Purpose purpose) const {
+  return std::ranges::any_of(items_, [purpose](const Item& item) { return item.purpose == purpose; });
+}
+
+void SendQueues::Queue::DiscardCatchUp() {
+  items_.remove_if([this](const Item& item) {
+    if (item.purpose != Purpose::kOther) Uncharge(item.record);
+    return item.purpose != Purpose::kOther;
+  });
+}
+
+void SendQueues::Queue::Activate() {
+  if (is_paused_ || items_.empty()) return;
+  if (!std::exchange(is_active_, true)) {
+    deficit_bytes_ = kQuantumBytes;
+    lane_.active.push_back(this);
+  }
+  if (queues_.flush_timer_.is_set()) return;
+  queues_.flush_timer_.Set(0, [&queues = queues_] {
+    for (auto& [key, lane] : queues.lanes_) queues.Flush(lane);
+  });
+}
+
+void SendQueues::Queue::Uncharge(const OutgoingRecord& record) {
+  charged_bytes_ -= ChargeOf(record);
+  queues_.charged_bytes_[IndexOf(lane_.channel)] -= ChargeOf(record);
+}
+
+void SendQueues::Queue::Clear() {
+  queues_.charged_bytes_[IndexOf(lane_.channel)] -= std::exchange(charged_bytes_, 0);
+  items_.clear();
+}
+
+// ---- All queues ----------------------------------------------------------------------------------------
+
+SendQueues::SendQueues(Scheduler& scheduler, Peers& peers, const Options& options)
+    : peers_(peers), options_(options), flush_timer_(scheduler) {}
+
+SendQueues::Lane& SendQueues::LaneTo(NodeId process, Channel channel) {
+  Lane& lane = lanes_[{process, channel}];
+  lane.process = process;
+  lane.channel = channel;
+  return lane;
+}
+
+void SendQueues::EnforceBudget(Channel channel) {
+  const size_t index = IndexOf(channel);
+  while (charged_bytes_[index] > options_.bytes_max[index]) {
+    Queue* longest = nullptr;
+    for (const auto& [key, lane] : lanes_) {
+      if (lane.channel != channel) continue;
+      for (Queue* queue : lane.queues) {
+        if (longest == nullptr || queue->charged_bytes_ > longest->charged_bytes_) longest = queue;
+      }
+    }
+    // A record that is alone may exceed the budget, because it could never be sent otherwise.
+    if (longest->items_.size() == 1 && longest->charged_bytes_ == charged_bytes_[index]) return;
+    // After a loss the leader resends all that is unacknowledged, so a partial queue would only cause duplicates.
+    counters_.dropped_records += longest->items_.size();
+    longest->Clear();
+    longest->lost_();
+  }
+}
+
+void SendQueues::OnWritable(NodeId process, Channel channel) {
+  const auto at = lanes_.find({process, channel});
+  if (at != lanes_.end()) Flush(at->second);
+}
+
+void SendQueues::OnLost(NodeId process, Channel channel) {
+  const auto at = lanes_.find({process, channel});
+  if (at == lanes_.end()) return;
+  for (Queue* queue : at->second.queues) {
+    if (!std::exchange(queue->is_used_, false)) continue;
+    queue->Clear();
+    queue->lost_();
+  }
+}
+
+void SendQueues::Flush(Lane& lane) {
+  while (!lane.active.empty() && peers_.IsWritable(lane.process, lane.channel)) {
+    std::vector<SharedBytes> frame = NextFrame(lane);
+    if (frame.empty()) return;
+    if (!peers_.SendFrame(lane.process, lane.channel, std::move(frame))) return OnLost(lane.process, lane.channel);
+    ++counters_.sent_frames;
+  }
+}
+
+// Returns no parts if nothing waits.
+std::vector<SharedBytes> SendQueues::NextFrame(Lane& lane) {
+  const uint64_t bytes_max = std::min<uint64_t>(kSharedFrameBytesMax, options_.frames.header_bytes_max);
+  std::string heads;
+  while (!lane.active.empty()) {
+    Queue& queue = *lane.active.front();
+    if (queue.is_paused_ || queue.items_.empty()) {
+      queue.is_active_ = false;
+      lane.active.pop_front();
+      continue;
+    }
+    OutgoingRecord& next = queue.items_.front().record;
+    if (queue.deficit_bytes_ < next.bytes()) {
+      queue.deficit_bytes_ += kQuantumBytes;
+      lane.active.pop_front();
+      lane.active.push_back(&queue);
+      continue;
+    }
+    const bool needs_own_frame = next.payload_bytes > 0;
+    if (!heads.empty() && (needs_own_frame || heads.size() + next.head.size() > bytes_max)) break;
+    queue.deficit_bytes_ -= next.bytes();
+    queue.sent_bytes_ += next.bytes();
+    queue.Uncharge(next);
+    ++counters_.sent_records;
+    OutgoingRecord record = std::move(next);
+    queue.items_.pop_front();
+    if (needs_own_frame) return EncodeRecordFrame(std::move(record));
+    heads += record.head;
+  }
+  if (heads.empty()) return {};
+  return {EncodeFrameHead(FrameKind::kMessage, heads, 0)};
+}
+
+}  // namespace lockstep::runtime

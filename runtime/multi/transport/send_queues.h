@@ -1,0 +1,119 @@
+// SendQueues holds the records that wait for a connection, and decides which are sent next.
+//
+// Each replica has its own queue for each peer and channel. The queues of one connection are served by deficit round
+// robin, so that each gets an equal share of the bytes, and a queue's records stay in order. Frames are built at the
+// end of the event loop iteration, and only while the connection has room for them.
+//
+// The queues of a channel share one budget. While they exceed it, the longest queue is dropped.
+#ifndef LOCKSTEP_RUNTIME_MULTI_TRANSPORT_SEND_QUEUES_H_
+#define LOCKSTEP_RUNTIME_MULTI_TRANSPORT_SEND_QUEUES_H_
+
+#include <array>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <list>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "runtime/clock.h"
+#include "runtime/multi/transport/records.h"
+#include "runtime/peers/peers.h"
+
+namespace lockstep::runtime {
+
+class SendQueues {
+ private:
+  struct Lane;
+
+ public:
+  struct Options {
+    std::array<uint64_t, 2> bytes_max{};  // The index is the channel.
+    FrameLimits frames;
+  };
+  struct Counters {
+    uint64_t sent_frames = 0;
+    uint64_t sent_records = 0;
+    uint64_t dropped_records = 0;  // These were dropped for the budget.
+  };
+  // The purpose of a record, as far as a queue's owner needs to find it again.
+  enum class Purpose : uint8_t { kOther, kOldEntries, kSnapshotChunk };
+
+  class Queue {
+   public:
+    // `lost` reports that records of this queue may have been lost. It must not destroy a queue.
+    Queue(SendQueues& queues, NodeId process, Channel channel, std::function<void()> lost);
+    // Discards the records that wait.
+    ~Queue();
+    Queue(const Queue&) = delete;
+    Queue& operator=(const Queue&) = delete;
+
+    // Adds a record. The `lost` callback of this or another queue may run within the call.
+    void Push(OutgoingRecord record, Purpose purpose = Purpose::kOther);
+    // A paused queue keeps its records.
+    void SetPaused(bool paused);
+    bool Contains(Purpose purpose) const;
+    // Discards the records whose purpose is not kOther.
+    void DiscardCatchUp();
+    uint64_t sent_bytes() const { return sent_bytes_; }
+
+   private:
+    friend class SendQueues;
+    struct Item {
+      OutgoingRecord record;
+      Purpose purpose = Purpose::kOther;
+    };
+
+    void Activate();
+    void Uncharge(const OutgoingRecord& record);
+    void Clear();
+
+    SendQueues& queues_;
+    Lane& lane_;
+    const std::list<Queue*>::iterator position_;  // It is in Lane::queues.
+    const std::function<void()> lost_;
+    std::list<Item> items_;  // An empty list takes no memory, unlike a deque.
+    uint64_t charged_bytes_ = 0;
+    uint64_t deficit_bytes_ = 0;
+    uint64_t sent_bytes_ = 0;
+    bool is_active_ = false;  // It is in Lane::active.
+    bool is_paused_ = false;
+    bool is_used_ = false;  // It has had records since the last report of a loss.
+  };
+
+  // `scheduler` and `peers` must outlive this object, and this object must outlive its queues.
+  SendQueues(Scheduler& scheduler, Peers& peers, const Options& options);
+
+  // Call these for the events of Multiplexer.
+  void OnWritable(NodeId process, Channel channel);
+  void OnLost(NodeId process, Channel channel);
+
+  uint64_t queued_bytes() const { return charged_bytes_[0] + charged_bytes_[1]; }
+  const Counters& counters() const { return counters_; }
+
+ private:
+  // The queues of one connection.
+  struct Lane {
+    NodeId process;
+    Channel channel = Channel::kMessages;
+    std::list<Queue*> queues;
+    std::deque<Queue*> active;  // These may have records, and are in the order of their turns.
+  };
+
+  Lane& LaneTo(NodeId process, Channel channel);
+  void EnforceBudget(Channel channel);
+  void Flush(Lane& lane);
+  std::vector<SharedBytes> NextFrame(Lane& lane);
+
+  Peers& peers_;
+  const Options options_;
+  std::map<std::pair<NodeId, Channel>, Lane> lanes_;
+  std::array<uint64_t, 2> charged_bytes_{};
+  Counters counters_;
+  Timer flush_timer_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_MULTI_TRANSPORT_SEND_QUEUES_H_
