@@ -27,6 +27,7 @@ constexpr auto kLayers = std::to_array<std::string_view>({
     "runtime/group/bootstrap",
     "runtime/group/clients",
     "runtime/group",
+    "runtime/multi/transport",
     "server/rpc",
     "server/http",
     "server/common",
