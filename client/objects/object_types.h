@@ -1,0 +1,64 @@
+// These types are shared by ObjectClient and ObjectCaller.
+#ifndef LOCKSTEP_CLIENT_OBJECTS_OBJECT_TYPES_H_
+#define LOCKSTEP_CLIENT_OBJECTS_OBJECT_TYPES_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+
+#include "absl/status/status.h"
+#include "client/answer.h"
+#include "runtime/objects/object_format.h"
+
+namespace lockstep {
+
+using ObjectInfo = runtime::objects::ObjectInfo;
+// This is one page of a listing. If `has_more` is set, list again after the last key.
+using ObjectPage = runtime::objects::ListReply;
+
+struct ObjectClientOptions {
+  // Objects are written and read in chunks of this size, from 1 byte to 2 MiB. A smaller object takes one command. An
+  // object has at most 2^18 chunks. Reads are cheapest with the size that the object was written with.
+  size_t chunk_bytes = 1 << 20;
+  // Each transfer has at most this many chunks in flight, and holds one more than that in memory. Raise it for a
+  // network with a long round trip.
+  size_t window_chunks = 8;
+  // A transfer fails if one of its requests takes longer than this. 0 means the default timeout of the client.
+  int64_t request_timeout_micros = 0;
+  // A range is requested at most this often, from different replicas, before a read fails.
+  int read_attempts = 4;
+};
+
+// This is the result of a put or a delete. A put that is refused leaves any earlier object of its key unchanged.
+//
+//     status             meaning
+//     ResourceExhausted  A disk is full, or the group is at one of its limits.
+//     Aborted            The upload was idle for so long that it expired. Put the object again.
+//     NotFound           The object to delete does not exist.
+//     InvalidArgument    The key, the object's size or an option is out of range.
+//     DataLoss           The data was damaged on its way to the replicas. Put the object again.
+//     Unavailable        No process hosts the group, or the client has too many pending operations.
+//
+// Any other status is a timeout, an error of the connection, or the source's own error.
+struct ObjectWriteResult {
+  Outcome outcome = Outcome::kRefused;
+  absl::Status status;  // It is OK exactly if the outcome is kDone.
+  ObjectInfo object;    // This describes the new object after a successful put.
+
+  bool done() const { return outcome == Outcome::kDone; }
+};
+
+// A get reads the part of this range that lies within the object.
+struct ObjectRange {
+  uint64_t offset = 0;
+  uint64_t length = UINT64_MAX;
+  // If this is not 0, the get fails with FailedPrecondition unless the object has this version. Use it to resume a get.
+  uint64_t version = 0;
+};
+
+// Receives the number of bytes that a transfer has completed so far. For a put, they are durable on a majority.
+using ObjectProgress = std::function<void(uint64_t bytes)>;
+
+}  // namespace lockstep
+
+#endif  // LOCKSTEP_CLIENT_OBJECTS_OBJECT_TYPES_H_
