@@ -8,7 +8,10 @@ cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.."
 root="$PWD"
 # The directory is outside the repository, where Bazel does not take the checks' BUILD files for its own.
 work="$HOME/.cache/lockstep-platforms"
-checks=(cmake module no_dpkg static arm_crc)
+checks=(cmake module no_dpkg static arm_crc clang aarch64 newest debian13)
+
+# shellcheck source=tests/platforms/toolchains.sh
+source tests/platforms/toolchains.sh
 
 install_debian() {
   dpkg-query -s "$@" >/dev/null 2>&1 && return
@@ -98,7 +101,7 @@ check_no_dpkg() {
 
 # The static programs run in the image's root: the daemon with DNS and TLS, and the simulator with the same results.
 check_static() {
-  local packages="$root/.build/packages" stack
+  local packages="$root/.build/packages"
   install_debian dnsmasq-base
   "$root/run" package
   mkdir oci
@@ -107,16 +110,7 @@ check_static() {
   unshare --net --pid --fork --kill-child "$root/tests/platforms/static_daemon.sh" "$PWD/bundle/rootfs"
 
   tar -xzf "$packages"/*.tar.gz
-  for stack in core full service member; do
-    seed_results "$root/bazel-bin/cli/lockstep" "$stack" >dynamic.json
-    seed_results lockstep-*/bin/lockstep "$stack" >static.json
-    diff dynamic.json static.json
-  done
-}
-
-# Prints the counts of 20 seeds, without the time that they took.
-seed_results() {
-  "$1" fuzz --stack="$2" --start-seed=1 --seeds=20 --json | python3 -m json.tool | grep -v '"seconds"'
+  expect_same_runs lockstep-*/bin/lockstep
 }
 
 check_arm_crc() {

@@ -1,0 +1,81 @@
+# This file has the checks of platforms.sh that build the programs with other compilers, libraries and processors.
+# shellcheck shell=bash
+# shellcheck disable=SC2154,SC2317  # platforms.sh sets $root, and calls the checks by their names.
+
+stacks=(core full service member)
+
+# Builds lockstep and lockstepd into ./bazel-bin with the given Bazel options. Optimization is off to save time.
+build_programs() {
+  local here="$PWD"
+  (cd "$root" && bazel --batch "--output_base=$here/output" build "--symlink_prefix=$here/bazel-" --keep_going \
+    --copt=-O0 --copt=-U_FORTIFY_SOURCE "$@" //cli:lockstep //server/lockstepd)
+}
+
+# Prints the counts of ten seeds of stack $1, without the time that they took. The other arguments start the simulator.
+seed_results() {
+  "${@:2}" fuzz --stack="$1" --start-seed=1 --seeds=10 --json | python3 -m json.tool | grep -v '"seconds"'
+}
+
+# Fails unless the simulator that the arguments start gives the same results as the default build.
+expect_same_runs() {
+  local stack
+  for stack in "${stacks[@]}"; do
+    seed_results "$stack" "$root/run" >"$stack.expected"
+    seed_results "$stack" "$@" >"$stack.actual"
+    diff "$stack.expected" "$stack.actual"
+  done
+}
+
+check_clang() {
+  install_debian clang
+  build_programs --repo_env=CC=clang --define=precompiled=off '--per_file_copt=.*\.cc$@-Wno-unknown-warning-option'
+  expect_same_runs bazel-bin/cli/lockstep
+}
+
+# The programs are cross-compiled against Debian's arm64 libraries, and the simulator runs under QEMU.
+check_aarch64() {
+  local sysroot="$PWD/sysroot" packages
+  install_debian g++-aarch64-linux-gnu mmdebstrap qemu-user
+  packages="$(grep -E '^(lib|zlib)' "$root/third_party/packages.txt" | grep -v boost | paste -sd ,)"
+  mmdebstrap --variant=extract --arch=arm64 "--include=$packages" bookworm "$sysroot"
+  local libraries="$sysroot/usr/lib/aarch64-linux-gnu"
+  # Absolute links would point out of the sysroot.
+  find "$libraries" -maxdepth 1 -lname '/*' -printf '%l %p\n' | while read -r target link; do
+    ln -sf "$sysroot$target" "$link"
+  done
+  mkdir include libraries
+  ln -s "$sysroot/usr/include/aarch64-linux-gnu/openssl" include
+  # The cross compiler has its own C library.
+  find "$libraries" "$sysroot/lib/aarch64-linux-gnu" -maxdepth 1 -name 'lib*.so*' ! -name 'lib[cm].so*' \
+    -exec ln -sf {} libraries \;
+  build_programs --repo_env=CC=aarch64-linux-gnu-gcc --define=precompiled=off \
+    --{repo,action}_env="CPLUS_INCLUDE_PATH=$PWD/include" "--linkopt=-L$PWD/libraries"
+  expect_same_runs qemu-aarch64 -L /usr/aarch64-linux-gnu -E "LD_LIBRARY_PATH=$PWD/libraries" bazel-bin/cli/lockstep
+}
+
+# The programs are built with conda-forge's current compiler and libraries. Another RocksDB makes other file
+# operations, so its runs differ from the default build's, and only have to pass.
+check_newest() {
+  local prefix="${LOCKSTEP_NEWEST_PREFIX:-$HOME/.cache/lockstep-newest}" stack
+  [[ -d $prefix ]] || micromamba create -y -q -p "$prefix" -c conda-forge gxx_impl_linux-64=16 sysroot_linux-64=2.28 \
+    libabseil=20260526 libprotobuf=7.35.1 rocksdb=11.8.1 cli11 gperftools libboost-headers libnghttp2 liburing libxcrypt \
+    nlohmann_json openssl snappy yaml-cpp zlib
+  mkdir bin
+  ln -s "$prefix/bin/protoc" bin
+  PATH="$PWD/bin:$PATH" PKG_CONFIG_PATH="$prefix/lib/pkgconfig:$prefix/share/pkgconfig" build_programs \
+    "--repo_env=CC=$prefix/bin/x86_64-conda-linux-gnu-gcc" --define=precompiled=off \
+    --{repo,action,host_action}_env="CPLUS_INCLUDE_PATH=$prefix/include" \
+    "--linkopt=-L$prefix/lib" "--linkopt=-Wl,-rpath,$prefix/lib"
+  for stack in "${stacks[@]}"; do seed_results "$stack" bazel-bin/cli/lockstep; done
+}
+
+# The README's two commands run in a clone of the last commit, in a minimal Debian 13.
+check_debian13() {
+  install_debian debootstrap
+  debootstrap --variant=minbase trixie root
+  git clone -q "$root" root/lockstep
+  unshare --mount --pid --fork --kill-child bash -ec '
+    mount -t proc proc root/proc
+    mount --rbind /dev root/dev
+    exec chroot root env -i HOME=/root PATH=/usr/sbin:/usr/bin bash -ec "cd /lockstep; ./run fuzz --minutes=0.5; ./run test"'
+}
