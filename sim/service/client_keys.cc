@@ -36,7 +36,7 @@ void KeyClients::Put(uint32_t number, bool leased) {
   const uint32_t server = calls_.ChooseServer();
   const bool plain = plain_.Put(number, request);
   const Asked asked = judge_.Ask(server, request.SerializeAsString(), true);
-  calls_.Call(number, server, "/etcdserverpb.KV/Put", asked.request, calls_.Patience(),
+  calls_.Call(number, server, "/etcdserverpb.KV/Put", asked.request, calls_.TimeoutMicros(),
               [=, this](const CallOutcome& outcome) {
                 if (outcome.end == CallEnd::kOk) {
                   const auto response = ReadMessage<PutResponse>(outcome.response);
@@ -91,7 +91,7 @@ void KeyClients::Get(uint32_t number, uint32_t server, bool range) {
   calls_.Open(number, OperationKind::kRead, absl::StrCat("range ", request.ShortDebugString()));
   const bool plain = plain_.Read(number, request);
   const Asked asked = judge_.Ask(server, request.SerializeAsString());
-  calls_.Call(number, server, method, asked.request, calls_.Patience(), [=, this](const CallOutcome& outcome) {
+  calls_.Call(number, server, method, asked.request, calls_.TimeoutMicros(), [=, this](const CallOutcome& outcome) {
     if (outcome.end == CallEnd::kOk) {
       const auto response = in_parts ? ReadMessage<etcdserverpb::RangeStreamResponse>(outcome.response).range_response()
                                      : ReadMessage<RangeResponse>(outcome.response);
@@ -128,7 +128,7 @@ void KeyClients::SendDelete(uint32_t number, uint32_t server, const DeleteRangeR
                             ClientCalls::OnOutcome then) {
   const bool plain = plain_.Delete(number, request);
   const Asked asked = judge_.Ask(server, calls_.Marked(request), true);
-  calls_.Call(number, server, "/etcdserverpb.KV/DeleteRange", asked.request, calls_.Patience(),
+  calls_.Call(number, server, "/etcdserverpb.KV/DeleteRange", asked.request, calls_.TimeoutMicros(),
               [=, this, then = std::move(then)](const CallOutcome& outcome) {
                 if (outcome.end == CallEnd::kOk) {
                   const auto response = ReadMessage<DeleteRangeResponse>(outcome.response);
@@ -255,7 +255,7 @@ void KeyClients::SendTxn(uint32_t number, const TxnRequest& request, bool plain)
   if (plain) plain = plain_.Txn(number, request);
   judge_.Expect(request);
   const Asked asked = judge_.Ask(server, request.SerializeAsString(), true);
-  calls_.Call(number, server, "/etcdserverpb.KV/Txn", asked.request, calls_.Patience(),
+  calls_.Call(number, server, "/etcdserverpb.KV/Txn", asked.request, calls_.TimeoutMicros(),
               [=, this](const CallOutcome& outcome) {
                 if (outcome.end == CallEnd::kOk) {
                   const auto response = ReadMessage<TxnResponse>(outcome.response);
@@ -286,7 +286,7 @@ void KeyClients::ReadTxn(uint32_t number) {
   calls_.Open(number, OperationKind::kRead, absl::StrCat("txn ", request.ShortDebugString()));
   const uint32_t server = calls_.ChooseServer();
   const Asked asked = judge_.Ask(server, request.SerializeAsString());
-  calls_.Call(number, server, "/etcdserverpb.KV/Txn", asked.request, calls_.Patience(),
+  calls_.Call(number, server, "/etcdserverpb.KV/Txn", asked.request, calls_.TimeoutMicros(),
               [=, this](const CallOutcome& outcome) {
                 if (outcome.end == CallEnd::kOk) {
                   const auto response = ReadMessage<TxnResponse>(outcome.response);
@@ -303,7 +303,7 @@ void KeyClients::Compact(uint32_t number) {
   calls_.Open(number, OperationKind::kWrite, absl::StrCat("compact ", request.revision()));
   const uint32_t server = calls_.ChooseServer();
   const Asked asked = judge_.Ask(server, calls_.Marked(request), true);
-  calls_.Call(number, server, "/etcdserverpb.KV/Compact", asked.request, calls_.Patience(),
+  calls_.Call(number, server, "/etcdserverpb.KV/Compact", asked.request, calls_.TimeoutMicros(),
               [=, this](const CallOutcome& outcome) {
                 if (outcome.end == CallEnd::kOk) {
                   judge_.Reached(ServiceGoal::kCompaction);

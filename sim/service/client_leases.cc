@@ -27,7 +27,7 @@ void LeaseClients::Grant(uint32_t number) {
   calls_.Open(number, OperationKind::kWrite, absl::StrCat("grant ", request.ShortDebugString()));
   const uint32_t server = calls_.ChooseServer();
   const Asked asked = judge_.Ask(server, request.SerializeAsString());
-  calls_.Call(number, server, "/etcdserverpb.Lease/LeaseGrant", asked.request, calls_.Patience(),
+  calls_.Call(number, server, "/etcdserverpb.Lease/LeaseGrant", asked.request, calls_.TimeoutMicros(),
               [=, this](const CallOutcome& outcome) {
                 if (outcome.end == CallEnd::kOk) {
                   const auto response = ReadMessage<etcdserverpb::LeaseGrantResponse>(outcome.response);
@@ -105,7 +105,7 @@ void LeaseClients::Revoke(uint32_t number) {
   calls_.Open(number, OperationKind::kWrite, absl::StrCat("revoke ", request.id()));
   const uint32_t server = calls_.ChooseServer();
   const Asked asked = judge_.Ask(server, calls_.Marked(request), true);
-  calls_.Call(number, server, "/etcdserverpb.Lease/LeaseRevoke", asked.request, calls_.Patience(),
+  calls_.Call(number, server, "/etcdserverpb.Lease/LeaseRevoke", asked.request, calls_.TimeoutMicros(),
               [=, this](const CallOutcome& outcome) {
                 if (outcome.end == CallEnd::kOk) {
                   judge_.Reached(ServiceGoal::kRevoked);
@@ -126,7 +126,7 @@ void LeaseClients::TimeToLive(uint32_t number) {
   calls_.Open(number, OperationKind::kRead, absl::StrCat("time to live of ", request.id()));
   const uint32_t server = calls_.ChooseServer();
   const Asked asked = judge_.Ask(server, request.SerializeAsString());
-  calls_.Call(number, server, "/etcdserverpb.Lease/LeaseTimeToLive", asked.request, calls_.Patience(),
+  calls_.Call(number, server, "/etcdserverpb.Lease/LeaseTimeToLive", asked.request, calls_.TimeoutMicros(),
               [=, this](const CallOutcome& outcome) {
                 if (outcome.end == CallEnd::kOk) {
                   judge_.TimeToLive(asked, ReadMessage<etcdserverpb::LeaseTimeToLiveResponse>(outcome.response));
@@ -139,7 +139,7 @@ void LeaseClients::List(uint32_t number) {
   calls_.Open(number, OperationKind::kRead, "list leases");
   const uint32_t server = calls_.ChooseServer();
   const Asked asked = judge_.Ask(server, "");
-  calls_.Call(number, server, "/etcdserverpb.Lease/LeaseLeases", asked.request, calls_.Patience(),
+  calls_.Call(number, server, "/etcdserverpb.Lease/LeaseLeases", asked.request, calls_.TimeoutMicros(),
               [=, this](const CallOutcome& outcome) {
                 if (outcome.end == CallEnd::kOk)
                   judge_.Listed(asked, ReadMessage<etcdserverpb::LeaseLeasesResponse>(outcome.response));

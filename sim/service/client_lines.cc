@@ -24,7 +24,7 @@ void LineClients::Lock(uint32_t number) {
   calls_.Open(number, OperationKind::kWrite, absl::StrCat("lock ", request.name(), " under lease ", request.lease()));
   const uint32_t server = calls_.ChooseServer();
   const Asked asked = judge_.Ask(server, request.SerializeAsString());
-  calls_.Call(number, server, "/v3lockpb.Lock/Lock", asked.request, 6 * calls_.Patience(),
+  calls_.Call(number, server, "/v3lockpb.Lock/Lock", asked.request, 6 * calls_.TimeoutMicros(),
               [=, this](const CallOutcome& outcome) {
                 if (outcome.end != CallEnd::kOk) return calls_.Close(number, outcome, server);
                 const auto response = ReadMessage<v3lockpb::LockResponse>(outcome.response);
@@ -48,7 +48,7 @@ void LineClients::Unlock(uint32_t number, const std::string& key) {
   v3lockpb::UnlockRequest request;
   request.set_key(key);
   const uint32_t server = calls_.ChooseServer();
-  calls_.Call(number, server, "/v3lockpb.Lock/Unlock", request.SerializeAsString(), calls_.Patience(),
+  calls_.Call(number, server, "/v3lockpb.Lock/Unlock", request.SerializeAsString(), calls_.TimeoutMicros(),
               [=, this](const CallOutcome& outcome) {
                 if (outcome.end == CallEnd::kOk) judge_.Reached(ServiceGoal::kUnlocked);
                 calls_.Close(number, outcome, server);
@@ -64,7 +64,7 @@ void LineClients::Campaign(uint32_t number) {
   calls_.Open(number, OperationKind::kWrite, absl::StrCat("campaign ", request.ShortDebugString()));
   const uint32_t server = calls_.ChooseServer();
   const Asked asked = judge_.Ask(server, request.SerializeAsString());
-  calls_.Call(number, server, "/v3electionpb.Election/Campaign", asked.request, 6 * calls_.Patience(),
+  calls_.Call(number, server, "/v3electionpb.Election/Campaign", asked.request, 6 * calls_.TimeoutMicros(),
               [=, this](const CallOutcome& outcome) {
                 if (outcome.end != CallEnd::kOk) return calls_.Close(number, outcome, server);
                 const auto response = ReadMessage<CampaignResponse>(outcome.response);
@@ -87,7 +87,7 @@ void LineClients::Lead(uint32_t number, const std::string& name, const Held& hel
   if (turns == 0) {
     v3electionpb::ResignRequest request;
     *request.mutable_leader() = leader;
-    return calls_.Call(number, server, "/v3electionpb.Election/Resign", request.SerializeAsString(), calls_.Patience(),
+    return calls_.Call(number, server, "/v3electionpb.Election/Resign", request.SerializeAsString(), calls_.TimeoutMicros(),
                        [=, this](const CallOutcome& outcome) {
                          if (outcome.end == CallEnd::kOk) judge_.Reached(ServiceGoal::kResigned);
                          calls_.Close(number, outcome, server);
@@ -97,7 +97,7 @@ void LineClients::Lead(uint32_t number, const std::string& name, const Held& hel
   *request.mutable_leader() = leader;
   request.set_value(calls_.NewValue());
   const Asked asked = judge_.Ask(server, request.SerializeAsString());
-  calls_.Call(number, server, "/v3electionpb.Election/Proclaim", asked.request, calls_.Patience(),
+  calls_.Call(number, server, "/v3electionpb.Election/Proclaim", asked.request, calls_.TimeoutMicros(),
               [=, this](const CallOutcome& outcome) {
                 if (outcome.end == CallEnd::kOk) {
                   const auto response = ReadMessage<v3electionpb::ProclaimResponse>(outcome.response);
@@ -113,7 +113,7 @@ void LineClients::Leader(uint32_t number) {
   calls_.Open(number, OperationKind::kRead, absl::StrCat("leader of ", request.name()));
   const uint32_t server = calls_.ChooseServer();
   const Asked asked = judge_.Ask(server, request.SerializeAsString());
-  calls_.Call(number, server, "/v3electionpb.Election/Leader", asked.request, calls_.Patience(),
+  calls_.Call(number, server, "/v3electionpb.Election/Leader", asked.request, calls_.TimeoutMicros(),
               [=, this](const CallOutcome& outcome) {
                 if (outcome.end == CallEnd::kOk) {
                   const auto response = ReadMessage<LeaderResponse>(outcome.response);

@@ -164,7 +164,7 @@ void MemberClients::ListMembers(uint32_t number) {
   calls_.Open(number, OperationKind::kRead, request.linearizable() ? "list members" : "list members here");
   const uint32_t server = calls_.ChooseServer();
   const Asked asked = judge_.Ask(server, request.SerializeAsString());
-  calls_.Call(number, server, "/etcdserverpb.Cluster/MemberList", asked.request, calls_.Patience(),
+  calls_.Call(number, server, "/etcdserverpb.Cluster/MemberList", asked.request, calls_.TimeoutMicros(),
               [=, this](const CallOutcome& outcome) {
                 if (outcome.end == CallEnd::kOk) {
                   const auto response = ReadMessage<etcdserverpb::MemberListResponse>(outcome.response);
@@ -182,7 +182,7 @@ void MemberClients::SendChange(uint32_t number, const char* method, const Reques
   const uint32_t server = calls_.ChooseServer();
   const Asked asked = judge_.Ask(server, name, !name.empty());
   // The configuration follows in steps.
-  calls_.Call(number, server, method, request.SerializeAsString(), 4 * calls_.Patience(),
+  calls_.Call(number, server, method, request.SerializeAsString(), 4 * calls_.TimeoutMicros(),
               [=, this](const CallOutcome& outcome) {
                 if (outcome.end == CallEnd::kOk) {
                   const auto response = ReadMessage<Response>(outcome.response);

@@ -34,7 +34,7 @@ void SpaceClients::CompactAll(uint32_t number, uint32_t server) {
   etcdserverpb::CompactionRequest request;
   request.set_revision(calls_.revision(number));
   const Asked asked = judge_.Ask(server, calls_.Marked(request), true);
-  calls_.Call(number, server, "/etcdserverpb.KV/Compact", asked.request, calls_.Patience(),
+  calls_.Call(number, server, "/etcdserverpb.KV/Compact", asked.request, calls_.TimeoutMicros(),
               [=, this](const CallOutcome& outcome) {
                 if (outcome.end == CallEnd::kOk) {
                   judge_.Wrote(asked, CommandKind::kCompact,
@@ -45,7 +45,7 @@ void SpaceClients::CompactAll(uint32_t number, uint32_t server) {
                 // Someone may have compacted it already.
                 if (outcome.end != CallEnd::kOk && outcome.end != CallEnd::kError)
                   return calls_.Close(number, outcome, server);
-                calls_.Call(number, server, "/etcdserverpb.Maintenance/Defragment", "", calls_.Patience(),
+                calls_.Call(number, server, "/etcdserverpb.Maintenance/Defragment", "", calls_.TimeoutMicros(),
                             [=, this](const CallOutcome&) { EndAlarms(number, server); });
               });
 }
@@ -53,7 +53,7 @@ void SpaceClients::CompactAll(uint32_t number, uint32_t server) {
 void SpaceClients::EndAlarms(uint32_t number, uint32_t server) {
   AlarmRequest request;
   const Asked asked = judge_.Ask(server, calls_.Marked(request), true);
-  calls_.Call(number, server, "/etcdserverpb.Maintenance/Alarm", asked.request, calls_.Patience(),
+  calls_.Call(number, server, "/etcdserverpb.Maintenance/Alarm", asked.request, calls_.TimeoutMicros(),
               [=, this](const CallOutcome& outcome) {
                 if (outcome.end != CallEnd::kOk) {
                   calls_.NotWritten(asked, CommandKind::kAlarm, outcome);
@@ -76,7 +76,7 @@ void SpaceClients::EndAlarm(uint32_t number, uint32_t server, std::deque<etcdser
   request.set_alarm(alarms.front().alarm());
   alarms.pop_front();
   const Asked asked = judge_.Ask(server, calls_.Marked(request), true);
-  calls_.Call(number, server, "/etcdserverpb.Maintenance/Alarm", asked.request, calls_.Patience(),
+  calls_.Call(number, server, "/etcdserverpb.Maintenance/Alarm", asked.request, calls_.TimeoutMicros(),
               [=, this, alarms = std::move(alarms)](const CallOutcome& outcome) {
                 if (outcome.end != CallEnd::kOk) {
                   calls_.NotWritten(asked, CommandKind::kAlarm, outcome);
