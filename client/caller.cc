@@ -129,6 +129,10 @@ MemberConnection* Caller::NextConnection(MemberConnection& connection) const {
   return first;
 }
 
+void Caller::RotateStaleMember() {
+  if (stale_ != nullptr) stale_ = NextConnection(*stale_);
+}
+
 void Caller::ChooseLeader() {
   MemberConnection* leader = nullptr;
   for (const auto& [address, connection] : connections_) {

@@ -70,6 +70,8 @@ class Caller {
 
   // Connects to the member at `address`, unless it is known already.
   void AddMember(const std::string& address);
+  // Sends later stale reads to the next member, for example because this one has returned damaged data.
+  void RotateStaleMember();
   // Ends all pending requests with `why`, as a timeout would. Later requests are not affected.
   void FailPending(const absl::Status& why);
 

@@ -98,6 +98,8 @@ class Client::Impl {
 
   const absl::Status& status() const { return status_; }
 
+  bool IsOwnThread() const { return std::this_thread::get_id() == thread_.get_id(); }
+
   absl::Status Post(std::function<void(client::MultiCaller&)> task) {
     if (status_.ok()) loop_.Post([this, task = std::move(task)] { task(UseMultiCaller()); });
     return status_;
@@ -134,7 +136,7 @@ class Client::Impl {
   }
 
   Answer Await(GroupId group, ClientCallKind kind, std::string bytes, int64_t timeout_micros) {
-    if (std::this_thread::get_id() == thread_.get_id()) {
+    if (IsOwnThread()) {
       return {Outcome::kRefused, absl::FailedPreconditionError("a callback may not wait for its own client"), ""};
     }
     return Begin(group, kind, std::move(bytes), timeout_micros).get();
@@ -220,6 +222,8 @@ std::future<Answer> Client::ReadAsync(std::string query, ReadLevel level, int64_
 GroupClient Client::group(uint64_t group) { return {*impl_, group}; }
 
 absl::Status Client::Post(std::function<void(client::MultiCaller&)> task) { return impl_->Post(std::move(task)); }
+
+bool Client::IsOwnThread() const { return impl_->IsOwnThread(); }
 
 void GroupClient::Propose(std::string command, Client::Done done, int64_t timeout_micros) const {
   client_->Call(group_, ClientCallKind::kPropose, std::move(command), std::move(done), timeout_micros);

@@ -97,6 +97,8 @@ class Client final {
   // libraries on top of Client. Their calls do not count against `requests_max` and `bytes_max`. If status() is an
   // error, this returns it and `task` does not run.
   absl::Status Post(std::function<void(client::MultiCaller&)> task);
+  // Returns true within a callback or a task of this client, where waiting for the client would never end.
+  bool IsOwnThread() const;
 
  private:
   friend class GroupClient;

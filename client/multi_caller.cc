@@ -125,6 +125,11 @@ void MultiCaller::Close(int64_t timeout_micros, std::function<void()> closed) {
   }
 }
 
+void MultiCaller::RotateStaleMember(uint64_t group) {
+  const auto at = groups_.find(group);
+  if (!ending_ && at != groups_.end()) at->second->caller->RotateStaleMember();
+}
+
 // ---- Processes -----------------------------------------------------------------------------------------
 
 void MultiCaller::AddProcess(const std::string& address) {

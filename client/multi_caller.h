@@ -55,6 +55,8 @@ class MultiCaller {
   // Cancels all pending requests and ends all sessions. `closed` runs later, once the leaders have confirmed that or
   // `timeout_micros` have passed. Later calls are dropped.
   void Close(int64_t timeout_micros, std::function<void()> closed);
+  // Sends later stale reads of `group` to its next replica.
+  void RotateStaleMember(uint64_t group);
 
   const Host& host() const { return host_; }
   const MultiCallerOptions& options() const { return options_; }
