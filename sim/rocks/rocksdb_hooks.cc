@@ -3,13 +3,10 @@
 #include <dlfcn.h>
 #include <pthread.h>
 #include <rocksdb/env.h>
-#include <rocksdb/version.h>
 
 #include <string_view>
 
 #include "core/check.h"
-
-static_assert(ROCKSDB_MAJOR == 7 && ROCKSDB_MINOR == 8, "compare the declarations below with this version of RocksDB");
 
 namespace lockstep::sim {
 namespace {

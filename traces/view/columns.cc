@@ -184,7 +184,7 @@ void Columns::EndWrite(int event, uint32_t node, uint64_t write_id, int state) {
 int Columns::KindOf(const proto::Message& message) {
   const google::protobuf::OneofDescriptor* body = proto::Message::descriptor()->FindOneofByName("body");
   const google::protobuf::FieldDescriptor* field = message.GetReflection()->GetOneofFieldDescriptor(message, body);
-  const std::string name = field == nullptr ? "unknown" : field->message_type()->name();
+  const std::string name(field == nullptr ? "unknown" : field->message_type()->name());
   const auto at = std::find(message_names.begin(), message_names.end(), name);
   if (at != message_names.end()) return static_cast<int>(at - message_names.begin());
   message_names.push_back(name);
