@@ -1,4 +1,4 @@
-// The verb `fuzz` by itself: `./run fuzz` has its first seed without building what the other verbs need.
+// This program has only the verb `fuzz`, so that `./run fuzz` need not build the other verbs.
 #include <cstdio>
 #include <exception>
 

@@ -1,12 +1,12 @@
-// A program of your own that fuzzes your own state machine, and the same within your tests.
+// These functions fuzz your own state machine, from a program or from a test. The program
 //
 //     int main(int argc, char** argv) { return lockstep::sim::Main(argc, argv, MyApplication()); }
 //
-// has the verbs of `lockstep` about simulated runs (fuzz, merge, replay, shrink, view), and coverage. In a GoogleTest,
+// has the simulation verbs of `lockstep` (fuzz, merge, replay, shrink, view), and coverage. In a GoogleTest,
 //
 //     EXPECT_THAT(lockstep::sim::Fuzz(MyApplication(), {.seeds = 1000}), lockstep::sim::Passes());
 //
-// says on failure which seed it was, what is wrong, and how to run it again.
+// reports the failing seed, the violation, and the command that reproduces it.
 //
 // Both run each seed in a forked process, so that a crash or an endless loop in your code is a failure like any other.
 // What a run writes to global variables or through pointers is therefore not visible afterwards (see `in_process`).
@@ -23,7 +23,7 @@
 
 namespace lockstep::sim {
 
-// The exit status of the program.
+// Runs the verb that the arguments name, and returns the program's exit status.
 int MainWith(int argc, char** argv, const Runner& run);
 
 template <std::derived_from<ModelledApplication> Own>
@@ -34,11 +34,11 @@ int Main(int argc, char** argv, const Own& application) {
 struct FuzzOptions {
   uint64_t start_seed = 1;
   uint64_t seeds = 1000;
-  uint32_t jobs = 0;  // Runs at the same time; 0: one for each core.
+  uint32_t jobs = 0;  // This many seeds run in parallel; 0 means one for each core.
   // This is the directory for the trace of a failure. If it is empty, a new one is created in
   // $TEST_UNDECLARED_OUTPUTS_DIR, or else in the temporary directory.
   std::string output;
-  std::string program;  // The program that calls Main, for the commands that a failure names; empty: none are.
+  std::string program;  // If this names the program that calls Main, a failure lists commands for it.
   // If true, the seeds run in this process, for a debugger, a leak checker or coverage. A crash then ends the process.
   bool in_process = false;
   // A call of your code that computes or sleeps for longer than this counts as an endless loop.
@@ -46,8 +46,8 @@ struct FuzzOptions {
 };
 
 struct FuzzResult {
-  uint64_t seeds = 0;   // Run to their end.
-  std::string failure;  // What is wrong, and how to see it again; empty: nothing.
+  uint64_t seeds = 0;   // This many seeds ran to completion.
+  std::string failure;  // This describes the violation and its reproduction, and is empty on success.
 
   friend std::ostream& operator<<(std::ostream& out, const FuzzResult& result);
 };
@@ -60,7 +60,7 @@ FuzzResult Fuzz(const Own& application, const FuzzOptions& options = {}) {
   return FuzzWith(RunnerOf(application), options);
 }
 
-// For EXPECT_THAT. This header does not need GoogleTest.
+// This is a matcher for EXPECT_THAT that does not depend on GoogleTest's headers.
 class PassesMatcher {
  public:
   using is_gtest_matcher = void;

@@ -1,4 +1,4 @@
-// The names of what a run can do, as reports and traces have them; and sums of its counters.
+// This file names a run's actions for reports and traces, and sums the counters of runs.
 #include <type_traits>
 #include <utility>
 
@@ -11,7 +11,7 @@ constexpr size_t kReceive = 3;
 static_assert(std::is_same_v<std::variant_alternative_t<kReceive, Event>, input::Receive>);
 constexpr size_t kMessageKinds = std::variant_size_v<MessageBody>;
 
-// In the order of the variants, messages in the place of Receive.
+// The names follow the order of the Input variants, with the message types in place of Receive.
 constexpr const char* kActionNames[] = {"ElectionTimeout",
                                         "HeartbeatTimeout",
                                         "QuorumCheckTimeout",

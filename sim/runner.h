@@ -1,6 +1,6 @@
-// Runner: what runs a scenario: Run (run.h), or the same with somebody's own application on whole nodes.
+// A Runner runs one scenario. It is either Run (run.h), or a function that runs a user's application on whole nodes.
 //
-// Campaigns, recordings, replays and shrinking are told which by a Runner, and know no application.
+// Campaigns, recording, replay and shrinking take a Runner, so they do not depend on the application.
 #ifndef LOCKSTEP_SIM_RUNNER_H_
 #define LOCKSTEP_SIM_RUNNER_H_
 
@@ -14,11 +14,11 @@ namespace lockstep::sim {
 class Application;
 class World;
 
-// Called from several threads at once.
+// A Runner must be thread-safe.
 using Runner = std::function<RunResult(const Scenario&, Choices&, Observer*, const Checks&)>;
 using ApplicationMaker = std::function<std::unique_ptr<Application>(World&)>;
 
-// Runs scenarios of whole nodes with what `make` makes for each run, and those of other stacks as Run does.
+// Returns a Runner that calls `make` for the application of each full-stack run, and passes other stacks to Run.
 Runner RunnerWith(ApplicationMaker make);
 
 }  // namespace lockstep::sim

@@ -76,7 +76,7 @@ bool DiskEngine::DeleteEach(const KeyRange& range, Revision revision, uint32_t& 
 }
 
 Predecessor DiskEngine::WriteDeletion(const KeyCursor& walk, const VersionView& found, const VersionView& deletion) {
-  // What there will be many of is not worth a place in the cache.
+  // A large deletion would evict more useful entries, so deleted keys are not cached.
   database_->keys_->Erase(walk.prefix());
   turn_->holds_all = false;
   const Predecessor before{true, {found.mod_revision, found.sub}, walk.bytes_found()};

@@ -20,7 +20,7 @@ absl::StatusOr<bool> GoesOnFrom(LogPosition state, const std::optional<Snapshot>
         "incarnation; or the state is another node's or of an earlier life: remove it"));
   }
   if (has_snapshot) {
-    // A log that does not have its last entry is dropped for it.
+    // A log that lacks the snapshot's last entry is discarded in favor of the snapshot.
     return state == taken || (state.index > taken.index && log.Matches(taken) && log.Matches(state));
   }
   if (log.Matches(state)) return true;

@@ -122,7 +122,7 @@ absl::Status Write(Files& files, const std::string& path, std::string_view bytes
   return status.ok() && sync ? (*file)->Sync() : status;
 }
 
-// Makes `bytes` the state for good, in file `number`, and removes all older ones.
+// Durably saves `bytes` as the state in file `number`, and removes all older files.
 absl::Status Save(Files& files, const std::string& directory, uint64_t number, std::string_view bytes) {
   absl::Status status = Write(files, PathOf(directory, number), bytes, true);
   if (status.ok()) status = files.SyncDirectory(directory);
@@ -205,7 +205,7 @@ absl::Status FileMachine::Commit(LogPosition last, std::span<const Note> notes) 
   if (!bytes.ok()) return bytes.status();
   const uint64_t number = ++number_;
   if (absl::Status status = Write(files_, PathOf(directory_, number), *bytes, false); !status.ok()) return status;
-  // The one before is of no more use; if it stays, the next Sync removes it.
+  // The previous file is obsolete. If this removal fails, the next Sync removes it.
   if (committed_ != 0) (void)files_.Remove(PathOf(directory_, committed_));
   committed_ = number;
   return absl::OkStatus();

@@ -98,7 +98,7 @@ absl::StatusOr<LogOutput> OpenLogOutputs(const std::vector<std::string>& outputs
   }
   return [streams, files](std::string_view line) {
     for (const int stream : streams) {
-      // Nothing can be done if it fails.
+      // A failed write cannot be reported anywhere.
       [[maybe_unused]] const ssize_t written = write(stream, line.data(), line.size());
     }
     for (const auto& file : files) file->Write(line);

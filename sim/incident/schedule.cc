@@ -264,7 +264,7 @@ std::vector<Directive> Schedule::SetupLines() const {
 std::vector<Directive> Schedule::LogLines() const {
   std::vector<Directive> lines;
   if (leader_ != 0) {
-    // One entry, so that the leader is elected in the term in which it led.
+    // The log gets one entry, so that the leader is elected in the term in which it led.
     for (uint32_t number = 1; number <= founders_ && term_ > 1; ++number) {
       lines.push_back(Line(Verb::kLog, number));
       lines.back().words = {absl::StrCat(term_ - 1)};

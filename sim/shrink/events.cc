@@ -6,7 +6,7 @@
 namespace lockstep::sim {
 namespace {
 
-// Steps that tell a node that something it asked for is done; and requests, which are counted as operations.
+// Returns the actions that are not events: completions, and requests, which count as operations instead.
 const std::array<bool, kActionCount>& Silent() {
   static const std::array<bool, kActionCount> kSilent = [] {
     std::array<bool, kActionCount> silent{};

@@ -1,8 +1,8 @@
-// How long a run is for a person who reads it.
+// These functions measure the length of a run in events, which is its length for a reader.
 //
-// An event is what somebody would have to write down to tell the run: an operation that a client asks, a timer, the
-// arrival of a message, a request of an operator, a disk that fails, a crash, a restart. What a disk and a state
-// machine do as they should, and whatever follows from the events, is none.
+// An event is something that a description of the run must mention: a client's operation, a timeout, the arrival of a
+// message, an operator's request, a disk failure, a crash or a restart. The normal work of disks and state machines,
+// and the consequences of events, do not count.
 #ifndef LOCKSTEP_SIM_SHRINK_EVENTS_H_
 #define LOCKSTEP_SIM_SHRINK_EVENTS_H_
 
@@ -14,9 +14,9 @@
 namespace lockstep::sim {
 
 uint64_t EventsOf(const RunResult& result);
-// Of a scenario file, which has lines for more.
+// Returns the number of events in a scenario file. Not each of its lines is an event.
 uint64_t EventsOf(const Script& script);
-// Whether a disk or a state machine does what the line says by itself, as long as it is well.
+// Returns true if the directive is normal work of a healthy disk or state machine.
 bool WorksByItself(const Directive& directive);
 
 }  // namespace lockstep::sim

@@ -10,7 +10,7 @@ here="$root/tests/adoption"
 folder="$(mktemp -d)"
 trap 'rm -rf "$folder"' EXIT
 passed=0 failed=0
-# Runs one check, and shows what it said if it fails.
+# Runs one check, and prints its output if it fails.
 check() {
   local name="$1" begin="$SECONDS"
   shift
@@ -36,7 +36,7 @@ released_headers_compile() {
   sed 's/.*/#include "&"/' "$here/released_headers.txt" |
     g++ -std=c++20 -Wall -Wextra -Werror -fsyntax-only -x c++ -I "$folder/installed/include" -
 }
-# Whole libraries: nothing that any program could need of them may be missing.
+# Links every object of each library, so that a missing dependency is found.
 libraries_are_whole() {
   local file name
   echo 'int main() {}' >"$folder/nothing.cc"
@@ -96,9 +96,9 @@ check 'the example in README.md' readme_example_runs
 check 'lockstep-kv_client needs no RocksDB' needs_no_rocksdb lockstep-kv_client
 check 'the programs run from there' programs_run
 
-# ---- The quick start, as it stands.
+# ---- The quick start, exactly as documented.
 
-# The commands under each of these headings of examples/README.md.
+# Prints the commands under the given headings of examples/README.md.
 commands() {
   local title
   for title in "$@"; do
@@ -108,13 +108,13 @@ commands() {
       END { exit !found }' examples/README.md || { echo "no commands under '$title'" >&2; return 1; }
   done
 }
-# A program is built as the page says under a heading, run, and its leader killed. On a copy of the machine's files.
+# Builds and runs a program as one section of the page says, and kills its leader. It works on an overlay of the root.
 with_packages() {
   local home
   home="$(mktemp -d "$folder/home-XXX")"
   {
     echo "set -euo pipefail; export HOME='$home'; cd '$root/.build/packages'"
-    # Whoever reads the page is asked for the password and whether to go on, and may have a faster machine.
+    # A reader would answer the prompts of sudo and apt, and may have a faster machine.
     # shellcheck disable=SC2016
     echo 'sudo() { DEBIAN_FRONTEND=noninteractive "$@" < <(yes); }; sleep() { command sleep "$((3 * $1))"; }'
     commands Install Write "$1" Run 'Kill the leader'
@@ -122,7 +122,7 @@ with_packages() {
   } >"$folder/page.sh"
   unshare --mount --pid --fork --kill-child "$here/throwaway.sh" "$folder" bash "$folder/page.sh"
 }
-# The machine's disk cache is shared: objects of @lockstep are the same, wherever it lies.
+# This shares the disk cache, because the objects of @lockstep do not depend on its location.
 with_bazel() {
   local title="$1" lockstep="$2"
   mkdir -p "$folder/bazel"

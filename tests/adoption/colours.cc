@@ -1,5 +1,5 @@
-// A program as a stranger writes it, with several parts of Lockstep: a node keeps a colour, two threads change and read
-// it, and their history must be linearizable.
+// This user program links several of Lockstep's libraries. A node stores a colour, two threads write and read it, and
+// their history must be linearizable.
 //
 //   colours FOLDER
 #include <chrono>
@@ -29,7 +29,7 @@ int main(int argc, char** argv) {
   if (!started.ok()) return std::cerr << started.status() << "\n", 1;
   lockstep::NodeThread& node = **started;
   while (!node.Propose(kv::Put("colour", "0"), kPatienceMicros).status.ok()) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));  // For a moment after the start nobody leads.
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));  // There is no leader right after the start.
   }
 
   std::mutex mutex;  // Of the history:

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The daemon as its package installs it: its user, its folder, its unit, and what it tells systemd. Within throwaway.sh.
+# Tests the installed daemon: its user, data directory, unit file and systemd notifications. Run it in throwaway.sh.
 #
 #   daemon.sh PACKAGE
 set -euo pipefail

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Runs a command on a copy of this machine's files; what it changes is gone afterwards. Within `unshare --mount --pid`.
+# Runs a command on an overlay of the root file system, and discards its changes. Run it in `unshare --mount --pid`.
 #
-#   throwaway.sh FOLDER COMMAND...       FOLDER is there, too
+#   throwaway.sh DIRECTORY COMMAND...       DIRECTORY is visible in the overlay too
 set -euo pipefail
 folder="$1"
 shift

@@ -1,4 +1,4 @@
-// A program as a stranger writes it: a state machine of their own in the simulator.
+// This user program runs its own state machine in the simulator.
 //
 //   total fuzz --seeds=20
 #include <memory>

@@ -1,14 +1,14 @@
-"""cc_library, cc_binary and cc_test of this repository: Bazel's own, with the common headers compiled beforehand.
+"""These macros are Bazel's cc_library, cc_binary and cc_test with a precompiled header.
 
-Reading the standard library's and Abseil's headers again for each source took half of a build. A source still includes
-all it needs: --define=precompiled=off builds without.
+Without it, parsing the standard library and Abseil takes half of a build. Each source must still include what it uses,
+because --define=precompiled=off disables the header.
 """
 
 def _with_headers(name, arguments):
     if not arguments.get("srcs"):
         return arguments
 
-    # Elsewhere, as a part of somebody's own build, the compiler and its options are theirs, but for the standard.
+    # As an external repository, Lockstep uses the main repository's compiler options, and sets only the standard.
     if native.repository_name() != "@":
         return dict(arguments, copts = ["-std=c++20"] + arguments.get("copts", []))
     header = ["-Winvalid-pch", "-include", "tools/cc/%s.precompiled.h" % name]
@@ -28,5 +28,5 @@ def cc_binary(precompiled = "common", **arguments):
     native.cc_binary(**_with_headers(precompiled, arguments))
 
 def cc_test(copts = [], **arguments):
-    # What a test says once need not be fast: it costs a fifth less to compile.
+    # Test code need not be fast, and -O1 compiles a fifth faster.
     native.cc_test(**_with_headers("common_test", dict(arguments, copts = copts + ["-O1"])))

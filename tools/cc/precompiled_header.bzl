@@ -1,4 +1,4 @@
-"""A header that g++ compiles once: `-include tools/cc/NAME.precompiled.h` takes it from there."""
+"""This rule precompiles a header with g++. Sources use it through `-include tools/cc/NAME.precompiled.h`."""
 
 load("@bazel_tools//tools/build_defs/cc:action_names.bzl", "ACTION_NAMES")
 load("@bazel_tools//tools/cpp:toolchain_utils.bzl", "find_cpp_toolchain")
@@ -23,7 +23,7 @@ def _precompiled_header_impl(ctx):
             source_file = header.path,
             output_file = compiled.path,
             quote_include_directories = depset(["."]),
-            # It is for compilations with the same options only, and this one (.bazelrc) changes what is predefined.
+            # The header works only with the options that it was compiled with, and -Wpedantic changes predefined macros.
             user_compile_flags = ctx.fragments.cpp.copts + ctx.fragments.cpp.cxxopts + ["-Wpedantic"],
         ),
     )

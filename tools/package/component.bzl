@@ -1,11 +1,11 @@
-"""component: a part of Lockstep that other people's builds link: a header, a library, and what both need.
+"""A component is a part of Lockstep that users link: a public header, a library and their dependencies.
 
-Everybody sees the same headers, lockstep/NAME.h and what it includes, whether they come from a package or from Bazel:
-public_headers.py copies them below lockstep/, so that a folder `core` in somebody's own tree is none of their business.
+Packages and Bazel offer the same headers: lockstep/NAME.h and what it includes. public_headers.py copies them below
+lockstep/, so they cannot collide with a directory such as `core` in the user's tree.
 """
 
 def link_inputs(info):
-    """The static libraries of this repository that `info` links, in order, and the linker's flags for all others."""
+    """Returns this repository's static libraries that `info` links, in order, and the linker flags for all others."""
     libraries = []
     flags = []
     for part in info.linking_context.linker_inputs.to_list():
@@ -28,7 +28,7 @@ def _component_impl(ctx):
         mnemonic = "PublicHeaders",
     )
 
-    # For packages: one library, without what is in those that it needs.
+    # A package has one archive for each component, without the objects of the components that it depends on.
     below, below_flags = link_inputs(cc_common.merge_cc_infos(cc_infos = needs))
     libraries, flags = link_inputs(info)
     libraries = [library for library in libraries if library not in below]
@@ -73,7 +73,7 @@ component = rule(
         "header": attr.label(allow_single_file = [".h"], mandatory = True),
         "summary": attr.string(mandatory = True),
         "deps": attr.label_list(providers = [CcInfo]),
-        "needs": attr.label_list(providers = [CcInfo], doc = "Other components, which it is built on."),
+        "needs": attr.label_list(providers = [CcInfo], doc = "The components that this one depends on."),
         "_cmake": attr.label(default = "//tools/package:component.cmake.in", allow_single_file = True),
         "_pkg_config": attr.label(default = "//tools/package:component.pc.in", allow_single_file = True),
         "_public_headers": attr.label(default = "//tools/package:public_headers", executable = True, cfg = "exec"),

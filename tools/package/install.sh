@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# ./run install: puts the program, the daemon, headers, libraries and the manual where this machine finds them.
+# ./run install: installs the program, the daemon, the headers, the libraries and the manual.
 #
-#   ./run install [--prefix=DIR]       DIR is /usr/local if nothing is said; settings and data then lie below /
+#   ./run install [--prefix=DIR]       DIR defaults to /usr/local, with the configuration in /etc and the data in /var
 #
-# LOCKSTEP_BUILT names the folder of what Bazel built; LOCKSTEP_STAGE, if set, stands for / (for package.sh).
+# LOCKSTEP_BUILT names Bazel's output directory. If LOCKSTEP_STAGE is set, it replaces / (for package.sh).
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 
@@ -21,10 +21,10 @@ done
 built="$LOCKSTEP_BUILT"
 stage="${LOCKSTEP_STAGE:-}"
 version="$(sed -n 's/.*kVersion\[\] = "\(.*\)".*/\1/p' "$here/../../runtime/version.h")"
-above="$prefix" # Where etc/ and var/ are.
+above="$prefix" # This directory contains etc/ and var/.
 case "$prefix" in /usr | /usr/local) above='' ;; esac
 
-# put MODE FILE TO: with what the file's words in @...@ stand for.
+# put MODE FILE TO installs a file, and expands its @NAME@ placeholders.
 put() {
   mkdir -p "$(dirname "$stage$3")"
   sed -e "s|@PREFIX@|$prefix|g; s|@CONFIGURATION@|$above/etc|g; s|@STATE@|$above/var/lib|g; s|@VERSION@|$version|g" \
@@ -59,7 +59,7 @@ fi
 
 echo "Lockstep $version is in $prefix; the daemon's settings are in $settings"
 echo "The manual starts at $prefix/share/doc/lockstep/manual/README.md"
-# The daemon's user and its folder, as the package makes them.
+# This creates the daemon's user and data directory, as the package does.
 if [[ $above == '' && $EUID -eq 0 ]] && command -v systemd-sysusers >/dev/null; then
   systemd-sysusers "$prefix/lib/sysusers.d/lockstepd.conf"
   systemd-tmpfiles --create "$prefix/lib/tmpfiles.d/lockstepd.conf"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# ./run package: Debian packages lockstep, lockstepd and liblockstep-dev, and what static.sh makes, in .build/packages.
+# ./run package: writes the Debian packages, and the static tarball and image (static.sh), to .build/packages.
 #
-# LOCKSTEP_BUILT names the folder of what Bazel built, LOCKSTEP_PACKAGES the one for the packages.
+# LOCKSTEP_BUILT names Bazel's output directory, and LOCKSTEP_PACKAGES the directory for the packages.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 if [[ $# -gt 0 ]]; then
