@@ -1,6 +1,7 @@
 #include "runtime/storage/blobs/data_log.h"
 
 #include <iterator>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -43,6 +44,7 @@ void DataLog::Append(const effect::AppendLog& write, std::vector<Payload> payloa
     if (entry.bytes > 0 && data_.TakesCommand(payload->bytes.view())) {
       const DataReference reference{{write.first + i, entry.term}, entry.bytes, payload->crc32c};
       outside.push_back(reference);
+      collected_.references.push_back(reference);
       collected_.data.push_back({reference, std::exchange(payload->bytes, {})});
     }
     ++payload;
@@ -64,14 +66,19 @@ void DataLog::Truncate(Index last) {
 
 void DataLog::Reset(LogPosition base, const ConfigurationEntry& configuration) {
   Collect(kWriteBytes, {[base, configuration](LogStore& log) { log.Reset(base, configuration); },
-                        [](DataLog& self) { self.Drop(self.references_.begin(), self.references_.end()); }});
+                        [base](DataLog& self) {
+                          self.Drop(self.references_.begin(), self.references_.end());
+                          self.DropOrphans(base.index);
+                        }});
 }
 
 // If the log does not hold `base` and is emptied, references above it stay until their places are taken.
 void DataLog::Compact(LogPosition base, const ConfigurationEntry& configuration) {
-  Collect(kWriteBytes,
-          {[base, configuration](LogStore& log) { log.Compact(base, configuration); },
-           [base](DataLog& self) { self.Drop(self.references_.begin(), self.references_.upper_bound(base.index)); }});
+  Collect(kWriteBytes, {[base, configuration](LogStore& log) { log.Compact(base, configuration); },
+                        [base](DataLog& self) {
+                          self.Drop(self.references_.begin(), self.references_.upper_bound(base.index));
+                          self.DropOrphans(base.index);
+                        }});
 }
 
 // ---- Committing ----------------------------------------------------------------------------------------
@@ -90,8 +97,25 @@ void DataLog::Commit(Completion done) {
 }
 
 void DataLog::PassOn(Completion done) {
+  if (const std::shared_ptr<EarlyStore> early = std::exchange(writing_.early, nullptr)) {
+    // Background work runs in order, so this waits for the early store.
+    return files_.RunInBackground([early] { return early->status; },
+                                  lifetime_.Guard([this, done = std::move(done)](const absl::Status& status) {
+                                    if (!status.ok()) return End(status, done);
+                                    PassOn(done);
+                                  }));
+  }
+  StoreEarly();
   for (const Write& write : writing_.writes) write.log(log_);
   log_.Commit(lifetime_.Guard([this, done = std::move(done)](const absl::Status& status) { End(status, done); }));
+}
+
+void DataLog::StoreEarly() {
+  if (collected_.data.empty()) return;
+  collected_.early = std::make_shared<EarlyStore>(EarlyStore{std::exchange(collected_.data, {}), absl::OkStatus()});
+  files_.RunInBackground(
+      [&store = data_, early = collected_.early] { return early->status = store.Store(early->data); },
+      [](const absl::Status&) {});
 }
 
 void DataLog::End(const absl::Status& status, const Completion& done) {
@@ -103,6 +127,11 @@ void DataLog::End(const absl::Status& status, const Completion& done) {
     }
     ForgetDropped();
   } else {
+    for (const Batch* failed : {&batch, &std::as_const(collected_)}) {
+      for (const DataReference& reference : failed->references) {
+        orphans_[{reference.position.index, reference.position.term}] = reference;
+      }
+    }
     collected_ = {};
   }
   done(status);
@@ -113,12 +142,28 @@ void DataLog::Drop(References::iterator first, References::iterator last) {
   references_.erase(first, last);
 }
 
+void DataLog::DropOrphans(Index last) {
+  while (!orphans_.empty() && orphans_.begin()->first.first <= last) {
+    dropped_.push_back(orphans_.extract(orphans_.begin()).mapped());
+  }
+}
+
 // One that was written again is referred to as before.
 void DataLog::ForgetDropped() {
   std::erase_if(dropped_, [this](const DataReference& reference) {
     const auto at = references_.find(reference.position.index);
     return at != references_.end() && at->second.position == reference.position;
   });
+  // The next batch may append a dropped entry again. If its data has been stored early, Forget would undo that.
+  if (collected_.early != nullptr && !dropped_.empty()) {
+    std::set<std::pair<Index, Term>> stored;
+    for (const Datum& datum : collected_.early->data) {
+      stored.emplace(datum.reference.position.index, datum.reference.position.term);
+    }
+    std::erase_if(dropped_, [&stored](const DataReference& reference) {
+      return stored.contains({reference.position.index, reference.position.term});
+    });
+  }
   if (dropped_.empty()) return;
   files_.RunInBackground(
       [&store = data_, gone = std::exchange(dropped_, {})] {

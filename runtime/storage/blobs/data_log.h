@@ -3,7 +3,8 @@
 //     Commit:   data of the batch --> Store, durable --> the batch, with references --> the log's commit --> done
 //
 // The order is the point: a reference that a crash leaves in the log finds its data. What a failed or interrupted
-// commit stored in vain is overwritten, or removed at the next start.
+// commit stored in vain is overwritten, or removed at the next start. While the log syncs one batch, the data that has
+// been collected for the next batch is already being stored.
 #ifndef LOCKSTEP_RUNTIME_STORAGE_BLOBS_DATA_LOG_H_
 #define LOCKSTEP_RUNTIME_STORAGE_BLOBS_DATA_LOG_H_
 
@@ -11,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "runtime/data_store.h"
@@ -49,9 +51,16 @@ class DataLog final : public LogStore {
     std::function<void(LogStore&)> log;
     std::function<void(DataLog&)> references;
   };
+  // This data is stored before its batch is committed. Only background work accesses `status`.
+  struct EarlyStore {
+    std::vector<Datum> data;
+    absl::Status status;
+  };
   struct Batch {
+    std::shared_ptr<EarlyStore> early;
     std::vector<Write> writes;
     std::vector<Datum> data;
+    std::vector<DataReference> references;  // These include the data that has been handed to the store.
     uint64_t bytes = 0;
   };
   // A part of a range of entries: of the log's, or one that is in the data store.
@@ -63,8 +72,10 @@ class DataLog final : public LogStore {
 
   void Collect(uint64_t bytes, Write write);
   void PassOn(Completion done);
+  void StoreEarly();
   void End(const absl::Status& status, const Completion& done);
   void Drop(References::iterator first, References::iterator last);
+  void DropOrphans(Index last);
   void ForgetDropped();
   std::vector<Part> PartsOf(Index first, Index last) const;
   static absl::StatusOr<std::vector<Payload>> Load(DataStore& data, const DataReference& reference);
@@ -75,6 +86,8 @@ class DataLog final : public LogStore {
   Lifetime lifetime_;
   References references_;               // Of what is committed.
   std::vector<DataReference> dropped_;  // From these by the commit that ends.
+  // Failed commits may have stored these. The log on disk may refer to them until it is compacted past them.
+  std::map<std::pair<Index, Term>, DataReference> orphans_;
   Batch collected_;
   Batch writing_;
   bool committing_ = false;

@@ -172,6 +172,54 @@ TEST_F(DataLogTest, DataThatCannotBeStoredFailsTheCommitAndAllThatWasCollected) 
   EXPECT_EQ(node.Read(1, 3), (std::vector<std::string>{"small", Text(500, 'x'), Text(500, 'y')}));
 }
 
+TEST_F(DataLogTest, TheNextBatchIsStoredWhileTheLogSyncs) {
+  node.Append(1, 1, {Text(500, 'x')});
+  node.log->Commit([](const absl::Status&) {});
+  node.Append(2, 1, {Text(500, 'y')});
+  node.clock.Advance(1000);
+  EXPECT_EQ(node.DataFiles().size(), 2u);
+  node.Append(3, 1, {Text(500, 'z')});
+  ASSERT_TRUE(node.Commit().ok());
+  EXPECT_EQ(node.Read(1, 3), (std::vector<std::string>{Text(500, 'x'), Text(500, 'y'), Text(500, 'z')}));
+}
+
+TEST_F(DataLogTest, AFailedEarlyStoreFailsItsOwnBatch) {
+  node.Append(1, 1, {Text(500, 'x')});
+  absl::Status first = absl::UnknownError("pending");
+  node.log->Commit([&first](const absl::Status& status) { first = status; });
+  node.Append(2, 1, {Text(500, 'y')});
+  node.clock.RunUntil([this] { return node.inner->committing(); });
+  node.faults.failing = "data";
+  node.clock.Advance(1000);
+  node.faults.failing.clear();
+  EXPECT_TRUE(first.ok()) << first;
+  EXPECT_EQ(node.Commit().code(), absl::StatusCode::kDataLoss);
+}
+
+TEST_F(DataLogTest, AnEntryThatIsStoredEarlyIsNotForgottenByTheBatchBefore) {
+  node.Append(1, 1, {Text(500, 'x'), Text(500, 'y')});
+  ASSERT_TRUE(node.Commit().ok());
+  node.Append(2, 2, {Text(500, 'z')});
+  node.log->Commit([](const absl::Status&) {});
+  node.Append(2, 1, {Text(500, 'y')});
+  node.clock.Advance(1000);
+  ASSERT_TRUE(node.Commit().ok());
+  EXPECT_EQ(node.Read(1, 2), (std::vector<std::string>{Text(500, 'x'), Text(500, 'y')}));
+}
+
+TEST_F(DataLogTest, DataOfAFailedCommitIsForgottenWhenTheLogIsCompactedPastIt) {
+  node.faults.failing = "log";
+  node.Append(1, 1, {Text(500, 'x')});
+  ASSERT_FALSE(node.Commit().ok());
+  node.faults.failing.clear();
+  node.Append(1, 2, {"small"});
+  ASSERT_TRUE(node.Commit().ok());
+  EXPECT_EQ(node.DataFiles().size(), 1u);
+  node.log->Compact({1, 2}, {0, {}});
+  ASSERT_TRUE(node.Commit().ok());
+  EXPECT_TRUE(node.DataFiles().empty());
+}
+
 TEST_F(DataLogTest, AFullDiskIsSaidToBeFull) {
   node.clock.Advance(1000);
   node.faults.capacity = node.disk.used_bytes() + 1000;

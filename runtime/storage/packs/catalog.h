@@ -1,0 +1,95 @@
+// Catalog is the in-memory state of a PackStore: where each entry is, who needs it, and how much of each pack is live.
+// It does no I/O, and is not thread-safe.
+#ifndef LOCKSTEP_RUNTIME_STORAGE_PACKS_CATALOG_H_
+#define LOCKSTEP_RUNTIME_STORAGE_PACKS_CATALOG_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <tuple>
+#include <vector>
+
+#include "runtime/data_store.h"
+#include "runtime/storage/packs/pack_format.h"
+
+namespace lockstep::runtime::packs {
+
+struct Pack {
+  PackId id;
+  uint64_t file_bytes = 0;
+  uint64_t live_bytes = 0;     // The size of the live records, including the damaged ones.
+  uint64_t damaged_bytes = 0;  // The size of the live records that cannot be read.
+  // These are all records in ascending order of offset, including those that a newer copy has superseded.
+  std::vector<Record> records;
+};
+
+struct Location {
+  PackId pack;
+  Record record;
+
+  friend bool operator==(const Location&, const Location&) = default;
+};
+
+class Catalog {
+ public:
+  // Adds durable records to the end of a pack, which is created if it is new. A record supersedes an earlier copy of
+  // its entry, unless it is torn.
+  void AddRecords(PackId id, uint64_t file_bytes, std::span<const Record> records);
+  // Requires: the pack has no live bytes.
+  void RemovePack(PackId id);
+
+  void SetInLog(const DataReference& reference, bool in_log);
+  void Pin(const DataReference& reference);
+  void Unpin(const DataReference& reference);
+  // Records the result of a read. This does nothing if the entry has moved since.
+  void SetDamaged(const Location& location, bool damaged);
+
+  // Returns the current copy of an entry, even if it is damaged.
+  std::optional<Location> Find(const DataReference& reference) const;
+  bool IsIntact(const DataReference& reference) const;
+  // Returns the pack's live records from `offset` on, until their size reaches `bytes_max`.
+  std::vector<Record> ListLive(PackId id, uint64_t offset, uint64_t bytes_max, bool with_damaged) const;
+  std::vector<DataReference> ListMissing(size_t count_max) const;
+
+  const std::map<PackId, Pack>& packs() const { return packs_; }
+  uint64_t disk_bytes() const { return disk_bytes_; }
+  uint64_t live_entries() const { return live_entries_; }
+  uint64_t missing_entries() const { return missing_.size(); }
+
+ private:
+  struct Entry {
+    Pack* pack = nullptr;  // This is null if the entry is not stored.
+    uint32_t offset = 0;
+    uint32_t pins = 0;
+    bool in_log = false;
+    bool damaged = false;
+
+    bool live() const { return in_log || pins > 0; }
+    bool IsAt(PackId id, const Record& record) const {
+      return pack != nullptr && pack->id == id && offset == record.offset;
+    }
+  };
+  struct ByPosition {
+    bool operator()(const DataReference& a, const DataReference& b) const {
+      return std::tie(a.position.index, a.position.term, a.bytes, a.crc32c) <
+             std::tie(b.position.index, b.position.term, b.bytes, b.crc32c);
+    }
+  };
+
+  // Applies `change` to an entry, and keeps the totals up to date. Every modification goes through this method.
+  template <typename Change>
+  void Update(const DataReference& reference, const Change& change);
+
+  std::map<PackId, Pack> packs_;
+  std::map<DataReference, Entry, ByPosition> entries_;  // Each of them is stored or live.
+  std::set<DataReference, ByPosition> missing_;
+  uint64_t disk_bytes_ = 0;
+  uint64_t live_entries_ = 0;
+};
+
+}  // namespace lockstep::runtime::packs
+
+#endif  // LOCKSTEP_RUNTIME_STORAGE_PACKS_CATALOG_H_

@@ -1,0 +1,216 @@
+#include "runtime/storage/packs/pack_writer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+
+namespace lockstep::runtime::packs {
+namespace {
+
+constexpr const char* kReserveName = "reserve";
+// This bounds the time for which an operation on a whole pack holds the catalog's lock.
+constexpr size_t kRecordsPerPackMax = 16 << 10;
+// Dropping the cache after every batch would make each append read the pack's last page again.
+constexpr uint64_t kCachedBytesMax = 8 << 20;
+
+absl::Status RemoveIfPresent(Files& files, const std::string& path) {
+  const absl::Status status = files.Remove(path);
+  return absl::IsNotFound(status) ? absl::OkStatus() : status;
+}
+
+}  // namespace
+
+std::string PackWriter::PathOf(const std::string& name) const { return absl::StrCat(options_.directory, "/", name); }
+
+PackId PackWriter::NextId() { return {++last_number_, options_.salt}; }
+
+absl::Status PackWriter::Recover() {
+  const auto names = files_.List(options_.directory);
+  if (absl::IsNotFound(names.status())) return absl::OkStatus();
+  if (!names.ok()) return names.status();
+  if (names->empty()) return absl::OkStatus();
+  // The previous process may have ended before it synced a new name.
+  if (absl::Status status = files_.SyncDirectory(options_.directory); !status.ok()) return status;
+  // The names are in ascending order, so a newer copy of an entry supersedes an older one.
+  for (const std::string& name : *names) {
+    // An index without a pack is left alone, but its name must not be used again.
+    if (const auto id = ParseIndexName(name)) last_number_ = std::max(last_number_, id->number);
+    const auto id = ParsePackName(name);
+    if (!id.has_value()) continue;
+    last_number_ = std::max(last_number_, id->number);
+    const auto pack = RecoverPack(files_, options_.directory, *id);
+    if (!pack.ok()) return pack.status();
+    Publish(*id, pack->file_bytes, pack->records, pack->written_bytes);
+    if (pack->needs_index) WriteIndex(*id);
+  }
+  if (const auto reserve = files_.Open(PathOf(kReserveName), OpenMode::kRead); reserve.ok()) {
+    reserved_bytes_ = (*reserve)->Size().value_or(0);
+  }
+  AdjustReserve();
+  return absl::OkStatus();
+}
+
+absl::Status PackWriter::Append(std::span<const Datum> data) {
+  while (!data.empty()) {
+    if (absl::Status status = AppendToOnePack(data); !status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+void PackWriter::SetActive(std::optional<ActivePack> active) {
+  active_ = active;
+  const std::lock_guard lock(state_.mutex);
+  state_.active = active.has_value() ? std::optional(active->id) : std::nullopt;
+}
+
+absl::StatusOr<std::unique_ptr<File>> PackWriter::OpenActive() {
+  if (active_.has_value()) {
+    auto file = files_.Open(PathOf(active_->id), OpenMode::kReadWrite);
+    if (!file.ok()) Seal();
+    return file;
+  }
+  if (!has_directory_) {
+    if (absl::Status status = files_.MakeDirectory(options_.directory); !status.ok()) return status;
+    has_directory_ = true;
+  }
+  AdjustReserve();
+  const PackId id = NextId();
+  auto file = files_.Open(PathOf(id), OpenMode::kCreate);
+  if (file.ok()) SetActive(ActivePack{id});
+  return file;
+}
+
+bool PackWriter::IsFull(uint64_t bytes, size_t records) const {
+  return bytes >= options_.pack_bytes || records >= kRecordsPerPackMax;
+}
+
+// Appends as much of `data` as the active pack takes, and removes that prefix from `data`.
+absl::Status PackWriter::AppendToOnePack(std::span<const Datum>& data) {
+  const auto opened = OpenActive();
+  if (!opened.ok()) return opened.status();
+  File& file = **opened;
+  ActivePack& pack = *active_;
+  RecordWriter writer(file, pack.id, pack.synced_bytes);
+  absl::Status status;
+  for (; status.ok() && !data.empty() && !IsFull(writer.end(), pack.records + writer.records().size());
+       data = data.subspan(1)) {
+    status = writer.Add(data.front().reference, data.front().data.view());
+  }
+  if (status.ok()) status = writer.Flush();
+  // A write that found no space can be repeated in the same place. After any other failure, and after any failed sync,
+  // the end of the file is in doubt.
+  const bool may_retry_here = absl::IsResourceExhausted(status);
+  if (status.ok()) status = file.Sync();
+  if (status.ok() && pack.synced_bytes == 0) status = files_.SyncDirectory(options_.directory);
+  if (!status.ok()) {
+    Publish(pack.id, file.Size().value_or(0), {}, 0);
+    if (!may_retry_here) Seal();
+    return status;
+  }
+
+  Publish(pack.id, writer.end(), writer.records(), writer.end() - pack.synced_bytes);
+  pack.synced_bytes = writer.end();
+  pack.records += writer.records().size();
+  const bool is_full = IsFull(pack.synced_bytes, pack.records);
+  if (is_full || pack.synced_bytes - pack.uncached_bytes >= kCachedBytesMax) {
+    file.LeaveCache();
+    pack.uncached_bytes = pack.synced_bytes;
+  }
+  if (is_full) Seal();
+  return absl::OkStatus();
+}
+
+void PackWriter::Publish(PackId id, uint64_t file_bytes, std::span<const Record> records, uint64_t written_bytes) {
+  const std::lock_guard lock(state_.mutex);
+  state_.catalog.AddRecords(id, file_bytes, records);
+  state_.counters.written_bytes += written_bytes;
+}
+
+void PackWriter::Seal() {
+  if (!active_.has_value()) return;
+  WriteIndex(active_->id);
+  SetActive(std::nullopt);
+}
+
+// An index only lists what is already durable, and recovery scans the pack if the index is missing or incomplete. It
+// therefore needs no sync, and a failure to write it is not an error.
+void PackWriter::WriteIndex(PackId id) {
+  std::string index;
+  {
+    const std::lock_guard lock(state_.mutex);
+    const auto pack = state_.catalog.packs().find(id);
+    if (pack == state_.catalog.packs().end()) return;
+    index = EncodeIndex(id, pack->second.records);
+    state_.counters.written_bytes += index.size();
+  }
+  const auto file = files_.Open(PathOf(IndexName(id)), OpenMode::kCreate);
+  if (file.ok()) (*file)->Write(0, index).IgnoreError();
+}
+
+// The directory is not synced: a pack that returns after a power loss holds only superseded or unneeded records.
+absl::Status PackWriter::RemoveObsolete() {
+  std::vector<PackId> obsolete;
+  {
+    const std::lock_guard lock(state_.mutex);
+    obsolete = state_.obsolete;
+  }
+  absl::Status first_error;
+  for (const PackId id : obsolete) {
+    if (active_.has_value() && active_->id == id) SetActive(std::nullopt);
+    absl::Status status = RemoveIfPresent(files_, PathOf(IndexName(id)));
+    if (status.ok()) status = RemoveIfPresent(files_, PathOf(id));
+    first_error.Update(status);
+    if (!status.ok()) continue;
+    const std::lock_guard lock(state_.mutex);
+    std::erase(state_.obsolete, id);
+    ++state_.counters.removed_packs;
+  }
+  if (!obsolete.empty()) AdjustReserve();
+  return first_error;
+}
+
+// The reserve holds the live part of a thin pack. A store has one only while it is large enough to gain from it.
+void PackWriter::AdjustReserve() {
+  const uint64_t wanted_bytes = kPackHeaderBytes + options_.pack_bytes * options_.rewrite_live_percent / 100;
+  uint64_t disk_bytes = 0;
+  {
+    const std::lock_guard lock(state_.mutex);
+    disk_bytes = state_.catalog.disk_bytes();
+  }
+  const std::string path = PathOf(kReserveName);
+  if (disk_bytes <= wanted_bytes || options_.rewrite_live_percent == 0) {
+    if (reserved_bytes_ > 0 && RemoveIfPresent(files_, path).ok()) reserved_bytes_ = 0;
+    return;
+  }
+  if (disk_bytes < options_.pack_bytes || reserved_bytes_ >= wanted_bytes) return;
+  const auto file = files_.Open(path, OpenMode::kCreate);
+  if (!file.ok()) return;
+  const bool is_reserved = (*file)->Preallocate(wanted_bytes).ok() && (*file)->Sync().ok();
+  reserved_bytes_ = is_reserved ? wanted_bytes : 0;
+  if (!is_reserved) files_.Remove(path).IgnoreError();
+}
+
+// The file keeps its name until it is complete, so a crash cannot use up the reserve without freeing a pack.
+absl::Status PackWriter::WriteIntoReserve(const std::function<absl::Status(RecordWriter&)>& fill) {
+  Seal();  // Later records must be in a pack with a higher number.
+  const PackId id = NextId();
+  auto file = files_.Open(PathOf(kReserveName), OpenMode::kReadWrite);
+  if (absl::IsNotFound(file.status())) reserved_bytes_ = 0;
+  if (!file.ok()) return file.status();
+  RecordWriter writer(**file, id, 0);
+  absl::Status status = fill(writer);
+  if (status.ok()) status = writer.Flush();
+  if (status.ok()) status = (*file)->Sync();
+  if (!status.ok()) return status;
+  (*file)->LeaveCache();
+  file->reset();
+  if (status = files_.Rename(PathOf(kReserveName), PathOf(id)); !status.ok()) return status;
+  const uint64_t file_bytes = std::exchange(reserved_bytes_, 0);
+  status = files_.SyncDirectory(options_.directory);
+  Publish(id, file_bytes, status.ok() ? writer.records() : std::span<const Record>(), writer.end());
+  if (status.ok()) WriteIndex(id);
+  return status;
+}
+
+}  // namespace lockstep::runtime::packs

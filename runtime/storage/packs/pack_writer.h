@@ -1,0 +1,86 @@
+// PackWriter makes all changes to a store's directory: it recovers, appends to, seals and removes packs, and keeps the
+// reserve. It records each change in the catalog once it is durable. All methods block, and only one may run at a time.
+#ifndef LOCKSTEP_RUNTIME_STORAGE_PACKS_PACK_WRITER_H_
+#define LOCKSTEP_RUNTIME_STORAGE_PACKS_PACK_WRITER_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "runtime/files.h"
+#include "runtime/storage/packs/catalog.h"
+#include "runtime/storage/packs/pack_file.h"
+#include "runtime/storage/packs/pack_store.h"
+
+namespace lockstep::runtime::packs {
+
+// This is the state that all threads share. `mutex` guards the other members, and is never held during I/O.
+struct SharedState {
+  mutable std::mutex mutex;
+  Catalog catalog;
+  PackStoreStats counters;
+  std::optional<PackId> active;  // New records are appended to this pack.
+  std::vector<PackId> obsolete;  // These packs have left the catalog, but their files still exist.
+  bool collection_enabled = false;
+};
+
+class PackWriter {
+ public:
+  // The arguments must outlive this object.
+  PackWriter(Files& files, const PackStoreOptions& options, SharedState& state)
+      : files_(files), options_(options), state_(state) {}
+
+  // Adds the existing packs to the catalog. They are sealed: appends go to a new pack.
+  absl::Status Recover();
+
+  // Appends `data` durably. After an error, a prefix of it may have been stored.
+  absl::Status Append(std::span<const Datum> data);
+  // Ends the appends to the active pack, if there is one.
+  void Seal();
+  // Removes the files of the obsolete packs.
+  absl::Status RemoveObsolete();
+
+  // Returns the size of the reserve, or 0 if there is none.
+  uint64_t reserved_bytes() const { return reserved_bytes_; }
+  // Turns the reserve into a sealed pack with the records that `fill` adds. They must fit into it.
+  absl::Status WriteIntoReserve(const std::function<absl::Status(RecordWriter&)>& fill);
+
+  // Returns the path of a pack. This method is thread-safe, and does not block.
+  std::string PathOf(PackId id) const { return PathOf(PackName(id)); }
+
+ private:
+  struct ActivePack {
+    PackId id;
+    uint64_t synced_bytes = 0;
+    size_t records = 0;
+    uint64_t uncached_bytes = 0;  // This prefix has been dropped from the page cache.
+  };
+
+  std::string PathOf(const std::string& name) const;
+  PackId NextId();
+  void SetActive(std::optional<ActivePack> active);
+  absl::StatusOr<std::unique_ptr<File>> OpenActive();
+  absl::Status AppendToOnePack(std::span<const Datum>& data);
+  bool IsFull(uint64_t bytes, size_t records) const;
+  void Publish(PackId id, uint64_t file_bytes, std::span<const Record> records, uint64_t written_bytes);
+  void WriteIndex(PackId id);
+  void AdjustReserve();
+
+  Files& files_;
+  const PackStoreOptions& options_;
+  SharedState& state_;
+  bool has_directory_ = false;
+  uint64_t last_number_ = 0;
+  std::optional<ActivePack> active_;
+  uint64_t reserved_bytes_ = 0;
+};
+
+}  // namespace lockstep::runtime::packs
+
+#endif  // LOCKSTEP_RUNTIME_STORAGE_PACKS_PACK_WRITER_H_
