@@ -19,6 +19,7 @@ constexpr auto kLayers = std::to_array<std::string_view>({
     "runtime/storage/shared_log",
     "runtime/storage/snapshots",
     "runtime/storage/blobs",
+    "runtime/storage/packs",
     "runtime/machine",
     "runtime/rocks",
     "runtime/peers",
