@@ -38,7 +38,7 @@ RequestLimits LimitsOf(const DriverOptions& options) {
 Host WithLog(const Host& host, DataLog* log) {
   if (log == nullptr) return host;
   return {host.clock,     host.scheduler, host.entropy, host.files, *log,
-          host.snapshots, host.machine,   host.sender,  host.aside};
+          host.snapshots, host.machine,   host.sender,  host.aside, host.shared};
 }
 
 }  // namespace
@@ -57,7 +57,8 @@ Driver::Driver(const Host& host, const DriverOptions& options, const StoredLog& 
       options_(options),
       observer_(observer),
       cache_(options.payload_cache_bytes),
-      requests_(LimitsOf(options)),
+      cache_share_(host.shared != nullptr ? &host.shared->payload_cache_bytes : nullptr),
+      requests_(LimitsOf(options), host.shared),
       writes_(
           host_.log, [this](Event event) { Enqueue(std::move(event)); },
           [this](const absl::Status& status) { OnCommitted(status); }),
@@ -94,9 +95,9 @@ Driver::Driver(const Host& host, const DriverOptions& options, const StoredLog& 
                    [this](Term term) {
                      if (observer_ != nullptr) observer_->OnSteppingDown(term);
                    }}),
-      election_timer_(host.scheduler),
-      heartbeat_timer_(host.scheduler),
-      quorum_check_timer_(host.scheduler) {}
+      election_timer_(host.shared != nullptr ? host.shared->timeouts : host.scheduler),
+      heartbeat_timer_(host.shared != nullptr ? host.shared->heartbeats : host.scheduler),
+      quorum_check_timer_(host.shared != nullptr ? host.shared->timeouts : host.scheduler) {}
 
 Driver::~Driver() {
   lifetime_.End();
@@ -207,10 +208,21 @@ void Driver::Turn() {
   AnswerLookups();
   // What waits long to be applied is read again.
   const Index durable = state_.storage.durable_index;
-  cache_.Shrink(Lags() ? durable : std::min(durable, applier_.applied()));
+  ShrinkCache(Lags() ? durable : std::min(durable, applier_.applied()));
   writes_.MaybeCommit();
   if (ReadClock().micros - committed_micros_ >= kRestMicros) host_.log.Rest();
   if (!inputs_.empty()) ScheduleTurn();
+}
+
+// An idle group gives up its part of a shared budget. It still has a turn at every heartbeat or election timeout.
+void Driver::ShrinkCache(Index disposable) {
+  cache_.Shrink(disposable);
+  if (host_.shared == nullptr) return;
+  if (cache_.bytes() != 0) {
+    const bool is_idle = ReadClock().micros - committed_micros_ >= options_.election_timeout_micros;
+    cache_.ShrinkTo(is_idle ? 0 : cache_share_.allowance(), disposable);
+  }
+  cache_share_.Set(cache_.bytes());
 }
 
 void Driver::TimeOut(effect::Timer timer) {
@@ -334,6 +346,8 @@ void Driver::Stop(absl::Status why) {
   proposed_.clear();
   lookups_.clear();
   committed_.clear();
+  cache_.Clear(state_.log.last_index());
+  cache_share_.Set(0);
   requests_.EndAll(absl::UnknownError("it may have happened: this node has stopped, see its log"),
                    effect::Reason::kHalted);
   if (observer_ != nullptr) observer_->OnStopped(stopped_);

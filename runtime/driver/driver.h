@@ -118,6 +118,7 @@ class Driver final : public Consensus, public MessageReceiver {
   void TimeOut(effect::Timer timer);
   void TakeTimeouts();
   bool Lags() const;
+  void ShrinkCache(Index disposable);
   void QueueProposals();
   void TakeInput(Queued queued);
   void FindCatchUpIndex();
@@ -193,6 +194,7 @@ class Driver final : public Consensus, public MessageReceiver {
   absl::Status storage_;  // The last thing that was said about the disk.
 
   PayloadCache cache_;
+  BudgetShare cache_share_;
   Requests requests_;
   Writes writes_;
   StallDetector stalls_;

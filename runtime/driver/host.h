@@ -12,6 +12,7 @@
 #include "core/state.h"
 #include "runtime/clock.h"
 #include "runtime/driver/requests.h"
+#include "runtime/driver/shared_resources.h"
 #include "runtime/entropy.h"
 #include "runtime/files.h"
 #include "runtime/log_store.h"
@@ -34,6 +35,8 @@ struct Host {
   // In whose background the state machine works that has a thread of its own, and where others read for it beforehand;
   // null: that of `files`, whose other work then waits for it.
   Files* aside = nullptr;
+  // If several drivers run in one process, this points to their common timers and budgets.
+  SharedResources* shared = nullptr;
 };
 
 struct DriverOptions {

@@ -30,8 +30,8 @@ void PayloadCache::Clear(Index last) {
   first_ = last + 1;
 }
 
-void PayloadCache::Shrink(Index disposable) {
-  while (bytes_ > bytes_max_ && !payloads_.empty() && first_ <= disposable) {
+void PayloadCache::ShrinkTo(uint64_t bytes, Index disposable) {
+  while (bytes_ > bytes && !payloads_.empty() && first_ <= disposable) {
     bytes_ -= payloads_.front().bytes.size() + kOverheadBytes;
     payloads_.pop_front();
     ++first_;

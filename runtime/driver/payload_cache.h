@@ -32,7 +32,9 @@ class PayloadCache {
   // Forgets everything; the next entry is the one after `last`.
   void Clear(Index last);
   // Forgets the oldest, as far as the budget demands and they are not above `disposable`.
-  void Shrink(Index disposable);
+  void Shrink(Index disposable) { ShrinkTo(bytes_max_, disposable); }
+  // Does the same for a budget of `bytes`.
+  void ShrinkTo(uint64_t bytes, Index disposable);
 
   uint64_t bytes() const { return bytes_; }
 

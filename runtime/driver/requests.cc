@@ -89,9 +89,21 @@ absl::StatusOr<RequestId> Requests::Add(Request request) {
     return absl::ResourceExhaustedError(absl::StrCat("open requests hold ", bytes_, " bytes here, ", limits_.bytes_max,
                                                      " are allowed: try again later"));
   }
+  if (!count_share_.Admits(1) || !bytes_share_.Admits(request.bytes)) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat(open_.size(), " requests of ", bytes_,
+                     " bytes are open in this group, which fills its share of the process's budgets (`requests_max`, "
+                     "`request_bytes_max`): try again later"));
+  }
   bytes_ += request.bytes;
   open_.emplace(++last_id_, std::move(request));
+  UpdateShares();
   return last_id_;
+}
+
+void Requests::UpdateShares() {
+  count_share_.Set(open_.size());
+  bytes_share_.Set(bytes_);
 }
 
 std::optional<Request> Requests::Take(RequestId id) {
@@ -100,6 +112,7 @@ std::optional<Request> Requests::Take(RequestId id) {
   Request request = std::move(at->second);
   open_.erase(at);
   bytes_ -= request.bytes;
+  UpdateShares();
   return request;
 }
 
@@ -111,6 +124,7 @@ Request* Requests::Find(RequestId id) {
 void Requests::EndAll(const absl::Status& status, effect::Reason reason) {
   const std::map<RequestId, Request> open = std::exchange(open_, {});
   bytes_ = 0;
+  UpdateShares();
   for (const auto& [id, request] : open) request.done({status, reason, kNoNode, 0, ""});
 }
 

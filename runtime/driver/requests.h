@@ -16,6 +16,7 @@
 #include "core/effect.h"
 #include "core/types.h"
 #include "runtime/driver/answer.h"
+#include "runtime/driver/shared_resources.h"
 
 namespace lockstep::runtime {
 
@@ -58,7 +59,11 @@ struct RequestLimits {
 
 class Requests {
  public:
-  explicit Requests(RequestLimits limits) : limits_(limits) {}
+  // If `shared` is not null, the requests also count against its budgets. It outlives this object.
+  explicit Requests(RequestLimits limits, SharedResources* shared = nullptr)
+      : limits_(limits),
+        count_share_(shared != nullptr ? &shared->requests : nullptr),
+        bytes_share_(shared != nullptr ? &shared->request_bytes : nullptr) {}
 
   // Takes a request in. Errors: InvalidArgument for a command that is too large, ResourceExhausted if the budgets do not
   // allow it now; then `request.done` is not called.
@@ -75,7 +80,11 @@ class Requests {
   uint64_t bytes() const { return bytes_; }
 
  private:
+  void UpdateShares();
+
   const RequestLimits limits_;
+  BudgetShare count_share_;
+  BudgetShare bytes_share_;
   std::map<RequestId, Request> open_;
   uint64_t bytes_ = 0;
   RequestId last_id_ = 0;

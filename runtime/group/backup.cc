@@ -76,23 +76,29 @@ std::shared_ptr<StateSink> MakeBackupSink(Files& destination, const GroupOptions
   return std::make_shared<BackupSink>(destination, options, kind);
 }
 
+absl::StatusOr<OpenedBackup> OpenBackup(Files& backup, MachineKind kind) {
+  auto reader = ImageReader::Open(backup, kBackupName);
+  if (!reader.ok()) return reader.status();
+  absl::StatusOr<std::string> first = (*reader)->Read(kImageBlockBytes);
+  if (!first.ok()) return first.status();
+  if (absl::Status status = ConvertFirstPiece(*first, kind); !status.ok()) return status;
+  return OpenedBackup{*std::move(reader), *std::move(first)};
+}
+
 absl::Status RestoreBackup(Files& backup, Files& directory, Entropy& entropy, const GroupOptions& options,
                            MachineKind kind) {
   if (absl::Status status = ValidateGroupOptions(options); !status.ok()) return status;
-  auto reader = ImageReader::Open(backup, kBackupName);
-  if (!reader.ok()) return reader.status();
-  const ImageHeader header = (*reader)->header();
+  auto opened = OpenBackup(backup, kind);
+  if (!opened.ok()) return opened.status();
+  const ImageHeader header = opened->reader->header();
   if (header.cluster == options.cluster) {
     return absl::FailedPreconditionError(
         "`cluster` is that of the backup: choose a new id, so that surviving members cannot join the restored cluster");
   }
-  absl::StatusOr<std::string> first = (*reader)->Read(kImageBlockBytes);
-  if (!first.ok()) return first.status();
-  if (absl::Status status = ConvertFirstPiece(*first, kind); !status.ok()) return status;
   return MakeClusterFromSnapshot(
       directory, entropy,
       {.identity = {options.cluster, options.group, options.id}, .segment_bytes = options.segment_bytes},
-      header.last_included, std::make_unique<RestOfSource>(*std::move(first), **reader),
+      header.last_included, std::make_unique<RestOfSource>(std::move(opened->first_piece), *opened->reader),
       [kind](Files& staged) { return RecordMachineKind(staged, kind); });
 }
 

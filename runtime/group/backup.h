@@ -7,19 +7,32 @@
 #define LOCKSTEP_RUNTIME_GROUP_BACKUP_H_
 
 #include <memory>
+#include <string>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "runtime/driver/state_exporter.h"
 #include "runtime/entropy.h"
 #include "runtime/files.h"
 #include "runtime/group/group_options.h"
 #include "runtime/group/machine_kind.h"
+#include "runtime/storage/snapshots/image.h"
 
 namespace lockstep::runtime {
 
 // Returns a sink that writes a backup to the root of `destination`, which outlives it. The file gets its name only once
 // it is complete and durable, and an existing backup is never replaced.
 std::shared_ptr<StateSink> MakeBackupSink(Files& destination, const GroupOptions& options, MachineKind kind);
+
+// The state in a backup is `first_piece`, followed by what `reader` yields.
+struct OpenedBackup {
+  std::unique_ptr<ImageReader> reader;
+  std::string first_piece;
+};
+
+// Opens the backup in the root of `backup` for a state machine of `kind`. Errors: FailedPrecondition if the backup has
+// sessions and `kind` is plain; NotFound and DataLoss for the backup.
+absl::StatusOr<OpenedBackup> OpenBackup(Files& backup, MachineKind kind);
 
 // Creates, in the root of `directory`, the data of a new cluster whose only member is `options.id` and whose state is
 // the backup's. A backup of a plain machine may be restored for a SessionMachine around it. An interrupted restore can

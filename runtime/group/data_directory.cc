@@ -46,6 +46,11 @@ struct Identity {
 };
 
 absl::StatusOr<Identity> ParseIdentity(const std::string& found) {
+  if (found.starts_with(kProcessIdentityPrefix)) {
+    return absl::FailedPreconditionError(
+        "this is the directory of a process that hosts many groups, and has not been changed: open it with MultiNode, "
+        "or give this node a directory of its own");
+  }
   const size_t end = found.rfind("crc32c ");
   const size_t begin = std::string(kFormats[0]).size();
   const bool is_intact =

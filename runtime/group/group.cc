@@ -1,5 +1,6 @@
 #include "runtime/group/group.h"
 
+#include <functional>
 #include <utility>
 #include <vector>
 
@@ -126,6 +127,24 @@ absl::StatusOr<std::unique_ptr<Group>> Group::Open(const GroupHost& host, const 
                                  .machine = host.machine});
   if (!data.ok()) return NamingDirectory(options, data.status());
   group->data_ = *std::move(data);
+  group->log_ = group->data_.log.get();
+  group->snapshots_ = group->data_.snapshots.get();
+  return group;
+}
+
+absl::StatusOr<std::unique_ptr<Group>> Group::Open(const GroupHost& host, const GroupOptions& options,
+                                                   SharedStorage storage) {
+  if (absl::Status status = ValidateGroupOptions(options); !status.ok()) return status;
+  if (options.founding.has_value() || options.former.has_value() || options.unsafe_may_vote_twice) {
+    return absl::InvalidArgumentError("`founding`, `former` and `unsafe_may_vote_twice` need a data directory");
+  }
+  std::unique_ptr<Group> group(new Group(host, options));
+  group->log_ = &storage.log;
+  group->snapshots_ = &storage.snapshots;
+  group->records_ = &storage.records;
+  group->data_.stored = std::move(storage.stored);
+  group->data_.founding = std::move(storage.founding);
+  group->data_.is_new = storage.is_new;
   return group;
 }
 
@@ -133,12 +152,15 @@ absl::Status Group::Start(const GroupParts& parts) {
   LOCKSTEP_CHECK(!parts_.has_value());
   parts_.emplace(parts);
   sessions_ = parts.machine.session_machine();
-  if (options_.checks_machine_kind) {
+  if (options_.checks_machine_kind && records_ == nullptr) {
     const absl::Status status = CheckMachineKind(host_.files, data_, MachineKindOf(parts.machine));
     if (!status.ok()) return NamingDirectory(options_, status);
   }
   relay_ = std::make_unique<Relay>(*this, parts.observer);
-  if (absl::Status status = StartPeers(); !status.ok()) return status;
+  transport_ = parts.transport;
+  if (transport_ == nullptr) {
+    if (absl::Status status = StartPeers(); !status.ok()) return status;
+  }
   return StartFounder();
 }
 
@@ -161,6 +183,7 @@ absl::Status Group::StartPeers() {
   peers.silence_micros = options_.driver.election_timeout_micros;
   peers.ping_micros = peers.silence_micros / 4;
   peers_ = std::make_unique<Peers>(host_.scheduler, host_.entropy, parts_->network, peers, relay_.get());
+  transport_ = peers_.get();
   for (const auto& [peer, address] : options_.addresses) {
     if (peer != options_.id) peers_->SetAddress(peer, address);
   }
@@ -176,13 +199,15 @@ absl::Status Group::StartFounder() {
   }
   Founder::Callbacks callbacks;
   callbacks.save = [this](const FoundingRecord& record) { return SaveFounding(host_.files, identity(), record); };
+  if (records_ != nullptr) callbacks.save_async = std::bind_front(&GroupRecords::SaveFounding, records_);
   callbacks.formed = [this] {
     stopped_ = StartDriver();
     if (!stopped_.ok()) relay_->OnStopped(stopped_);
   };
   callbacks.news = [this](const absl::Status& news) { relay_->OnFounding(news); };
-  founder_ = std::make_unique<Founder>(host_.scheduler, *peers_, options_.group, options_.id, data_.founding,
+  founder_ = std::make_unique<Founder>(poll_scheduler(), *transport_, options_.group, options_.id, data_.founding,
                                        std::move(callbacks));
+  if (host_.shared != nullptr) founder_->BackOffTo(options_.member_poll_micros);
   if (founder_->record().formed) return StartDriver();
   DurableState durable{data_.stored.term, data_.stored.voted_for, {}, data_.stored.log};
   durable.snapshot.configuration = data_.stored.log.configurations().front();
@@ -204,18 +229,18 @@ absl::Status Group::StartDriver() {
     options.core.lease_micros = options.election_timeout_micros / 5 * 4;
   }
   const GroupHooks& hooks = parts_->hooks;
-  SnapshotStore& snapshots = hooks.wrap_snapshots ? hooks.wrap_snapshots(*data_.snapshots) : *data_.snapshots;
-  MessageSender& sender = hooks.wrap_sender ? hooks.wrap_sender(*peers_) : *peers_;
-  auto driver = Driver::Start({host_.clock, host_.scheduler, host_.entropy, host_.files, *data_.log, snapshots,
-                               parts_->machine, sender, parts_->machine_files},
+  SnapshotStore& snapshots = hooks.wrap_snapshots ? hooks.wrap_snapshots(*snapshots_) : *snapshots_;
+  MessageSender& sender = hooks.wrap_sender ? hooks.wrap_sender(*transport_) : *transport_;
+  auto driver = Driver::Start({host_.clock, host_.scheduler, host_.entropy, host_.files, *log_, snapshots,
+                               parts_->machine, sender, parts_->machine_files, host_.shared},
                               options, data_.stored, relay_.get());
   if (!driver.ok()) return NamingDirectory(options_, driver.status());
   // An inferred kind is certain only now that the state on disk has been accepted. If it cannot be recorded, the next
   // start infers it again.
-  RecordMachineKind(host_.files, MachineKindOf(parts_->machine)).IgnoreError();
+  if (records_ == nullptr) RecordMachineKind(host_.files, MachineKindOf(parts_->machine)).IgnoreError();
   driver_ = *std::move(driver);
   data_.stored = {};
-  peers_->SetReceiver(options_.group, driver_.get());
+  transport_->SetReceiver(options_.group, driver_.get());
 
   const auto get_state = [this]() -> const State& { return state(); };
   const auto change = [this](const ConfigurationChange& wanted, AnswerDone done) {
@@ -226,7 +251,7 @@ absl::Status Group::StartDriver() {
     relay_->OnRemoved(why);
   };
   const auto is_responsive = [this](NodeId peer) { return driver_->peer_activity().IsResponsive(peer); };
-  members_ = std::make_unique<Members>(Members::Host{host_.scheduler, *peers_, options_.group, get_state, change,
+  members_ = std::make_unique<Members>(Members::Host{poll_scheduler(), *transport_, options_.group, get_state, change,
                                                      removed, options_.member_poll_micros, is_responsive});
   members_->OnConfigurationChanged(state().log.configuration());
 
@@ -236,14 +261,15 @@ absl::Status Group::StartDriver() {
   };
   callbacks.news = [this](const absl::Status& news) { relay_->OnFounding(news); };
   rollback_detector_ = std::make_unique<RollbackDetector>(
-      RollbackDetector::Host{host_.scheduler, host_.files, *peers_, options_.group, get_state}, std::move(callbacks));
+      RollbackDetector::Host{poll_scheduler(), host_.files, *transport_, options_.group, get_state, records_},
+      std::move(callbacks));
   StartMachineParts();
   if (hooks.driver_started) hooks.driver_started(*driver_);
   return absl::OkStatus();
 }
 
 void Group::StartMachineParts() {
-  const PartHost host{host_.clock, host_.scheduler, *peers_, *driver_, *relay_, options_};
+  const PartHost host{host_.clock, poll_scheduler(), *transport_, *driver_, *relay_, options_};
   const uint32_t version = sessions_ != nullptr ? sessions_->supported_version() : 0;
   kind_exchange_ = std::make_unique<KindExchange>(host, MachineKindOf(parts_->machine));
   if (version != 0) version_keeper_ = std::make_unique<ClusterVersionKeeper>(host, *sessions_);
@@ -259,20 +285,21 @@ void Group::StopMachineParts() {
 
 void Group::StopAsOlderCopy(const absl::Status& why) {
   // The next start is refused at once, because it could vote before it hears from the others.
-  const absl::Status marked = RefuseDirectory(host_.files, why);
+  const absl::Status marked = records_ == nullptr ? RefuseDirectory(host_.files, why) : absl::OkStatus();
+  if (records_ != nullptr) records_->SaveRefusal(why);
   if (parts_->hooks.older_copy_found) parts_->hooks.older_copy_found(why);
   idle_state_ = state();
   idle_state_.role = Role::kFollower;
   idle_state_.leader = kNoNode;
   stopped_ = marked.ok() ? why : absl::DataLossError(absl::StrCat(why.message(), " (", marked.message(), ")"));
-  peers_->SetReceiver(options_.group, nullptr);
+  transport_->SetReceiver(options_.group, nullptr);
   StopMachineParts();
   driver_.reset();
   relay_->OnStopped(stopped_);
 }
 
 void Group::Flush() {
-  if (driver_ != nullptr) data_.log->Rest();
+  if (driver_ != nullptr) log_->Rest();
   if (rollback_detector_ != nullptr) rollback_detector_->Flush();
 }
 
@@ -284,7 +311,7 @@ Group::~Group() {
   StopMachineParts();
   members_.reset();
   rollback_detector_.reset();
-  if (peers_ != nullptr) peers_->SetReceiver(options_.group, nullptr);
+  if (transport_ != nullptr) transport_->SetReceiver(options_.group, nullptr);
   if (driver_ != nullptr) {
     idle_state_ = driver_->state();
     stopped_ = absl::FailedPreconditionError("this node has stopped");
@@ -297,16 +324,26 @@ Group::~Group() {
 
 absl::Status Group::CanServeClients() const {
   if (client_port_ != nullptr) return absl::FailedPreconditionError("clients are served already");
+  if (parts_->transport != nullptr) {
+    return absl::FailedPreconditionError("this group shares its process's client port: call ServeClients there");
+  }
   if (parts_->machine.timed() != nullptr) return absl::OkStatus();
   return absl::FailedPreconditionError(
       "the state machine does not know clients' sessions: put a SessionMachine around it (machine/sessions.h)");
 }
 
+Consensus& Group::encoded_requests() {
+  if (encoded_requests_ == nullptr) {
+    const auto& wrap = parts_->hooks.wrap_client_requests;
+    encoded_requests_ = std::make_unique<EncodedRequests>(*this);
+    wrapped_requests_ = wrap ? &wrap(*encoded_requests_) : encoded_requests_.get();
+  }
+  return *wrapped_requests_;
+}
+
 absl::Status Group::ServeClients(Network& network, const std::string& address, const std::string& announced) {
   if (absl::Status status = CanServeClients(); !status.ok()) return status;
-  const auto& wrap = parts_->hooks.wrap_client_requests;
-  encoded_requests_ = std::make_unique<EncodedRequests>(*this);
-  Consensus& target = wrap ? wrap(*encoded_requests_) : *encoded_requests_;
+  Consensus& target = encoded_requests();
   ClientPort::Member member;
   member.propose = [&target](SharedBytes command, AnswerDone done) {
     return target.Propose(std::move(command), std::move(done));

@@ -33,6 +33,7 @@
 #include "runtime/group/data_directory.h"
 #include "runtime/group/group_options.h"
 #include "runtime/group/observer.h"
+#include "runtime/group/shared_storage.h"
 #include "runtime/machine/state_machine.h"
 #include "runtime/network.h"
 #include "runtime/peers/peers.h"
@@ -57,6 +58,8 @@ struct GroupHost {
   Files& files;  // The root of this file system is the group's data directory.
   // This is the state machine that Start will get. Only a takeover (GroupOptions::former) needs it this early.
   StateMachine* machine = nullptr;
+  // If several groups run in one process, this points to their common timers and budgets.
+  SharedResources* shared = nullptr;
 };
 
 // Places where a test harness can insert checks. Each hook is optional. A wrapper forwards
@@ -83,6 +86,8 @@ struct GroupParts {
   // machine shares the background of GroupHost::files.
   Files* machine_files = nullptr;
   GroupHooks hooks;
+  // If this is not null, the group reaches its members through it, and neither listens nor uses `network`.
+  GroupTransport* transport = nullptr;
 };
 
 // Returns true if `machine` works in the background, so that GroupParts::machine_files should be set.
@@ -93,6 +98,10 @@ class Group final : public Consensus {
   // Opens the data directory, or creates it. Until Start, only options(), log_report() and Flush may be called.
   // Errors: InvalidArgument for the options, and those of OpenDataDirectory.
   static absl::StatusOr<std::unique_ptr<Group>> Open(const GroupHost& host, const GroupOptions& options);
+  // Opens a group whose storage belongs to the caller. Only the background of `host.files` is used, and the options
+  // `founding`, `former` and `unsafe_may_vote_twice` must not be set. Errors: InvalidArgument for the options.
+  static absl::StatusOr<std::unique_ptr<Group>> Open(const GroupHost& host, const GroupOptions& options,
+                                                     SharedStorage storage);
   // Listens, restores the state machine, which must be freshly constructed, and takes part once the founders have met.
   // Call it once. After an error the group can only be destroyed. Errors: those of the address and of Driver::Start.
   absl::Status Start(const GroupParts& parts);
@@ -122,7 +131,7 @@ class Group final : public Consensus {
   // Returns ResourceExhausted if the disk is full and the log is about to run out. A program that stops proposing then
   // keeps a node that can be elected and serve reads. It should call RetryLogAllocation about once a second.
   absl::Status log_space() const;
-  void RetryLogAllocation() { data_.log->RetryAllocation(); }
+  void RetryLogAllocation();
 
   // ---- Backups and state comparisons.
 
@@ -141,6 +150,9 @@ class Group final : public Consensus {
   absl::Status ServeClients(Network& network, const std::string& address, const std::string& announced = "");
   // Returns FailedPrecondition if clients are served already, or if the state machine has no sessions (SessionMachine).
   absl::Status CanServeClients() const;
+  // Returns the receiver of clients' requests, whose commands are already encoded for the SessionMachine. A port that
+  // serves several groups uses it instead of ServeClients.
+  Consensus& encoded_requests();
   // Returns the address at which clients are served, or an empty string.
   std::string client_address() const;
   // Returns the members' client addresses that this node knows and passes on to its clients.
@@ -160,18 +172,24 @@ class Group final : public Consensus {
   // ---- Peers.
 
   // Sets a peer's address on this node until it stops. It overrides the replicated address.
-  void SetAddress(NodeId peer, const std::string& address) { peers_->SetAddress(peer, address); }
+  void SetAddress(NodeId peer, const std::string& address) { transport_->SetAddress(peer, address); }
   // Stops connecting to a peer that has left.
-  void Forget(NodeId peer) { peers_->Forget(peer); }
+  void Forget(NodeId peer) { transport_->Forget(peer); }
   // Returns the address at which this node listens.
-  std::string address() const { return peers_->address(); }
-  std::map<NodeId, PeerTraffic> traffic() const { return peers_->traffic(); }
+  std::string address() const { return transport_->address(); }
+  std::map<NodeId, PeerTraffic> traffic() const { return transport_->traffic(); }
   // These two support rolling upgrades; see Peers.
-  std::optional<uint32_t> ApplicationVersionOf(NodeId peer) const { return peers_->ApplicationVersionOf(peer); }
-  void RequireApplicationVersion(uint32_t minimum) { peers_->RequireApplicationVersion(minimum); }
+  std::optional<uint32_t> ApplicationVersionOf(NodeId peer) const { return transport_->ApplicationVersionOf(peer); }
+  void RequireApplicationVersion(uint32_t minimum) { transport_->RequireApplicationVersion(minimum); }
   // These two carry the application's own messages outside the log; see Peers.
-  void SetNoteReceiver(Peers::ReceiveNote receive) { peers_->SetNoteReceiver(options_.group, std::move(receive)); }
-  void SendNote(NodeId dest, std::string_view bytes) { peers_->SendNote(options_.group, dest, bytes); }
+  void SetNoteReceiver(Peers::ReceiveNote receive) {
+    transport_->SetNoteReceiver(options_.group, Topic::kApplication, std::move(receive));
+  }
+  void SendNote(NodeId dest, std::string_view bytes) {
+    transport_->SendNote(options_.group, Topic::kApplication, dest, bytes);
+  }
+  GroupTransport& transport() { return *transport_; }
+  // It requires that GroupParts::transport is null.
   Peers& peers() { return *peers_; }
 
   // ---- Status.
@@ -180,6 +198,8 @@ class Group final : public Consensus {
   // Returns Unavailable, with the reason, unless this node is a working member that has caught up since its start.
   absl::Status ready() const;
   const State& state() const override;
+  // Returns the driver, or null unless has_driver().
+  const Driver* driver() const { return driver_.get(); }
   // Returns true from the driver's start on, unless the data directory turns out to be an older copy.
   bool has_driver() const { return driver_ != nullptr; }
   const GroupOptions& options() const { return options_; }
@@ -192,6 +212,7 @@ class Group final : public Consensus {
 
   Group(const GroupHost& host, const GroupOptions& options);
   LogIdentity identity() const { return {options_.cluster, options_.group, options_.id}; }
+  Scheduler& poll_scheduler() const { return host_.shared != nullptr ? host_.shared->timeouts : host_.scheduler; }
   absl::Status StartPeers();
   absl::Status StartFounder();
   absl::Status StartDriver();
@@ -211,9 +232,13 @@ class Group final : public Consensus {
   std::optional<GroupParts> parts_;
   SessionMachine* sessions_ = nullptr;  // The state machine's SessionMachine, or null.
   // Each of the following members may use those before it.
-  DataDirectory data_;
+  DataDirectory data_;  // With SharedStorage, its `log` and `snapshots` are null.
+  LogStore* log_ = nullptr;
+  SnapshotStore* snapshots_ = nullptr;
+  GroupRecords* records_ = nullptr;  // It is null unless the storage is shared.
   std::unique_ptr<Relay> relay_;
   std::unique_ptr<Peers> peers_;
+  GroupTransport* transport_ = nullptr;  // It is `peers_` or GroupParts::transport.
   std::unique_ptr<Founder> founder_;
   std::unique_ptr<Driver> driver_;
   State idle_state_;      // The value of state() while there is no driver.
@@ -228,6 +253,7 @@ class Group final : public Consensus {
   std::unique_ptr<StateComparison> comparison_;
   uint64_t leader_changes_ = 0;
   std::unique_ptr<Consensus> encoded_requests_;  // The client port's requests go through it.
+  Consensus* wrapped_requests_ = nullptr;        // It is `encoded_requests_` or the hook's wrapper around it.
   std::unique_ptr<ClientPort> client_port_;
   std::unique_ptr<ClientAddresses> client_addresses_;
 };

@@ -79,11 +79,16 @@ void Group::TakeSnapshot() {
 }
 
 void Group::ReclaimLogSpace() {
-  data_.log->RemoveSpares();
+  if (records_ == nullptr) data_.log->RemoveSpares();
   TakeSnapshot();
 }
 
+void Group::RetryLogAllocation() {
+  if (records_ == nullptr) data_.log->RetryAllocation();
+}
+
 absl::Status Group::log_space() const {
+  if (records_ != nullptr) return records_->log_space();
   return data_.log->space(driver_ == nullptr ? 0 : driver_->open_request_bytes());
 }
 

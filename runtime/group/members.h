@@ -33,7 +33,7 @@ class Members {
  public:
   struct Host {
     Scheduler& scheduler;
-    Peers& peers;
+    GroupTransport& peers;
     uint64_t group = 0;
     std::function<const State&()> state;
     std::function<absl::StatusOr<RequestId>(const ConfigurationChange&, AnswerDone)> change;

@@ -6,7 +6,7 @@
 #include "runtime/driver/driver.h"
 #include "runtime/group/group_options.h"
 #include "runtime/group/observer.h"
-#include "runtime/peers/peers.h"
+#include "runtime/peers/group_transport.h"
 
 namespace lockstep::runtime {
 
@@ -14,7 +14,7 @@ namespace lockstep::runtime {
 struct PartHost {
   Clock& clock;
   Scheduler& scheduler;
-  Peers& peers;
+  GroupTransport& peers;
   Driver& driver;
   NodeObserver& observer;
   const GroupOptions& options;

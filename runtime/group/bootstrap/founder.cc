@@ -1,5 +1,6 @@
 #include "runtime/group/bootstrap/founder.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -14,12 +15,14 @@ constexpr char kTells = '!';
 
 }  // namespace
 
-Founder::Founder(Scheduler& scheduler, Peers& peers, uint64_t group, NodeId self, FoundingRecord record,
+Founder::Founder(Scheduler& scheduler, GroupTransport& peers, uint64_t group, NodeId self, FoundingRecord record,
                  Callbacks callbacks)
     : peers_(peers),
       group_(group),
       callbacks_(std::move(callbacks)),
       founding_{self, std::move(record), {}, {}},
+      ask_micros_(kAskMicros),
+      ask_micros_max_(kAskMicros),
       ask_timer_(scheduler),
       formed_timer_(scheduler) {
   peers_.SetNoteReceiver(group_, Topic::kBootstrap,
@@ -51,20 +54,45 @@ void Founder::Ask() {
   if (founding_.record.formed) return;
   BroadcastRecord(true);
   Report(status());
-  ask_timer_.Set(kAskMicros, [this] { Ask(); });
+  ask_timer_.Set(ask_micros_, [this] { Ask(); });
+  ask_micros_ = std::min(2 * ask_micros_, ask_micros_max_);
 }
 
 void Founder::Receive(NodeId source, std::string_view bytes) {
   if (bytes.empty()) return;
   const auto told = ParseFoundingRecord(bytes.substr(1));
   if (!told.ok()) return;
+  if (saving_) {
+    deferred_[source] = bytes;
+    return;
+  }
   const bool asks = bytes[0] == kAsks;
   Founding next = founding_;
   const absl::Status objection = Hear(next, source, *told);
   objections_[source] = objection;
   const bool changed = next.record != founding_.record;
+  if (changed && callbacks_.save_async != nullptr) {
+    // The old record stays in effect until the new one is durable, so no message can state the new one before that.
+    saving_ = true;
+    const auto saved = [this, next, source, asks, objection](const absl::Status& status) {
+      OnSaved(status, next, source, asks, objection);
+    };
+    return callbacks_.save_async(next.record, lifetime_.Guard(saved));
+  }
   // Ignore the message if the new record cannot be saved.
   if (changed && !callbacks_.save(next.record).ok()) return;
+  Adopt(std::move(next), source, asks, objection);
+}
+
+void Founder::OnSaved(const absl::Status& status, Founding next, NodeId source, bool asks,
+                      const absl::Status& objection) {
+  saving_ = false;
+  if (status.ok()) Adopt(std::move(next), source, asks, objection);
+  for (const auto& [sender, bytes] : std::exchange(deferred_, {})) Receive(sender, bytes);
+}
+
+void Founder::Adopt(Founding next, NodeId source, bool asks, const absl::Status& objection) {
+  const bool changed = next.record != founding_.record;
   const bool formed = next.record.formed && !founding_.record.formed;
   founding_ = std::move(next);
   if (changed) {

@@ -15,7 +15,9 @@
 
 #include "absl/status/status.h"
 #include "runtime/clock.h"
+#include "runtime/files.h"
 #include "runtime/group/bootstrap/founding.h"
+#include "runtime/lifetime.h"
 #include "runtime/peers/peers.h"
 
 namespace lockstep::runtime {
@@ -30,9 +32,12 @@ class Founder final {
     std::function<void()> formed;
     // Called when status() changes, or when this node already participates and has rejected another founder.
     std::function<void(const absl::Status&)> news;
+    // If this is set, it replaces `save`. The completion runs after the call, once the record is durable or has failed.
+    std::function<void(const FoundingRecord&, Completion)> save_async;
   };
   // `record` is the record stored on disk. `scheduler` and `peers` must outlive this object.
-  Founder(Scheduler& scheduler, Peers& peers, uint64_t group, NodeId self, FoundingRecord record, Callbacks callbacks);
+  Founder(Scheduler& scheduler, GroupTransport& peers, uint64_t group, NodeId self, FoundingRecord record,
+          Callbacks callbacks);
   ~Founder();
   Founder(const Founder&) = delete;
   Founder& operator=(const Founder&) = delete;
@@ -42,22 +47,31 @@ class Founder final {
   // FailedPrecondition means that another founder has rejected it, and includes advice for the operator.
   absl::Status status() const;
   std::vector<NodeId> awaited() const { return Awaited(founding_); }
+  // Makes the interval between requests double until it reaches `micros`, instead of staying at 100 ms.
+  void BackOffTo(int64_t micros) { ask_micros_max_ = micros; }
 
  private:
   void Ask();
   void Receive(NodeId source, std::string_view bytes);
+  void OnSaved(const absl::Status& status, Founding next, NodeId source, bool asks, const absl::Status& objection);
+  void Adopt(Founding next, NodeId source, bool asks, const absl::Status& objection);
   void SendRecord(NodeId dest, bool asks);
   void BroadcastRecord(bool asks);
   void Report(const absl::Status& news);
 
-  Peers& peers_;
+  GroupTransport& peers_;
   const uint64_t group_;
   const Callbacks callbacks_;
   Founding founding_;
   std::map<NodeId, absl::Status> objections_;  // Why each listed node cannot bootstrap together with this one.
   std::string reported_;                       // The last status passed to the callback.
+  bool saving_ = false;
+  std::map<NodeId, std::string> deferred_;  // The last message from each node that arrived during a save.
+  int64_t ask_micros_;
+  int64_t ask_micros_max_;
   Timer ask_timer_;
   Timer formed_timer_;
+  Lifetime lifetime_;
 };
 
 }  // namespace lockstep::runtime

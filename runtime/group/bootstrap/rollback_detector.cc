@@ -26,7 +26,8 @@ constexpr char kRefused = '-';  // The sender stops, because the receiver has sh
 RollbackDetector::RollbackDetector(const Host& host, Callbacks callbacks)
     : host_(host), callbacks_(std::move(callbacks)), poll_timer_(host.scheduler), refuse_timer_(host.scheduler) {
   // A missing or unreadable file is ignored, since that only weakens the detection.
-  const auto text = ReadWholeFile(host_.files, kName, kBytesMax);
+  const absl::StatusOr<std::string> text =
+      host_.store != nullptr ? host_.store->LoadPositions() : ReadWholeFile(host_.files, kName, kBytesMax);
   if (text.ok()) positions_ = ParseAcknowledgedPositions(*text).value_or(AcknowledgedPositions{});
   host_.peers.SetNoteReceiver(host_.group, Topic::kAcknowledgedPositions,
                               [this](NodeId source, std::string_view bytes) { Receive(source, bytes); });
@@ -52,17 +53,20 @@ void RollbackDetector::Save() {
   if (!unsaved_ || saving_) return;
   unsaved_ = false;
   saving_ = true;
+  const auto saved = lifetime_.Guard([this](const absl::Status& status) {
+    saving_ = false;
+    unsaved_ = unsaved_ || !status.ok();
+  });
+  if (host_.store != nullptr) return host_.store->SavePositions(ToText(positions_), saved);
   host_.files.RunInBackground(
-      [&files = host_.files, text = ToText(positions_)] { return ReplaceFile(files, "", kName, text); },
-      lifetime_.Guard([this](const absl::Status& status) {
-        saving_ = false;
-        unsaved_ = unsaved_ || !status.ok();
-      }));
+      [&files = host_.files, text = ToText(positions_)] { return ReplaceFile(files, "", kName, text); }, saved);
 }
 
 void RollbackDetector::Flush() {
   unsaved_ = Learn(host_.state(), positions_) || unsaved_;
-  if (unsaved_) (void)ReplaceFile(host_.files, "", kName, ToText(positions_));
+  if (!unsaved_) return;
+  if (host_.store != nullptr) return host_.store->SavePositions(ToText(positions_), [](const absl::Status&) {});
+  (void)ReplaceFile(host_.files, "", kName, ToText(positions_));
 }
 
 void RollbackDetector::SendPositions(NodeId dest, char kind) {

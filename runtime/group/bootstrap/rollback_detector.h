@@ -16,6 +16,7 @@
 #include "runtime/clock.h"
 #include "runtime/files.h"
 #include "runtime/group/bootstrap/acknowledged_position.h"
+#include "runtime/group/bootstrap/position_store.h"
 #include "runtime/lifetime.h"
 #include "runtime/peers/peers.h"
 
@@ -26,10 +27,12 @@ class RollbackDetector final {
   struct Host {
     Scheduler& scheduler;
     Files& files;
-    Peers& peers;
+    GroupTransport& peers;
     uint64_t group = 0;
     // Returns the core's current state.
     std::function<const State&()> state;
+    // If this is not null, it keeps the positions, and `files` is not used.
+    PositionStore* store = nullptr;
   };
   // `refused` is called if this node's disk is an older copy; the node must then stop. It is called at most once, and
   // never from within a method of Peers. `news` is called if another node's disk is an older copy.

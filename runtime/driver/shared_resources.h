@@ -1,0 +1,58 @@
+// SharedResources: the timers and budgets that all drivers of one process share.
+#ifndef LOCKSTEP_RUNTIME_DRIVER_SHARED_RESOURCES_H_
+#define LOCKSTEP_RUNTIME_DRIVER_SHARED_RESOURCES_H_
+
+#include <algorithm>
+#include <cstdint>
+
+#include "runtime/clock.h"
+
+namespace lockstep::runtime {
+
+// An amount that several users draw on, each through a BudgetShare.
+struct SharedBudget {
+  uint64_t limit = 0;
+  uint64_t used = 0;
+};
+
+// One user's part of a SharedBudget. A user may hold as much as then remains free, so one that never releases its part
+// leaves room for the others.
+class BudgetShare {
+ public:
+  // `budget` outlives this object. If it is null, there is no limit.
+  explicit BudgetShare(SharedBudget* budget) : budget_(budget) {}
+  BudgetShare(const BudgetShare&) = delete;
+  BudgetShare& operator=(const BudgetShare&) = delete;
+  ~BudgetShare() { Set(0); }
+
+  // Returns the amount that this user may hold now.
+  uint64_t allowance() const {
+    if (budget_ == nullptr) return UINT64_MAX;
+    return (budget_->limit - std::min(budget_->limit, budget_->used - held_)) / 2;
+  }
+  // Returns true if this user may take `more`. An unused budget admits any amount, so that nothing is refused forever.
+  bool Admits(uint64_t more) const { return budget_ == nullptr || budget_->used == 0 || held_ + more <= allowance(); }
+  // Records the amount that this user holds.
+  void Set(uint64_t held) {
+    if (budget_ != nullptr) budget_->used = budget_->used - held_ + held;
+    held_ = held;
+  }
+
+ private:
+  SharedBudget* const budget_;
+  uint64_t held_ = 0;
+};
+
+struct SharedResources {
+  // This scheduler runs timeouts and polls. It may run a task a few milliseconds late, together with others.
+  Scheduler& timeouts;
+  // This scheduler runs heartbeats. It may run a task early, at a tick that all groups have in common.
+  Scheduler& heartbeats;
+  SharedBudget requests;
+  SharedBudget request_bytes;
+  SharedBudget payload_cache_bytes;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_DRIVER_SHARED_RESOURCES_H_

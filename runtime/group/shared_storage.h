@@ -1,0 +1,37 @@
+// SharedStorage replaces the data directory of a Group that shares its log with other groups (runtime/multi).
+#ifndef LOCKSTEP_RUNTIME_GROUP_SHARED_STORAGE_H_
+#define LOCKSTEP_RUNTIME_GROUP_SHARED_STORAGE_H_
+
+#include "absl/status/status.h"
+#include "runtime/files.h"
+#include "runtime/group/bootstrap/founding.h"
+#include "runtime/group/bootstrap/position_store.h"
+#include "runtime/log_store.h"
+#include "runtime/snapshot_store.h"
+
+namespace lockstep::runtime {
+
+// Stores the records that a data directory keeps in small files. No method blocks.
+class GroupRecords : public PositionStore {
+ public:
+  // Replaces the bootstrap record. `done` runs once it is durable or has failed, and never within the call.
+  virtual void SaveFounding(const FoundingRecord& record, Completion done) = 0;
+  // Records that the replica is an older copy and must not be opened again.
+  virtual void SaveRefusal(const absl::Status& why) = 0;
+  // Returns ResourceExhausted if the disk is full and the log is about to run out.
+  virtual absl::Status log_space() const = 0;
+};
+
+// The referenced objects outlive the group. Their owner has checked the identity and the kind of the state machine.
+struct SharedStorage {
+  LogStore& log;
+  SnapshotStore& snapshots;
+  GroupRecords& records;
+  StoredLog stored;
+  FoundingRecord founding;  // It is durable.
+  bool is_new = false;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_GROUP_SHARED_STORAGE_H_
