@@ -104,6 +104,7 @@ void Driver::Do(effect::Send& send) {
   if (const auto* chunk = std::get_if<InstallSnapshot>(&send.message.body); chunk != nullptr) {
     // A leader's vote is durable: it need not wait for it.
     LOCKSTEP_CHECK(send.after == 0);
+    if (host_.sender.DefersCatchUp(send.message.dest)) return;
     // It may have come here as files that not every other member can use.
     const std::string form = chunk->offset == 0 ? host_.snapshots.checkpoint_form() : std::string();
     const bool is_foreign = !form.empty() && !Takes(send.message.dest, form);
@@ -126,6 +127,9 @@ void Driver::Do(effect::Send& send) {
 }
 
 void Driver::Do(effect::LoadEntries& load) {
+  if (host_.sender.DefersCatchUp(load.peer)) {
+    return Enqueue(input::EntriesLoaded{load.peer, load.first, load.last, false});
+  }
   std::vector<Term> terms;
   for (Index index = load.first; index <= load.last; ++index) terms.push_back(*state_.log.TermAt(index));
   // The last part may still be at hand, and not even on disk.

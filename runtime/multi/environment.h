@@ -6,8 +6,10 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "runtime/clock.h"
 #include "runtime/entropy.h"
 #include "runtime/files.h"
@@ -31,6 +33,8 @@ class ReplicaDisks {
   // Returns a view whose root is `directory`, which need not exist and is not created by this call. MakeDirectory("")
   // creates it. Each view has its own serial queue of background work, which runs on a pool that all views share.
   virtual std::unique_ptr<Files> OpenView(DiskRole disk, const std::string& directory) = 0;
+  // Returns the names of the subdirectories of `directory` in ascending order, or none if it does not exist. It blocks.
+  virtual absl::StatusOr<std::vector<std::string>> ListDirectories(DiskRole disk, const std::string& directory) = 0;
   // Durably removes `directory` with all that it contains. It succeeds if there is no such directory. It blocks, and
   // is called from the background work of a view.
   virtual absl::Status RemoveTree(DiskRole disk, const std::string& directory) = 0;

@@ -31,7 +31,6 @@
 
 namespace lockstep::runtime {
 
-class MultiTransport;
 class SharedLog;
 
 inline constexpr size_t kKindBytesMax = 1024;
@@ -79,7 +78,9 @@ class GroupSet final {
   // DataLoss if the shared log is damaged or missing; those of the disk and of the address.
   static absl::StatusOr<std::unique_ptr<GroupSet>> Open(const GroupSetEnvironment& environment,
                                                         const GroupSetOptions& options);
-  // Saves data that speeds up the next start and helps to detect rollbacks. Call it on a clean shutdown.
+  // A clean shutdown calls these two in order. The first saves the positions that help to detect rollbacks, and `done`
+  // runs when that has ended. The second marks the end of the log, so that damage cannot pass for a torn write.
+  void PrepareShutdown(Completion done);
   void Flush();
   // Writes nothing, so it can stand for a crash. Pending requests and completions are answered, and may have taken
   // effect. No background work of the replicas may be running or start afterwards.
@@ -115,13 +116,13 @@ class GroupSet final {
   // Errors: NotFound; FailedPrecondition as `removal` says; Unavailable while the replica is being created.
   void RemoveReplica(GroupId group, Removal removal, Completion done);
   // Removes this process's replica of `group`, if any, and refuses the group's id from now on. Call it on every process
-  // that has a replica. Errors: InvalidArgument; Unavailable while the replica is being created; those of the disk.
+  // that has a replica. Errors: InvalidArgument; Unavailable while the replica is being created.
   void DestroyGroup(GroupId group, Completion done);
 
   // ---- Using replicas.
 
   // Returns the running replica of `group`, or null. The pointer is valid until the current task of the scheduler ends.
-  // Its Flush, ServeClients and peers must not be called.
+  // Its method peers() must not be called.
   Group* Find(GroupId group);
   // Returns the machine of the running replica of `group`, or null. The pointer is valid for equally long.
   ReplicaMachine* FindMachine(GroupId group);

@@ -11,6 +11,8 @@
 #include "runtime/driver/host.h"
 #include "runtime/group/group_options.h"
 #include "runtime/multi/group_id.h"
+#include "runtime/multi/transport/multi_transport.h"
+#include "runtime/storage/shared_log/options.h"
 
 namespace lockstep::runtime {
 
@@ -73,16 +75,25 @@ struct GroupSetOptions {
   uint64_t request_bytes_max = 512 << 20;    // The total size of the pending requests.
   uint64_t payload_cache_bytes = 32 << 20;   // Recent commands that are kept in memory for slow followers.
   uint64_t client_buffer_bytes = 256 << 20;  // Calls and replies that are buffered for clients.
-  // Above this many live bytes in the shared log, the groups with the most take snapshots. It bounds the log's size and
-  // the time that a start takes. Zero disables it.
+  // If snapshots could release more than this from the shared log, the groups with the most take one. Together with
+  // the trailing entries of each group, it bounds the log's size and the time that a start takes. Zero disables it.
   uint64_t log_live_bytes_max = 256 << 20;
-  uint64_t segment_bytes = 16 << 20;  // The largest size of a segment file of the shared log.
-  // At most this many groups receive a snapshot or a long log at once. More finish no sooner, and slow all others.
-  uint32_t catch_ups_max = 4;
 
-  // ---- Connections. See GroupOptions.
+  // ---- The shared log. SharedLogOptions describes these.
 
-  uint64_t send_bytes_max = 128 << 20;
+  uint64_t segment_bytes = SharedLogOptions().segment_bytes;
+  uint64_t spare_bytes_max = SharedLogOptions().spare_bytes_max;
+  uint64_t rewrite_step_bytes = SharedLogOptions().rewrite_step_bytes;
+
+  // ---- Connections.
+
+  // These limit how many groups receive a snapshot or a long log at once.
+  CatchUpOptions catch_up;
+  // At most this many bytes of entries and snapshots wait to be sent, for all groups and peers. No command may be
+  // larger.
+  uint64_t send_bytes_max = 256 << 20;
+  uint64_t control_bytes_max = 16 << 20;  // The same for all other messages.
+  // See GroupOptions for these three.
   int64_t reconnect_min_micros = 20'000;
   int64_t reconnect_max_micros = 1'000'000;
   int64_t hello_timeout_micros = 2'000'000;
@@ -93,6 +104,8 @@ absl::Status ValidateGroupSetOptions(const GroupSetOptions& options);
 
 // Returns the options of the Group that runs the replica `id` of `group`.
 GroupOptions MakeGroupOptions(const GroupSetOptions& options, const ReplicaOptions& replica, GroupId group, NodeId id);
+MultiTransportOptions MakeTransportOptions(const GroupSetOptions& options);
+SharedLogOptions MakeLogOptions(const GroupSetOptions& options);
 
 }  // namespace lockstep::runtime
 

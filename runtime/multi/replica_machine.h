@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "core/state.h"
+#include "core/types.h"
 #include "runtime/clock.h"
 #include "runtime/entropy.h"
 #include "runtime/files.h"
@@ -16,7 +16,6 @@
 #include "runtime/machine/state_machine.h"
 #include "runtime/multi/group_id.h"
 #include "runtime/multi/group_set_options.h"
-#include "runtime/peers/group_transport.h"
 #include "runtime/snapshot_store.h"
 
 namespace lockstep::runtime {
@@ -37,8 +36,6 @@ struct ReplicaContext {
   // The replica's directory for bulk data, which may be on another disk. It is created and deleted likewise. The calls
   // of the machine's DataStore run in this object's background.
   Files& data_files;
-  // Notes with Topic::kMachine are the machine's side channel to the group's other replicas.
-  GroupTransport& transport;
 };
 
 // Owns the state machine of one replica. All methods are called on the scheduler's thread. The object is destroyed
@@ -53,9 +50,10 @@ class ReplicaMachine {
   virtual void AdjustOptions(ReplicaOptions& /*options*/) {}
   // Returns the snapshot store that the replica uses. A wrapper forwards to `store`, which outlives this object.
   virtual SnapshotStore& WrapSnapshots(SnapshotStore& store) { return store; }
-  // Reports that the replica has started. `group` is valid until OnStopping.
+  // Reports that the replica has started. `group` is valid until OnStopping. Its notes (Group::SendNote) are the
+  // machine's side channel to the other replicas.
   virtual void OnStarted(Group& /*group*/) {}
-  // Reports that the replica's Group is about to be destroyed. The machine must queue no further background work.
+  // Reports that the replica's Group is about to be destroyed. Background work that is queued from now on never runs.
   virtual void OnStopping() {}
 };
 

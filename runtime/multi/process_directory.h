@@ -1,0 +1,53 @@
+// The directory of a process that hosts many groups.
+//
+//     identity                     names the cluster and the process
+//     shared-log/                  the log, the records and the tombstones of all replicas
+//     groups/<group>-<inc>/        a replica's snapshots and its machine's files; <inc> is the replica's incarnation
+//     data/identity                marks the disk for bulk data as this process's; `data` may be on another disk
+//     data/<group>-<inc>/          a replica's bulk data
+#ifndef LOCKSTEP_RUNTIME_MULTI_PROCESS_DIRECTORY_H_
+#define LOCKSTEP_RUNTIME_MULTI_PROCESS_DIRECTORY_H_
+
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "runtime/multi/environment.h"
+#include "runtime/multi/group_id.h"
+#include "runtime/multi/group_set_options.h"
+#include "runtime/storage/shared_log/shared_log.h"
+
+namespace lockstep::runtime {
+
+struct ProcessDirectory {
+  std::unique_ptr<SharedLog> log;
+  bool is_new = false;
+};
+
+// Opens the directory, or creates it. Errors: see GroupSet::Open.
+absl::StatusOr<ProcessDirectory> OpenProcessDirectory(const GroupSetEnvironment& environment,
+                                                      const GroupSetOptions& options);
+
+// Identifies the directories of one replica.
+struct ReplicaName {
+  GroupId group = 0;
+  uint32_t incarnation = 0;
+
+  friend auto operator<=>(const ReplicaName&, const ReplicaName&) = default;
+};
+
+std::string ReplicaDirectory(DiskRole disk, const ReplicaName& name);
+
+// Returns the replicas that still have a directory although `log` shows that they were removed. A directory of which
+// the log knows nothing is not among them.
+absl::StatusOr<std::set<ReplicaName>> FindRemovedReplicas(ReplicaDisks& disks, const SharedLog& log);
+
+// Deletes a replica's directories. It blocks.
+absl::Status DeleteReplicaDirectories(ReplicaDisks& disks, const ReplicaName& name);
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_MULTI_PROCESS_DIRECTORY_H_

@@ -1,0 +1,234 @@
+#include "runtime/multi/replica.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "runtime/group/backup.h"
+#include "runtime/group/forwarding_observer.h"
+#include "runtime/group/offline_files.h"
+#include "runtime/machine/exceptions.h"
+#include "runtime/machine/rest_of_source.h"
+#include "runtime/multi/process_directory.h"
+
+namespace lockstep::runtime {
+namespace {
+
+ConfigurationEntry SoleVoter(NodeId id, Index index) {
+  ConfigurationEntry entry{index, {}};
+  entry.configuration.voters.insert(id);
+  return entry;
+}
+
+// Writes the state in `backup` as the only snapshot in `files`, and returns its position. It blocks.
+absl::StatusOr<LogPosition> CopyBackupToSnapshot(Files& backup, MachineKind kind, Files& files,
+                                                 const SnapshotStoreOptions& options, NodeId id) {
+  auto opened = OpenBackup(backup, kind);
+  if (!opened.ok()) return opened.status();
+  const LogPosition last = opened->reader->header().last_included;
+  OfflineFiles offline(files, "");
+  const auto store = FileSnapshotStore::Open(offline, options);
+  if (!store.ok()) return store.status();
+  absl::Status result = absl::InternalError("the snapshot has not been taken");
+  (*store)->Take(last, SoleVoter(id, last.index),
+                 std::make_unique<RestOfSource>(std::move(opened->first_piece), *opened->reader),
+                 [&result](const absl::StatusOr<Snapshot>& taken) { result = taken.status(); });
+  offline.Settle();
+  if (!result.ok()) return result;
+  return last;
+}
+
+}  // namespace
+
+// Passes events to the GroupSet, and then to the program's observer.
+class Replica::Relay final : public ForwardingObserver {
+ public:
+  Relay(const ReplicaHost& host, GroupId group, NodeObserver* next)
+      : ForwardingObserver(next), host_(host), group_(group) {}
+
+  void OnRoleChanged(const effect::RoleChanged& changed) override {
+    host_.role_changed(group_);
+    ForwardingObserver::OnRoleChanged(changed);
+  }
+  void OnStopped(const absl::Status& why) override {
+    host_.role_changed(group_);
+    ForwardingObserver::OnStopped(why);
+  }
+  void OnRemoved(const absl::Status& why) override {
+    host_.left_group(group_);
+    ForwardingObserver::OnRemoved(why);
+  }
+
+ private:
+  const ReplicaHost& host_;
+  const GroupId group_;
+};
+
+Replica::Replica(const ReplicaHost& host, GroupId group, NodeId id, std::string kind)
+    : host_(host),
+      group_id_(group),
+      id_(id),
+      machine_files_(OpenView(DiskRole::kLog)),
+      snapshot_files_(OpenView(DiskRole::kLog), snapshot_options().directory),
+      data_files_(OpenView(DiskRole::kData)),
+      context_{group,
+               id,
+               std::move(kind),
+               host.environment.clock,
+               host.environment.scheduler,
+               host.environment.entropy,
+               machine_files_,
+               data_files_},
+      options_(host.options.replica),
+      records_(std::make_unique<ReplicaRecords>(host.log, host.environment.scheduler, group,
+                                                host.options.replica.member_poll_micros)) {}
+
+Replica::~Replica() {
+  DestroyGroup();
+  for (ReplicaFiles* files : {&machine_files_, &snapshot_files_, &data_files_}) files->DropHeldWork();
+  // A snapshot that is being taken refers to the machine. The machine no longer uses the store.
+  snapshots_.reset();
+}
+
+std::unique_ptr<Files> Replica::OpenView(DiskRole disk) const {
+  return host_.environment.disks.OpenView(disk, ReplicaDirectory(disk, {group_id_, id_.incarnation}));
+}
+
+SnapshotStoreOptions Replica::snapshot_options() const {
+  return {.cluster = host_.options.cluster, .group = group_id_};
+}
+
+absl::Status Replica::Prepare() {
+  auto machine = CatchExceptions("the machine factory", [this] { return host_.environment.make_machine(context_); });
+  if (!machine.ok()) return machine.status();
+  if (*machine == nullptr) return absl::InternalError("the machine factory has returned null");
+  machine_ = *std::move(machine);
+  machine_->AdjustOptions(options_);
+  return ValidateGroupOptions(MakeGroupOptions(host_.options, options_, group_id_, id_));
+}
+
+// ---- Restoring a backup --------------------------------------------------------------------------------
+
+void Replica::CheckBackup(Files& backup, Completion done) {
+  const auto check = [&backup, kind = machine_kind(), own = snapshot_options()] {
+    const auto opened = OpenBackup(backup, kind);
+    if (!opened.ok()) return opened.status();
+    const ImageHeader& header = opened->reader->header();
+    if (header.cluster != own.cluster || header.group != own.group) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        "this is the group of the backup: choose a new id, so that surviving replicas cannot join the restored group");
+  };
+  snapshot_files_.RunInBackground(check, lifetime_.Guard(std::move(done)));
+}
+
+void Replica::Restore(Files& backup, Completion done) {
+  const auto last = std::make_shared<LogPosition>();
+  const auto copy = [this, &backup, kind = machine_kind(), last] {
+    // An interrupted restore may have left the snapshot of another backup.
+    const SnapshotStoreOptions options = snapshot_options();
+    const std::string directory = ReplicaDirectory(DiskRole::kLog, {group_id_, id_.incarnation});
+    absl::Status status =
+        host_.environment.disks.RemoveTree(DiskRole::kLog, absl::StrCat(directory, "/", options.directory));
+    if (!status.ok()) return status;
+    const auto copied = CopyBackupToSnapshot(backup, kind, snapshot_files_, options, id_);
+    if (copied.ok()) *last = *copied;
+    return copied.status();
+  };
+  snapshot_files_.RunInBackground(copy,
+                                  lifetime_.Guard([this, last, done = std::move(done)](const absl::Status& status) {
+                                    status.ok() ? BeginLogAfter(*last, done) : done(status);
+                                  }));
+}
+
+void Replica::BeginLogAfter(LogPosition last, const Completion& done) {
+  auto opened = host_.log.OpenReplica(group_id_);
+  if (!opened.ok()) return done(opened.status());
+  log_ = std::move(opened->log);
+  log_->Reset(last, SoleVoter(id_, last.index));
+  log_->SaveVote(std::max(last.term, opened->stored.term), kNoNode);
+  log_->Commit([this, done](const absl::Status& status) {
+    // The log must not be destroyed within its own callback.
+    host_.environment.scheduler.RunAfter(0, lifetime_.Guard([this, done, status] {
+      log_.reset();
+      status.ok() ? records_->SaveRestored(done) : done(status);
+    }));
+  });
+}
+
+// ---- Starting and stopping -----------------------------------------------------------------------------
+
+absl::Status Replica::CheckDescriptor(const ReplicaDescriptor& descriptor) {
+  if (descriptor.is_restoring) {
+    return absl::FailedPreconditionError("the restore of a backup was interrupted: repeat it, or remove the replica");
+  }
+  if (descriptor.machine != machine_kind()) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the replica was created ", descriptor.machine == MachineKind::kSessions ? "with" : "without",
+        " a SessionMachine, and has not been changed: make the factory return the same kind of machine again"));
+  }
+  return records_->CheckNotRefused();
+}
+
+absl::Status Replica::Start(bool is_new) {
+  auto descriptor = ReadDescriptor(host_.log, group_id_);
+  if (!descriptor.ok()) return descriptor.status();
+  if (absl::Status status = CheckDescriptor(*descriptor); !status.ok()) return status;
+  auto snapshots = FileSnapshotStore::Open(snapshot_files_, snapshot_options());
+  if (!snapshots.ok()) return snapshots.status();
+  snapshots_ = *std::move(snapshots);
+  auto opened = host_.log.OpenReplica(group_id_);
+  if (!opened.ok()) return opened.status();
+  log_ = std::move(opened->log);
+
+  const GroupSetHooks& hooks = host_.environment.hooks;
+  const GroupOptions options = MakeGroupOptions(host_.options, options_, group_id_, id_);
+  if (hooks.make_observer) observer_ = hooks.make_observer(group_id_, options);
+  GroupHooks group_hooks = hooks.make_group_hooks ? hooks.make_group_hooks(group_id_, id_) : GroupHooks();
+  LogStore& log = hooks.wrap_log ? hooks.wrap_log(group_id_, id_, *log_, opened->stored) : *log_;
+  SnapshotStore& wrapped = machine_->WrapSnapshots(*snapshots_);
+  return StartGroup(options, {log, wrapped, *records_, std::move(opened->stored), descriptor->founding, is_new},
+                    std::move(group_hooks));
+}
+
+absl::Status Replica::StartGroup(const GroupOptions& options, SharedStorage storage, GroupHooks hooks) {
+  const GroupSetEnvironment& environment = host_.environment;
+  StateMachine& machine = machine_->machine();
+  auto group =
+      Group::Open({environment.clock, environment.scheduler, environment.entropy, data_files_, &machine, &host_.shared},
+                  options, std::move(storage));
+  if (!group.ok()) return group.status();
+  const uint32_t version = machine.session_machine() != nullptr ? machine.session_machine()->supported_version() : 0;
+  transport_ = host_.transport.Attach(group_id_, id_, version != 0 ? kMachineVersionBase + version : 0);
+  relay_ = std::make_unique<Relay>(host_, group_id_, observer_.get());
+  absl::Status status = (*group)->Start(
+      {environment.network, machine, relay_.get(), &machine_files_, std::move(hooks), transport_.get()});
+  if (!status.ok()) return status;
+  group_ = *std::move(group);
+  has_started_ = true;
+  machine_->OnStarted(*group_);
+  return absl::OkStatus();
+}
+
+void Replica::DestroyGroup() {
+  lifetime_.Renew();
+  if (std::exchange(has_started_, false)) machine_->OnStopping();
+  group_.reset();
+  relay_.reset();
+  observer_.reset();
+  transport_.reset();
+  log_.reset();
+  records_.reset();
+}
+
+void Replica::Stop(std::function<void()> drained) {
+  DestroyGroup();
+  const auto on_drained = lifetime_.Guard([this, drained = std::move(drained)] {
+    if (--undrained_views_ == 0) drained();
+  });
+  for (ReplicaFiles* files : {&machine_files_, &snapshot_files_, &data_files_}) {
+    ++undrained_views_;
+    files->Close(on_drained);
+  }
+}
+
+}  // namespace lockstep::runtime

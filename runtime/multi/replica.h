@@ -1,0 +1,101 @@
+// Replica assembles one Group on the shared log and transport of a GroupSet, and takes it apart again.
+//
+//     Prepare --> (CheckBackup, Restore) --> Start --> Stop --> destruction
+//
+// Stop may follow any step. All calls and callbacks happen on the scheduler's thread.
+#ifndef LOCKSTEP_RUNTIME_MULTI_REPLICA_H_
+#define LOCKSTEP_RUNTIME_MULTI_REPLICA_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "runtime/driver/shared_resources.h"
+#include "runtime/group/group.h"
+#include "runtime/group/machine_kind.h"
+#include "runtime/lifetime.h"
+#include "runtime/multi/environment.h"
+#include "runtime/multi/group_set_options.h"
+#include "runtime/multi/replica_files.h"
+#include "runtime/multi/replica_machine.h"
+#include "runtime/multi/replica_records.h"
+#include "runtime/multi/transport/multi_transport.h"
+#include "runtime/storage/shared_log/shared_log.h"
+#include "runtime/storage/snapshots/file_snapshot_store.h"
+
+namespace lockstep::runtime {
+
+// What all replicas of a process share. It outlives them.
+struct ReplicaHost {
+  const GroupSetEnvironment& environment;
+  const GroupSetOptions& options;
+  SharedLog& log;
+  MultiTransport& transport;
+  SharedResources& shared;
+  // These two are called from within a Group, and must not call it.
+  std::function<void(GroupId)> role_changed;
+  std::function<void(GroupId)> left_group;  // The replica has learned of its removal.
+};
+
+class Replica {
+ public:
+  Replica(const ReplicaHost& host, GroupId group, NodeId id, std::string kind);
+  // No background work of the replica may be running.
+  ~Replica();
+  Replica(const Replica&) = delete;
+  Replica& operator=(const Replica&) = delete;
+
+  // Creates the state machine. The replica need not be in the log yet. Errors: those of the factory and the options.
+  absl::Status Prepare();
+  // Checks that `backup` can become this replica's state. The replica need not be in the log yet.
+  void CheckBackup(Files& backup, Completion done);
+  // Makes `backup` the state of this replica, which has never started, and makes the replica its group's only member.
+  void Restore(Files& backup, Completion done);
+  // Opens the replica's log and snapshots, and starts its Group.
+  absl::Status Start(bool is_new);
+  // Destroys the Group, which answers its pending requests, and releases the log and the transport. `drained` runs
+  // once no background work is left, unless this object is destroyed first.
+  void Stop(std::function<void()> drained);
+
+  // Returns the Group between Start and Stop, and null otherwise.
+  Group* group() { return group_.get(); }
+  // These two require that Prepare has succeeded.
+  ReplicaMachine& machine() { return *machine_; }
+  MachineKind machine_kind() { return MachineKindOf(machine_->machine()); }
+
+ private:
+  class Relay;
+
+  std::unique_ptr<Files> OpenView(DiskRole disk) const;
+  SnapshotStoreOptions snapshot_options() const;
+  void BeginLogAfter(LogPosition last, const Completion& done);
+  absl::Status CheckDescriptor(const ReplicaDescriptor& descriptor);
+  absl::Status StartGroup(const GroupOptions& options, SharedStorage storage, GroupHooks hooks);
+  void DestroyGroup();
+
+  const ReplicaHost& host_;
+  const GroupId group_id_;
+  const NodeId id_;
+  // Each of the following members may use those before it. The three views have a queue of background work each.
+  ReplicaFiles machine_files_;
+  ReplicaFiles snapshot_files_;
+  ReplicaFiles data_files_;
+  const ReplicaContext context_;
+  ReplicaOptions options_;
+  std::unique_ptr<FileSnapshotStore> snapshots_;
+  std::unique_ptr<ReplicaMachine> machine_;
+  std::unique_ptr<ReplicaRecords> records_;
+  std::unique_ptr<LogStore> log_;
+  std::unique_ptr<GroupTransport> transport_;
+  std::unique_ptr<NodeObserver> observer_;
+  std::unique_ptr<Relay> relay_;
+  std::unique_ptr<Group> group_;
+  bool has_started_ = false;  // It is true between the machine's OnStarted and OnStopping.
+  int undrained_views_ = 0;
+  Lifetime lifetime_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_MULTI_REPLICA_H_

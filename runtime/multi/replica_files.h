@@ -1,0 +1,57 @@
+// ReplicaFiles is a replica's view of one of its directories, with a queue of background work that can be closed.
+//
+// The directory is created with its first file, so a replica that has taken no snapshot costs no directory and no sync.
+// The blocking methods are as thread-safe as those of the view. The others are called on the scheduler's thread.
+#ifndef LOCKSTEP_RUNTIME_MULTI_REPLICA_FILES_H_
+#define LOCKSTEP_RUNTIME_MULTI_REPLICA_FILES_H_
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "runtime/files.h"
+
+namespace lockstep::runtime {
+
+class ReplicaFiles final : public Files {
+ public:
+  // The subdirectory `lazy` is created with its first file too, and MakeDirectory does nothing for it.
+  explicit ReplicaFiles(std::unique_ptr<Files> view, std::string lazy = "")
+      : view_(std::move(view)), lazy_(std::move(lazy)) {}
+
+  // Holds back all background work that is queued from now on. `drained` runs when the earlier work has ended.
+  void Close(std::function<void()> drained);
+  // Destroys the work that was held back, and whatever it owns. No background work may be running.
+  void DropHeldWork();
+
+  absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;
+  absl::Status Rename(const std::string& from, const std::string& to) override { return view_->Rename(from, to); }
+  absl::Status Remove(const std::string& path) override { return view_->Remove(path); }
+  absl::StatusOr<std::vector<std::string>> List(const std::string& directory) override;
+  absl::Status MakeDirectory(const std::string& directory) override;
+  absl::Status SyncDirectory(const std::string& directory) override;
+  std::string PlaceOf(const std::string& path) const override { return view_->PlaceOf(path); }
+  uint64_t FreeBytes() override { return view_->FreeBytes(); }
+  void RunInBackground(std::function<absl::Status()> work, Completion done) override;
+
+ private:
+  enum class Queue : uint8_t { kOpen, kHolding, kDropping };
+
+  bool IsLazy(const std::string& directory) const { return directory.empty() || directory == lazy_; }
+
+  const std::unique_ptr<Files> view_;
+  const std::string lazy_;
+  // These say whether `lazy_` and the root have been created. Any thread may set them.
+  std::array<std::atomic<bool>, 2> is_made_{};
+  Queue queue_ = Queue::kOpen;
+  std::vector<std::pair<std::function<absl::Status()>, Completion>> held_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_MULTI_REPLICA_FILES_H_

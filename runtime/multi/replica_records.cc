@@ -1,0 +1,71 @@
+#include "runtime/multi/replica_records.h"
+
+#include <utility>
+
+namespace lockstep::runtime {
+namespace {
+
+constexpr const char* kFormatKey = "format";
+constexpr const char* kKindKey = "kind";
+constexpr const char* kMachineKey = "machine";
+constexpr const char* kBootstrapKey = "bootstrap";
+constexpr const char* kRestoringKey = "restoring";
+constexpr const char* kPositionsKey = "positions";
+constexpr const char* kRefusedKey = "refused";
+constexpr const char* kRecordsFormat = "1";
+
+}  // namespace
+
+SharedLog::Metadata EncodeDescriptor(const ReplicaDescriptor& descriptor) {
+  SharedLog::Metadata metadata = {{kFormatKey, kRecordsFormat},
+                                  {kMachineKey, std::string(ToString(descriptor.machine))},
+                                  {kBootstrapKey, ToText(descriptor.founding)}};
+  if (!descriptor.kind.empty()) metadata[kKindKey] = descriptor.kind;
+  if (descriptor.is_restoring) metadata[kRestoringKey] = "1";
+  return metadata;
+}
+
+absl::StatusOr<ReplicaDescriptor> ReadDescriptor(const SharedLog& log, GroupId group) {
+  const auto get = [&log, group](const char* key) { return log.GetMetadata(group, key).value_or(""); };
+  const std::string machine = get(kMachineKey);
+  const MachineKind kind = machine == ToString(MachineKind::kSessions) ? MachineKind::kSessions : MachineKind::kPlain;
+  const std::string bootstrap = get(kBootstrapKey);
+  auto founding = ParseFoundingRecord(bootstrap);
+  if (get(kFormatKey) != kRecordsFormat || machine != ToString(kind) || bootstrap.empty() || !founding.ok()) {
+    return absl::DataLossError(
+        "the replica's records in the shared log are malformed, or of a later version: start that version, or remove "
+        "the replica and add a new one");
+  }
+  return ReplicaDescriptor{get(kKindKey), kind, *std::move(founding), !get(kRestoringKey).empty()};
+}
+
+absl::Status ReplicaRecords::CheckNotRefused() const {
+  const auto why = log_.GetMetadata(group_, kRefusedKey);
+  return why.has_value() ? absl::DataLossError(*why) : absl::OkStatus();
+}
+
+void ReplicaRecords::SaveRestored(Completion done) { Save(kRestoringKey, "", std::move(done)); }
+
+void ReplicaRecords::SaveFounding(const FoundingRecord& record, Completion done) {
+  Save(kBootstrapKey, ToText(record), std::move(done));
+}
+
+void ReplicaRecords::SaveRefusal(const absl::Status& why) {
+  Save(kRefusedKey, std::string(why.message()), [this, why](const absl::Status& status) {
+    if (!status.ok()) scheduler_.RunAfter(retry_micros_, lifetime_.Guard([this, why] { SaveRefusal(why); }));
+  });
+}
+
+std::string ReplicaRecords::LoadPositions() const { return log_.GetMetadata(group_, kPositionsKey).value_or(""); }
+
+void ReplicaRecords::SavePositions(std::string text, Completion done) {
+  Save(kPositionsKey, std::move(text), std::move(done));
+}
+
+void ReplicaRecords::Save(const char* key, std::string value, Completion done) {
+  const Completion guarded = lifetime_.Guard(std::move(done));
+  const absl::Status status = log_.SetMetadata(group_, {{key, std::move(value)}}, guarded);
+  if (!status.ok()) scheduler_.RunAfter(0, [guarded, status] { guarded(status); });
+}
+
+}  // namespace lockstep::runtime

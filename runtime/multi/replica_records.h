@@ -1,0 +1,61 @@
+// A replica's small records, which are metadata in the shared log. /docs/formats.md lists their keys.
+#ifndef LOCKSTEP_RUNTIME_MULTI_REPLICA_RECORDS_H_
+#define LOCKSTEP_RUNTIME_MULTI_REPLICA_RECORDS_H_
+
+#include <cstdint>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "runtime/clock.h"
+#include "runtime/group/machine_kind.h"
+#include "runtime/group/shared_storage.h"
+#include "runtime/lifetime.h"
+#include "runtime/multi/group_id.h"
+#include "runtime/storage/shared_log/shared_log.h"
+
+namespace lockstep::runtime {
+
+// What the log records about a replica from its creation on.
+struct ReplicaDescriptor {
+  std::string kind;
+  MachineKind machine = MachineKind::kPlain;
+  FoundingRecord founding;
+  bool is_restoring = false;  // It is true until the state of a backup is durable in the replica.
+};
+
+SharedLog::Metadata EncodeDescriptor(const ReplicaDescriptor& descriptor);
+// Errors: DataLoss if the records are malformed or of a later version.
+absl::StatusOr<ReplicaDescriptor> ReadDescriptor(const SharedLog& log, GroupId group);
+
+// Gives a Group access to its records. Completions are not called once this object has been destroyed.
+class ReplicaRecords final : public GroupRecords {
+ public:
+  // `log` and `scheduler` outlive this object. A refusal that could not be saved is retried after `retry_micros`.
+  ReplicaRecords(SharedLog& log, Scheduler& scheduler, GroupId group, int64_t retry_micros)
+      : log_(log), scheduler_(scheduler), group_(group), retry_micros_(retry_micros) {}
+
+  // Returns DataLoss, with the recorded reason, if the replica was found to be an older copy.
+  absl::Status CheckNotRefused() const;
+  // Clears ReplicaDescriptor::is_restoring.
+  void SaveRestored(Completion done);
+
+  void SaveFounding(const FoundingRecord& record, Completion done) override;
+  void SaveRefusal(const absl::Status& why) override;
+  std::string LoadPositions() const override;
+  void SavePositions(std::string text, Completion done) override;
+  absl::Status log_space() const override { return log_.space(0); }
+
+ private:
+  void Save(const char* key, std::string value, Completion done);
+
+  SharedLog& log_;
+  Scheduler& scheduler_;
+  const GroupId group_;
+  const int64_t retry_micros_;
+  Lifetime lifetime_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_MULTI_REPLICA_RECORDS_H_
