@@ -1,0 +1,49 @@
+// ObjectOptions: the sizes and periods of one replica of an object group. They may differ between replicas.
+#ifndef LOCKSTEP_RUNTIME_OBJECTS_OBJECT_OPTIONS_H_
+#define LOCKSTEP_RUNTIME_OBJECTS_OBJECT_OPTIONS_H_
+
+#include <cstdint>
+
+#include "absl/status/status.h"
+#include "runtime/storage/packs/pack_store.h"
+
+namespace lockstep::runtime::objects {
+
+struct ObjectOptions {
+  // The replica sets `bytes_min`, `allow_missing` and `salt` itself.
+  PackStoreOptions packs;
+
+  // While the data disk of a voter has less free space than this, the group refuses new data, so that deletions and
+  // garbage collection still have room. Choose at least twice the data that all groups on the disk have in flight.
+  // Zero disables the check; a full disk then blocks the group's log until space is freed by other means.
+  uint64_t free_bytes_min = 256 << 20;
+
+  // An upload that receives no chunk for this long is discarded. Time without a leader does not count.
+  int64_t upload_timeout_micros = 600'000'000;
+  // At this interval the replica checks whether any of the work below is due.
+  int64_t maintenance_micros = 1'000'000;
+  // The replica takes a snapshot this long after a change, plus one second for each MiB of its last snapshot. The space
+  // of deleted objects returns after that snapshot.
+  int64_t reclaim_micros = 5'000'000;
+  // The log keeps the entries that a snapshot covers for this long. A follower that lags by more gets a snapshot.
+  int64_t compaction_delay_micros = 1'000'000;
+
+  // This is the pause between two passes of the scrub, which verifies all chunks on the disk. The first pass begins
+  // within a sixteenth of it. Zero disables the periodic scrub.
+  int64_t scrub_interval_micros = 86'400'000'000;
+  // This limit applies to each replica, so lower it if many object groups share a disk.
+  uint64_t scrub_bytes_per_second = 8 << 20;
+
+  // One request to a peer asks for this many bytes of chunks (at most 2 MiB), or for one larger chunk. Eight requests
+  // are in flight.
+  uint64_t fetch_batch_bytes = 1 << 20;
+  // The next peer is asked if one is silent for this long. Choose more than the time to read and send a batch.
+  int64_t fetch_timeout_micros = 2'000'000;
+};
+
+// Returns InvalidArgument, naming the field, if no replica can run with these options. PackStore checks `packs`.
+absl::Status ValidateObjectOptions(const ObjectOptions& options);
+
+}  // namespace lockstep::runtime::objects
+
+#endif  // LOCKSTEP_RUNTIME_OBJECTS_OBJECT_OPTIONS_H_

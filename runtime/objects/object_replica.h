@@ -1,0 +1,64 @@
+// ObjectReplica is the state machine of one replica of an object group (docs/objects.md), with its storage and its
+// background work. A machine factory creates it with one call:
+//
+//     if (context.kind == "objects") return objects::MakeObjectReplica(context);
+//
+// All methods are called on the scheduler's thread.
+#ifndef LOCKSTEP_RUNTIME_OBJECTS_OBJECT_REPLICA_H_
+#define LOCKSTEP_RUNTIME_OBJECTS_OBJECT_REPLICA_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "runtime/data_store.h"
+#include "runtime/multi/replica_machine.h"
+#include "runtime/objects/object_options.h"
+#include "runtime/storage/packs/pack_store.h"
+
+namespace lockstep::runtime::objects {
+
+struct ObjectStatus {
+  uint64_t objects = 0;
+  uint64_t object_bytes = 0;
+  uint64_t uploads = 0;
+  PackStoreStats packs;  // Its `missing_entries` are the chunks that wait to be fetched or repaired.
+  // This is the number of a process whose full disk makes the group refuse new data, or 0.
+  uint32_t full_process = 0;
+  absl::Status repair;      // This is the result of the last repair of all damaged chunks.
+  absl::Status collection;  // This is the result of the last step of garbage collection.
+
+  // The following counters start at 0 with the replica.
+  uint64_t fetched_chunks = 0;  // These were received from peers and stored, for snapshots and for repairs.
+  uint64_t fetched_bytes = 0;
+  uint64_t scrub_passes = 0;
+};
+
+// A wrapper must forward all methods of ReplicaMachine. A wrapper around machine() must not change commands or
+// snapshots.
+class ObjectReplica : public ReplicaMachine {
+ public:
+  virtual ObjectStatus status() const = 0;
+  // Begins a pass of the scrub, unless one is running.
+  virtual void StartScrub() = 0;
+
+  // ---- For tests and tools.
+
+  // Returns the entries that hold an object's chunks, in the object's order, or nullopt if this replica's state has no
+  // such object. A chunk's bytes are the end of its entry.
+  virtual std::optional<std::vector<DataReference>> EntriesOf(std::string_view key) const = 0;
+  // Returns null until the replica has opened its store.
+  virtual const PackStore* packs() const = 0;
+};
+
+// Returns InvalidArgument for invalid options. It does no I/O.
+absl::StatusOr<std::unique_ptr<ObjectReplica>> MakeObjectReplica(const ReplicaContext& context,
+                                                                 const ObjectOptions& options = {});
+
+}  // namespace lockstep::runtime::objects
+
+#endif  // LOCKSTEP_RUNTIME_OBJECTS_OBJECT_REPLICA_H_
