@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "core/varint.h"
+#include "runtime/data_store.h"
 #include "runtime/little_endian.h"
 
 namespace lockstep::runtime::objects {
@@ -15,6 +16,13 @@ namespace lockstep::runtime::objects {
 inline void AppendText(std::string& to, std::string_view text) {
   AppendVarint(to, text.size());
   to += text;
+}
+
+inline void AppendReference(std::string& to, const DataReference& entry) {
+  AppendVarint(to, entry.position.index);
+  AppendVarint(to, entry.position.term);
+  AppendVarint(to, entry.bytes);
+  AppendLittle(to, entry.crc32c);
 }
 
 // Once a field is incomplete, ok() is false and all results are zero or empty.
@@ -27,6 +35,12 @@ class FieldReader {
     ok_ = ok_ && TakeVarint(rest_, number);
     return ok_ ? number : 0;
   }
+  uint32_t Size() {
+    const uint64_t number = Number();
+    ok_ = ok_ && number <= UINT32_MAX;
+    return ok_ ? static_cast<uint32_t>(number) : 0;
+  }
+  DataReference Reference() { return {{Number(), Number()}, Size(), Checksum()}; }
   uint32_t Checksum() {
     const std::string_view bytes = Bytes(sizeof(uint32_t));
     return ok_ ? LoadLittle<uint32_t>(bytes.data()) : 0;
@@ -42,7 +56,6 @@ class FieldReader {
   bool ok() const { return ok_; }
   // Returns true if all fields were complete and no bytes are left.
   bool done() const { return ok_ && rest_.empty(); }
-  size_t remaining() const { return rest_.size(); }
 
  private:
   std::string_view rest_;

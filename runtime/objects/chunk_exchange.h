@@ -1,0 +1,89 @@
+// ChunkExchange is the protocol between the replicas of an object group, on the machine's side channel. It asks peers
+// for log entries by their DataReference, serves such requests from the PackStore, and carries a few signals.
+// docs/formats.md describes the notes. All methods and callbacks run on the scheduler's thread.
+#ifndef LOCKSTEP_RUNTIME_OBJECTS_CHUNK_EXCHANGE_H_
+#define LOCKSTEP_RUNTIME_OBJECTS_CHUNK_EXCHANGE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "runtime/objects/fields.h"
+#include "runtime/objects/object_format.h"
+#include "runtime/objects/replica_host.h"
+
+namespace lockstep::runtime::objects {
+
+// This bounds a logged command of an object group, with all of its headers.
+inline constexpr size_t kEntryBytesMax = kChunkBytesMax + 2 * kKeyBytesMax;
+// One request names at most this many entries, of at most kEntryBytesMax together.
+inline constexpr size_t kEntriesPerRequestMax = 1024;
+
+// The values are on the wire.
+enum class NoteKind : uint8_t {
+  kRequest = 1,
+  kResponse = 2,
+  kDiskFull = 3,     // The sender's data disk is full. It repeats this while that lasts.
+  kDiskHasRoom = 4,  // The sender's data disk is no longer full.
+  kAdvanceLog = 5,   // The sender needs a new log entry, in order to take another snapshot.
+};
+
+class ChunkExchange {
+ public:
+  struct Callbacks {
+    std::function<void(NodeId dest, std::string_view note)> send;
+    // Returns the other replicas, in the order in which they are to be asked.
+    std::function<std::vector<NodeId>()> peers;
+    // Returns true once the PackStore is open.
+    std::function<bool()> can_serve;
+    // Reports that a peer is fetching the chunks of the snapshot at this index.
+    std::function<void(Index)> snapshot_in_use;
+    std::function<void(NodeId source, NoteKind signal)> signal;
+  };
+  ChunkExchange(const ReplicaHost& host, Callbacks callbacks) : host_(host), callbacks_(std::move(callbacks)) {}
+
+  // Asks one peer after the other for the entries that are still lacking. `done` runs later with those that arrived;
+  // their checksums have not been verified here. Its status is OK if all arrived, DataLoss if every peer has answered
+  // that it has no intact copy, and otherwise Unavailable. `snapshot` is the index of the snapshot that lists the
+  // entries, or 0.
+  using Done = std::function<void(absl::Status, std::vector<Datum>)>;
+  void Request(std::vector<DataReference> entries, Index snapshot, Done done);
+
+  // The signal may be lost.
+  void Signal(NodeId dest, NoteKind signal);
+  // Handles a note from a peer. A malformed one is dropped, like a lost one.
+  void Receive(NodeId source, std::string_view note);
+
+ private:
+  struct Pending {
+    std::vector<DataReference> lacking;
+    std::vector<Datum> found;
+    Index snapshot = 0;
+    Done done;
+    std::vector<NodeId> peers;
+    size_t asked = 0;  // peers[asked - 1] is being asked.
+    int64_t deadline_micros = 0;
+    bool is_certain = true;  // Every peer so far has given a definite answer.
+  };
+
+  void AskNext(Pending pending);
+  void AwaitDeadline(uint64_t id, int64_t delay_micros);
+  void OnResponse(NodeId source, FieldReader& reader);
+  void OnRequest(NodeId source, FieldReader& reader);
+
+  const ReplicaHost& host_;
+  const Callbacks callbacks_;
+  uint64_t next_id_ = 1;
+  std::map<uint64_t, Pending> pending_;
+  std::set<NodeId> silent_;  // These peers have timed out, and are asked last.
+  size_t serving_ = 0;       // This many requests of peers are being read from the disk.
+};
+
+}  // namespace lockstep::runtime::objects
+
+#endif  // LOCKSTEP_RUNTIME_OBJECTS_CHUNK_EXCHANGE_H_

@@ -1,0 +1,65 @@
+// ChunkFetcher copies entries from peers into the PackStore: many at once for a snapshot or after a scrub, or a single
+// one for a read that is waiting. All methods and callbacks run on the scheduler's thread, and no callback runs within
+// the call that takes it.
+#ifndef LOCKSTEP_RUNTIME_OBJECTS_CHUNK_FETCHER_H_
+#define LOCKSTEP_RUNTIME_OBJECTS_CHUNK_FETCHER_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "runtime/objects/chunk_exchange.h"
+#include "runtime/objects/replica_host.h"
+
+namespace lockstep::runtime::objects {
+
+class ChunkFetcher {
+ public:
+  using Repaired = DataStore::Repaired;
+
+  // `is_in_log` returns true if the log still has the entry at a position.
+  ChunkFetcher(const ReplicaHost& host, ChunkExchange& exchange, std::function<bool(LogPosition)> is_in_log)
+      : host_(host), exchange_(exchange), is_in_log_(std::move(is_in_log)) {}
+
+  // Fetches entries, which the caller has pinned, in bounded memory. `done` gets OK once all are durable. If they are
+  // for the snapshot at a non-zero index, the first error ends the work; otherwise all that can be fetched are.
+  // Errors: those of ChunkExchange::Request and of the disk; ResourceExhausted if the disk is nearly full.
+  void FetchAll(std::vector<DataReference> entries, Index snapshot, Completion done);
+
+  // Obtains an intact copy of an entry that could not be read, and tries to replace the local copy with it.
+  // Errors: those of ChunkExchange::Request.
+  void Repair(const DataReference& entry, Repaired done);
+  // Implements DataStore::Repair. It keeps trying while the log has the entry and a peer that may have it is silent.
+  bool RepairLogged(const DataReference& entry, const Repaired& done);
+
+  uint64_t fetched_chunks() const { return fetched_chunks_; }
+  uint64_t fetched_bytes() const { return fetched_bytes_; }
+
+ private:
+  struct Job;
+  using Waiters = std::map<std::pair<Index, Term>, std::vector<Repaired>>;
+
+  void Advance(const std::shared_ptr<Job>& job);
+  void RequestBatch(const std::shared_ptr<Job>& job);
+  void WriteArrived(const std::shared_ptr<Job>& job);
+  void FinishRepair(const DataReference& entry, const absl::Status& status, std::vector<Datum> found);
+  void TryLogged(const DataReference& entry, int refusals);
+  static void Notify(Waiters& waiters, const DataReference& entry, const absl::StatusOr<SharedBytes>& result);
+
+  const ReplicaHost& host_;
+  ChunkExchange& exchange_;
+  const std::function<bool(LogPosition)> is_in_log_;
+  Waiters repairs_;
+  Waiters logged_repairs_;
+  std::optional<DataReference> lost_;  // The log needs this entry, and no replica has it.
+  uint64_t fetched_chunks_ = 0;
+  uint64_t fetched_bytes_ = 0;
+};
+
+}  // namespace lockstep::runtime::objects
+
+#endif  // LOCKSTEP_RUNTIME_OBJECTS_CHUNK_FETCHER_H_

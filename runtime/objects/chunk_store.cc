@@ -1,0 +1,56 @@
+#include "runtime/objects/chunk_store.h"
+
+#include <optional>
+
+#include "runtime/machine/session_format.h"
+#include "runtime/objects/object_format.h"
+
+namespace lockstep::runtime::objects {
+
+std::string_view InnerCommand(std::string_view logged) {
+  const std::optional<session_format::Kind> kind = session_format::KindOf(logged);
+  if (kind != session_format::Kind::kPlain && kind != session_format::Kind::kCommand) return {};
+  return logged.substr(session_format::kHeadBytes + session_format::BodyBytes(*kind));
+}
+
+bool CarriesData(std::string_view logged) {
+  const absl::StatusOr<ObjectRequest> request = DecodeRequest(InnerCommand(logged));
+  return request.ok() && (request->kind == RequestKind::kChunk || request->kind == RequestKind::kPut) &&
+         !request->bytes.empty();
+}
+
+absl::Status ChunkStore::Open(std::span<const DataReference> held) {
+  if (absl::Status status = host_.packs.Open(held); !status.ok()) return status;
+  for (const DataReference& entry : held) held_.emplace_hint(held_.end(), entry.position.index, entry.position.term);
+  PublishOldestHeld();
+  MeasureSpace();
+  is_open_ = true;
+  return absl::OkStatus();
+}
+
+absl::Status ChunkStore::Store(std::span<const Datum> data) {
+  absl::Status status = host_.packs.Store(data);
+  if (absl::IsResourceExhausted(status)) {
+    is_full_ = true;
+  } else {
+    MeasureSpace();
+  }
+  if (!status.ok()) return status;
+  for (const Datum& datum : data) {
+    held_.emplace_hint(held_.end(), datum.reference.position.index, datum.reference.position.term);
+  }
+  PublishOldestHeld();
+  return status;
+}
+
+void ChunkStore::Forget(std::span<const DataReference> references) {
+  host_.packs.Forget(references);
+  for (const DataReference& entry : references) held_.erase({entry.position.index, entry.position.term});
+  PublishOldestHeld();
+}
+
+void ChunkStore::MeasureSpace() { is_full_ = host_.writer.FreeBytes() < host_.options.free_bytes_min; }
+
+void ChunkStore::PublishOldestHeld() { oldest_held_ = held_.empty() ? 0 : held_.begin()->first; }
+
+}  // namespace lockstep::runtime::objects

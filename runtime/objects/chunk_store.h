@@ -1,0 +1,61 @@
+// ChunkStore is the DataStore that the log of an object replica uses. It sends the commands that carry data to the
+// PackStore, watches the disk's free space, and has damaged entries repaired. All other commands stay in the log, so a
+// deletion needs no space on the data disk.
+//
+// The const methods are thread-safe. The others follow DataStore's contract.
+#ifndef LOCKSTEP_RUNTIME_OBJECTS_CHUNK_STORE_H_
+#define LOCKSTEP_RUNTIME_OBJECTS_CHUNK_STORE_H_
+
+#include <atomic>
+#include <functional>
+#include <set>
+#include <span>
+#include <string_view>
+#include <utility>
+
+#include "runtime/data_store.h"
+#include "runtime/objects/replica_host.h"
+
+namespace lockstep::runtime::objects {
+
+// Returns the part of a logged command that a SessionMachine passes on, or an empty string.
+std::string_view InnerCommand(std::string_view logged);
+// Returns true if a logged command is a valid Chunk or Put with at least one byte of data.
+bool CarriesData(std::string_view logged);
+
+class ChunkStore final : public DataStore {
+ public:
+  using RepairEntry = std::function<bool(const DataReference&, const Repaired&)>;
+  ChunkStore(const ReplicaHost& host, RepairEntry repair) : host_(host), repair_(std::move(repair)) {}
+
+  bool Takes(uint32_t bytes) const override { return bytes > 0; }
+  bool TakesCommand(std::string_view command) const override { return CarriesData(command); }
+  absl::Status Open(std::span<const DataReference> held) override;
+  absl::Status Store(std::span<const Datum> data) override;
+  absl::StatusOr<SharedBytes> Load(const DataReference& reference) override { return host_.packs.Load(reference); }
+  bool Repair(const DataReference& reference, const Repaired& done) override { return repair_(reference, done); }
+  void Forget(std::span<const DataReference> references) override;
+
+  // Measures the free space again. It may block, and must run in the background of ReplicaHost::writer.
+  void MeasureSpace();
+
+  bool is_open() const { return is_open_; }
+  // Returns true if the disk had less than `free_bytes_min` when it was last measured or written.
+  bool is_full() const { return is_full_; }
+  // Returns the lowest index of an entry that the log still refers to, or 0 if there is none.
+  Index oldest_held() const { return oldest_held_; }
+
+ private:
+  void PublishOldestHeld();
+
+  const ReplicaHost& host_;
+  const RepairEntry repair_;
+  std::atomic<bool> is_open_ = false;
+  std::atomic<bool> is_full_ = false;
+  std::atomic<Index> oldest_held_ = 0;
+  std::set<std::pair<Index, Term>> held_;
+};
+
+}  // namespace lockstep::runtime::objects
+
+#endif  // LOCKSTEP_RUNTIME_OBJECTS_CHUNK_STORE_H_

@@ -1,0 +1,57 @@
+// ObjectMachine is the StateMachine of an object group. It runs inside a SessionMachine, on the scheduler's thread, and
+// connects the replicated ObjectState with this replica's copy of the data.
+#ifndef LOCKSTEP_RUNTIME_OBJECTS_OBJECT_MACHINE_H_
+#define LOCKSTEP_RUNTIME_OBJECTS_OBJECT_MACHINE_H_
+
+#include <functional>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "runtime/machine/state_machine.h"
+#include "runtime/objects/chunk_pins.h"
+#include "runtime/objects/object_reader.h"
+#include "runtime/objects/object_state.h"
+#include "runtime/objects/replica_host.h"
+
+namespace lockstep::runtime::objects {
+
+class ObjectMachine final : public StateMachine {
+ public:
+  // All arguments outlive the machine. `restored` runs whenever the state has been replaced.
+  ObjectMachine(const ReplicaHost& host, DataStore& store, ChunkPins& pins, ObjectReader& reader,
+                std::function<void()> restored)
+      : host_(host), store_(store), pins_(pins), reader_(reader), on_restored_(std::move(restored)) {}
+
+  void Apply(std::span<const Command> commands, std::vector<std::string>& replies) override;
+  bool StartLookup(std::string_view query, const LookupDone& done) override;
+  // Answers the queries that StartLookup has declined.
+  absl::StatusOr<std::string> Lookup(std::string_view query) override;
+  std::unique_ptr<SnapshotSource> Freeze() override { return state_.Freeze(); }
+  absl::Status Restore(SnapshotSource& source) override;
+  void OnRestored() override;
+  DataStore* data() override { return &store_; }
+  bool snapshots_are_complete() const override { return false; }
+
+  // Restore does not change the state before OnRestored, so this may be called at any time.
+  const ObjectState& state() const { return state_; }
+
+ private:
+  // Returns the object that a Stat or Read asks for, or the error to reply with.
+  absl::StatusOr<ObjectTable::Row> Resolve(const ObjectRequest& query) const;
+
+  const ReplicaHost& host_;
+  DataStore& store_;
+  ChunkPins& pins_;
+  ObjectReader& reader_;
+  const std::function<void()> on_restored_;
+  ObjectState state_;
+  ObjectState restored_;
+};
+
+// Returns the entries that a snapshot of a SessionMachine around an ObjectMachine lists, in ascending order. It blocks.
+absl::StatusOr<std::vector<DataReference>> ListSnapshotEntries(SnapshotSource& source);
+
+}  // namespace lockstep::runtime::objects
+
+#endif  // LOCKSTEP_RUNTIME_OBJECTS_OBJECT_MACHINE_H_

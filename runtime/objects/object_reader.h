@@ -1,0 +1,42 @@
+// ObjectReader answers Read queries in the background. It verifies every chunk that it touches, and repairs a damaged
+// one from a peer before it answers. All methods and callbacks run on the scheduler's thread.
+#ifndef LOCKSTEP_RUNTIME_OBJECTS_OBJECT_READER_H_
+#define LOCKSTEP_RUNTIME_OBJECTS_OBJECT_READER_H_
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+
+#include "runtime/machine/state_machine.h"
+#include "runtime/objects/chunk_fetcher.h"
+#include "runtime/objects/object_table.h"
+#include "runtime/objects/replica_host.h"
+
+namespace lockstep::runtime::objects {
+
+class ObjectReader {
+ public:
+  ObjectReader(const ReplicaHost& host, ChunkFetcher& fetcher) : host_(host), fetcher_(fetcher) {}
+
+  // Reads [offset, offset + length), which must lie within `object`, whose chunks must be pinned now. They stay pinned
+  // until `done` runs, which is after this call. It gets Unavailable if the query should be repeated, and otherwise a
+  // reply (object_format.h).
+  void Start(ObjectTable::Row object, uint64_t offset, uint64_t length, StateMachine::LookupDone done);
+
+ private:
+  struct Read;
+
+  void StartWaiting();
+  void Continue(const std::shared_ptr<Read>& read);
+  void OnUnreadable(const std::shared_ptr<Read>& read);
+  void Finish(Read& read, absl::StatusOr<std::string> reply);
+
+  const ReplicaHost& host_;
+  ChunkFetcher& fetcher_;
+  std::deque<std::shared_ptr<Read>> waiting_;
+  uint64_t running_bytes_ = 0;
+};
+
+}  // namespace lockstep::runtime::objects
+
+#endif  // LOCKSTEP_RUNTIME_OBJECTS_OBJECT_READER_H_

@@ -1,0 +1,222 @@
+#include "runtime/objects/object_replica.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "runtime/group/group.h"
+#include "runtime/objects/chunk_exchange.h"
+#include "runtime/objects/chunk_fetcher.h"
+#include "runtime/objects/chunk_pins.h"
+#include "runtime/objects/chunk_store.h"
+#include "runtime/objects/object_machine.h"
+#include "runtime/objects/object_reader.h"
+#include "runtime/objects/object_snapshots.h"
+#include "runtime/objects/reclaimer.h"
+#include "runtime/objects/scrubber.h"
+#include "runtime/objects/space_guard.h"
+
+namespace lockstep::runtime::objects {
+namespace {
+
+// Only this many of the newest entries are expected in memory. The leader reads older ones in the background.
+constexpr uint64_t kResidentEntries = 8;
+
+PackStoreOptions MakePackOptions(PackStoreOptions options, Entropy& entropy) {
+  options.bytes_min = 1;
+  options.allow_missing = true;
+  options.salt = entropy.Draw();
+  return options;
+}
+
+class AssembledReplica final : public ObjectReplica {
+ public:
+  AssembledReplica(const ReplicaContext& context, const ObjectOptions& options)
+      : context_(context),
+        options_(options),
+        packs_(context.data_files, MakePackOptions(options.packs, context.entropy)),
+        host_{options_, context.clock, context.scheduler, packs_, context.data_files, context.files, lifetime_},
+        exchange_(host_, {.send = [this](NodeId dest, std::string_view note) { Send(dest, note); },
+                          .peers = [this] { return ListPeers(); },
+                          .can_serve = [this] { return store_.is_open(); },
+                          .snapshot_in_use = [this](Index index) { snapshots_->KeepForPeer(index); },
+                          .signal = [this](NodeId source, NoteKind signal) { OnSignal(source, signal); }}),
+        fetcher_(host_, exchange_, [this](LogPosition position) { return IsInLog(position); }),
+        store_(host_, [this](const DataReference& entry,
+                             const DataStore::Repaired& done) { return fetcher_.RepairLogged(entry, done); }),
+        pins_(host_),
+        reader_(host_, fetcher_),
+        objects_(host_, store_, pins_, reader_, [this] { snapshots_->OnRestored(); }),
+        sessions_(objects_),
+        guard_(host_, context.id, sessions_, store_, exchange_, [this] { return ListVoters(); }),
+        timer_(context.scheduler) {}
+
+  StateMachine& machine() override { return guard_; }
+
+  void AdjustOptions(ReplicaOptions& options) override {
+    options.command_encoding = CommandEncoding::kDetect;
+    DriverOptions& driver = options.driver;
+    driver.machine_thread = false;
+    driver.requests.command_bytes_max = AtMost(driver.requests.command_bytes_max, kEntryBytesMax);
+    driver.core.snapshot_trailing_entries = 0;
+    driver.core.resident_entries = AtMost(driver.core.resident_entries, kResidentEntries);
+    // The data that is in flight when a disk reaches its floor must still fit.
+    if (options_.free_bytes_min != 0) {
+      driver.core.uncommitted_bytes_max = AtMost(driver.core.uncommitted_bytes_max, (options_.free_bytes_min + 1) / 2);
+    }
+  }
+
+  SnapshotStore& WrapSnapshots(SnapshotStore& store) override {
+    return snapshots_.emplace(host_, store, objects_.state(), pins_, fetcher_);
+  }
+
+  void OnStarted(Group& group) override {
+    group_ = &group;
+    context_.transport.SetNoteReceiver(context_.group, Topic::kMachine,
+                                       [this](NodeId source, std::string_view note) { exchange_.Receive(source, note); });
+    Tick();
+  }
+
+  void OnStopping() override {
+    lifetime_.End();
+    timer_.Stop();
+    if (snapshots_.has_value()) snapshots_->Stop();
+    context_.transport.SetNoteReceiver(context_.group, Topic::kMachine, nullptr);
+    group_ = nullptr;
+  }
+
+  ObjectStatus status() const override {
+    const ObjectState& state = objects_.state();
+    return {.objects = state.objects().size(),
+            .object_bytes = state.object_bytes(),
+            .uploads = state.upload_count(),
+            .packs = store_.is_open() ? packs_.stats() : PackStoreStats{},
+            .full_process = guard_.FindFull().number,
+            .repair = scrubber_.has_value() ? scrubber_->repair_status() : absl::OkStatus(),
+            .collection = reclaimer_.has_value() ? reclaimer_->collection_status() : absl::OkStatus(),
+            .fetched_chunks = fetcher_.fetched_chunks(),
+            .fetched_bytes = fetcher_.fetched_bytes(),
+            .scrub_passes = scrubber_.has_value() ? scrubber_->passes() : 0};
+  }
+
+  void StartScrub() override {
+    if (StartMaintenance()) scrubber_->StartPass();
+  }
+
+  std::optional<std::vector<DataReference>> EntriesOf(std::string_view key) const override {
+    const ObjectTable::Row object = objects_.state().objects().Find(key);
+    if (object == nullptr) return std::nullopt;
+    std::vector<DataReference> entries;
+    for (const Chunk& chunk : object->chunks) entries.push_back(chunk.entry);
+    return entries;
+  }
+
+  const PackStore* packs() const override { return store_.is_open() ? &packs_ : nullptr; }
+
+ private:
+  // A `limit` of zero stands for no limit.
+  static uint64_t AtMost(uint64_t limit, uint64_t most) { return limit == 0 ? most : std::min(limit, most); }
+
+  // Returns false if the replica has no working driver. A driver exists only after the store has been opened and the
+  // snapshot on the disk has been restored.
+  bool StartMaintenance() {
+    if (group_ == nullptr || !group_->has_driver() || !group_->status().stopped.ok()) return false;
+    if (!reclaimer_.has_value()) {
+      reclaimer_.emplace(host_, *group_, objects_.state(), store_, exchange_);
+      scrubber_.emplace(host_, context_.entropy, fetcher_);
+    }
+    return true;
+  }
+
+  void Tick() {
+    timer_.Set(options_.maintenance_micros, [this] { Tick(); });
+    if (!StartMaintenance()) return;
+    guard_.Tick();
+    snapshots_->ReleaseUnused();
+    reclaimer_->Tick();
+    // The store counts the chunks that an installation is still fetching as missing.
+    if (!snapshots_->is_installing()) scrubber_->Tick();
+  }
+
+  void Send(NodeId dest, std::string_view note) { context_.transport.SendNote(context_.group, Topic::kMachine, dest, note); }
+
+  void OnSignal(NodeId source, NoteKind signal) {
+    if (signal == NoteKind::kDiskFull || signal == NoteKind::kDiskHasRoom) {
+      guard_.OnPeerDisk(source, signal == NoteKind::kDiskFull);
+    } else if (signal == NoteKind::kAdvanceLog && StartMaintenance()) {
+      reclaimer_->ProposeExpire();
+    }
+  }
+
+  // The sender of a snapshot comes first, because it keeps all of its chunks. A new replica knows the members only from
+  // that snapshot.
+  std::vector<NodeId> ListPeers() const {
+    std::vector<NodeId> peers;
+    if (group_ == nullptr) return peers;
+    const auto add = [&](NodeId peer) {
+      if (peer != kNoNode && peer != context_.id && std::ranges::count(peers, peer) == 0) peers.push_back(peer);
+    };
+    const State& state = group_->state();
+    if (state.incoming.has_value()) add(state.incoming->source);
+    add(state.leader);
+    if (state.incoming.has_value()) std::ranges::for_each(state.incoming->configuration.configuration.Members(), add);
+    std::ranges::for_each(state.configuration().Members(), add);
+    return peers;
+  }
+
+  NodeSet ListVoters() const { return group_ != nullptr ? group_->state().configuration().voters : NodeSet{}; }
+
+  bool IsInLog(LogPosition position) const {
+    const Log& log = group_->state().log;
+    return position.index >= log.first_index() && log.Matches(position);
+  }
+
+  const ReplicaContext& context_;
+  const ObjectOptions options_;
+  Lifetime lifetime_;
+  PackStore packs_;
+  const ReplicaHost host_;
+  ChunkExchange exchange_;
+  ChunkFetcher fetcher_;
+  ChunkStore store_;
+  ChunkPins pins_;
+  ObjectReader reader_;
+  ObjectMachine objects_;
+  SessionMachine sessions_;
+  SpaceGuard guard_;
+  std::optional<ObjectSnapshots> snapshots_;  // It exists before the store is opened.
+  std::optional<Reclaimer> reclaimer_;
+  std::optional<Scrubber> scrubber_;
+  Group* group_ = nullptr;
+  Timer timer_;
+};
+
+}  // namespace
+
+absl::Status ValidateObjectOptions(const ObjectOptions& options) {
+  constexpr int64_t kMicrosMax = int64_t{1} << 50;
+  absl::Status status;
+  const auto check = [&status](const char* name, auto value, decltype(value) least, decltype(value) most) {
+    if (value >= least && value <= most) return;
+    status.Update(absl::InvalidArgumentError(
+        absl::StrCat("`", name, "` is ", value, ", but must be from ", least, " to ", most)));
+  };
+  check("free_bytes_min", options.free_bytes_min, 0, uint64_t{1} << 60);
+  check("upload_timeout_micros", options.upload_timeout_micros, 1000, kMicrosMax);
+  check("maintenance_micros", options.maintenance_micros, 1, kMicrosMax);
+  check("reclaim_micros", options.reclaim_micros, 0, kMicrosMax);
+  check("compaction_delay_micros", options.compaction_delay_micros, 0, kMicrosMax);
+  check("scrub_interval_micros", options.scrub_interval_micros, 0, kMicrosMax);
+  check("scrub_bytes_per_second", options.scrub_bytes_per_second, 1, UINT64_MAX);
+  check("fetch_batch_bytes", options.fetch_batch_bytes, 1, kChunkBytesMax);
+  check("fetch_timeout_micros", options.fetch_timeout_micros, 1, kMicrosMax);
+  return status;
+}
+
+absl::StatusOr<std::unique_ptr<ObjectReplica>> MakeObjectReplica(const ReplicaContext& context,
+                                                                 const ObjectOptions& options) {
+  if (absl::Status status = ValidateObjectOptions(options); !status.ok()) return status;
+  return std::make_unique<AssembledReplica>(context, options);
+}
+
+}  // namespace lockstep::runtime::objects

@@ -1,0 +1,141 @@
+#include "runtime/objects/object_snapshots.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "runtime/objects/object_machine.h"
+
+namespace lockstep::runtime::objects {
+namespace {
+
+// A busy group writes snapshots at no more than about 16 MB/s, however large they are.
+constexpr uint64_t kSnapshotBytesPerMicro = 16;
+// The chunks of a snapshot are kept for this many fetch timeouts after a peer's last request.
+constexpr int64_t kKeptTimeouts = 4;
+
+}  // namespace
+
+void ObjectSnapshots::Take(LogPosition last_included, const ConfigurationEntry& configuration,
+                           std::unique_ptr<SnapshotSource> source, Taken done) {
+  delayed_ = std::move(source);
+  const auto taken = host_.lifetime.Guard([this, done = std::move(done)](absl::StatusOr<Snapshot> snapshot) {
+    ReleaseUnused();
+    done(std::move(snapshot));
+  });
+  const auto pacing = static_cast<int64_t>(current().has_value() ? current()->bytes / kSnapshotBytesPerMicro : 0);
+  host_.scheduler.RunAfter(host_.options.compaction_delay_micros + pacing,
+                           host_.lifetime.Guard([this, last_included, configuration, taken] {
+                             store_.Take(last_included, configuration, std::move(delayed_), taken);
+                           }));
+}
+
+void ObjectSnapshots::StoreChunk(LogPosition last_included, uint64_t offset, const Payload& chunk, Completion done) {
+  store_.StoreChunk(last_included, offset, chunk, std::move(done));
+}
+
+void ObjectSnapshots::ReadChunk(LogPosition last_included, uint64_t offset, uint32_t bytes, ChunkRead done) {
+  // A transfer that starts over gets the current snapshot. The old one may list a chunk that is damaged here and has
+  // been collected elsewhere, so that it could never be installed.
+  if (offset == 0 && last_included.index != current_index()) {
+    host_.scheduler.RunAfter(0, host_.lifetime.Guard([done = std::move(done)] {
+      done(absl::NotFoundError("a newer snapshot has replaced this one"));
+    }));
+    return;
+  }
+  KeepForPeer(last_included.index);
+  store_.ReadChunk(last_included, offset, bytes, std::move(done));
+}
+
+void ObjectSnapshots::KeepForPeer(Index index) {
+  kept_until_micros_[index] = host_.NowMicros() + kKeptTimeouts * host_.options.fetch_timeout_micros;
+}
+
+void ObjectSnapshots::Install(const Snapshot& snapshot, Completion done) {
+  is_installing_ = true;
+  const Completion finish = host_.lifetime.Guard([this, done = std::move(done)](const absl::Status& status) {
+    is_installing_ = false;
+    done(status);
+  });
+  store_.OpenIncoming(snapshot, host_.lifetime.Guard([this, snapshot, finish](auto source) {
+    if (!source.ok()) return finish(source.status());
+    PinListed(snapshot, *std::move(source), finish);
+  }));
+}
+
+void ObjectSnapshots::PinListed(const Snapshot& snapshot, std::shared_ptr<SnapshotSource> source,
+                                const Completion& done) {
+  struct Lists {
+    Entries listed;
+    Entries lacking;
+  };
+  auto lists = std::make_shared<Lists>();
+  host_.reader.RunInBackground(
+      [&packs = host_.packs, source = std::move(source), lists]() -> absl::Status {
+        absl::StatusOr<Entries> listed = ListSnapshotEntries(*source);
+        if (!listed.ok()) return listed.status();
+        lists->listed = *std::move(listed);
+        PinAll(packs, lists->listed);
+        for (const DataReference& entry : lists->listed) {
+          if (!packs.Contains(entry)) lists->lacking.push_back(entry);
+        }
+        return absl::OkStatus();
+      },
+      host_.lifetime.Guard([this, snapshot, lists, done](const absl::Status& status) {
+        if (!status.ok()) return done(status);
+        UnpinLater(host_, std::exchange(fetched_, {}));
+        // All that was fetched before a restart and is still of use has now been pinned.
+        host_.packs.EnableCollection();
+        fetcher_.FetchAll(std::move(lists->lacking), snapshot.last_included.index,
+                          [this, snapshot, lists, done](const absl::Status& fetched) {
+                            OnFetched(snapshot, std::move(lists->listed), fetched, done);
+                          });
+      }));
+}
+
+void ObjectSnapshots::OnFetched(const Snapshot& snapshot, Entries listed, const absl::Status& status,
+                                const Completion& done) {
+  const Index index = snapshot.last_included.index;
+  if (absl::IsResourceExhausted(status)) pins_.ReleaseAllBut(state_, listed);
+  if (!status.ok()) return KeepFetched(index, std::move(listed), status, done);
+  UnpinLater(host_, std::exchange(received_[index], std::move(listed)));
+  store_.Install(snapshot, done);
+}
+
+void ObjectSnapshots::KeepFetched(Index index, Entries listed, const absl::Status& why, const Completion& done) {
+  auto kept = std::make_shared<Entries>();
+  host_.reader.RunInBackground(
+      [&packs = host_.packs, listed = std::move(listed), kept] {
+        for (const DataReference& entry : listed) {
+          if (packs.Contains(entry)) {
+            kept->push_back(entry);
+          } else {
+            packs.Unpin(entry);
+          }
+        }
+        return absl::OkStatus();
+      },
+      host_.lifetime.Guard([this, index, kept, why, done](const absl::Status&) {
+        fetched_ = std::move(*kept);
+        fetched_for_ = index;
+        // The leader sends the snapshot again as soon as this one has failed.
+        host_.scheduler.RunAfter(host_.options.maintenance_micros, [why, done] { done(why); });
+      }));
+}
+
+void ObjectSnapshots::OnRestored() {
+  if (const auto restored = received_.extract(current_index())) UnpinLater(host_, std::move(restored.mapped()));
+  ReleaseUnused();
+}
+
+void ObjectSnapshots::ReleaseUnused() {
+  Index oldest = current_index();
+  while (!received_.empty() && received_.begin()->first < oldest) {
+    UnpinLater(host_, std::move(received_.extract(received_.begin()).mapped()));
+  }
+  if (fetched_for_ <= oldest) UnpinLater(host_, std::exchange(fetched_, {}));
+  std::erase_if(kept_until_micros_, [now = host_.NowMicros()](const auto& kept) { return kept.second <= now; });
+  if (!kept_until_micros_.empty()) oldest = std::min(oldest, kept_until_micros_.begin()->first);
+  pins_.ReleaseThrough(oldest);
+}
+
+}  // namespace lockstep::runtime::objects

@@ -1,0 +1,81 @@
+// ObjectSnapshots wraps a replica's SnapshotStore, and keeps the chunks in step with the snapshots that list them.
+//
+//     receive the list --> pin it --> fetch what is lacking, durably --> install the snapshot --> acknowledge
+//
+// A received snapshot gets its name on the disk only after its chunks are durable, so a crash at any point leaves a
+// snapshot whose chunks are all there. All methods run on the scheduler's thread.
+#ifndef LOCKSTEP_RUNTIME_OBJECTS_OBJECT_SNAPSHOTS_H_
+#define LOCKSTEP_RUNTIME_OBJECTS_OBJECT_SNAPSHOTS_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "runtime/objects/chunk_fetcher.h"
+#include "runtime/objects/chunk_pins.h"
+#include "runtime/objects/object_state.h"
+#include "runtime/objects/replica_host.h"
+#include "runtime/snapshot_store.h"
+
+namespace lockstep::runtime::objects {
+
+class ObjectSnapshots final : public SnapshotStore {
+ public:
+  // All arguments outlive this object.
+  ObjectSnapshots(const ReplicaHost& host, SnapshotStore& store, const ObjectState& state, ChunkPins& pins,
+                  ChunkFetcher& fetcher)
+      : host_(host), store_(store), state_(state), pins_(pins), fetcher_(fetcher) {}
+
+  const std::optional<Snapshot>& current() const override { return store_.current(); }
+  // Waits for `compaction_delay_micros` first. The log of an object group keeps no entries below a snapshot, because
+  // they would hold deleted data for as long as the group is idle. The delay serves slow followers instead.
+  void Take(LogPosition last_included, const ConfigurationEntry& configuration, std::unique_ptr<SnapshotSource> source,
+            Taken done) override;
+  void StoreChunk(LogPosition last_included, uint64_t offset, const Payload& chunk, Completion done) override;
+  void Install(const Snapshot& snapshot, Completion done) override;
+  void ReadChunk(LogPosition last_included, uint64_t offset, uint32_t bytes, ChunkRead done) override;
+  void Retain(const std::vector<LogPosition>& in_use) override { store_.Retain(in_use); }
+  absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenCurrent() override { return store_.OpenCurrent(); }
+
+  // Keeps the chunks of the snapshot at `index` for a while, because a peer is receiving it.
+  void KeepForPeer(Index index);
+  // Reports that the state is now that of the current snapshot.
+  void OnRestored();
+  // Releases the pins that no snapshot needs any more. It must be called periodically.
+  void ReleaseUnused();
+  // Abandons a delayed Take.
+  void Stop() { delayed_.reset(); }
+
+  bool is_installing() const { return is_installing_; }
+
+ private:
+  using Entries = std::vector<DataReference>;
+
+  void PinListed(const Snapshot& snapshot, std::shared_ptr<SnapshotSource> source, const Completion& done);
+  void OnFetched(const Snapshot& snapshot, Entries listed, const absl::Status& status, const Completion& done);
+  void KeepFetched(Index index, Entries listed, const absl::Status& why, const Completion& done);
+  Index current_index() const { return current().has_value() ? current()->last_included.index : 0; }
+
+  const ReplicaHost& host_;
+  SnapshotStore& store_;
+  const ObjectState& state_;
+  ChunkPins& pins_;
+  ChunkFetcher& fetcher_;
+  std::unique_ptr<SnapshotSource> delayed_;
+  bool is_installing_ = false;
+  // For each snapshot that peers are receiving, this is the time until which its chunks are kept.
+  std::map<Index, int64_t> kept_until_micros_;
+  // These are the pins of received snapshots that may be on the disk, although the state has not been restored from
+  // them. A restart would restore the newest one.
+  std::map<Index, Entries> received_;
+  // These pins keep what a failed installation has fetched, so that the next one need not fetch it again.
+  Entries fetched_;
+  Index fetched_for_ = 0;
+};
+
+}  // namespace lockstep::runtime::objects
+
+#endif  // LOCKSTEP_RUNTIME_OBJECTS_OBJECT_SNAPSHOTS_H_

@@ -1,0 +1,73 @@
+// ObjectState is the replicated state of an object group: the objects and the open uploads, as lists of chunks. It is
+// deterministic, does no I/O and holds none of the data.
+#ifndef LOCKSTEP_RUNTIME_OBJECTS_OBJECT_STATE_H_
+#define LOCKSTEP_RUNTIME_OBJECTS_OBJECT_STATE_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "runtime/machine/state_machine.h"
+#include "runtime/objects/object_format.h"
+#include "runtime/objects/object_table.h"
+#include "runtime/snapshot_store.h"
+
+namespace lockstep::runtime::objects {
+
+struct Upload {
+  int64_t active_millis = 0;  // This is the log time of its last chunk.
+  std::vector<Chunk> chunks;  // They ascend by offset and do not overlap.
+};
+
+class ObjectState {
+ public:
+  // The entries that the state has begun and ceased to refer to.
+  struct Changes {
+    std::vector<DataReference> added;
+    std::vector<DataReference> removed;
+  };
+
+  // Applies a command, appends to `changes` and returns the reply. Requires: `command.logged` ends with its `bytes`.
+  std::string Apply(const Command& command, Changes& changes);
+  ListReply List(const ObjectRequest& query) const;
+
+  // The following two are defined in object_snapshot.cc. Equal states yield equal bytes.
+  std::unique_ptr<SnapshotSource> Freeze();
+  // Returns DataLoss if the snapshot is malformed, and FailedPrecondition if it is in another format.
+  static absl::StatusOr<ObjectState> Restore(SnapshotSource& source);
+
+  // Returns all entries that the state refers to, in ascending order of log index.
+  std::vector<DataReference> ListEntries() const;
+
+  const ObjectTable& objects() const { return objects_; }
+  uint64_t object_bytes() const { return object_bytes_; }
+  size_t upload_count() const { return uploads_.size(); }
+
+ private:
+  using Uploads = std::map<UploadId, Upload>;
+
+  absl::Status AddChunk(const Command& command, const ObjectRequest& request, Changes& changes);
+  absl::StatusOr<ObjectInfo> Commit(const Command& command, const ObjectRequest& request, Changes& changes);
+  absl::StatusOr<ObjectInfo> Put(const Command& command, const ObjectRequest& request, Changes& changes);
+  void Expire(int64_t now_millis, uint64_t idle_millis, Changes& changes);
+  absl::Status CheckRoom() const;
+  void Insert(Object object, Changes& changes);
+  void Remove(const Object& object, Changes& changes);
+  void Discard(Uploads::iterator upload, Changes& changes);
+
+  ObjectTable objects_;
+  Uploads uploads_;
+  uint64_t object_bytes_ = 0;
+  uint64_t chunk_count_ = 0;  // kChunksPerGroupMax bounds this number.
+};
+
+// Returns the error for a key that has no object.
+absl::Status NoSuchObject(std::string_view key);
+
+}  // namespace lockstep::runtime::objects
+
+#endif  // LOCKSTEP_RUNTIME_OBJECTS_OBJECT_STATE_H_

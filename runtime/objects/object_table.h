@@ -1,0 +1,74 @@
+// ObjectTable is a sorted set of immutable objects that can be frozen cheaply.
+//
+// The objects are kept in pages. Freeze shares the pages with its result, and the table copies a shared page before it
+// changes it. The table is not thread-safe, but a frozen view and the objects may be read on any thread.
+#ifndef LOCKSTEP_RUNTIME_OBJECTS_OBJECT_TABLE_H_
+#define LOCKSTEP_RUNTIME_OBJECTS_OBJECT_TABLE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "runtime/data_store.h"
+#include "runtime/objects/object_format.h"
+
+namespace lockstep::runtime::objects {
+
+// A chunk's bytes are the last `length` bytes of the command that `entry` identifies on every replica.
+struct Chunk {
+  DataReference entry;
+  uint64_t offset = 0;  // This is its position within the object.
+  uint32_t length = 0;
+  uint32_t crc32c = 0;  // The client computed this checksum.
+
+  uint64_t end() const { return offset + length; }
+};
+
+struct Object {
+  ObjectInfo info;
+  std::vector<Chunk> chunks;  // They cover the object in ascending order.
+};
+
+class ObjectTable {
+ public:
+  using Row = std::shared_ptr<const Object>;
+  using Rows = std::vector<Row>;
+  using Frozen = std::vector<std::shared_ptr<const Rows>>;  // No page is empty.
+
+  ObjectTable() = default;
+  ObjectTable(ObjectTable&&) = default;
+  ObjectTable& operator=(ObjectTable&&) = default;
+
+  // These three return the object that had the key, or null.
+  Row Find(std::string_view key) const;
+  Row Put(Row object);
+  Row Erase(std::string_view key);
+
+  // Visits the objects whose keys are at least `first` in ascending order, until `visit` returns false.
+  void Scan(std::string_view first, const std::function<bool(const Object&)>& visit) const;
+
+  // Returns the present content. It takes time in proportion to the number of pages.
+  Frozen Freeze();
+
+  size_t size() const { return size_; }
+
+ private:
+  struct Page {
+    std::shared_ptr<Rows> rows;
+    bool is_shared = false;
+  };
+
+  // Returns the page in which `key` belongs. Requires: there is a page.
+  size_t FindPage(std::string_view key) const;
+  Rows& MutableRows(size_t page);
+
+  std::vector<Page> pages_;
+  size_t size_ = 0;
+};
+
+}  // namespace lockstep::runtime::objects
+
+#endif  // LOCKSTEP_RUNTIME_OBJECTS_OBJECT_TABLE_H_

@@ -1,0 +1,94 @@
+#include "runtime/objects/reclaimer.h"
+
+#include <algorithm>
+
+#include "runtime/machine/sessions.h"
+#include "runtime/objects/object_format.h"
+
+namespace lockstep::runtime::objects {
+namespace {
+
+// Log time advances only with commands, and a new leader resumes from the last one. Several Expire commands in each
+// timeout bound the time that is lost with a leader.
+constexpr int64_t kExpiresPerTimeout = 8;
+
+}  // namespace
+
+void Reclaimer::Tick() {
+  const int64_t now = host_.NowMicros();
+  if (state_.upload_count() > 0 && now - expired_micros_ >= host_.options.upload_timeout_micros / kExpiresPerTimeout) {
+    ProposeExpire();
+  }
+  MaybeSnapshot(now);
+  MaybeAdvanceLog(now);
+  MaybeEnableCollection(now);
+  if (!is_collecting_) Collect();
+}
+
+void Reclaimer::ProposeExpire() {
+  if (is_proposing_ || group_.state().role != Role::kLeader) return;
+  expired_micros_ = host_.NowMicros();
+  const auto idle_millis = static_cast<uint64_t>(host_.options.upload_timeout_micros / 1000);
+  is_proposing_ = group_
+                      .Propose(SharedBytes(EncodePlainCommand(0, EncodeExpire(idle_millis))),
+                               host_.lifetime.Guard([this](const Answer&) { is_proposing_ = false; }))
+                      .ok();
+}
+
+void Reclaimer::MaybeSnapshot(int64_t now_micros) {
+  const State& raft = group_.state();
+  // The core ignores a snapshot of a replica that does not know its group's members yet.
+  if (raft.applied_index <= raft.snapshot.last_included.index || host_.packs.stats().packs == 0 ||
+      raft.log.ConfigurationAt(raft.applied_index).configuration.voters.empty()) {
+    changed_micros_.reset();
+    return;
+  }
+  if (!changed_micros_.has_value()) changed_micros_ = now_micros;
+  // One microsecond for each byte is about one second for each MiB.
+  const int64_t delay_micros = host_.options.reclaim_micros + static_cast<int64_t>(raft.snapshot.bytes);
+  if (now_micros - *changed_micros_ < delay_micros && !store_.is_full()) return;
+  changed_micros_.reset();
+  group_.TakeSnapshot();
+}
+
+// A crash or a failed write can lose the compaction that follows a snapshot. The core compacts again only after a
+// newer snapshot, which needs a new entry.
+void Reclaimer::MaybeAdvanceLog(int64_t now_micros) {
+  const State& raft = group_.state();
+  const Index oldest = store_.oldest_held();
+  if (oldest == 0 || oldest > raft.snapshot.last_included.index) {
+    stuck_micros_.reset();
+    return;
+  }
+  if (!stuck_micros_.has_value()) {
+    stuck_micros_ = now_micros;
+    stuck_patience_micros_ = std::max(host_.options.reclaim_micros, host_.options.maintenance_micros);
+  }
+  if (now_micros - *stuck_micros_ < stuck_patience_micros_ || raft.leader == kNoNode) return;
+  stuck_micros_ = now_micros;
+  stuck_patience_micros_ *= 2;
+  if (raft.role == Role::kLeader) return ProposeExpire();
+  exchange_.Signal(raft.leader, NoteKind::kAdvanceLog);
+}
+
+// After a restart, nothing pins the chunks that were fetched for an interrupted snapshot. Collection therefore waits
+// until a leader has had the time to send a snapshot again.
+void Reclaimer::MaybeEnableCollection(int64_t now_micros) {
+  const State& raft = group_.state();
+  const bool needs_no_snapshot =
+      now_micros - started_micros_ >= host_.options.reclaim_micros && group_.ready().ok() && !raft.incoming.has_value();
+  if (needs_no_snapshot || store_.is_full()) host_.packs.EnableCollection();
+}
+
+void Reclaimer::Collect() {
+  is_collecting_ = host_.packs.NeedsCollection();
+  if (!is_collecting_) return;
+  host_.writer.RunInBackground([&packs = host_.packs] { return packs.Collect(); },
+                               host_.lifetime.Guard([this](const absl::Status& status) {
+                                 collection_status_ = status;
+                                 is_collecting_ = false;
+                                 if (status.ok()) Collect();
+                               }));
+}
+
+}  // namespace lockstep::runtime::objects

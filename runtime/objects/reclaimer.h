@@ -1,0 +1,63 @@
+// Reclaimer returns the space of deleted objects and abandoned uploads, even if the group is otherwise idle.
+//
+//     the leader expires uploads --> a snapshot no longer lists the chunks --> the log is compacted --> packs shrink
+//
+// All methods run on the scheduler's thread.
+#ifndef LOCKSTEP_RUNTIME_OBJECTS_RECLAIMER_H_
+#define LOCKSTEP_RUNTIME_OBJECTS_RECLAIMER_H_
+
+#include <cstdint>
+#include <optional>
+
+#include "runtime/group/group.h"
+#include "runtime/objects/chunk_exchange.h"
+#include "runtime/objects/chunk_store.h"
+#include "runtime/objects/object_state.h"
+#include "runtime/objects/replica_host.h"
+
+namespace lockstep::runtime::objects {
+
+class Reclaimer {
+ public:
+  // All arguments outlive the last call. The state must have been restored from the snapshot on the disk.
+  Reclaimer(const ReplicaHost& host, Group& group, const ObjectState& state, const ChunkStore& store,
+            ChunkExchange& exchange)
+      : host_(host),
+        group_(group),
+        state_(state),
+        store_(store),
+        exchange_(exchange),
+        started_micros_(host.NowMicros()),
+        expired_micros_(started_micros_) {}
+
+  // Does what is due. It must be called every `maintenance_micros`.
+  void Tick();
+  // Proposes an Expire command if this replica leads. That advances the log and its time.
+  void ProposeExpire();
+
+  const absl::Status& collection_status() const { return collection_status_; }
+
+ private:
+  void MaybeSnapshot(int64_t now_micros);
+  void MaybeAdvanceLog(int64_t now_micros);
+  void MaybeEnableCollection(int64_t now_micros);
+  void Collect();
+
+  const ReplicaHost& host_;
+  Group& group_;
+  const ObjectState& state_;
+  const ChunkStore& store_;
+  ChunkExchange& exchange_;
+  const int64_t started_micros_;
+  int64_t expired_micros_;                 // This is the time of the last Expire that this replica proposed.
+  std::optional<int64_t> changed_micros_;  // Since then the state has been ahead of its snapshot.
+  std::optional<int64_t> stuck_micros_;    // Since then the log has held data that a snapshot covers.
+  int64_t stuck_patience_micros_ = 0;
+  bool is_proposing_ = false;
+  bool is_collecting_ = false;
+  absl::Status collection_status_;
+};
+
+}  // namespace lockstep::runtime::objects
+
+#endif  // LOCKSTEP_RUNTIME_OBJECTS_RECLAIMER_H_

@@ -1,0 +1,33 @@
+// ReplicaHost gives the parts of an object replica the resources that they share.
+#ifndef LOCKSTEP_RUNTIME_OBJECTS_REPLICA_HOST_H_
+#define LOCKSTEP_RUNTIME_OBJECTS_REPLICA_HOST_H_
+
+#include <cstdint>
+
+#include "runtime/clock.h"
+#include "runtime/files.h"
+#include "runtime/lifetime.h"
+#include "runtime/objects/object_options.h"
+#include "runtime/storage/packs/pack_store.h"
+
+namespace lockstep::runtime::objects {
+
+// Everything in it outlives the parts, and the parts outlive the background work that they queue.
+struct ReplicaHost {
+  const ObjectOptions& options;
+  Clock& clock;
+  Scheduler& scheduler;
+  PackStore& packs;
+  // Work that changes the packs runs in the background of `writer`, whose root holds them. Work that only reads runs
+  // in the background of `reader`, so that it does not delay the log.
+  Files& writer;
+  Files& reader;
+  // It guards all callbacks, and ends when the replica stops.
+  const Lifetime& lifetime;
+
+  int64_t NowMicros() const { return clock.ReadMonotonic().micros; }
+};
+
+}  // namespace lockstep::runtime::objects
+
+#endif  // LOCKSTEP_RUNTIME_OBJECTS_REPLICA_HOST_H_
