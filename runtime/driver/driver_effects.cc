@@ -142,10 +142,10 @@ void Driver::Do(effect::LoadEntries& load) {
   host_.log.ReadInBackground(load.first, held - 1,
                              lifetime_.Guard([this, load, terms = std::move(terms),
                                               tail = std::move(tail)](absl::StatusOr<std::vector<Payload>> read) {
-                               // A repair may fail because all members have compacted the entries meanwhile.
-                               if (!read.ok() && data_log_ != nullptr && load.first < state_.log.first_index()) {
-                                 return FinishLoad(load, terms, {});
-                               }
+                               // A repair gives up once the log has dropped its entry.
+                               const bool dropped = load.first < state_.log.first_index() ||
+                                                    state_.log.TermAt(load.last) != terms.back();
+                               if (!read.ok() && dropped && data_log_ != nullptr) return FinishLoad(load, terms, {});
                                if (!read.ok()) return Stop(read.status());
                                read->insert(read->end(), tail.begin(), tail.end());
                                FinishLoad(load, terms, *std::move(read));

@@ -152,9 +152,10 @@ void ChunkFetcher::TryLogged(const DataReference& entry, int refusals) {
       return;
     }
     lost_ = entry;
-    Notify(logged_repairs_, entry,
-           absl::DataLossError(absl::StrCat("the log needs a chunk that cannot be read, and ", result.status().message(),
-                                            ": remove this replica from its group and add a new one")));
+    Notify(
+        logged_repairs_, entry,
+        absl::DataLossError(absl::StrCat("the log needs a chunk that cannot be read, and ", result.status().message(),
+                                         ": remove this replica from its group and add a new one")));
   });
 }
 

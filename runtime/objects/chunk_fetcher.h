@@ -34,6 +34,7 @@ class ChunkFetcher {
   // Errors: those of ChunkExchange::Request.
   void Repair(const DataReference& entry, Repaired done);
   // Implements DataStore::Repair. It keeps trying while the log has the entry and a peer that may have it is silent.
+  // `done` is null if the caller will read the entry again later.
   bool RepairLogged(const DataReference& entry, const Repaired& done);
 
   uint64_t fetched_chunks() const { return fetched_chunks_; }

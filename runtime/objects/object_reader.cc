@@ -38,7 +38,8 @@ struct ObjectReader::Read {
     const uint64_t from = std::max(begin, chunk.offset);
     const std::string_view part =
         entry.substr(entry.size() - chunk.length + (from - chunk.offset), std::min(end, chunk.end()) - from);
-    crc32c = part.size() == chunk.length ? CombineCrc32c(crc32c, chunk.crc32c, chunk.length) : ExtendCrc32c(crc32c, part);
+    crc32c =
+        part.size() == chunk.length ? CombineCrc32c(crc32c, chunk.crc32c, chunk.length) : ExtendCrc32c(crc32c, part);
     reply += part;
   }
 };

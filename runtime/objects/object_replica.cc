@@ -72,8 +72,9 @@ class AssembledReplica final : public ObjectReplica {
 
   void OnStarted(Group& group) override {
     group_ = &group;
-    context_.transport.SetNoteReceiver(context_.group, Topic::kMachine,
-                                       [this](NodeId source, std::string_view note) { exchange_.Receive(source, note); });
+    group_->transport().SetNoteReceiver(context_.group, Topic::kMachine, [this](NodeId source, std::string_view note) {
+      exchange_.Receive(source, note);
+    });
     Tick();
   }
 
@@ -81,7 +82,7 @@ class AssembledReplica final : public ObjectReplica {
     lifetime_.End();
     timer_.Stop();
     if (snapshots_.has_value()) snapshots_->Stop();
-    context_.transport.SetNoteReceiver(context_.group, Topic::kMachine, nullptr);
+    group_->transport().SetNoteReceiver(context_.group, Topic::kMachine, nullptr);
     group_ = nullptr;
   }
 
@@ -138,7 +139,9 @@ class AssembledReplica final : public ObjectReplica {
     if (!snapshots_->is_installing()) scrubber_->Tick();
   }
 
-  void Send(NodeId dest, std::string_view note) { context_.transport.SendNote(context_.group, Topic::kMachine, dest, note); }
+  void Send(NodeId dest, std::string_view note) {
+    group_->transport().SendNote(context_.group, Topic::kMachine, dest, note);
+  }
 
   void OnSignal(NodeId source, NoteKind signal) {
     if (signal == NoteKind::kDiskFull || signal == NoteKind::kDiskHasRoom) {

@@ -99,11 +99,12 @@ absl::Status ObjectState::AddChunk(const Command& command, const ObjectRequest& 
     upload = uploads_.emplace(request.id, Upload{}).first;
   }
   std::vector<Chunk>& chunks = upload->second.chunks;
-  const auto next = std::ranges::partition_point(chunks, [&](const Chunk& each) { return each.end() <= chunk->offset; });
+  const auto next =
+      std::ranges::partition_point(chunks, [&](const Chunk& each) { return each.end() <= chunk->offset; });
   if (next != chunks.end() && next->offset < chunk->end()) {
     if (next->offset != chunk->offset || next->length != chunk->length || next->crc32c != chunk->crc32c) {
-      return absl::InvalidArgumentError(absl::StrCat("the chunk at offset ", chunk->offset,
-                                                     " overlaps a different chunk at offset ", next->offset));
+      return absl::InvalidArgumentError(
+          absl::StrCat("the chunk at offset ", chunk->offset, " overlaps a different chunk at offset ", next->offset));
     }
   } else {
     if (chunks.size() >= kChunksPerObjectMax) {

@@ -35,7 +35,7 @@ class ObjectState {
   std::string Apply(const Command& command, Changes& changes);
   ListReply List(const ObjectRequest& query) const;
 
-  // The following two are defined in object_snapshot.cc. Equal states yield equal bytes.
+  // The following two are defined in state_encoding.cc. Equal states yield equal bytes.
   std::unique_ptr<SnapshotSource> Freeze();
   // Returns DataLoss if the snapshot is malformed, and FailedPrecondition if it is in another format.
   static absl::StatusOr<ObjectState> Restore(SnapshotSource& source);

@@ -205,7 +205,7 @@ absl::StatusOr<std::vector<Payload>> DataLog::Read(Index first, Index last) {
   std::vector<Payload> all;
   for (const Part& part : PartsOf(first, last)) {
     auto read = part.outside != nullptr ? Load(data_, *part.outside) : log_.Read(part.first, part.last);
-    if (!read.ok() && part.outside != nullptr && data_.Repair(*part.outside, [](const auto&) {})) {
+    if (!read.ok() && part.outside != nullptr && data_.Repair(*part.outside, nullptr)) {
       return absl::AbortedError(absl::StrCat("being repaired: ", read.status().message()));
     }
     if (!read.ok()) return read.status();
