@@ -25,6 +25,11 @@ struct SharedLogOptions {
   // Rewriting adds about this much to a group commit, or twice what the groups have written since its last step if that
   // is more. A smaller step delays commits less, and reclaims the space of an idle log more slowly.
   uint64_t rewrite_step_bytes = 256 << 10;
+  // After this long without a commit, the log records that the last one is durable. Until then, damage to that commit
+  // looks like a torn write. The record costs a write without a sync.
+  int64_t mark_micros = 10'000;
+  // After an error, the log waits this long before it allocates or rewrites on its own initiative.
+  int64_t retry_micros = 1'000'000;
 };
 
 // What the log knows about a group.

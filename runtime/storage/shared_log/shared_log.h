@@ -13,7 +13,8 @@
 //
 // All calls and callbacks happen on the scheduler's thread. If a method that takes a Completion returns an error, the
 // callback is never called. Otherwise it is called once and never within the call, unless the log is destroyed first.
-// The callback's errors are ResourceExhausted for a full disk and those of a failing disk. Queries report durable state.
+// The callback's errors are ResourceExhausted for a full disk and those of a failing disk. Queries report durable
+// state.
 #ifndef LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_SHARED_LOG_H_
 #define LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_SHARED_LOG_H_
 
@@ -105,11 +106,11 @@ class SharedLog {
   // Calls `done` when all earlier requests have succeeded or failed. Its own status says nothing about them.
   void AwaitPending(Completion done);
   // Records that the last commit is durable, so that later damage to it cannot pass for a torn write. The log does this
-  // by itself after 10 ms without a commit. Call it on a clean shutdown.
+  // by itself after `mark_micros` without a commit. Call it on a clean shutdown.
   void Flush();
   // Returns ResourceExhausted if the disk has no space for the next segment, and `pending_bytes` more would reach the
   // last quarter of the current one. Writes still succeed then, so the caller can keep the rest for votes and
-  // compactions. The log retries the allocation once a second.
+  // compactions. The log retries the allocation every `retry_micros`.
   absl::Status space(uint64_t pending_bytes) const;
   // Removes the segments that are kept for reuse.
   void RemoveSpares();

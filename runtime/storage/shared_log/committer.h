@@ -1,0 +1,97 @@
+// Committer is the group commit of the shared log. It decides what goes into each frame, when the next segment begins,
+// and when the oldest one is rewritten.
+#ifndef LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_COMMITTER_H_
+#define LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_COMMITTER_H_
+
+#include <cstdint>
+#include <deque>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "runtime/clock.h"
+#include "runtime/files.h"
+#include "runtime/lifetime.h"
+#include "runtime/storage/shared_log/format.h"
+#include "runtime/storage/shared_log/frame_writer.h"
+#include "runtime/storage/shared_log/live_index.h"
+#include "runtime/storage/shared_log/options.h"
+#include "runtime/storage/shared_log/rewriter.h"
+#include "runtime/storage/shared_log/segment_pool.h"
+
+namespace lockstep::runtime::shared_log {
+
+class Committer {
+ public:
+  // The references must outlive this object.
+  Committer(Files& files, Scheduler& scheduler, SharedLogOptions options);
+  // Recovers the log. Call it once, first. Errors: those of SharedLog::Open.
+  absl::Status Open();
+
+  // Makes `records` durable atomically, applies them to the index, and then calls `done`. `store` is the group whose
+  // LogStore commits them, or 0.
+  void Submit(uint64_t store, std::vector<GroupRecord> records, Completion done);
+  // Returns true if a commit of this group's LogStore is pending.
+  bool IsCommitting(uint64_t store) const;
+
+  // See SharedLog for these four.
+  void Flush();
+  absl::Status space(uint64_t pending_bytes) const;
+  void RemoveSpares() { pool_.RemoveSpares(); }
+  SharedLogStats stats() const;
+
+  const LiveIndex& index() const { return index_; }
+  Files& files() const { return files_; }
+  const SharedLogOptions& options() const { return options_; }
+
+ private:
+  struct Request {
+    uint64_t store = 0;
+    std::vector<GroupRecord> records;
+    uint64_t bytes = 0;
+    Completion done;
+  };
+
+  void ScheduleFrame();
+  void StartFrame();
+  // Makes room for a frame with `bytes` of records. Returns false if that has to wait.
+  bool MakeRoom(uint64_t bytes);
+  void WriteFrame(uint64_t copy_room, bool takes_requests);
+  void OnWritten(const absl::StatusOr<LogAddress>& frame, uint64_t copied_bytes);
+  void Allocate(uint64_t record_bytes);
+  void OnAllocated(const absl::Status& status);
+  // Calls the callbacks, which may destroy this object.
+  void Answer(std::vector<Request> requests, const absl::Status& status);
+  void BackOff();
+
+  uint32_t FirstNeededSegment() const;
+  bool WantsRewriting(uint32_t oldest) const;
+  void ContinueRewriting();
+
+  Files& files_;
+  const SharedLogOptions options_;
+  LiveIndex index_;
+  SegmentPool pool_;
+  FrameWriter writer_;
+  Rewriter rewriter_;
+  SharedLogStats stats_;
+
+  std::deque<Request> queue_;
+  bool is_writing_ = false;
+  std::vector<Request> writing_;      // The requests in the pending frame.
+  std::vector<GroupRecord> records_;  // The records of the pending frame.
+  uint64_t bytes_since_step_ = 0;     // The size of the requests since the last step of rewriting.
+  uint64_t largest_request_ = 0;      // The size of the largest request in the current segment.
+
+  Timer frame_timer_;
+  Timer mark_timer_;
+  // While this is set, the log writes only for requests, so that a failing disk is not kept busy.
+  Timer retry_timer_;
+  // While this is set, a segment is allocated only for a request that needs it.
+  Timer allocation_timer_;
+  Lifetime lifetime_;
+};
+
+}  // namespace lockstep::runtime::shared_log
+
+#endif  // LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_COMMITTER_H_

@@ -1,0 +1,127 @@
+// The on-disk format of the shared log: segment headers, frames and records. FORMAT.md specifies it.
+#ifndef LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_FORMAT_H_
+#define LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_FORMAT_H_
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "core/log.h"
+#include "core/types.h"
+#include "runtime/bytes.h"
+#include "runtime/payload.h"
+#include "runtime/storage/shared_log/options.h"
+#include "runtime/storage/wal/record.h"
+
+namespace lockstep::runtime::shared_log {
+
+inline constexpr uint64_t kBlockBytes = 4096;
+inline constexpr uint64_t kFileHeaderBytes = 64;
+inline constexpr uint64_t kFrameHeaderBytes = 48;
+inline constexpr uint64_t kRecordHeadBytes = 40;
+// Offsets within a segment have 32 bits.
+inline constexpr uint64_t kFileBytesMax = (uint64_t{1} << 32) - kBlockBytes;
+
+inline uint64_t RoundUpToBlock(uint64_t bytes) { return (bytes + kBlockBytes - 1) / kBlockBytes * kBlockBytes; }
+
+// ---- Files.
+
+inline constexpr std::string_view kSegmentPrefix = "segment-";
+inline constexpr std::string_view kSparePrefix = "spare-";
+
+// Returns the path of a segment or a spare.
+std::string FilePath(const std::string& directory, std::string_view prefix, uint32_t number);
+// Returns the number in a file name that FilePath has made with this prefix.
+std::optional<uint32_t> NumberInFileName(std::string_view name, std::string_view prefix);
+
+struct FileHeader {
+  uint32_t salt = 0;  // A random value that is the same in all segments of a log.
+  uint32_t segment = 0;
+  uint64_t cluster = 0;
+  NodeId process;
+  uint64_t file_bytes = 0;
+};
+
+std::string EncodeFileHeader(const FileHeader& header);
+// Errors: DataLoss if `bytes` do not start with a header; FailedPrecondition for an unknown version.
+absl::StatusOr<FileHeader> DecodeFileHeader(std::string_view bytes);
+
+// ---- Records.
+
+// The values are on disk.
+enum class Op : uint8_t {
+  kReplica = 1,  // Sets the group's state and replica. A tombstone discards everything else of the group.
+  kVote,         // Replaces the term and the vote.
+  kAppend,       // Stores an entry, and discards those from its index on.
+  kCopy,         // Stores an entry again, and discards nothing.
+  kTruncate,     // Discards the entries after an index.
+  kCompact,      // Sets the base, and discards the entries up to it.
+  kReset,        // Sets the base, and discards all entries.
+  kMetadata,     // Sets or erases one key.
+};
+
+// Each operation uses the fields that name it.
+struct GroupRecord {
+  Op op = Op::kVote;
+  LoggedGroup::State state = LoggedGroup::State::kUnknown;  // kReplica.
+  EntryKind kind = EntryKind::kNoOp;                        // kAppend, kCopy.
+  uint32_t size = 0;                                        // kAppend, kCopy: EntryMeta::bytes. kMetadata: the key's.
+  uint64_t group = 0;
+  // kAppend, kCopy: the entry. kCompact, kReset: the base. kTruncate: the index. kVote: the term.
+  LogPosition position;
+  NodeId node;  // kReplica, kVote.
+  // kAppend, kCopy: the command or configuration, or only the checksum of a command outside the log. kCompact, kReset:
+  // the configuration. kMetadata: the key and the value.
+  Payload payload;
+
+  uint64_t encoded_bytes() const { return kRecordHeadBytes + payload.bytes.size(); }
+};
+
+GroupRecord MakeReplicaRecord(uint64_t group, LoggedGroup::State state, NodeId replica);
+GroupRecord MakeBaseRecord(Op op, uint64_t group, LogPosition base, const ConfigurationEntry& configuration);
+GroupRecord MakeMetadataRecord(uint64_t group, std::string_view key, std::string_view value);
+
+// ---- Frames. A frame is one group commit, and counts only as a whole.
+
+struct FrameHeader {
+  uint32_t previous_crc = 0;  // The checksum of the previous frame's header.
+  // The log was durable up to here when the frame was written. For the first frame of a segment, this is also where the
+  // previous part of the log ends.
+  LogAddress synced;
+  uint32_t first_segment = 0;  // No earlier segment is needed.
+  uint32_t last_segment = 0;   // The segments up to this one exist.
+  // EncodeFrame sets the following fields.
+  uint32_t crc = 0;
+  uint32_t records = 0;
+  uint32_t heads_crc = 0;
+  uint32_t bytes = 0;  // The size of the whole frame, with padding.
+};
+
+// Returns the size of a frame whose records' encoded_bytes() add up to `record_bytes`.
+inline uint64_t FrameBytes(uint64_t record_bytes) { return kFrameHeaderBytes + RoundUp8(record_bytes); }
+// Returns the offset of a frame's first payload within the frame. The other payloads follow without gaps.
+inline uint64_t FirstPayloadOffset(uint64_t records) { return kFrameHeaderBytes + records * kRecordHeadBytes; }
+
+// A sequence of bytes that refers to large payloads instead of copying them.
+struct GatheredBytes {
+  std::vector<SharedBytes> parts;
+  std::string last;  // These bytes follow the parts.
+};
+
+// Appends the frame at `address` to `out`, and completes `header`.
+void EncodeFrame(uint32_t salt, LogAddress address, std::span<const GroupRecord> records, FrameHeader& header,
+                 GatheredBytes& out);
+// Returns the header at `address` if its checksum holds. `segment` is the content of the segment from its start.
+std::optional<FrameHeader> DecodeFrameHeader(std::string_view segment, uint32_t salt, LogAddress address);
+// Decodes the records of the frame at `offset`, whose payloads then refer to `segment`.
+// Errors: DataLoss if the frame is incomplete or damaged; InvalidArgument for an intact record that is not understood.
+absl::StatusOr<std::vector<GroupRecord>> DecodeFrameRecords(const SharedBytes& segment, uint64_t offset,
+                                                            const FrameHeader& header);
+
+}  // namespace lockstep::runtime::shared_log
+
+#endif  // LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_FORMAT_H_

@@ -1,0 +1,123 @@
+#include "runtime/storage/shared_log/frame_writer.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "core/check.h"
+
+namespace lockstep::runtime::shared_log {
+namespace {
+
+std::string LastBytes(const GatheredBytes& bytes, size_t count) {
+  std::string last = bytes.last.substr(bytes.last.size() - std::min(count, bytes.last.size()));
+  for (auto part = bytes.parts.rbegin(); part != bytes.parts.rend() && last.size() < count; ++part) {
+    last.insert(0, part->view().substr(part->size() - std::min(count - last.size(), part->size())));
+  }
+  return last;
+}
+
+}  // namespace
+
+absl::Status FrameWriter::Resume(const RecoveredFiles& recovered) {
+  salt_ = recovered.salt;
+  segments_ = recovered.segments;
+  last_segment_ = recovered.last_frame.last_segment;
+  synced_ = end_ = {recovered.end, recovered.last_frame.crc};
+  needs_mark_ = recovered.last_frame.records > 0;
+  tail_ = recovered.unproven.substr(recovered.unproven.size() - end_.address.offset % kBlockBytes);
+
+  auto file = files_.Open(FilePath(options_.directory, kSegmentPrefix, current_segment()), OpenMode::kReadWrite);
+  if (!file.ok()) return file.status();
+  file_ = *std::move(file);
+  // A killed process or a failed sync may have left the last frame only in the page cache, so it is written again. The
+  // zeros erase the headers of a torn mark and of the frame behind it, which could otherwise come back.
+  const std::string bytes = recovered.unproven + std::string(std::min(free_bytes(), 2 * kFrameHeaderBytes), '\0');
+  absl::Status status = file_->Write(end_.address.offset - recovered.unproven.size(), bytes);
+  if (status.ok()) status = file_->Sync();
+  if (status.ok()) status = files_.SyncDirectory(options_.directory);
+  for (const std::string& path : recovered.garbage) {
+    if (status.ok()) status = files_.Remove(path);
+  }
+  return status.ok() ? AdoptNextSegment(recovered) : status;
+}
+
+// A segment that has been written to is never begun again, because its frames could be mistaken for new ones.
+absl::Status FrameWriter::AdoptNextSegment(const RecoveredFiles& recovered) {
+  const auto [highest, size] = *recovered.segments.rbegin();
+  if (!recovered.ends_with_unused_segment) {
+    pool_.Start({highest + 1, 0, nullptr});
+    return absl::OkStatus();
+  }
+  auto file = files_.Open(FilePath(options_.directory, kSegmentPrefix, highest), OpenMode::kReadWrite);
+  if (!file.ok()) return file.status();
+  segments_.erase(highest);
+  pool_.Start({highest, size.file_bytes, *std::move(file)});
+  return absl::OkStatus();
+}
+
+uint64_t FrameWriter::free_bytes() const {
+  return is_abandoned_ ? 0 : segments_.at(current_segment()).file_bytes - end_.address.offset;
+}
+
+uint64_t FrameWriter::room() const { return free_bytes() - std::min(free_bytes(), kFrameHeaderBytes + kReservedBytes); }
+
+bool FrameWriter::has_room_for_empty_frame() const { return free_bytes() >= kFrameHeaderBytes; }
+
+void FrameWriter::BeginNextSegment() {
+  SegmentPool::Segment next = pool_.TakeNext();
+  segments_[next.number] = {next.bytes, 0};
+  file_ = std::move(next.file);
+  end_ = {{next.number, kFileHeaderBytes}, synced_.chain};
+  tail_ = EncodeFileHeader({salt_, next.number, options_.cluster, options_.process, next.bytes});
+  is_abandoned_ = false;
+}
+
+void FrameWriter::Write(std::span<const GroupRecord> records, uint32_t first_segment, Done done) {
+  const LogAddress at = end_.address;
+  FrameHeader header{.previous_crc = end_.chain,
+                     .synced = synced_.address,
+                     .first_segment = first_segment,
+                     .last_segment = pool_.HasNext() ? pool_.next_number() : pool_.next_number() - 1};
+  header.last_segment = std::max(header.last_segment, last_segment_);
+  GatheredBytes bytes{{}, tail_};
+  EncodeFrame(salt_, at, records, header, bytes);
+  LOCKSTEP_CHECK(header.bytes <= free_bytes());
+  const End end{{at.segment, at.offset + header.bytes}, header.crc};
+  const uint64_t offset = at.offset - tail_.size();
+  // If the write fails, the segment is abandoned and its tail is not needed.
+  tail_ = LastBytes(bytes, end.address.offset % kBlockBytes);
+  bytes.last.append(RoundUpToBlock(end.address.offset) - end.address.offset, '\0');
+  if (!bytes.last.empty()) bytes.parts.emplace_back(std::move(bytes.last));
+  const auto written = [this, at, end, header, done = std::move(done)](const absl::Status& status) {
+    if (!status.ok()) {
+      is_abandoned_ = true;
+      return done(status);
+    }
+    synced_ = end_ = end;
+    segments_.at(at.segment).used_bytes = end.address.offset;
+    last_segment_ = header.last_segment;
+    needs_mark_ = header.records > 0;
+    for (auto old = segments_.begin(); old->first < header.first_segment; old = segments_.erase(old)) {
+      pool_.Release(old->first, old->second.file_bytes);
+    }
+    done(at);
+  };
+  file_->WriteAndSync(offset, std::move(bytes.parts), lifetime_.Guard(written));
+}
+
+void FrameWriter::Mark() {
+  if (!needs_mark_ || !has_room_for_empty_frame()) return;
+  FrameHeader header{.previous_crc = end_.chain,
+                     .synced = synced_.address,
+                     .first_segment = segments_.begin()->first,
+                     .last_segment = last_segment_};
+  GatheredBytes bytes;
+  EncodeFrame(salt_, end_.address, {}, header, bytes);
+  if (!file_->Write(end_.address.offset, bytes.last).ok()) return;  // The next frame takes its place.
+  end_ = {{current_segment(), end_.address.offset + header.bytes}, header.crc};
+  tail_ += bytes.last;
+  needs_mark_ = false;
+}
+
+}  // namespace lockstep::runtime::shared_log

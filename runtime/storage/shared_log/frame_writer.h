@@ -1,0 +1,89 @@
+// FrameWriter appends frames to the current segment of the shared log, one at a time, and tracks the log's segments.
+//
+// A write covers whole blocks, so that it can bypass the page cache. After a failed write or sync, nobody knows what
+// the segment holds behind its last good frame, so nothing more is written to it.
+#ifndef LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_FRAME_WRITER_H_
+#define LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_FRAME_WRITER_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "runtime/files.h"
+#include "runtime/lifetime.h"
+#include "runtime/storage/shared_log/format.h"
+#include "runtime/storage/shared_log/options.h"
+#include "runtime/storage/shared_log/recovery.h"
+#include "runtime/storage/shared_log/segment_pool.h"
+
+namespace lockstep::runtime::shared_log {
+
+class FrameWriter {
+ public:
+  // The end of each segment is reserved for frames without records, which even a full disk must not prevent.
+  static constexpr uint64_t kReservedBytes = 6 * kFrameHeaderBytes;
+  // A new segment needs this much more than the records of its first frame.
+  static constexpr uint64_t kSegmentOverheadBytes = kFileHeaderBytes + kFrameHeaderBytes + kReservedBytes;
+
+  // The references must outlive this object.
+  FrameWriter(Files& files, const SharedLogOptions& options, SegmentPool& pool)
+      : files_(files), options_(options), pool_(pool) {}
+
+  // Makes the recovered log durable, erases its torn tail, removes the garbage and starts the pool.
+  absl::Status Resume(const RecoveredFiles& recovered);
+
+  // Returns how many bytes of records fit into one more frame of the current segment.
+  uint64_t room() const;
+  bool has_room_for_empty_frame() const;
+  // Returns true if a durable frame says that the next segment exists, so that its loss would be noticed.
+  bool has_announced_next() const { return last_segment_ >= pool_.next_number(); }
+  // Continues in the next segment. Requires: the pool has one, and no write is pending.
+  void BeginNextSegment();
+
+  // Writes and syncs a frame, and reports its address. Segments before `first_segment` are then released.
+  // Requires: the frame fits, and no write is pending.
+  using Done = std::function<void(const absl::StatusOr<LogAddress>&)>;
+  void Write(std::span<const GroupRecord> records, uint32_t first_segment, Done done);
+  // Writes an empty frame, without a sync, as proof that the last frame is durable. Requires: no write is pending.
+  void Mark();
+
+  // Returns the segments from the first needed one to the one before the pool's next.
+  const std::map<uint32_t, SegmentSize>& segments() const { return segments_; }
+  uint32_t current_segment() const { return end_.address.segment; }
+  // Returns the segment that holds the last durable frame.
+  uint32_t synced_segment() const { return synced_.address.segment; }
+
+ private:
+  // The end of a frame, and the checksum to which the next frame is chained.
+  struct End {
+    LogAddress address;
+    uint32_t chain = 0;
+  };
+
+  absl::Status AdoptNextSegment(const RecoveredFiles& recovered);
+  uint64_t free_bytes() const;
+
+  Files& files_;
+  const SharedLogOptions& options_;
+  SegmentPool& pool_;
+  uint32_t salt_ = 0;
+  std::map<uint32_t, SegmentSize> segments_;
+  uint32_t last_segment_ = 0;  // The value in the last durable frame.
+
+  std::unique_ptr<File> file_;  // The current segment.
+  End synced_;
+  End end_;           // It is ahead of `synced_` after a mark and at the start of a segment.
+  std::string tail_;  // The bytes before `end_`, from the start of the first block that the next write covers.
+  bool needs_mark_ = false;
+  bool is_abandoned_ = false;
+  Lifetime lifetime_;
+};
+
+}  // namespace lockstep::runtime::shared_log
+
+#endif  // LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_FRAME_WRITER_H_

@@ -1,0 +1,145 @@
+// LiveIndex is the state that the durable records of the shared log amount to, and the location of each live record.
+//
+// A group's state consists of independent slots: its replica or tombstone, its vote, its base, each metadata key and
+// each entry. Exactly one record is live for a slot. Applying a copy of a live record moves the slot and changes
+// nothing else, so a replay may start at any segment before which no record is live.
+#ifndef LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_LIVE_INDEX_H_
+#define LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_LIVE_INDEX_H_
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "runtime/log_store.h"
+#include "runtime/storage/shared_log/format.h"
+#include "runtime/storage/shared_log/options.h"
+
+namespace lockstep::runtime::shared_log {
+
+// The location of a record. Segment 0 means that there is no record.
+struct Location {
+  LogAddress payload;
+  uint32_t payload_bytes = 0;
+  uint32_t payload_crc = 0;
+
+  uint64_t record_bytes() const { return kRecordHeadBytes + payload_bytes; }
+};
+
+struct EntrySlot {
+  EntryMeta meta;
+  Location at;
+
+  // Returns true for a command that the log only refers to.
+  bool is_outside() const { return meta.kind == EntryKind::kCommand && at.payload_bytes == 0 && meta.bytes > 0; }
+};
+
+// The slots of a live replica, except for its metadata.
+struct ReplicaSlots {
+  Term term = 0;
+  NodeId voted_for;
+  Location vote_at;
+
+  LogPosition base;
+  Payload base_configuration;
+  Location base_at;
+
+  Index first = 0;  // The index of entries.front(). After a complete replay, it follows the base.
+  std::deque<EntrySlot> entries;
+  // During a replay, these are the copies whose neighbors have not been seen yet. They precede `entries`.
+  std::map<Index, EntrySlot> strays;
+  std::map<Index, Payload> configurations;  // The payloads of the configuration entries.
+
+  Index last_index() const { return base.index + entries.size(); }
+  // Requires: base.index < index <= last_index().
+  const EntrySlot& At(Index index) const { return entries[index - first]; }
+};
+
+// Names a slot.
+struct SlotName {
+  uint64_t group = 0;
+  Op op = Op::kReplica;  // The operation that copies it: kReplica, kVote, kCompact, kCopy or kMetadata.
+  Index index = 0;       // kCopy.
+  std::string key;       // kMetadata.
+};
+
+class LiveIndex {
+ public:
+  // Applies the records of the frame at `frame`. Errors: InvalidArgument if a record cannot follow the earlier ones.
+  absl::Status Apply(std::span<const GroupRecord> records, LogAddress frame);
+  // Call it once after a replay. Errors: InvalidArgument if records of a group are missing.
+  absl::Status FinishReplay();
+
+  // ---- Groups.
+
+  std::vector<uint64_t> LiveGroups() const;
+  LoggedGroup Find(uint64_t group) const;
+  std::optional<std::string> GetMetadata(uint64_t group, std::string_view key) const;
+  // These two require a live replica. The reference is valid until its tombstone is applied.
+  const ReplicaSlots& Slots(uint64_t group) const { return *groups_.at(group).slots; }
+  StoredLog ToStoredLog(uint64_t group) const;
+
+  // ---- Segments.
+
+  uint64_t live_bytes() const { return live_bytes_; }
+  uint64_t LiveBytesIn(uint32_t segment) const;
+  // Returns the first segment that has a live record.
+  std::optional<uint32_t> first_live_segment() const;
+  // Returns the slots whose live record is in `segment`, in the order of their payloads. It takes time in proportion to
+  // the entries that were written there.
+  std::vector<SlotName> SlotsIn(uint32_t segment) const;
+
+  struct Copy {
+    GroupRecord record;
+    Location at;
+    // Returns true if the record's payload is a command, which must be read from `at`.
+    bool needs_read() const { return record.payload.bytes.size() != at.payload_bytes; }
+  };
+  // Returns a record that repeats the slot's present value, unless the slot's live record is not in `segment`.
+  std::optional<Copy> CopyFrom(uint32_t segment, const SlotName& slot) const;
+
+ private:
+  struct MetadataSlot {
+    std::string value;
+    Location at;
+  };
+  struct GroupSlots {
+    LoggedGroup summary;
+    Location replica_at;
+    std::map<std::string, MetadataSlot, std::less<>> metadata;
+    std::unique_ptr<ReplicaSlots> slots;  // It is null for a tombstone and for the process.
+  };
+  struct IndexRange {
+    Index low = UINT64_MAX;
+    Index high = 0;
+  };
+  struct SegmentUse {
+    uint64_t live_bytes = 0;
+    std::map<uint64_t, IndexRange> groups;  // The groups that have written here, and the range of their entries.
+  };
+
+  absl::Status ApplyRecord(const GroupRecord& record, const Location& at, GroupSlots& group);
+  absl::Status PutEntry(const GroupRecord& record, const Location& at, GroupSlots& group);
+  absl::Status PutBase(const GroupRecord& record, const Location& at, GroupSlots& group);
+  absl::Status PutMetadata(const GroupRecord& record, const Location& at, GroupSlots& group);
+  void DiscardAfter(Index last, GroupSlots& group);
+  void DiscardUpTo(Index last, GroupSlots& group);
+  void DiscardReplica(GroupSlots& group);
+  // Moves a slot to `to`, which may be no location, and updates the live bytes.
+  void Relocate(Location& slot, const Location& to, GroupSlots& group);
+
+  std::map<uint64_t, GroupSlots> groups_;
+  std::map<uint32_t, SegmentUse> segments_;  // After each frame, the first one has a live record.
+  uint64_t live_bytes_ = 0;
+};
+
+}  // namespace lockstep::runtime::shared_log
+
+#endif  // LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_LIVE_INDEX_H_

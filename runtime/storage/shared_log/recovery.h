@@ -1,0 +1,45 @@
+// Recovery reads a shared log and tells a torn tail from damage (FORMAT.md). It changes no file.
+#ifndef LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_RECOVERY_H_
+#define LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_RECOVERY_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "runtime/files.h"
+#include "runtime/storage/shared_log/format.h"
+#include "runtime/storage/shared_log/live_index.h"
+#include "runtime/storage/shared_log/options.h"
+
+namespace lockstep::runtime::shared_log {
+
+struct SegmentSize {
+  uint64_t file_bytes = 0;
+  uint64_t used_bytes = 0;  // The part of the file that belongs to the log.
+};
+
+// What a writer needs to continue the log.
+struct RecoveredFiles {
+  uint32_t salt = 0;
+  // These are all segments from the first needed one on. Those after `end` were never begun successfully.
+  std::map<uint32_t, SegmentSize> segments;
+  bool ends_with_unused_segment = false;  // Nothing has been written to the highest segment.
+  std::vector<std::string> garbage;       // The paths of released segments and of spares.
+
+  FrameHeader last_frame;
+  LogAddress end;
+  // These are the bytes before `end`, from the start of the first block that is not proven to be durable.
+  std::string unproven;
+
+  uint64_t replayed_bytes = 0;
+  uint64_t torn_bytes = 0;
+};
+
+// Replays the log into `index`, which must be empty. Errors: those of SharedLog::Open.
+absl::StatusOr<RecoveredFiles> Recover(Files& files, const SharedLogOptions& options, LiveIndex& index);
+
+}  // namespace lockstep::runtime::shared_log
+
+#endif  // LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_RECOVERY_H_

@@ -1,0 +1,62 @@
+// Rewriter supplies copies of the live records of the oldest segment, so that the segment can be released.
+//
+// It reads ahead only payloads, which never change. Whether a record is still live, and what it says, is taken from the
+// index at the moment when its frame is built. The copies are the first records of that frame, and no other frame is
+// pending then. A copy therefore repeats the present state, and cannot undo a later vote, truncation or tombstone.
+#ifndef LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_REWRITER_H_
+#define LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_REWRITER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "runtime/files.h"
+#include "runtime/lifetime.h"
+#include "runtime/storage/shared_log/live_index.h"
+
+namespace lockstep::runtime::shared_log {
+
+class Rewriter {
+ public:
+  // `step_read` reports the result of each ReadStep. The references must outlive this object.
+  Rewriter(Files& files, const std::string& directory, const LiveIndex& index, Completion step_read);
+
+  // Returns true if the next call should be ReadStep, provided that rewriting is wanted.
+  bool is_idle() const { return !is_reading_ && staged_.empty(); }
+  // Returns true if copies of the records of `segment` have been started.
+  bool has_begun(uint32_t segment) const { return segment_ == segment; }
+  // Starts to prepare the copies of about `bytes` of the live records of `segment`. Requires: is_idle(), and no copies
+  // are being written.
+  void ReadStep(uint32_t segment, uint64_t bytes);
+
+  // Returns the size of the next copy that is ready, or 0 if there is none.
+  uint64_t NextCopyBytes();
+  // Appends as many copies to `records` as fit into `room`, and returns their size. Copies whose frame fails are
+  // prepared again by a later step.
+  uint64_t TakeCopies(uint64_t room, std::vector<GroupRecord>& records);
+
+ private:
+  struct Staged {
+    SlotName slot;
+    bool needs_read = false;
+    Payload command;
+  };
+
+  Files& files_;
+  const std::string& directory_;
+  const LiveIndex& index_;
+  const Completion step_read_;
+  uint32_t segment_ = 0;
+  std::vector<SlotName> plan_;  // The slots that were live in the segment when the pass over it began.
+  size_t planned_ = 0;          // This many of them have been handled.
+  std::deque<Staged> staged_;
+  bool is_reading_ = false;
+  Lifetime lifetime_;
+};
+
+}  // namespace lockstep::runtime::shared_log
+
+#endif  // LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_REWRITER_H_

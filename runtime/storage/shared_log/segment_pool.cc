@@ -1,0 +1,149 @@
+#include "runtime/storage/shared_log/segment_pool.h"
+
+#include <algorithm>
+
+#include "runtime/storage/shared_log/format.h"
+
+namespace lockstep::runtime::shared_log {
+namespace {
+
+constexpr uint64_t kZeroBytes = 256 << 10;
+
+// A sync into blocks that are merely reserved costs twice as much as one into written blocks. The zeros are synced in
+// pieces, so that a concurrent group commit waits for one piece at most.
+absl::Status FillWithZeros(File& file, uint64_t bytes) {
+  absl::Status status = file.Preallocate(bytes);
+  const std::string zeros(std::min(bytes, kZeroBytes), '\0');
+  for (uint64_t at = 0; at < bytes && status.ok(); at += zeros.size()) {
+    status = file.Write(at, std::string_view(zeros).substr(0, bytes - at));
+    if (status.ok()) status = file.Sync();
+  }
+  return status;
+}
+
+// The input and the result of the background work that allocates a segment.
+struct Allocation {
+  uint64_t needed = 0;
+  uint64_t wanted = 0;
+  std::string spare;  // The path of a file to reuse. It is cleared once that file is gone.
+  SegmentPool::Segment segment;
+};
+
+absl::Status OpenSegment(Files& files, const std::string& directory, SegmentPool::Segment& segment) {
+  auto file = files.Open(FilePath(directory, kSegmentPrefix, segment.number), OpenMode::kReadWrite);
+  if (!file.ok()) return file.status();
+  const auto size = (*file)->Size();
+  if (!size.ok()) return size.status();
+  segment.bytes = *size;
+  segment.file = *std::move(file);
+  return absl::OkStatus();
+}
+
+// Gives the segment's name to a file that is large enough.
+absl::Status ProvideFile(Files& files, const std::string& directory, Allocation& allocation) {
+  const uint32_t number = allocation.segment.number;
+  // An earlier attempt may have left one, and the disk may have no space for another.
+  SegmentPool::Segment left{number, 0, nullptr};
+  if (OpenSegment(files, directory, left).ok() && left.bytes >= allocation.needed)
+    return files.SyncDirectory(directory);
+  if (!allocation.spare.empty()) {
+    const absl::Status status = files.Rename(allocation.spare, FilePath(directory, kSegmentPrefix, number));
+    if (!status.ok() && !absl::IsNotFound(status)) return status;
+    allocation.spare.clear();
+    if (status.ok()) return files.SyncDirectory(directory);
+  }
+  const absl::Status status = CreateSegment(files, directory, number, allocation.wanted, "");
+  if (!absl::IsResourceExhausted(status) || allocation.needed == allocation.wanted) return status;
+  return CreateSegment(files, directory, number, allocation.needed, "");
+}
+
+}  // namespace
+
+absl::Status CreateSegment(Files& files, const std::string& directory, uint32_t number, uint64_t file_bytes,
+                           std::string_view content) {
+  const std::string path = FilePath(directory, kSparePrefix, 0);
+  const auto file = files.Open(path, OpenMode::kCreate);
+  if (!file.ok()) return file.status();
+  absl::Status status = FillWithZeros(**file, file_bytes);
+  if (status.ok() && !content.empty()) {
+    status = (*file)->Write(0, content);
+    if (status.ok()) status = (*file)->Sync();
+  }
+  if (status.ok()) status = files.Rename(path, FilePath(directory, kSegmentPrefix, number));
+  if (status.ok()) return files.SyncDirectory(directory);
+  files.Remove(path).IgnoreError();  // It holds no records, and would only take space.
+  return status;
+}
+
+SegmentPool::SegmentPool(Files& files, const SharedLogOptions& options, Completion allocated)
+    : files_(files), options_(options), allocated_(std::move(allocated)) {}
+
+SegmentPool::Segment SegmentPool::TakeNext() { return std::exchange(next_, {next_.number + 1, 0, nullptr}); }
+
+void SegmentPool::Allocate(uint64_t needed, uint64_t wanted) {
+  if (is_allocating_) return;
+  is_allocating_ = true;
+  next_.file.reset();  // If there is one, it is too small. It may lose its name even if the allocation fails.
+  // Without space for a new file, any spare that is large enough will do.
+  const uint64_t least = allocation_.ok() ? wanted : needed;
+  Spare spare;
+  const auto fits = std::ranges::find_if(spares_, [least](const Spare& other) { return other.bytes >= least; });
+  if (fits != spares_.end()) {
+    spare = std::move(*fits);
+    spares_.erase(fits);
+  } else {
+    RemoveSpares();  // They are too small for the present load, and their space may be needed.
+  }
+  const auto made = std::make_shared<Allocation>(Allocation{needed, wanted, spare.path, {next_.number, 0, nullptr}});
+  files_.RunInBackground(
+      [&files = files_, directory = options_.directory, made] {
+        const absl::Status status = ProvideFile(files, directory, *made);
+        return status.ok() ? OpenSegment(files, directory, made->segment) : status;
+      },
+      lifetime_.Guard([this, made, spare](const absl::Status& status) {
+        is_allocating_ = false;
+        allocation_ = status;
+        next_ = std::move(made->segment);
+        if (!made->spare.empty()) spares_.push_back(spare);
+        allocated_(status);
+      }));
+}
+
+void SegmentPool::Release(uint32_t number, uint64_t bytes) {
+  ++released_segments_;
+  for (const std::string& path : std::exchange(unremoved_, {})) Remove(path);
+  const std::string path = FilePath(options_.directory, kSegmentPrefix, number);
+  // A spare that is needed right away is kept whatever the limit, because the disk may have no space for a new file.
+  const bool is_needed = !HasNext() && !is_allocating_ && spares_.empty();
+  if (!is_needed && spare_bytes() + bytes > options_.spare_bytes_max) return Remove(path);
+  const std::string spare = FilePath(options_.directory, kSparePrefix, ++last_spare_);
+  spares_.push_back({spare, bytes});
+  files_.RunInBackground([&files = files_, path, spare] { return files.Rename(path, spare); },
+                         lifetime_.Guard([this, path, spare](const absl::Status& status) {
+                           if (status.ok()) return;
+                           std::erase_if(spares_, [&spare](const Spare& other) { return other.path == spare; });
+                           Remove(path);
+                         }));
+}
+
+void SegmentPool::RemoveSpares() {
+  for (const std::string& path : std::exchange(unremoved_, {})) Remove(path);
+  for (const Spare& spare : std::exchange(spares_, {})) Remove(spare.path);
+}
+
+void SegmentPool::Remove(const std::string& path) {
+  files_.RunInBackground([&files = files_, path] { return files.Remove(path); },
+                         lifetime_.Guard([this, path](const absl::Status& status) {
+                           if (!status.ok() && !absl::IsNotFound(status)) unremoved_.push_back(path);
+                         }));
+}
+
+uint64_t SegmentPool::spare_bytes() const {
+  uint64_t bytes = 0;
+  for (const Spare& spare : spares_) bytes += spare.bytes;
+  return bytes;
+}
+
+uint64_t SegmentPool::file_bytes() const { return (HasNext() ? next_.bytes : 0) + spare_bytes(); }
+
+}  // namespace lockstep::runtime::shared_log

@@ -1,0 +1,83 @@
+// SegmentPool preallocates the next segment of the shared log in the background, and recycles released ones.
+//
+// A file gets a segment's name only once it has its full size, and is written only once that name is durable. The
+// background of Files is serial, so a read that was queued before a segment's release finds the segment intact.
+#ifndef LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_SEGMENT_POOL_H_
+#define LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_SEGMENT_POOL_H_
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "runtime/files.h"
+#include "runtime/lifetime.h"
+#include "runtime/storage/shared_log/options.h"
+
+namespace lockstep::runtime::shared_log {
+
+// Durably creates the segment `number`, with `content` followed by zeros. It replaces a file of that name atomically.
+absl::Status CreateSegment(Files& files, const std::string& directory, uint32_t number, uint64_t file_bytes,
+                           std::string_view content);
+
+class SegmentPool {
+ public:
+  struct Segment {
+    uint32_t number = 0;
+    uint64_t bytes = 0;
+    std::unique_ptr<File> file;  // It is null until the segment has been allocated.
+  };
+
+  // `allocated` reports the result of each allocation. `files` and `options` must outlive this object.
+  SegmentPool(Files& files, const SharedLogOptions& options, Completion allocated);
+
+  // Sets the next segment. Call it once, before the other methods.
+  void Start(Segment next) { next_ = std::move(next); }
+
+  // Returns true if the next segment is ready and has at least this size.
+  bool HasNext(uint64_t bytes = 0) const { return next_.file != nullptr && next_.bytes >= bytes; }
+  uint32_t next_number() const { return next_.number; }
+  // Requires: HasNext().
+  Segment TakeNext();
+  // Starts to allocate the next segment, unless an allocation is in progress. It gets `wanted` bytes if there is space,
+  // and at least `needed`.
+  void Allocate(uint64_t needed, uint64_t wanted);
+  // Returns the result of the last allocation.
+  const absl::Status& allocation() const { return allocation_; }
+
+  // Keeps a segment as a spare, or removes it. A failed removal is repeated with the next release.
+  void Release(uint32_t number, uint64_t bytes);
+  uint64_t released_segments() const { return released_segments_; }
+  void RemoveSpares();
+  // Returns the total size of the next segment and of the spares.
+  uint64_t file_bytes() const;
+
+ private:
+  struct Spare {
+    std::string path;
+    uint64_t bytes = 0;
+  };
+
+  void Remove(const std::string& path);
+  uint64_t spare_bytes() const;
+
+  Files& files_;
+  const SharedLogOptions& options_;
+  const Completion allocated_;
+  Segment next_;
+  bool is_allocating_ = false;
+  absl::Status allocation_;
+  std::deque<Spare> spares_;            // The oldest is first. Its renaming may still be queued.
+  uint32_t last_spare_ = 0;             // Spare 0 is the name of a segment that is being created.
+  std::vector<std::string> unremoved_;  // The paths that could not be removed or renamed.
+  uint64_t released_segments_ = 0;
+  Lifetime lifetime_;
+};
+
+}  // namespace lockstep::runtime::shared_log
+
+#endif  // LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_SEGMENT_POOL_H_
