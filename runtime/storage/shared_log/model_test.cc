@@ -428,7 +428,7 @@ class ModelRun {
 
 TEST(SharedLogModel, KeepsExactlyWhatWasAcknowledged) {
   Reached reached;
-  for (uint64_t seed = 1; seed <= 200 && !HasFailure(); ++seed) {
+  for (uint64_t seed = 1; seed <= 500 && !HasFailure(); ++seed) {
     SCOPED_TRACE(absl::StrCat("seed ", seed));
     ModelRun(seed, reached).Run();
   }

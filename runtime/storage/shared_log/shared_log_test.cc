@@ -206,8 +206,7 @@ TEST_F(SharedLogTest, AFailedCommitDropsWhatWasCollectedAndNeverComesBack) {
 TEST_F(SharedLogTest, AnIdleGroupPinsNoSegment) {
   ASSERT_TRUE(Create(1).ok());
   ASSERT_TRUE(Create(2).ok());
-  ASSERT_TRUE(Append(1, 3 * kTestSegmentBytes).ok());
-  ASSERT_TRUE(Append(1, 10).ok());
+  Fill(1, 3, false);
   for (int round = 0; round < 100; ++round) {
     Fill(2, 2, true);
     ASSERT_LE(log_->stats().segments, 12U);
@@ -218,7 +217,17 @@ TEST_F(SharedLogTest, AnIdleGroupPinsNoSegment) {
   EXPECT_LT(log_->stats().replayed_bytes, 3 * stats.live_bytes + 4 * kTestSegmentBytes);
   EXPECT_EQ(log_->stats().live_bytes, stats.live_bytes);
   EXPECT_EQ(log_->Find(1).live_bytes + log_->Find(2).live_bytes, stats.live_bytes);
-  EXPECT_EQ(stores_[1]->Read(1, 2).value().at(0).bytes.view(), std::string(3 * kTestSegmentBytes, 'b'));
+  EXPECT_EQ(stores_[1]->Read(1, last_[1]).value().at(0).bytes.view(), std::string(400, 'b'));
+}
+
+TEST_F(SharedLogTest, AnEntryLargerThanASegmentIsRewritten) {
+  ASSERT_TRUE(Create(1).ok());
+  ASSERT_TRUE(Create(2).ok());
+  ASSERT_TRUE(Append(1, 20 * kTestSegmentBytes).ok());
+  Fill(2, 100, true);
+  EXPECT_GT(log_->stats().rewritten_bytes, 20 * kTestSegmentBytes);
+  ASSERT_TRUE(Reopen().ok());
+  EXPECT_EQ(stores_[1]->Read(1, 1).value().at(0).bytes.view(), std::string(20 * kTestSegmentBytes, 'b'));
 }
 
 TEST_F(SharedLogTest, AMostlyLiveLogIsNotRewritten) {
@@ -335,6 +344,7 @@ TEST_F(SharedLogTest, ADamagedEntryIsNotCopiedAndHoldsItsSegmentUntilItIsCompact
   ASSERT_TRUE(Create(1).ok());
   ASSERT_TRUE(Create(2).ok());
   ASSERT_TRUE(Append(1, 100).ok());
+  Fill(2, 1, true);  // Writes to the same block would repair the damage.
   disk_.Damage(SegmentPath(1), disk_.Content(SegmentPath(1)).find("bbbbbbbb"), 1);
   EXPECT_TRUE(absl::IsDataLoss(stores_[1]->Read(1, 1).status()));
   Fill(2, 10, true);
