@@ -8,11 +8,16 @@
 #include <future>
 #include <memory>
 #include <string>
+#include <thread>
 #include <vector>
 
+#include "client/multi_caller.h"
+#include "runtime/group/clients/testing/fake_groups.h"
 #include "runtime/machine/map_machine.h"
 #include "runtime/machine/sessions.h"
 #include "runtime/node/node_thread.h"
+#include "runtime/posix/event_loop.h"
+#include "runtime/posix/tcp_network.h"
 #include "runtime/posix/testing/test_certificates.h"
 
 namespace lockstep {
@@ -78,6 +83,37 @@ TEST(ClientTest, SupportsBlockingAndAsynchronousCalls) {
   EXPECT_TRUE(client.Propose("last=1").done());
   EXPECT_EQ(done, 2000);
   EXPECT_EQ(client.Read("n").reply, "1999");
+}
+
+TEST(ClientTest, AddressesManyGroups) {
+  runtime::EventLoop loop;
+  runtime::TcpNetwork network(loop, nullptr);
+  runtime::FakeGroups groups(loop);
+  const std::string address = groups.Start(1, network, "127.0.0.1:0");
+  groups.Start(2, network, "127.0.0.1:0");
+  groups.Place(7, {1});
+  groups.Place(8, {2, 1});
+  const std::string large(2 << 20, 'x');
+  std::thread server([&loop] { loop.Run(); });
+  {
+    ClientOptions options;
+    options.patience_micros = 60'000'000;
+    Client client({address}, options);
+    EXPECT_EQ(client.group(7).Propose("a").reply, "1");
+    EXPECT_EQ(client.group(8).ProposeAsync(large).get().reply, "1");
+    EXPECT_EQ(client.group(8).Read("").reply, "1");
+    EXPECT_EQ(client.group(9).Propose("a").why.code(), absl::StatusCode::kNotFound);
+    std::promise<std::string> posted;
+    const auto call = [&posted](client::MultiCaller& caller) {
+      caller.Call(7, runtime::ClientCallKind::kPropose, "b",
+                  [&posted](const Answer& answer) { posted.set_value(answer.reply); });
+    };
+    EXPECT_EQ(client.Post(call), absl::OkStatus());
+    EXPECT_EQ(posted.get_future().get(), "2");
+  }
+  loop.Stop();
+  server.join();
+  EXPECT_TRUE(groups.words(8) == std::vector{large});
 }
 
 TEST(ClientTest, DestructorCompletesPendingRequests) {

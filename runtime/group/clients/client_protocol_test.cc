@@ -41,6 +41,23 @@ TEST(ClientProtocolTest, MessagesRoundTrip) {
   ArrivesAsSaid(ClientCall{9, ClientCallKind::kReadLease, SharedBytes(std::string(100'000, 'x'))});
   ArrivesAsSaid(ClientReply{9, ClientVerdict::kRefused, absl::NotFoundError("no such key"), {}});
   ArrivesAsSaid(ClientReply{9, ClientVerdict::kDone, absl::OkStatus(), SharedBytes(std::string("5"))});
+  ArrivesAsSaid(ClientCall{9, ClientCallKind::kPropose, SharedBytes(std::string("add 5")), UINT64_MAX});
+  ArrivesAsSaid(ClientReply{9, ClientVerdict::kTryAgain, absl::UnavailableError("later"), {}, 7});
+  ArrivesAsSaid(ClientWatch{7, false});
+  ArrivesAsSaid(ClientGroupStatus{7, absl::OkStatus(), 3, true});
+  ArrivesAsSaid(ClientGroupStatus{7, absl::NotFoundError("no replica is here")});
+}
+
+TEST(ClientProtocolTest, PrefixIsPartOfTheCallAndLargeBytesAreNotCopied) {
+  for (const size_t size : {size_t{0}, size_t{10}, size_t{1} << 20}) {
+    ClientCall call{9, ClientCallKind::kPropose, SharedBytes(std::string(size, 'x')), 7};
+    const std::vector<SharedBytes> parts = EncodeClientCall(call, "prefix");
+    EXPECT_EQ(parts.back().data() == call.bytes.data(), size > 10);
+    call.bytes = SharedBytes("prefix" + std::string(size, 'x'));
+    const auto arrived = DecodeClientMessage(Read(parts));
+    ASSERT_TRUE(arrived.ok()) << arrived.status();
+    EXPECT_TRUE(*arrived == ClientMessage(call));
+  }
 }
 
 TEST(ClientProtocolTest, WhatALaterVersionAddsIsSkipped) {
@@ -58,7 +75,7 @@ TEST(ClientProtocolTest, DamagedBytesAreRefused) {
 }
 
 RC_GTEST_PROP(ClientProtocolTest, AnyBytesAreReadOrRefused, (const std::string& header, uint8_t type)) {
-  const std::string bytes = std::string(1, static_cast<char>(type % 7)) + header;
+  const std::string bytes = std::string(1, static_cast<char>(type % 11)) + header;
   const auto message = DecodeClientMessage({FrameKind::kClient, SharedBytes(bytes), {}});
   if (message.ok()) ArrivesAsSaid(*message);
 }
