@@ -66,6 +66,24 @@ void MultiTransport::Forget(NodeId process) {
   ReportClientAddresses();
 }
 
+void MultiTransport::SetNoteReceiver(Topic topic, GroupTransport::ReceiveNote receive) {
+  if (receive == nullptr) {
+    note_receivers_.erase(topic);
+  } else {
+    note_receivers_[topic] = std::move(receive);
+  }
+}
+
+void MultiTransport::SendNote(Topic topic, NodeId process, std::string_view bytes) {
+  if (bytes.size() > kControlNoteBytesMax) {
+    return ReportTrouble(
+        process, absl::InvalidArgumentError(absl::StrCat("a note of ", bytes.size(), " bytes exceeds the limit of ",
+                                                         kControlNoteBytesMax, " and is not sent")));
+  }
+  if (process == options_.peers.self) return;
+  queues_->ProcessQueue(process).Push(EncodeNoteRecord({}, topic, bytes, options_.peers.frames));
+}
+
 MultiTransportStatistics MultiTransport::statistics() const {
   MultiTransportStatistics statistics = statistics_;
   statistics.sent_frames = queues_->counters().sent_frames;
@@ -104,6 +122,13 @@ absl::Status MultiTransport::Deliver(const TransportRecord& record) {
       return absl::InvalidArgumentError("a client address is empty or too long");
     }
     LearnClientAddress(ProcessOf(record.label.source), std::string(record.header));
+    return absl::OkStatus();
+  }
+  if (record.kind == TransportRecordKind::kNote && record.label.group == 0) {
+    const absl::StatusOr<DecodedNote> note = DecodeNoteRecord(record);
+    if (!note.ok()) return note.status();
+    const auto receiver = note_receivers_.find(note->topic);
+    if (receiver != note_receivers_.end()) receiver->second(ProcessOf(record.label.source), note->bytes);
     return absl::OkStatus();
   }
   const auto at = replicas_.find(record.label.group);

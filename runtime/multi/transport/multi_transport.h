@@ -18,6 +18,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -109,6 +110,10 @@ class MultiTransport final : private Multiplexer {
   // Closes the connections to a process that has left for good, and stops announcing it to clients.
   void Forget(NodeId process);
 
+  // These two carry notes between processes rather than replicas. Such a note may be lost, and has at most 64 KiB.
+  void SetNoteReceiver(Topic topic, GroupTransport::ReceiveNote receive);
+  void SendNote(Topic topic, NodeId process, std::string_view bytes);
+
   // Announces the address at which this process serves clients to the processes that it talks to. `changed` is called,
   // within this call and later, with the sorted client addresses of this process and of those. It may be null.
   void ExchangeClientAddresses(std::string own, std::function<void(std::vector<std::string>)> changed);
@@ -142,6 +147,7 @@ class MultiTransport final : private Multiplexer {
   const std::unique_ptr<CatchUpLimiter> limiter_;
   std::map<uint64_t, ReplicaTransport*> replicas_;  // The key is the group.
   std::map<NodeId, uint64_t> accepted_;             // It counts the control connections that each process has made.
+  std::map<Topic, GroupTransport::ReceiveNote> note_receivers_;
   std::string client_address_;
   std::map<uint32_t, ClientAddress> client_addresses_;  // The key is the number of the process.
   std::function<void(std::vector<std::string>)> client_addresses_changed_;

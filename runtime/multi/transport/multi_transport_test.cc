@@ -262,6 +262,20 @@ TEST(MultiTransportTest, ClientAddressesFollowTheirProcesses) {
   EXPECT_EQ(known, Addresses{"c1:1"});
 }
 
+TEST(MultiTransportTest, ProcessesExchangeNotesOfTheirOwn) {
+  TransportCluster cluster;
+  const ReplicaPair pair(cluster, 1);
+  std::string heard;
+  const auto hear = [&heard](NodeId source, std::string_view bytes) { heard += ToString(source).append(bytes); };
+  cluster.at(2).SetNoteReceiver(Topic::kPlacement, hear);
+  cluster.at(1).SendNote(Topic::kPlacement, kTwo, " leads 5");
+  cluster.at(1).SendNote(Topic::kPlacement, kTwo, std::string(kMebibyte, 'n'));
+  cluster.at(1).SendNote(Topic::kMembers, kTwo, " has another topic");
+  pair.one.transport->SendNote(1, Topic::kPlacement, kTwo, " is for a replica");
+  cluster.clock.Advance(kSettleMicros);
+  EXPECT_EQ(heard, "1 leads 5");
+}
+
 TEST(MultiTransportTest, InvalidOptionsAreRefused) {
   EXPECT_TRUE(ValidateMultiTransportOptions({.peers = {.self = kOne}}).ok());
   EXPECT_FALSE(ValidateMultiTransportOptions({.peers = {.self = {1, kProcessIncarnationMax + 1}}}).ok());

@@ -1,5 +1,5 @@
 // Records are what processes that host many groups send each other. A frame of kind kMessage (codec/frame.h) holds
-// one or more of them, and docs/formats.md describes their bytes.
+// one or more of them, and FORMAT.md describes their bytes.
 //
 //     frame header    record, record, ...    each with its payload inline
 //     frame payload   empty
@@ -28,7 +28,7 @@ enum class TransportRecordKind : uint8_t {
   kMessage = 1,
   kHeartbeat = 2,  // These two avoid protobuf, because they are nearly all that idle groups send.
   kHeartbeatReply = 3,
-  kNote = 4,
+  kNote = 4,            // With group 0 it is from a process to a process.
   kCatchUpRequest = 5,  // A leader asks for a slot, and the other three answer it.
   kCatchUpGranted = 6,
   kCatchUpDeferred = 7,
@@ -68,6 +68,8 @@ struct DecodedNote {
 
 // A payload is inline if it has at most this many bytes, and the record fits into a frame header.
 inline constexpr uint64_t kInlinePayloadBytesMax = 32 << 10;
+// A larger note travels on the bulk connection.
+inline constexpr size_t kControlNoteBytesMax = 64 << 10;
 
 OutgoingRecord EncodeMessageRecord(const Envelope& envelope, uint32_t application_version, const FrameLimits& limits);
 OutgoingRecord EncodeNoteRecord(const RecordLabel& label, Topic topic, std::string_view bytes,

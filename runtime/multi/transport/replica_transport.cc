@@ -9,8 +9,6 @@
 namespace lockstep::runtime {
 namespace {
 
-// A larger note travels on the bulk connection.
-constexpr size_t kControlNoteBytesMax = 64 << 10;
 constexpr size_t kNoteBytesMax = 4 << 20;
 
 // AppendEntries without entries is bulk too, because it must not overtake the entries that it follows.

@@ -98,6 +98,10 @@ SendQueues::Lane& SendQueues::LaneTo(NodeId process, Channel channel) {
   return lane;
 }
 
+SendQueues::Queue& SendQueues::ProcessQueue(NodeId process) {
+  return process_queues_.try_emplace(process, *this, process, Channel::kMessages, [] {}).first->second;
+}
+
 void SendQueues::EnforceBudget(Channel channel) {
   const size_t index = IndexOf(channel);
   while (charged_bytes_[index] > options_.bytes_max[index]) {

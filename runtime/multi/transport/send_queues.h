@@ -85,6 +85,9 @@ class SendQueues {
   // `scheduler` and `peers` must outlive this object, and this object must outlive its queues.
   SendQueues(Scheduler& scheduler, Peers& peers, const Options& options);
 
+  // Returns the queue for the process's own records to `process`, on the control connection. Losses are not reported.
+  Queue& ProcessQueue(NodeId process);
+
   // Call these for the events of Multiplexer.
   void OnWritable(NodeId process, Channel channel);
   void OnLost(NodeId process, Channel channel);
@@ -112,6 +115,7 @@ class SendQueues {
   std::array<uint64_t, 2> charged_bytes_{};
   Counters counters_;
   Timer flush_timer_;
+  std::map<NodeId, Queue> process_queues_;
 };
 
 }  // namespace lockstep::runtime
