@@ -110,7 +110,7 @@ proto::Record& Recorder::AddRecord() {
     batch_ = std::make_unique<Batch>();
     batch_->begun_micros = clock_.ReadMonotonic().micros;
   }
-  batch_->records.push_back(google::protobuf::Arena::CreateMessage<proto::Record>(&batch_->arena));
+  batch_->records.push_back(proto::Record::default_instance().New(&batch_->arena));
   return *batch_->records.back();
 }
 

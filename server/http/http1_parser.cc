@@ -114,6 +114,8 @@ class BeastParser final : public Http1Parser, private http::basic_parser<kIsRequ
   void on_field_impl(http::field /*field*/, BeastText name, BeastText value, BeastError& /*error*/) override {
     if (!has_head()) message().headers.emplace_back(absl::AsciiStrToLower(ToString(name)), ToString(value));
   }
+  // Newer Boost versions report trailers here, and older ones to on_field_impl. They are ignored in both cases.
+  void on_trailer_field_impl(http::field /*field*/, BeastText /*name*/, BeastText /*value*/, BeastError& /*error*/) {}
   size_t on_body_impl(BeastText bytes, BeastError& /*error*/) override {
     message().body.append(bytes.data(), bytes.size());
     return bytes.size();
