@@ -46,7 +46,7 @@ struct GroupSetHooks {
   std::function<std::unique_ptr<NodeObserver>(GroupId group, const GroupOptions& options)> make_observer;
   // Reports that a replica could not be opened, or that its files could not be deleted yet.
   std::function<void(GroupId group, NodeId replica, const absl::Status& why)> replica_failed;
-  // Reports that a replica has been stopped for its removal. Its tombstone is not durable yet.
+  // Reports that the removal of a replica begins. Its Group is destroyed in the next task.
   std::function<void(GroupId group, NodeId replica)> replica_removing;
   // Reports that a replica's tombstone is durable and its files are gone.
   std::function<void(GroupId group, NodeId replica)> replica_removed;

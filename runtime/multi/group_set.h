@@ -126,8 +126,8 @@ class GroupSet final {
   Group* Find(GroupId group);
   // Returns the machine of the running replica of `group`, or null. The pointer is valid for equally long.
   ReplicaMachine* FindMachine(GroupId group);
-  // Returns OK if Find returns a replica, and otherwise the reason: NotFound if there is none, FailedPrecondition if
-  // the group was destroyed, Unavailable if the replica is not running.
+  // Returns OK if Find returns a replica, and otherwise the reason: NotFound if there is none or it is being removed,
+  // FailedPrecondition if the group was destroyed, Unavailable if the replica is not running.
   absl::Status CheckRunning(GroupId group) const;
   // Returns the groups that have a replica here, in any phase, in ascending order.
   std::vector<GroupId> groups() const;
@@ -155,7 +155,7 @@ class GroupSet final {
   MultiTransport& transport();
 
  private:
-  class Impl;
+  struct Impl;
 
   explicit GroupSet(std::unique_ptr<Impl> impl);
 

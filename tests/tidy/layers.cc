@@ -29,6 +29,7 @@ constexpr auto kLayers = std::to_array<std::string_view>({
     "runtime/group/clients",
     "runtime/group",
     "runtime/multi/transport",
+    "runtime/multi",
     "server/rpc",
     "server/http",
     "server/common",

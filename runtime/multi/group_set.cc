@@ -1,0 +1,234 @@
+#include "runtime/multi/group_set.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "runtime/driver/limits.h"
+#include "runtime/group/clients/client_port.h"
+#include "runtime/multi/log_budget.h"
+#include "runtime/multi/process_directory.h"
+#include "runtime/multi/replica_table.h"
+#include "runtime/multi/tick_scheduler.h"
+#include "runtime/multi/transport/replica_id.h"
+
+namespace lockstep::runtime {
+namespace {
+
+// Timeouts are rounded up to this fraction of the heartbeat interval, which is far below their random spread.
+constexpr int64_t kTicksPerHeartbeat = 10;
+
+absl::Status NamingProcessDirectory(const GroupSetOptions& options, const absl::Status& error) {
+  if (options.directory.empty()) return error;
+  return {error.code(), absl::StrCat(options.directory, ": ", error.message())};
+}
+
+}  // namespace
+
+Configuration FoundersOn(const std::vector<NodeId>& processes) {
+  Configuration founders;
+  for (const NodeId process : processes) founders.voters.insert(ReplicaId(process, 0));
+  return founders;
+}
+
+struct GroupSet::Impl {
+  Impl(GroupSetEnvironment given_environment, GroupSetOptions given_options, ProcessDirectory opened);
+
+  absl::StatusOr<Consensus*> FindForClients(GroupId group) const;
+  void EnforceLogBudget();
+
+  // Each member may use those before it.
+  const GroupSetEnvironment environment;
+  const GroupSetOptions options;
+  const ProcessDirectory directory;
+  TickScheduler ticks;
+  SharedResources shared;
+  MultiTransport transport;
+  const ReplicaHost host;
+  ReplicaTable replicas;
+  std::unique_ptr<ClientPort> client_port;
+  Timer budget_timer;
+  // The completions of PrepareShutdown, oldest first.
+  std::vector<Completion> awaiting_shutdown;
+};
+
+GroupSet::Impl::Impl(GroupSetEnvironment given_environment, GroupSetOptions given_options, ProcessDirectory opened)
+    : environment(std::move(given_environment)),
+      options(std::move(given_options)),
+      directory(std::move(opened)),
+      ticks(environment.clock, environment.scheduler,
+            std::max<int64_t>(options.replica.driver.heartbeat_micros / kTicksPerHeartbeat, 1)),
+      shared{
+          ticks, ticks.aligned(), {options.requests_max}, {options.request_bytes_max}, {options.payload_cache_bytes}},
+      transport({environment.clock, environment.scheduler, environment.entropy, environment.network,
+                 environment.peers_observer},
+                MakeTransportOptions(options)),
+      host{environment,
+           options,
+           *directory.log,
+           transport,
+           shared,
+           [this](GroupId group) {
+             if (client_port != nullptr) client_port->OnGroupChanged(group);
+           },
+           [this](GroupId group) {
+             if (options.deletes_removed_replicas) replicas.RemoveIfLeft(group);
+           }},
+      replicas(host),
+      budget_timer(ticks) {}
+
+absl::StatusOr<Consensus*> GroupSet::Impl::FindForClients(GroupId group) const {
+  Replica* const replica = replicas.Find(group);
+  if (replica == nullptr) return replicas.CheckRunning(group);
+  if (replica->machine().machine().timed() == nullptr) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the state machine of group ", group, " does not know clients' sessions: put a SessionMachine around it"));
+  }
+  return &replica->group()->encoded_requests();
+}
+
+void GroupSet::Impl::EnforceLogBudget() {
+  budget_timer.Set(options.replica.member_poll_micros, [this] { EnforceLogBudget(); });
+  if (directory.log->stats().live_bytes <= options.log_live_bytes_max) return;
+  std::vector<ReleasableBytes> releasable;
+  for (const GroupId group : replicas.groups()) {
+    Replica* const replica = replicas.Find(group);
+    const Driver* const driver = replica != nullptr ? replica->group()->driver() : nullptr;
+    if (driver == nullptr || !driver->stopped().ok() || !driver->machine_status().ok()) continue;
+    releasable.push_back({group, EstimateReleasableBytes(driver->state(), directory.log->Find(group).live_bytes)});
+  }
+  for (const GroupId group : ChooseSnapshots(std::move(releasable), options.log_live_bytes_max)) {
+    // A snapshot that fails answers its group's requests, whose callbacks may remove other replicas.
+    if (Replica* const replica = replicas.Find(group); replica != nullptr) replica->group()->TakeSnapshot();
+  }
+}
+
+// ---- Starting and stopping -----------------------------------------------------------------------------
+
+GroupSet::GroupSet(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+
+absl::StatusOr<std::unique_ptr<GroupSet>> GroupSet::Open(const GroupSetEnvironment& environment,
+                                                         const GroupSetOptions& options) {
+  if (absl::Status status = ValidateGroupSetOptions(options); !status.ok()) return status;
+  if (environment.make_machine == nullptr) return absl::InvalidArgumentError("there is no machine factory");
+  auto directory = OpenProcessDirectory(environment, options);
+  if (!directory.ok()) return NamingProcessDirectory(options, directory.status());
+  std::unique_ptr<GroupSet> set(new GroupSet(std::make_unique<Impl>(environment, options, *std::move(directory))));
+  Impl& impl = *set->impl_;
+  for (const auto& [process, address] : options.addresses) {
+    if (process != options.id) impl.transport.peers().SetAddress(process, address);
+  }
+  if (absl::Status status = impl.transport.Listen(); !status.ok()) return status;
+  if (absl::Status status = impl.replicas.Reopen(); !status.ok()) return NamingProcessDirectory(options, status);
+  if (options.log_live_bytes_max != 0) impl.EnforceLogBudget();
+  return set;
+}
+
+void GroupSet::PrepareShutdown(Completion done) {
+  for (const GroupId group : groups()) {
+    if (Group* const running = Find(group); running != nullptr) running->Flush();
+  }
+  impl_->awaiting_shutdown.push_back(std::move(done));
+  impl_->directory.log->AwaitPending([&awaiting = impl_->awaiting_shutdown](const absl::Status& status) {
+    const Completion first = std::move(awaiting.front());
+    awaiting.erase(awaiting.begin());
+    first(status);
+  });
+}
+
+void GroupSet::Flush() { impl_->directory.log->Flush(); }
+
+// Callbacks run here and may call this object, so they run while all its parts exist.
+GroupSet::~GroupSet() {
+  impl_->client_port.reset();
+  impl_->replicas.Close();
+  for (const Completion& done : std::exchange(impl_->awaiting_shutdown, {})) {
+    done(absl::CancelledError("this process stops"));
+  }
+}
+
+// ---- Replicas ------------------------------------------------------------------------------------------
+
+void GroupSet::CreateGroup(GroupId group, const std::string& kind, const Configuration& founders, ReplicaDone done) {
+  impl_->replicas.CreateGroup(group, kind, founders, std::move(done));
+}
+
+void GroupSet::AddReplica(GroupId group, const std::string& kind, ReplicaDone done) {
+  impl_->replicas.AddReplica(group, kind, std::move(done));
+}
+
+void GroupSet::RestoreGroup(GroupId group, const std::string& kind, Files& backup, ReplicaDone done) {
+  impl_->replicas.RestoreGroup(group, kind, backup, std::move(done));
+}
+
+void GroupSet::RemoveReplica(GroupId group, Removal removal, Completion done) {
+  impl_->replicas.RemoveReplica(group, removal, std::move(done));
+}
+
+void GroupSet::DestroyGroup(GroupId group, Completion done) { impl_->replicas.DestroyGroup(group, std::move(done)); }
+
+Group* GroupSet::Find(GroupId group) {
+  Replica* const replica = impl_->replicas.Find(group);
+  return replica != nullptr ? replica->group() : nullptr;
+}
+
+ReplicaMachine* GroupSet::FindMachine(GroupId group) {
+  Replica* const replica = impl_->replicas.Find(group);
+  return replica != nullptr ? &replica->machine() : nullptr;
+}
+
+absl::Status GroupSet::CheckRunning(GroupId group) const { return impl_->replicas.CheckRunning(group); }
+
+std::vector<GroupId> GroupSet::groups() const { return impl_->replicas.groups(); }
+
+std::optional<ReplicaStatus> GroupSet::status(GroupId group) const { return impl_->replicas.status(group); }
+
+// ---- Clients -------------------------------------------------------------------------------------------
+
+absl::Status GroupSet::ServeClients(Network& network, const std::string& address, const std::string& announced) {
+  Impl& impl = *impl_;
+  if (impl.client_port != nullptr) return absl::FailedPreconditionError("clients are served already");
+  // Each group's driver enforces its own limit on commands. The port only refuses what no group could replicate.
+  DriverOptions any_group = impl.options.replica.driver;
+  any_group.requests.command_bytes_max = 0;
+  auto port = std::make_unique<ClientPort>(
+      impl.environment.scheduler, network,
+      ClientPort::FindGroup([&impl](uint64_t group) { return impl.FindForClients(group); }),
+      ClientPortOptions{.cluster = impl.options.cluster,
+                        .self = impl.options.id,
+                        .listen_address = address,
+                        .command_bytes_max = CommandBytesMax(any_group, {.send_bytes_max = options().send_bytes_max}),
+                        .buffer_bytes_max = impl.options.client_buffer_bytes});
+  if (absl::Status status = port->Listen(); !status.ok()) return status;
+  impl.client_port = std::move(port);
+  impl.transport.ExchangeClientAddresses(announced.empty() ? client_address() : announced,
+                                         [&impl](std::vector<std::string> addresses) {
+                                           if (impl.client_port != nullptr) {
+                                             impl.client_port->SetMembers(std::move(addresses));
+                                           }
+                                         });
+  return absl::OkStatus();
+}
+
+std::string GroupSet::client_address() const {
+  return impl_->client_port == nullptr ? "" : impl_->client_port->address();
+}
+
+// ---- The process ---------------------------------------------------------------------------------------
+
+const GroupSetOptions& GroupSet::options() const { return impl_->options; }
+
+std::string GroupSet::address() const { return impl_->transport.peers().address(); }
+
+bool GroupSet::is_new() const { return impl_->directory.is_new; }
+
+GroupSetUsage GroupSet::usage() const {
+  const SharedResources& shared = impl_->shared;
+  return {impl_->replicas.size(), shared.requests.used, shared.request_bytes.used, shared.payload_cache_bytes.used};
+}
+
+const SharedLog& GroupSet::log() const { return *impl_->directory.log; }
+
+MultiTransport& GroupSet::transport() { return impl_->transport; }
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,32 @@
+// Chooses the groups that take a snapshot when the shared log holds too much.
+//
+// Each group's own threshold bounds only its own entries, so a thousand groups could keep a thousand times as much.
+#ifndef LOCKSTEP_RUNTIME_MULTI_LOG_BUDGET_H_
+#define LOCKSTEP_RUNTIME_MULTI_LOG_BUDGET_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "core/state.h"
+#include "runtime/multi/group_id.h"
+
+namespace lockstep::runtime {
+
+// At most this many groups are chosen at a time, so that snapshots do not occupy all workers for long.
+inline constexpr size_t kBudgetSnapshotsMax = 64;
+
+struct ReleasableBytes {
+  GroupId group = 0;
+  uint64_t bytes = 0;
+};
+
+// Estimates how much of a replica's `live_bytes` in the shared log a snapshot would release now.
+uint64_t EstimateReleasableBytes(const State& state, uint64_t live_bytes);
+
+// If `groups` could release more than `bytes_max` together, returns the largest ones, until half of it would remain.
+std::vector<GroupId> ChooseSnapshots(std::vector<ReleasableBytes> groups, uint64_t bytes_max);
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_MULTI_LOG_BUDGET_H_

@@ -1,0 +1,119 @@
+// Tests which directories and options a GroupSet refuses.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "runtime/multi/testing/group_set_fixture.h"
+
+namespace lockstep::runtime {
+namespace {
+
+class ProcessDirectoryTest : public GroupSetFixture {
+ protected:
+  // Leaves process 1 stopped, with one group that has a snapshot.
+  void UseDirectory() {
+    Start(1);
+    EXPECT_TRUE(At(1).is_new());
+    ASSERT_TRUE(Create(1, 1, "map", FoundersOn({Id(1)})).ok());
+    ASSERT_EQ(Propose(1, "k=v").status, absl::OkStatus());
+    At(1).Find(1)->TakeSnapshot();
+    clock_.Advance(kSecond);
+    processes_.clear();
+  }
+
+  absl::Status OpenAsNode() {
+    DiskFaults faults;
+    MemoryFiles files(disks_[1].log, clock_, faults);
+    GroupOptions options;
+    options.cluster = options_.cluster;
+    options.id = Id(1);
+    options.segment_bytes = 16 << 10;
+    return Group::Open({clock_, clock_, entropy_, files}, options).status();
+  }
+
+  void RemoveLog() {
+    for (const std::string& path : disks_[1].log.Paths()) {
+      if (path.starts_with("shared-log/")) disks_[1].log.Remove(path);
+    }
+  }
+
+  // Checks that `open` fails with `text`, and creates and removes no file.
+  void ExpectRefused(const std::function<absl::Status()>& open, const std::string& text) {
+    const std::vector<std::string> paths = disks_[1].log.Paths();
+    EXPECT_THAT(open().ToString(), testing::HasSubstr(text));
+    EXPECT_EQ(disks_[1].log.Paths(), paths);
+  }
+  void ExpectStartRefused(const std::string& text) {
+    ExpectRefused([this] { return TryStart(1); }, text);
+  }
+};
+
+TEST_F(ProcessDirectoryTest, ANodeRefusesTheDirectoryOfAProcess) {
+  UseDirectory();
+  ExpectRefused([this] { return OpenAsNode(); }, "open it with MultiNode");
+}
+
+TEST_F(ProcessDirectoryTest, AProcessRefusesTheDirectoryOfANode) {
+  ASSERT_EQ(OpenAsNode(), absl::OkStatus());
+  ExpectStartRefused("open it with Node");
+  disks_[1].log.Remove("identity");
+  ExpectStartRefused("open it with Node");
+}
+
+TEST_F(ProcessDirectoryTest, RefusesAnotherIdentityAndADamagedOne) {
+  UseDirectory();
+  ExpectRefused([this] { return TryStart(1, /*incarnation=*/1); }, "belong to (cluster 000000000000002a process 1");
+  options_.cluster = 43;
+  ExpectStartRefused("is started as (cluster 000000000000002b");
+  options_.cluster = 42;
+  disks_[1].log.Damage("identity", 40, 1);
+  ExpectStartRefused("'identity' is damaged");
+}
+
+TEST_F(ProcessDirectoryTest, RefusesToStartWithoutItsLog) {
+  UseDirectory();
+  RemoveLog();
+  ExpectStartRefused("its shared log is gone");
+  disks_[1].log.Remove("identity");
+  ExpectStartRefused("its shared log is gone");
+}
+
+TEST_F(ProcessDirectoryTest, RefusesAMissingOrForeignDataDisk) {
+  UseDirectory();
+  Start(2);
+  processes_.clear();
+  const MemoryDisk own = std::exchange(disks_[1].data, {});
+  EXPECT_THAT(TryStart(1).ToString(), testing::HasSubstr("no file 'data/identity'"));
+  disks_[1].data = disks_[2].data;
+  ExpectStartRefused("'data/identity' says that these files belong to");
+  disks_[1].data = own;
+  Start(1);
+  EXPECT_EQ(Read(1, "k").reply, "v");
+}
+
+TEST_F(ProcessDirectoryTest, CompletesAnInterruptedFirstStart) {
+  Start(1);
+  processes_.clear();
+  disks_[1].log.Remove("identity");
+  disks_[1].data = {};
+  Start(1);
+  EXPECT_TRUE(At(1).is_new());
+}
+
+TEST_F(ProcessDirectoryTest, RefusesInvalidOptionsBeforeItWrites) {
+  const GroupSetOptions valid = options_;
+  ExpectRefused([this] { return TryStart(1, /*incarnation=*/1 << 16); }, "incarnation");
+  options_.cluster = 0;
+  ExpectStartRefused("`cluster`");
+  options_ = valid;
+  options_.replica.driver.heartbeat_micros = 0;
+  ExpectStartRefused("heartbeat_micros");
+  options_ = valid;
+  options_.requests_max = 0;
+  ExpectStartRefused("`requests_max`");
+  options_ = valid;
+  options_.segment_bytes = 1;
+  ExpectStartRefused("segment_bytes");
+}
+
+}  // namespace
+}  // namespace lockstep::runtime

@@ -1,0 +1,136 @@
+// The removal of replicas from a ReplicaTable.
+//
+//     stop the Group --+--> write the tombstone ---------+--> delete the directories --> forget the replica
+//                      `--> wait for background work ----'
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "runtime/multi/replica_table.h"
+
+namespace lockstep::runtime {
+namespace {
+
+absl::Status BeingCreatedError(GroupId group) {
+  return absl::UnavailableError(absl::StrCat("the replica of group ", group, " is being created: try again soon"));
+}
+
+}  // namespace
+
+void ReplicaTable::RemoveReplica(GroupId group, Removal removal, Completion done) {
+  if (absl::Status status = CheckRequest(group); !status.ok()) return CompleteLater(status, std::move(done));
+  Entry* const entry = FindEntry(group);
+  absl::Status status;
+  if (entry == nullptr && host_.log.Find(group).state == LoggedGroup::State::kUnknown) status = CheckRunning(group);
+  if (entry != nullptr && entry->phase == ReplicaPhase::kCreating) status = BeingCreatedError(group);
+  if (entry != nullptr && entry->phase == ReplicaPhase::kRunning && removal == Removal::kIfNotVoter) {
+    status = CheckNotVoter(*entry);
+  }
+  if (entry == nullptr || !status.ok()) return CompleteLater(status, std::move(done));
+  entry->awaiting_removal.push_back(std::move(done));
+  BeginRemoval(*entry);
+}
+
+// A replica whose removal from the group is not known to be committed may yet be needed as a voter.
+absl::Status ReplicaTable::CheckNotVoter(const Entry& entry) {
+  const Group& group = *entry.replica->group();
+  const NodeStatus status = group.status();
+  if (!group.has_driver() || !status.stopped.ok() || !status.removed.ok()) return absl::OkStatus();
+  const State& state = group.state();
+  if (!state.configuration().IsVoter(entry.id) &&
+      !state.log.ConfigurationAt(state.commit_index).configuration.IsVoter(entry.id)) {
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(absl::StrCat("the replica ", ToString(entry.id), " is a voter of group ",
+                                                    entry.group,
+                                                    ": first remove it from the group on the leader, or force it"));
+}
+
+void ReplicaTable::DestroyGroup(GroupId group, Completion done) {
+  if (absl::Status status = CheckRequest(group); !status.ok()) return CompleteLater(status, std::move(done));
+  Entry* entry = FindEntry(group);
+  if (entry != nullptr && entry->phase == ReplicaPhase::kCreating) {
+    return CompleteLater(BeingCreatedError(group), std::move(done));
+  }
+  if (entry == nullptr) entry = &Insert(group, kNoNode, "");
+  entry->destroys = true;
+  entry->awaiting_removal.push_back(std::move(done));
+  BeginRemoval(*entry);
+}
+
+void ReplicaTable::RemoveIfLeft(GroupId group) {
+  scheduler().RunAfter(0, lifetime_.Guard([this, group] {
+    Replica* const replica = Find(group);
+    if (replica != nullptr && !replica->group()->status().removed.ok()) BeginRemoval(*FindEntry(group));
+  }));
+}
+
+void ReplicaTable::BeginRemoval(Entry& entry) {
+  host_.role_changed(entry.group);
+  if (std::exchange(entry.phase, ReplicaPhase::kRemoving) == ReplicaPhase::kRemoving) return ContinueRemoval(entry);
+  entry.failure = absl::OkStatus();
+  const auto& report = host_.environment.hooks.replica_removing;
+  if (report && entry.id != kNoNode) report(entry.group, entry.id);
+  // A replica that has just failed is being stopped already, and the removal continues from there.
+  if (!entry.is_releasing) return StopReplica(entry, [this, &entry] { ContinueRemoval(entry); });
+  ContinueRemoval(entry);
+}
+
+void ReplicaTable::ContinueRemoval(Entry& entry) {
+  if (!entry.is_stopped || entry.is_busy) return;
+  const LoggedGroup::State state = host_.log.Find(entry.group).state;
+  if (entry.destroys ? state != LoggedGroup::State::kDestroyed : state == LoggedGroup::State::kLive) {
+    return WriteTombstone(entry);
+  }
+  if (entry.is_releasing) return;
+  if (entry.id != kNoNode && !entry.has_no_files) return DeleteFiles(entry);
+  const std::unique_ptr<Entry> removed = std::move(entries_.extract(entry.group).mapped());
+  const auto& report = host_.environment.hooks.replica_removed;
+  if (report && removed->id != kNoNode) report(removed->group, removed->id);
+  for (Completion& done : removed->awaiting_removal) CompleteLater(absl::OkStatus(), std::move(done));
+}
+
+void ReplicaTable::WriteTombstone(Entry& entry) {
+  entry.is_busy = true;
+  const auto written = lifetime_.Guard([this, &entry](const absl::Status& status) { EndRemovalStep(entry, status); });
+  const absl::Status status =
+      entry.destroys ? host_.log.DestroyGroup(entry.group, written) : host_.log.RemoveReplica(entry.group, written);
+  if (!status.ok()) EndRemovalStep(entry, status);
+}
+
+void ReplicaTable::DeleteFiles(Entry& entry) {
+  entry.is_busy = true;
+  DeleteInBackground({entry.group, entry.id.incarnation}, [this, &entry](const absl::Status& status) {
+    entry.has_no_files = status.ok();
+    EndRemovalStep(entry, status);
+  });
+}
+
+void ReplicaTable::EndRemovalStep(Entry& entry, const absl::Status& status) {
+  const auto& report = host_.environment.hooks.replica_failed;
+  if (report && !status.ok() && entry.failure.ok()) report(entry.group, entry.id, status);
+  entry.failure = status;
+  scheduler().RunAfter(status.ok() ? 0 : retry_micros(), lifetime_.Guard([this, &entry] {
+    entry.is_busy = false;
+    ContinueRemoval(entry);
+  }));
+}
+
+void ReplicaTable::DeleteInBackground(const ReplicaName& name, Completion done) {
+  deleter_->RunInBackground([&disks = host_.environment.disks, name] { return DeleteReplicaDirectories(disks, name); },
+                            lifetime_.Guard(std::move(done)));
+}
+
+void ReplicaTable::DeleteLeftovers(const ReplicaName& name, bool is_retry) {
+  DeleteInBackground(name, [this, name, is_retry](const absl::Status& status) {
+    const GroupSetHooks& hooks = host_.environment.hooks;
+    const NodeId id{host_.options.id.number, name.incarnation};
+    if (status.ok()) {
+      if (hooks.replica_removed) hooks.replica_removed(name.group, id);
+      return;
+    }
+    if (hooks.replica_failed && !is_retry) hooks.replica_failed(name.group, id, status);
+    scheduler().RunAfter(retry_micros(), lifetime_.Guard([this, name] { DeleteLeftovers(name, /*is_retry=*/true); }));
+  });
+}
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,336 @@
+#include "runtime/multi/replica_table.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "runtime/driver/limits.h"
+#include "runtime/multi/transport/replica_id.h"
+
+namespace lockstep::runtime {
+namespace {
+
+absl::Status DestroyedError(GroupId group) {
+  return absl::FailedPreconditionError(
+      absl::StrCat("group ", group, " has been destroyed, and its id cannot be used again: choose another one"));
+}
+
+}  // namespace
+
+ReplicaTable::ReplicaTable(const ReplicaHost& host)
+    : host_(host), deleter_(host.environment.disks.OpenView(DiskRole::kLog, "groups")) {}
+
+void ReplicaTable::Close() {
+  lifetime_.End();
+  const absl::Status stopping = absl::UnknownError("it may have happened: this process stops");
+  for (auto& [group, entry] : std::exchange(entries_, {})) {
+    entry->replica.reset();
+    for (const ReplicaDone& done : entry->awaiting_start) done(stopping);
+    for (const Completion& done : entry->awaiting_removal) done(stopping);
+  }
+}
+
+absl::Status ReplicaTable::Reopen() {
+  const auto removed = FindRemovedReplicas(host_.environment.disks, host_.log);
+  if (!removed.ok()) return removed.status();
+  for (const ReplicaName& name : *removed) DeleteLeftovers(name, /*is_retry=*/false);
+  for (const GroupId group : host_.log.LiveGroups()) Reopen(group);
+  return absl::OkStatus();
+}
+
+void ReplicaTable::Reopen(GroupId group) {
+  const auto descriptor = ReadDescriptor(host_.log, group);
+  Entry& entry = Insert(group, host_.log.Find(group).replica, descriptor.ok() ? descriptor->kind : "");
+  if (!descriptor.ok()) return Fail(entry, descriptor.status());
+  entry.founders = descriptor->founding.founders;
+  entry.is_restoring = descriptor->is_restoring;
+  const absl::Status status = Prepare(entry);
+  status.ok() ? Start(entry, /*is_new=*/false) : Fail(entry, status);
+}
+
+void ReplicaTable::AnswerLater(absl::StatusOr<NodeId> result, ReplicaDone done) const {
+  scheduler().RunAfter(0, [result = std::move(result), done = std::move(done)] { done(result); });
+}
+
+void ReplicaTable::CompleteLater(const absl::Status& status, Completion done) const {
+  scheduler().RunAfter(0, [status, done = std::move(done)] { done(status); });
+}
+
+// ---- Requests for new replicas -------------------------------------------------------------------------
+
+absl::Status ReplicaTable::CheckRequest(GroupId group) const {
+  if (lifetime_.has_ended()) return absl::UnavailableError("this process stops");
+  return group == 0 ? absl::InvalidArgumentError("group ids begin at 1") : absl::OkStatus();
+}
+
+absl::Status ReplicaTable::CheckCreation(GroupId group, const std::string& kind) const {
+  if (absl::Status status = CheckRequest(group); !status.ok()) return status;
+  if (kind.size() > kKindBytesMax) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("the kind has ", kind.size(), " bytes, and at most ", kKindBytesMax, " are allowed"));
+  }
+  const Entry* const entry = FindEntry(group);
+  if (host_.log.Find(group).state == LoggedGroup::State::kDestroyed || (entry != nullptr && entry->destroys)) {
+    return DestroyedError(group);
+  }
+  if (entry != nullptr && entry->phase == ReplicaPhase::kRemoving) {
+    return absl::UnavailableError(absl::StrCat("a replica of group ", group, " is being removed here: try again soon"));
+  }
+  if (entry == nullptr && entries_.size() >= host_.options.replicas_max) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat("this process has ", entries_.size(), " replicas, the most allowed (`replicas_max`)"));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<NodeId> ReplicaTable::FindFounder(const Configuration& founders) const {
+  if (absl::Status status = ValidateConfiguration(founders); !status.ok()) {
+    return absl::InvalidArgumentError(absl::StrCat("the founders: ", status.message()));
+  }
+  NodeId self;
+  uint32_t previous_number = 0;
+  const NodeSet members = founders.Members();
+  if (members.size() > kMembersMax) {
+    return absl::InvalidArgumentError(absl::StrCat("a group has at most ", kMembersMax, " members"));
+  }
+  for (const NodeId member : members) {
+    if (std::exchange(previous_number, member.number) == member.number) {
+      return absl::InvalidArgumentError(absl::StrCat("the founders name process ", member.number, " twice"));
+    }
+    if (ProcessOf(member) == host_.options.id) self = member;
+  }
+  if (self != kNoNode) return self;
+  return absl::InvalidArgumentError(absl::StrCat("the founders ", ToString(founders), " have no replica on process ",
+                                                 ToString(host_.options.id),
+                                                 ": list it (FoundersOn), or join the group with AddReplica"));
+}
+
+absl::StatusOr<NodeId> ReplicaTable::NextReplicaId(GroupId group) const {
+  const LoggedGroup logged = host_.log.Find(group);
+  if (logged.state == LoggedGroup::State::kUnknown) return ReplicaId(host_.options.id, 0);
+  const uint32_t generation = GenerationOf(logged.replica);
+  if (generation < kGenerationMax) return ReplicaId(host_.options.id, generation + 1);
+  return absl::ResourceExhaustedError(
+      absl::StrCat("this process has used all its replica ids for group ", group, ": choose another process"));
+}
+
+// A repeated request gets the result of the first one.
+void ReplicaTable::JoinExisting(Entry& entry, bool is_same, ReplicaDone done) {
+  if (!is_same) {
+    return AnswerLater(
+        absl::AlreadyExistsError(absl::StrCat("group ", entry.group, " already has the replica ", ToString(entry.id),
+                                              " here, of the kind '", absl::CHexEscape(entry.kind), "'",
+                                              entry.founders.voters.empty() ? "" : " and with the founders ",
+                                              entry.founders.voters.empty() ? "" : ToString(entry.founders))),
+        std::move(done));
+  }
+  if (entry.phase == ReplicaPhase::kCreating) return entry.awaiting_start.push_back(std::move(done));
+  if (entry.phase == ReplicaPhase::kFailed) return AnswerLater(entry.failure, std::move(done));
+  AnswerLater(entry.id, std::move(done));
+}
+
+void ReplicaTable::CreateGroup(GroupId group, const std::string& kind, const Configuration& founders,
+                               ReplicaDone done) {
+  if (absl::Status status = CheckCreation(group, kind); !status.ok()) return AnswerLater(status, std::move(done));
+  const absl::StatusOr<NodeId> id = FindFounder(founders);
+  if (!id.ok()) return AnswerLater(id, std::move(done));
+  if (Entry* const existing = FindEntry(group); existing != nullptr) {
+    const bool is_same = existing->kind == kind && existing->founders == founders && !existing->is_restoring;
+    return JoinExisting(*existing, is_same, std::move(done));
+  }
+  if (const LoggedGroup logged = host_.log.Find(group);
+      logged.state == LoggedGroup::State::kRemoved && id->incarnation <= logged.replica.incarnation) {
+    return AnswerLater(
+        absl::FailedPreconditionError(absl::StrCat("the replica ", ToString(logged.replica), " of group ", group,
+                                                   " was removed from this process and must never vote again: join "
+                                                   "the group with AddReplica, or create a group with another id")),
+        std::move(done));
+  }
+  Entry* const entry = BeginCreation(group, *id, kind, std::move(done));
+  if (entry == nullptr) return;
+  entry->founders = founders;
+  WriteDescriptor(*entry, [this, entry] { Start(*entry, /*is_new=*/true); });
+}
+
+void ReplicaTable::AddReplica(GroupId group, const std::string& kind, ReplicaDone done) {
+  if (absl::Status status = CheckCreation(group, kind); !status.ok()) return AnswerLater(status, std::move(done));
+  if (Entry* const existing = FindEntry(group); existing != nullptr) {
+    return JoinExisting(*existing, existing->kind == kind && !existing->is_restoring, std::move(done));
+  }
+  const absl::StatusOr<NodeId> id = NextReplicaId(group);
+  if (!id.ok()) return AnswerLater(id, std::move(done));
+  Entry* const entry = BeginCreation(group, *id, kind, std::move(done));
+  if (entry != nullptr) WriteDescriptor(*entry, [this, entry] { Start(*entry, /*is_new=*/true); });
+}
+
+void ReplicaTable::RestoreGroup(GroupId group, const std::string& kind, Files& backup, ReplicaDone done) {
+  if (absl::Status status = CheckCreation(group, kind); !status.ok()) return AnswerLater(status, std::move(done));
+  if (Entry* const existing = FindEntry(group); existing != nullptr) {
+    if (!existing->is_restoring || existing->kind != kind) return JoinExisting(*existing, false, std::move(done));
+    return RepeatRestore(*existing, backup, std::move(done));
+  }
+  if (host_.log.Find(group).state != LoggedGroup::State::kUnknown) {
+    return AnswerLater(absl::FailedPreconditionError(absl::StrCat(
+                           "group ", group, " has had a replica here: restore the backup under a new group id")),
+                       std::move(done));
+  }
+  Entry* const entry = BeginCreation(group, ReplicaId(host_.options.id, 0), kind, std::move(done));
+  if (entry == nullptr) return;
+  entry->is_restoring = true;
+  CheckAndRestore(*entry, backup);
+}
+
+// ---- Steps of a creation -------------------------------------------------------------------------------
+
+ReplicaTable::Entry& ReplicaTable::Insert(GroupId group, NodeId id, const std::string& kind) {
+  return *(entries_[group] = std::make_unique<Entry>(Entry{.group = group, .id = id, .kind = kind}));
+}
+
+// The machine is created before anything is written, so that a mistyped kind leaves nothing behind.
+ReplicaTable::Entry* ReplicaTable::BeginCreation(GroupId group, NodeId id, const std::string& kind, ReplicaDone done) {
+  Entry& entry = Insert(group, id, kind);
+  entry.awaiting_start.push_back(std::move(done));
+  const absl::Status status = Prepare(entry);
+  if (status.ok()) return &entry;
+  Fail(entry, status);
+  return nullptr;
+}
+
+absl::Status ReplicaTable::Prepare(Entry& entry) {
+  entry.replica = std::make_unique<Replica>(host_, entry.group, entry.id, entry.kind);
+  return entry.replica->Prepare();
+}
+
+// The replica sends nothing before its disk id is durable, because it starts only afterwards.
+void ReplicaTable::WriteDescriptor(Entry& entry, std::function<void()> next) {
+  const DiskId disk = std::max<DiskId>(1, host_.environment.entropy.Draw());
+  const ReplicaDescriptor descriptor{entry.kind, entry.replica->machine_kind(),
+                                     FirstRecord(entry.id, disk, entry.founders), entry.is_restoring};
+  const auto written = [this, &entry, next = std::move(next)](const absl::Status& status) {
+    status.ok() ? next() : Fail(entry, status);
+  };
+  const absl::Status status = host_.log.CreateReplica(entry.group, entry.id, {}, {0, entry.founders},
+                                                      EncodeDescriptor(descriptor), lifetime_.Guard(written));
+  if (!status.ok()) Fail(entry, status);
+}
+
+void ReplicaTable::RepeatRestore(Entry& entry, Files& backup, ReplicaDone done) {
+  if (entry.phase != ReplicaPhase::kFailed || entry.is_releasing) {
+    return AnswerLater(absl::UnavailableError(absl::StrCat("a restore of group ", entry.group, " has not ended yet")),
+                       std::move(done));
+  }
+  entry.phase = ReplicaPhase::kCreating;
+  entry.failure = absl::OkStatus();
+  entry.is_stopped = false;
+  entry.awaiting_start.push_back(std::move(done));
+  const absl::Status status = Prepare(entry);
+  status.ok() ? CheckAndRestore(entry, backup) : Fail(entry, status);
+}
+
+void ReplicaTable::CheckAndRestore(Entry& entry, Files& backup) {
+  entry.replica->CheckBackup(backup, [this, &entry, &backup](const absl::Status& status) {
+    if (!status.ok()) return Fail(entry, status);
+    if (host_.log.Find(entry.group).state == LoggedGroup::State::kLive) return Restore(entry, backup);
+    WriteDescriptor(entry, [this, &entry, &backup] { Restore(entry, backup); });
+  });
+}
+
+void ReplicaTable::Restore(Entry& entry, Files& backup) {
+  entry.replica->Restore(backup, [this, &entry](const absl::Status& status) {
+    if (!status.ok()) return Fail(entry, status);
+    entry.is_restoring = false;
+    Start(entry, /*is_new=*/true);
+  });
+}
+
+void ReplicaTable::Start(Entry& entry, bool is_new) {
+  if (absl::Status status = entry.replica->Start(is_new); !status.ok()) return Fail(entry, status);
+  entry.phase = ReplicaPhase::kRunning;
+  host_.role_changed(entry.group);
+  for (ReplicaDone& done : std::exchange(entry.awaiting_start, {})) AnswerLater(entry.id, std::move(done));
+}
+
+// A replica that is not in the log is forgotten. Callers are answered when its resources have been released, so that
+// they can repeat their request at once.
+void ReplicaTable::Fail(Entry& entry, const absl::Status& why) {
+  const bool is_logged = host_.log.Find(entry.group).state == LoggedGroup::State::kLive;
+  if (is_logged) {
+    entry.phase = ReplicaPhase::kFailed;
+    entry.failure = why;
+    const auto& report = host_.environment.hooks.replica_failed;
+    if (report) report(entry.group, entry.id, why);
+  }
+  StopReplica(entry, [this, &entry, why, is_logged] {
+    for (ReplicaDone& done : std::exchange(entry.awaiting_start, {})) AnswerLater(why, std::move(done));
+    if (entry.phase == ReplicaPhase::kRemoving) return ContinueRemoval(entry);
+    if (!is_logged) entries_.erase(GroupId{entry.group});
+  });
+}
+
+// The replica is stopped and destroyed in tasks of their own, because the caller may be one of its callbacks.
+void ReplicaTable::StopReplica(Entry& entry, std::function<void()> released) {
+  entry.is_releasing = true;
+  const auto release = lifetime_.Guard([&entry, released = std::move(released)] {
+    entry.replica.reset();
+    entry.is_releasing = false;
+    released();
+  });
+  scheduler().RunAfter(0, lifetime_.Guard([this, &entry, release] {
+    const auto drained = [this, release] { scheduler().RunAfter(0, release); };
+    entry.replica != nullptr ? entry.replica->Stop(drained) : drained();
+    entry.is_stopped = true;
+    if (entry.phase == ReplicaPhase::kRemoving) ContinueRemoval(entry);
+  }));
+}
+
+// ---- Queries -------------------------------------------------------------------------------------------
+
+ReplicaTable::Entry* ReplicaTable::FindEntry(GroupId group) const {
+  const auto at = entries_.find(group);
+  return at == entries_.end() ? nullptr : at->second.get();
+}
+
+Replica* ReplicaTable::Find(GroupId group) const {
+  const Entry* const entry = FindEntry(group);
+  return entry != nullptr && entry->phase == ReplicaPhase::kRunning ? entry->replica.get() : nullptr;
+}
+
+absl::Status ReplicaTable::CheckRunning(GroupId group) const {
+  const Entry* const entry = FindEntry(group);
+  if (entry != nullptr && entry->phase == ReplicaPhase::kRunning) return absl::OkStatus();
+  if (entry != nullptr ? entry->destroys : host_.log.Find(group).state == LoggedGroup::State::kDestroyed) {
+    return DestroyedError(group);
+  }
+  const std::string process = ToString(host_.options.id);
+  if (entry == nullptr || entry->phase == ReplicaPhase::kRemoving) {
+    return absl::NotFoundError(absl::StrCat("process ", process, " has no replica of group ", group));
+  }
+  return absl::UnavailableError(absl::StrCat(
+      "the replica of group ", group, " on process ", process,
+      entry->phase == ReplicaPhase::kCreating ? " is being created" : " has failed: ", entry->failure.message()));
+}
+
+std::vector<GroupId> ReplicaTable::groups() const {
+  std::vector<GroupId> groups;
+  groups.reserve(entries_.size());
+  for (const auto& [group, entry] : entries_) {
+    if (entry->id != kNoNode) groups.push_back(group);
+  }
+  return groups;
+}
+
+std::optional<ReplicaStatus> ReplicaTable::status(GroupId group) const {
+  const Entry* const entry = FindEntry(group);
+  if (entry == nullptr || entry->id == kNoNode) return std::nullopt;
+  return ReplicaStatus{
+      .group = group,
+      .id = entry->id,
+      .kind = entry->kind,
+      .phase = entry->phase,
+      .failure = entry->failure,
+      .node = entry->phase == ReplicaPhase::kRunning ? entry->replica->group()->status() : NodeStatus(),
+      .log_live_bytes = host_.log.Find(group).live_bytes};
+}
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,118 @@
+// ReplicaTable holds the replicas of a process and takes each through its life cycle.
+//
+//     CreateGroup, AddReplica --> kCreating --> kRunning --.
+//     RestoreGroup                    |                     +--> kRemoving --> a tombstone
+//     Reopen ------------------------ +-------> kFailed ---'
+//
+// The methods behave as those of GroupSet. replica_table.cc has the creation, and replica_removal.cc the removal.
+#ifndef LOCKSTEP_RUNTIME_MULTI_REPLICA_TABLE_H_
+#define LOCKSTEP_RUNTIME_MULTI_REPLICA_TABLE_H_
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "runtime/lifetime.h"
+#include "runtime/multi/group_set.h"
+#include "runtime/multi/process_directory.h"
+#include "runtime/multi/replica.h"
+
+namespace lockstep::runtime {
+
+class ReplicaTable {
+ public:
+  using ReplicaDone = GroupSet::ReplicaDone;
+
+  // `host` outlives this object. Its `role_changed` also reports that a replica has started or stopped running.
+  explicit ReplicaTable(const ReplicaHost& host);
+  // Stops all replicas and answers the pending completions. Their callbacks may call this object.
+  void Close();
+
+  // Starts the replicas that the log holds, and deletes what removed ones have left. Errors: those of the disk.
+  absl::Status Reopen();
+
+  void CreateGroup(GroupId group, const std::string& kind, const Configuration& founders, ReplicaDone done);
+  void AddReplica(GroupId group, const std::string& kind, ReplicaDone done);
+  void RestoreGroup(GroupId group, const std::string& kind, Files& backup, ReplicaDone done);
+  void RemoveReplica(GroupId group, Removal removal, Completion done);
+  void DestroyGroup(GroupId group, Completion done);
+  // Removes the replica of `group` in a later task, if it then still knows that it has left its group.
+  void RemoveIfLeft(GroupId group);
+
+  // Returns the replica of `group` if it is running, and otherwise null.
+  Replica* Find(GroupId group) const;
+  absl::Status CheckRunning(GroupId group) const;
+  std::vector<GroupId> groups() const;
+  std::optional<ReplicaStatus> status(GroupId group) const;
+  size_t size() const { return entries_.size(); }
+
+ private:
+  struct Entry {
+    GroupId group = 0;
+    NodeId id;  // It is kNoNode if a group is being destroyed that has no replica here.
+    std::string kind;
+    Configuration founders;  // It is empty unless the replica is a founder.
+    ReplicaPhase phase = ReplicaPhase::kCreating;
+    absl::Status failure;
+    std::unique_ptr<Replica> replica;
+    bool is_restoring = false;
+    std::vector<ReplicaDone> awaiting_start;
+    std::vector<Completion> awaiting_removal;
+    bool is_releasing = false;  // StopReplica has been called and has not completed.
+    bool is_stopped = false;    // The replica no longer uses the log.
+    // The following members describe a removal.
+    bool destroys = false;
+    bool is_busy = false;  // A tombstone or a deletion is pending, or waits for its retry.
+    bool has_no_files = false;
+  };
+
+  Scheduler& scheduler() const { return host_.environment.scheduler; }
+  int64_t retry_micros() const { return host_.options.replica.member_poll_micros; }
+  Entry* FindEntry(GroupId group) const;
+  void AnswerLater(absl::StatusOr<NodeId> result, ReplicaDone done) const;
+  void CompleteLater(const absl::Status& status, Completion done) const;
+  void Reopen(GroupId group);
+
+  // replica_table.cc
+  absl::Status CheckRequest(GroupId group) const;
+  absl::Status CheckCreation(GroupId group, const std::string& kind) const;
+  absl::StatusOr<NodeId> FindFounder(const Configuration& founders) const;
+  absl::StatusOr<NodeId> NextReplicaId(GroupId group) const;
+  void JoinExisting(Entry& entry, bool is_same, ReplicaDone done);
+  Entry& Insert(GroupId group, NodeId id, const std::string& kind);
+  Entry* BeginCreation(GroupId group, NodeId id, const std::string& kind, ReplicaDone done);
+  absl::Status Prepare(Entry& entry);
+  void WriteDescriptor(Entry& entry, std::function<void()> next);
+  void RepeatRestore(Entry& entry, Files& backup, ReplicaDone done);
+  void CheckAndRestore(Entry& entry, Files& backup);
+  void Restore(Entry& entry, Files& backup);
+  void Start(Entry& entry, bool is_new);
+  void Fail(Entry& entry, const absl::Status& why);
+  void StopReplica(Entry& entry, std::function<void()> released);
+
+  // replica_removal.cc
+  static absl::Status CheckNotVoter(const Entry& entry);
+  void BeginRemoval(Entry& entry);
+  void ContinueRemoval(Entry& entry);
+  void WriteTombstone(Entry& entry);
+  void DeleteFiles(Entry& entry);
+  void EndRemovalStep(Entry& entry, const absl::Status& status);
+  void DeleteInBackground(const ReplicaName& name, Completion done);
+  void DeleteLeftovers(const ReplicaName& name, bool is_retry);
+
+  const ReplicaHost& host_;
+  // Directories are deleted in this object's background.
+  const std::unique_ptr<Files> deleter_;
+  // An entry is erased only when no callback that refers to it is pending.
+  std::map<GroupId, std::unique_ptr<Entry>> entries_;
+  Lifetime lifetime_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_MULTI_REPLICA_TABLE_H_

@@ -1,0 +1,129 @@
+// GroupSetFixture runs processes with a GroupSet each, on memory disks and a memory network.
+#ifndef LOCKSTEP_RUNTIME_MULTI_TESTING_GROUP_SET_FIXTURE_H_
+#define LOCKSTEP_RUNTIME_MULTI_TESTING_GROUP_SET_FIXTURE_H_
+
+#include <gtest/gtest.h>
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "runtime/group/testing/group_fixture.h"
+#include "runtime/multi/group_set.h"
+#include "runtime/multi/testing/memory_replica_disks.h"
+
+namespace lockstep::runtime {
+
+// The default factory makes this machine. The kind "plain" has no sessions, the kind "slow" runs on a thread of its
+// own, and the kind "unknown" is refused.
+struct TestReplica final : ReplicaMachine {
+  explicit TestReplica(const ReplicaContext& given) : context(given) {}
+
+  StateMachine& machine() override { return context.kind == "plain" ? static_cast<StateMachine&>(own) : sessions; }
+  void AdjustOptions(ReplicaOptions& options) override { options.driver.machine_thread = context.kind == "slow"; }
+
+  const ReplicaContext& context;
+  MapMachine map;
+  ThrowingMachine own{map};
+  SessionMachine sessions{own};
+};
+
+// The faults of a process's disks, which a test switches on and off.
+struct SwitchedFaults final : DiskFaults {
+  absl::Status OnWrite(const std::string& /*path*/, uint64_t /*offset*/, size_t /*bytes*/) override { return writes; }
+  absl::Status OnNames(const std::string& /*path*/) override { return names; }
+  int64_t DelayMicros() override { return delay_micros; }
+
+  absl::Status writes;
+  absl::Status names;
+  int64_t delay_micros = 200;
+};
+
+// The disks of a process outlive it.
+struct ProcessDisks {
+  MemoryDisk log;
+  MemoryDisk data;
+};
+
+// One run of a process. Destroying it stands for a crash of the process.
+struct GroupSetProcess {
+  GroupSetProcess(MemoryClock& clock, MemoryNetwork& network, ProcessDisks& devices, uint32_t number)
+      : files(devices.log, clock, faults),
+        disks(devices.log, devices.data, clock, faults),
+        host(network, clock, std::to_string(number)) {}
+
+  SwitchedFaults faults;
+  MemoryFiles files;
+  MemoryReplicaDisks disks;
+  MemoryHost host;
+  std::unique_ptr<GroupSet> set;
+};
+
+class GroupSetFixture : public testing::Test {
+ protected:
+  GroupSetFixture();
+
+  // Starts or restarts a process with `options_`, `factory_` and `hooks_`. It knows the addresses of processes 1 to 3.
+  absl::Status TryStart(uint32_t number, uint32_t incarnation = 0);
+  void Start(uint32_t number) { ASSERT_EQ(TryStart(number), absl::OkStatus()); }
+  void StartAll(uint32_t count = 3);
+  // Ends a process and discards all that its disks have not synced.
+  void LosePower(uint32_t number);
+
+  GroupSet& At(uint32_t number) { return *processes_.at(number)->set; }
+  GroupSetProcess& ProcessAt(uint32_t number) { return *processes_.at(number); }
+  // Requires: the default factory has made the replica's machine.
+  TestReplica& MachineAt(uint32_t number, GroupId group) {
+    return static_cast<TestReplica&>(*At(number).FindMachine(group));
+  }
+
+  // Creates the groups from `first` to `last` on processes 1 to 3, and waits until each has a leader that serves.
+  void CreateGroups(GroupId first, GroupId last, const std::string& kind = "map");
+  // Returns the running process that leads `group` in the highest term, or 0.
+  uint32_t LeaderOf(GroupId group);
+  // Waits until `group` has a leader that has committed an entry, and returns its process.
+  uint32_t AwaitLeader(GroupId group);
+  void MakeLeader(GroupId group, uint32_t number);
+
+  // Calls `ask` with a callback, and returns the result that the callback gets.
+  template <typename Result>
+  Result Await(const std::function<void(std::function<void(Result)>)>& ask) {
+    const auto result = std::make_shared<std::optional<Result>>();
+    ask([result](Result given) { result->emplace(std::move(given)); });
+    EXPECT_FALSE(result->has_value()) << "It was answered within the call.";
+    clock_.RunUntil([&result] { return result->has_value(); });
+    return result->has_value() ? **result : Result{absl::DeadlineExceededError("no answer")};
+  }
+  absl::StatusOr<NodeId> Create(uint32_t at, GroupId group, const std::string& kind, const Configuration& founders);
+  absl::StatusOr<NodeId> AddReplica(uint32_t at, GroupId group, const std::string& kind = "map");
+  absl::Status RemoveReplica(uint32_t at, GroupId group, Removal removal = Removal::kIfNotVoter);
+  absl::Status Destroy(uint32_t at, GroupId group);
+  // These go to the group's leader.
+  Answer Propose(GroupId group, const std::string& command);
+  Answer Read(GroupId group, const std::string& query);
+  absl::Status RemoveMember(GroupId group, NodeId replica);
+  // Creates a replica on process `at`, adds it to the group and promotes it. Returns its id.
+  NodeId Join(uint32_t at, GroupId group, const std::string& kind = "map");
+
+  GroupSetOptions options_;
+  MachineFactory factory_;
+  GroupSetHooks hooks_;
+  const Configuration founders_ = FoundersOn({Id(1), Id(2), Id(3)});
+  MemoryClock clock_;
+  MemoryEntropy entropy_{1};
+  IsolatingLinks links_;
+  MemoryNetwork network_{links_};
+  std::map<uint32_t, ProcessDisks> disks_;
+  std::map<uint32_t, std::unique_ptr<GroupSetProcess>> processes_;
+
+ private:
+  Answer AskLeader(GroupId group, const std::function<absl::Status(Group&, const AnswerDone&)>& ask);
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_MULTI_TESTING_GROUP_SET_FIXTURE_H_
