@@ -1,5 +1,7 @@
 #include "runtime/multi/group_set_options.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "runtime/multi/transport/replica_id.h"
 
@@ -66,6 +68,8 @@ SharedLogOptions MakeLogOptions(const GroupSetOptions& options) {
   result.segment_bytes = options.segment_bytes;
   result.spare_bytes_max = options.spare_bytes_max;
   result.rewrite_step_bytes = options.rewrite_step_bytes;
+  result.mark_micros = std::clamp<int64_t>(options.replica.driver.heartbeat_micros, 1, result.mark_micros);
+  result.retry_micros = options.replica.driver.election_timeout_micros;
   return result;
 }
 
