@@ -20,12 +20,12 @@ struct ObjectClientOptions {
   // Objects are written and read in chunks of this size, from 1 byte to 2 MiB. A smaller object takes one command. An
   // object has at most 2^18 chunks. Reads are cheapest with the size that the object was written with.
   size_t chunk_bytes = 1 << 20;
-  // Each transfer has at most this many chunks in flight, and holds one more than that in memory. Raise it for a
+  // Each transfer has at most this many chunks (1 to 1024) in flight or in memory. Raise it for a
   // network with a long round trip.
   size_t window_chunks = 8;
   // A transfer fails if one of its requests takes longer than this. 0 means the default timeout of the client.
   int64_t request_timeout_micros = 0;
-  // A range is requested at most this often, from different replicas, before a read fails.
+  // A get fails after this many attempts in a row, each at the next replica. Choose one more than a group has replicas.
   int read_attempts = 4;
 };
 
