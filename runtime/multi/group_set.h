@@ -28,10 +28,10 @@
 #include "runtime/multi/group_id.h"
 #include "runtime/multi/group_set_options.h"
 #include "runtime/multi/replica_machine.h"
+#include "runtime/multi/transport/multi_transport.h"
+#include "runtime/storage/shared_log/shared_log.h"
 
 namespace lockstep::runtime {
-
-class SharedLog;
 
 inline constexpr size_t kKindBytesMax = 1024;
 
