@@ -48,7 +48,7 @@ for row in codec:runtime/codec log:runtime/storage/wal snapshot:runtime/storage/
   "$root/bazel-bin/tests/seeds/byte_seeds" "$kind" "$work/$kind"
   pack "$work/$kind" "$target"
 done
-for kind in gateway jwt client bbolt etcd_wal zookeeper_files; do
+for kind in gateway jwt client bbolt etcd_wal shared_log zookeeper_files; do
   target="${kind}_fuzzer"
   cp -f "$(build "//tests/fuzzers:$target" fuzzer)" "$OUT/$target"
   cp -f "$root/tests/fuzzers/$kind.dict" "$OUT/$target.dict"

@@ -30,6 +30,7 @@ constexpr auto kLayers = std::to_array<std::string_view>({
     "runtime/group",
     "runtime/multi/transport",
     "runtime/multi",
+    "runtime/multi/placement",
     "server/rpc",
     "server/http",
     "server/common",

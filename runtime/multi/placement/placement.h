@@ -1,7 +1,8 @@
 // Placement spreads the leaders of a GroupSet's groups over the processes, and moves replicas between processes.
 //
 // The owner of a GroupSet constructs one Placement after GroupSet::Open, and destroys it before the GroupSet. It keeps
-// nothing on disk and needs no coordinator. All calls and callbacks happen on the scheduler's thread.
+// nothing on disk and needs no coordinator. A process without a Placement attracts no leaders. All calls and callbacks
+// happen on the scheduler's thread.
 #ifndef LOCKSTEP_RUNTIME_MULTI_PLACEMENT_PLACEMENT_H_
 #define LOCKSTEP_RUNTIME_MULTI_PLACEMENT_PLACEMENT_H_
 
@@ -52,6 +53,7 @@ struct ReplicaMove {
 struct PlacementStats {
   uint64_t leaders_given = 0;     // Leaders that the balancer has transferred to other processes.
   uint64_t transfers_failed = 0;  // Such transfers that were refused or timed out.
+  uint64_t unknown_notes = 0;     // Notes from other balancers that were not understood.
   uint64_t moves_completed = 0;
 };
 
@@ -73,7 +75,8 @@ class Placement {
   // abandon a move, remove `move.to` (Group::Remove).
   //
   // Errors: InvalidArgument; those of GroupSet::CheckRunning; Reason::kNotLeader, with the leader if it is known;
-  // FailedPrecondition if neither replica is a member; Unavailable while another move of the group is pending here;
+  // FailedPrecondition if neither replica is a member; Unavailable while another move of the group is pending here, or
+  // if `move.to` does not respond at the address; Aborted if it is removed meanwhile;
   // DeadlineExceeded, with the step and its last error, after `move_stall_micros` without progress.
   void MoveReplica(const ReplicaMove& move, AnswerDone done);
 

@@ -1,0 +1,73 @@
+// LeaderBalancer evens out the numbers of leaders among the processes that share groups.
+//
+//     process with 9 leaders  --- report: 9 ----------------->  process with 3 leaders
+//                             <-- request: 3, groups 7 and 8 --
+//                             --- leadership transfers ------>
+//
+// The receiver asks, because only it knows which of its replicas are healthy and how much it is taking from others.
+// The sender checks the request against its present count. Each transfer requires a difference of at least two, so it
+// lowers the sum of the squared counts, and a stable cluster comes to rest. Notes may be lost or late.
+//
+// A note consists of a version (1 byte, value 1), the sender's number of leaders (8 bytes) and the requested groups
+// (8 bytes each), in little-endian order. A report requests none. The transport checksums it.
+#ifndef LOCKSTEP_RUNTIME_MULTI_PLACEMENT_LEADER_BALANCER_H_
+#define LOCKSTEP_RUNTIME_MULTI_PLACEMENT_LEADER_BALANCER_H_
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string_view>
+#include <vector>
+
+#include "runtime/clock.h"
+#include "runtime/entropy.h"
+#include "runtime/lifetime.h"
+#include "runtime/multi/group_set.h"
+#include "runtime/multi/placement/placement.h"
+#include "runtime/multi/placement/replica_mover.h"
+
+namespace lockstep::runtime {
+
+class LeaderBalancer {
+ public:
+  // The references must outlive this object.
+  LeaderBalancer(Scheduler& scheduler, Entropy& entropy, GroupSet& groups, const ReplicaMover& mover,
+                 const PlacementOptions& options);
+  ~LeaderBalancer();
+
+  const PlacementStats& stats() const { return stats_; }
+
+ private:
+  // The groups that this process could lead, by the process that leads them.
+  using Candidates = std::map<NodeId, std::vector<GroupId>>;
+  struct Report {
+    uint64_t leaders = 0;
+    uint64_t round = 0;  // The local round in which it arrived.
+  };
+
+  void ScheduleRound();
+  void Round();
+  void Request(uint64_t leaders, Candidates candidates);
+  void Send(NodeId process, uint64_t leaders, const std::vector<GroupId>& requested);
+  void Receive(NodeId process, std::string_view note);
+  // Counts the groups that this process leads and is not giving up.
+  uint64_t CountLeaders();
+  // Starts a transfer, and returns true, if the process's replica of the group can take over promptly.
+  bool Give(GroupId id, NodeId process);
+
+  Entropy& entropy_;
+  GroupSet& groups_;
+  const ReplicaMover& mover_;
+  const PlacementOptions options_;
+  PlacementStats stats_;
+  uint64_t round_ = 0;
+  std::map<NodeId, Report> reports_;
+  std::map<GroupId, uint64_t> requested_;  // The round in which each group was last requested.
+  std::set<GroupId> giving_;               // The groups whose transfer is pending.
+  Timer timer_;
+  Lifetime lifetime_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_MULTI_PLACEMENT_LEADER_BALANCER_H_
