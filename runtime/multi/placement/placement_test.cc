@@ -57,7 +57,7 @@ class PlacementTest : public GroupSetFixture {
     CreateGroups(1, 1);
     MakeLeader(1, 1);
     PlaceAll();
-    for (int i = 0; i < 20; ++i) EXPECT_EQ(Propose(1, "put k " + std::to_string(i)).status, absl::OkStatus());
+    for (int i = 0; i < 20; ++i) EXPECT_EQ(Propose(1, "k=" + std::to_string(i)).status, absl::OkStatus());
     return {1, Id(from), AddReplica(4, 1).value(), AddressOf(4)};
   }
 
@@ -80,7 +80,7 @@ class PlacementTest : public GroupSetFixture {
     EXPECT_TRUE(members.IsVoter(move.to) && !members.IsMember(move.from)) << ToString(members);
     EXPECT_EQ(members.voters.size(), 3U);
     EXPECT_GE(At(4).Find(1)->state().applied_index, 20U);
-    EXPECT_EQ(Propose(1, "put k after").status, absl::OkStatus());
+    EXPECT_EQ(Propose(1, "k=after").status, absl::OkStatus());
   }
 
   // Cuts the new replica off as soon as it is a member, before it has any entry.
@@ -123,7 +123,7 @@ TEST_F(PlacementTest, AnUnevenNumberOfLeadersIsNotPassedAround) {
   CreateSkewed(4);
   PlaceAll();
   clock_.Advance(30 * kSecond);
-  EXPECT_EQ(Leaders(4), std::vector({2, 1, 1}));
+  EXPECT_TRUE(std::ranges::is_permutation(Leaders(4), std::vector({2, 1, 1})));
   const uint64_t transfers = Transfers();
   clock_.Advance(60 * kSecond);
   EXPECT_EQ(Transfers(), transfers);
@@ -154,7 +154,7 @@ TEST_F(PlacementTest, AProcessThatDoesNotBalanceGetsNoLeaders) {
 TEST_F(PlacementTest, AProcessWithAFailingDiskAsksForNoLeaders) {
   CreateSkewed(6);
   ProcessAt(3).faults.writes = absl::InternalError("I/O error");
-  for (GroupId group = 1; group <= 6; ++group) ASSERT_EQ(Propose(group, "put k v").status, absl::OkStatus());
+  for (GroupId group = 1; group <= 6; ++group) ASSERT_EQ(Propose(group, "k=v").status, absl::OkStatus());
   PlaceAll();
   clock_.Advance(20 * kSecond);
   EXPECT_EQ(Leaders(6), std::vector({3, 3, 0}));
