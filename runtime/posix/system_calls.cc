@@ -69,7 +69,9 @@ int SystemCalls::EpollWait(int epoll_fd, epoll_event* events, int events_max, in
   return epoll_wait(epoll_fd, events, events_max, timeout_millis);
 }
 int SystemCalls::EpollPWait2(int epoll_fd, epoll_event* events, int events_max, const timespec* timeout) {
-  return epoll_pwait2(epoll_fd, events, events_max, timeout, nullptr);
+  // glibc has a wrapper only since version 2.35. The number is the same on x86-64 and AArch64.
+  constexpr long kEpollPWait2 = 441;
+  return static_cast<int>(syscall(kEpollPWait2, epoll_fd, events, events_max, timeout, nullptr, size_t{0}));
 }
 int SystemCalls::EventFd(unsigned count, int flags) { return eventfd(count, flags); }
 int SystemCalls::ClockGetTime(clockid_t clock, timespec* time) { return clock_gettime(clock, time); }
