@@ -7,41 +7,13 @@
 #include "absl/strings/str_cat.h"
 #include "runtime/group/backup.h"
 #include "runtime/group/recorded_observer.h"
+#include "runtime/node/addresses.h"
 #include "runtime/node/node_metrics.h"
-#include "runtime/posix/socket_address.h"
-#include "runtime/posix/unix_socket.h"
 
 namespace lockstep::runtime {
 namespace {
 
 absl::Status Invalid(const std::string& what) { return absl::InvalidArgumentError("node options: " + what); }
-
-// Where others are to connect to there must be a port.
-absl::Status CheckAddress(const std::string& option, const std::string& address, bool is_others) {
-  if (IsUnixAddress(address)) {
-    const absl::Status status = ParseUnixAddress(address).status();
-    return status.ok() ? status : Invalid(absl::StrCat("`", option, "`: ", status.message()));
-  }
-  const auto parts = SplitAddress(address);
-  if (!parts.ok()) return Invalid(absl::StrCat("`", option, "`: ", std::string(parts.status().message())));
-  if (is_others && parts->port == 0) return Invalid(absl::StrCat("`", option, "`: ", address, " has no port"));
-  return absl::OkStatus();
-}
-
-absl::Status CheckAddresses(const NodeOptions& options) {
-  absl::Status status = CheckAddress("listen_address", options.listen_address, false);
-  if (status.ok() && !options.announced_address.empty()) {
-    status = CheckAddress("announced_address", options.announced_address, true);
-  }
-  if (status.ok() && !options.metrics_address.empty()) {
-    status = CheckAddress("metrics_address", options.metrics_address, false);
-  }
-  for (const auto& [node, address] : options.addresses) {
-    const bool is_used = node != options.id && !address.empty();
-    if (status.ok() && is_used) status = CheckAddress("addresses", address, true);
-  }
-  return status;
-}
 
 }  // namespace
 
@@ -127,7 +99,7 @@ absl::Status Node::StartGroup(StateMachine& machine) {
 absl::Status Node::ServeMetrics() {
   if (options_.metrics_address.empty()) return absl::OkStatus();
   metrics_network_ = std::make_unique<TcpNetwork>(loop_, nullptr, TcpOptions{.reserved_files = 150});
-  metrics_port_ = std::make_unique<MetricsPort>(loop_, *metrics_network_, *group_);
+  metrics_port_ = std::make_unique<MetricsPort>(loop_, *metrics_network_, MetricsPort::Pages{.metrics = [this] { return Metrics(); }, .health = [this] { return status().health(); }});
   return metrics_port_->Listen(options_.metrics_address);
 }
 
@@ -188,18 +160,8 @@ void Node::AddMember(NodeId node, const std::string& address, AnswerDone done) {
 
 absl::Status Node::ServeClients(const std::string& address, const std::string& announced) {
   if (absl::Status status = group_->CanServeClients(); !status.ok()) return status;
-  const auto listens = SplitAddress(address);
-  if (!listens.ok()) return listens.status();
-  if (announced.empty() && (listens->host.empty() || listens->host == "0.0.0.0" || listens->host == "::")) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(address, " is every address of this machine: say which of them clients are to use (`announced`)"));
-  }
-  // Whom the authority has signed is let in, whatever members must show besides.
-  TlsPolicy policy = options_.tls_policy;
-  policy.refuses_clients = false;
-  policy.common_names.clear();
-  policy.hosts.clear();
-  auto tls = LoadCertificates(policy);
+  if (absl::Status status = CheckClientAddress(address, announced); !status.ok()) return status;
+  auto tls = LoadCertificates(ClientPortPolicy(options_.tls_policy));
   if (!tls.ok()) return tls.status();
   // Clients leave more descriptors than peers do, so that they cannot keep peers out.
   auto network = std::make_unique<TcpNetwork>(loop_, *std::move(tls), TcpOptions{.reserved_files = 150});

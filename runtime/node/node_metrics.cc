@@ -20,46 +20,51 @@ std::string HttpResponse(const char* status, const std::string& body) {
                       "Content-Length: ", body.size(), "\r\nConnection: close\r\n\r\n", body);
 }
 
-std::string Respond(const Group& group, std::string_view request) {
+std::string Respond(const MetricsPort::Pages& pages, std::string_view request) {
   constexpr std::string_view kGet = "GET ";
   if (!request.starts_with(kGet)) return HttpResponse("405 Method Not Allowed", "only GET is supported\n");
   request.remove_prefix(kGet.size());
   const std::string_view path = request.substr(0, request.find_first_of(" ?"));
-  if (path == "/metrics") return HttpResponse("200 OK", MetricsOf(group));
+  if (path == "/metrics") return HttpResponse("200 OK", pages.metrics());
   if (path != "/health") return HttpResponse("404 Not Found", "the paths are /metrics and /health\n");
-  const absl::Status health = group.status().health();
+  const absl::Status health = pages.health();
   if (health.ok()) return HttpResponse("200 OK", "healthy\n");
   return HttpResponse("503 Service Unavailable", absl::StrCat(health.message(), "\n"));
 }
 
 }  // namespace
 
-std::string MetricsOf(const Group& group) {
-  const NodeStatus status = group.status();
-  PrometheusText page;
-  const auto gauge = [&page](const char* name, const char* help, auto value) {
-    page.Gauge(name, help, static_cast<double>(value));
+void AddStatusMetrics(PrometheusText& page, std::span<const LabelledStatus> members) {
+  const auto add = [&](const char* name, const char* help, auto value_of) {
+    if (std::string_view(name).ends_with("_total")) {
+      page.Counter(name, help);
+    } else {
+      page.Gauge(name, help);
+    }
+    for (const LabelledStatus& member : members) page.Value(static_cast<double>(value_of(*member.status)), member.labels);
   };
-  gauge("lockstep_healthy", "1 if this node can serve requests.", status.health().ok());
-  gauge("lockstep_is_leader", "1 if this node is the leader.", status.role == Role::kLeader && status.stopped.ok());
-  gauge("lockstep_has_leader", "1 if this node knows a leader.", status.leader != kNoNode && status.stopped.ok());
-  gauge("lockstep_stopped", "1 if this node has stopped permanently.", !status.stopped.ok());
-  gauge("lockstep_storage_failing", "1 while the disk fails or is full.", !status.storage.ok());
-  gauge("lockstep_machine_stalled", "1 while a call of the state machine does not return.", !status.machine.ok());
-  gauge("lockstep_diverged", "1 if this node's state differed in the last comparison.", !status.diverged.ok());
-  gauge("lockstep_term", "The current term.", status.term);
-  gauge("lockstep_last_index", "The last index of the log.", status.last_index);
-  gauge("lockstep_commit_index", "The last index known to be committed.", status.commit_index);
-  gauge("lockstep_applied_index", "The last index applied.", status.applied_index);
-  gauge("lockstep_snapshot_index", "The index of the latest snapshot.", status.snapshot.last_included.index);
-  gauge("lockstep_voters", "The number of voters.", status.configuration.configuration.voters.size());
-  gauge("lockstep_cluster_version", "The cluster version of the applied state.", status.cluster_version);
-  gauge("lockstep_open_requests", "The requests that wait for an answer.", status.requests);
-  gauge("lockstep_open_request_bytes", "The bytes of those requests.", status.request_bytes);
-  page.Counter("lockstep_leader_changes_total", "The leaders seen.", static_cast<double>(status.leader_changes));
-  page.Counter("lockstep_state_checks_passed_total", "The comparisons that confirmed this node's state.",
-               static_cast<double>(status.state_checks_passed));
-  const std::map<NodeId, PeerTraffic> traffic = group.traffic();
+  using S = const NodeStatus&;
+  add("lockstep_healthy", "1 if this node can serve requests.", [](S s) { return s.health().ok(); });
+  add("lockstep_is_leader", "1 if this node is the leader.", [](S s) { return s.role == Role::kLeader && s.stopped.ok(); });
+  add("lockstep_has_leader", "1 if this node knows a leader.", [](S s) { return s.leader != kNoNode && s.stopped.ok(); });
+  add("lockstep_stopped", "1 if this node has stopped permanently.", [](S s) { return !s.stopped.ok(); });
+  add("lockstep_storage_failing", "1 while the disk fails or is full.", [](S s) { return !s.storage.ok(); });
+  add("lockstep_machine_stalled", "1 while a call of the state machine does not return.", [](S s) { return !s.machine.ok(); });
+  add("lockstep_diverged", "1 if this node's state differed in the last comparison.", [](S s) { return !s.diverged.ok(); });
+  add("lockstep_term", "The current term.", [](S s) { return s.term; });
+  add("lockstep_last_index", "The last index of the log.", [](S s) { return s.last_index; });
+  add("lockstep_commit_index", "The last index known to be committed.", [](S s) { return s.commit_index; });
+  add("lockstep_applied_index", "The last index applied.", [](S s) { return s.applied_index; });
+  add("lockstep_snapshot_index", "The index of the latest snapshot.", [](S s) { return s.snapshot.last_included.index; });
+  add("lockstep_voters", "The number of voters.", [](S s) { return s.configuration.configuration.voters.size(); });
+  add("lockstep_cluster_version", "The cluster version of the applied state.", [](S s) { return s.cluster_version; });
+  add("lockstep_open_requests", "The requests that wait for an answer.", [](S s) { return s.requests; });
+  add("lockstep_open_request_bytes", "The bytes of those requests.", [](S s) { return s.request_bytes; });
+  add("lockstep_leader_changes_total", "The leaders seen.", [](S s) { return s.leader_changes; });
+  add("lockstep_state_checks_passed_total", "The comparisons that confirmed this node's state.", [](S s) { return s.state_checks_passed; });
+}
+
+void AddTrafficMetrics(PrometheusText& page, const std::map<NodeId, PeerTraffic>& traffic) {
   page.Counter("lockstep_peer_sent_bytes_total", "The bytes sent to each peer.");
   for (const auto& [peer, bytes] : traffic)
     page.Value(static_cast<double>(bytes.sent_bytes), {{"peer", ToString(peer)}});
@@ -67,6 +72,14 @@ std::string MetricsOf(const Group& group) {
   for (const auto& [peer, bytes] : traffic) {
     page.Value(static_cast<double>(bytes.received_bytes), {{"peer", ToString(peer)}});
   }
+}
+
+std::string MetricsOf(const Group& group) {
+  const NodeStatus status = group.status();
+  const LabelledStatus member{.labels = {}, .status = &status};
+  PrometheusText page;
+  AddStatusMetrics(page, std::span(&member, 1));
+  AddTrafficMetrics(page, group.traffic());
   return page.text();
 }
 
@@ -89,7 +102,7 @@ class MetricsPort::Exchange final : public ConnectionHandler {
     if (!is_complete && size_ < request_.size()) return;
     has_responded_ = true;
     size_ = 0;
-    connection_->Write({SharedBytes(is_complete ? Respond(port_.group_, request)
+    connection_->Write({SharedBytes(is_complete ? Respond(port_.pages_, request)
                                                 : HttpResponse("431 Request Header Fields Too Large", ""))});
     OnProgress();
   }
@@ -112,8 +125,8 @@ class MetricsPort::Exchange final : public ConnectionHandler {
   Timer timer_;
 };
 
-MetricsPort::MetricsPort(Scheduler& scheduler, Network& network, const Group& group)
-    : scheduler_(scheduler), network_(network), group_(group) {}
+MetricsPort::MetricsPort(Scheduler& scheduler, Network& network, Pages pages)
+    : scheduler_(scheduler), network_(network), pages_(std::move(pages)) {}
 
 MetricsPort::~MetricsPort() = default;
 

@@ -3,16 +3,28 @@
 #define LOCKSTEP_RUNTIME_NODE_NODE_METRICS_H_
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 
 #include "absl/status/status.h"
 #include "runtime/clock.h"
 #include "runtime/group/group.h"
 #include "runtime/network.h"
+#include "runtime/prometheus_text.h"
 
 namespace lockstep::runtime {
+
+struct LabelledStatus {
+  PrometheusText::Labels labels;
+  const NodeStatus* status = nullptr;
+};
+
+// Adds the metrics that describe a member of a group, with one sample for each of `members`.
+void AddStatusMetrics(PrometheusText& page, std::span<const LabelledStatus> members);
+void AddTrafficMetrics(PrometheusText& page, const std::map<NodeId, PeerTraffic>& traffic);
 
 // Returns the metrics that docs/api.md lists.
 std::string MetricsOf(const Group& group);
@@ -21,8 +33,13 @@ std::string MetricsOf(const Group& group);
 // time, each for at most five seconds.
 class MetricsPort {
  public:
-  // All arguments outlive this object.
-  MetricsPort(Scheduler& scheduler, Network& network, const Group& group);
+  struct Pages {
+    std::function<std::string()> metrics;
+    std::function<absl::Status()> health;
+  };
+
+  // `scheduler` and `network` outlive this object.
+  MetricsPort(Scheduler& scheduler, Network& network, Pages pages);
   ~MetricsPort();
   MetricsPort(const MetricsPort&) = delete;
   MetricsPort& operator=(const MetricsPort&) = delete;
@@ -37,7 +54,7 @@ class MetricsPort {
 
   Scheduler& scheduler_;
   Network& network_;
-  const Group& group_;
+  const Pages pages_;
   std::unique_ptr<Listener> listener_;
   std::map<uint64_t, std::unique_ptr<Exchange>> exchanges_;
   uint64_t next_exchange_ = 0;

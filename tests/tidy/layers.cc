@@ -47,6 +47,7 @@ constexpr auto kLayers = std::to_array<std::string_view>({
     // The layers above use the operating system, so the simulator runs only the layers below.
     "runtime/posix",
     "runtime/node",
+    "runtime/node/multi",
     "server/member/posix",
     "server/embed",
     "server/lockstepd",

@@ -100,10 +100,10 @@ class MultiNode final {
   // Adds `to`, waits until it has caught up, promotes it, and removes the member on the process `from`, which may be
   // this one. After any failure, repeat the call on the group's leader; it continues where it stopped.
   Answer MoveReplica(GroupId group, uint32_t from, const NewReplica& to, int64_t timeout_micros);
-  // Unless MultiNodeOptions::balances_leaders is false, the leadership may move again later.
+  // Unless `placement.balances_leaders` is false, the leadership may move again later.
   Answer TransferLeadership(GroupId group, uint32_t process, int64_t timeout_micros = kDefaultTimeoutMicros);
-  // Prepares for a shutdown: stops attracting leaderships, and transfers those of all groups that have another voter.
-  // Errors: Unavailable, naming a group that is still led here.
+  // Prepares for a shutdown: ends balancing and pending moves on this process for good, and transfers the leadership of
+  // every group that has another voter. Errors: Unavailable, naming a group that is still led here; Unknown.
   absl::Status HandOver(int64_t timeout_micros = kDefaultTimeoutMicros);
 
   // ---- Backups.
@@ -123,7 +123,7 @@ class MultiNode final {
   // Errors: FailedPrecondition if clients are served already; those of the address and of the certificates.
   absl::Status ServeClients(const std::string& address, const std::string& announced = "");
 
-  // ---- Status.
+  // ---- Status. Called from a callback, the methods without an error result return an empty value.
 
   // Errors: NotFound if this process has no replica of `group`.
   absl::StatusOr<ReplicaStatus> status(GroupId group);

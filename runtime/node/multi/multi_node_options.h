@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "runtime/group/observer.h"
 #include "runtime/multi/group_set_options.h"
+#include "runtime/multi/placement/placement.h"
 #include "runtime/node/event_logger.h"
 #include "runtime/posix/tls.h"
 #include "runtime/posix/worker_pool.h"
@@ -36,8 +37,8 @@ struct MultiNodeOptions : GroupSetOptions {
   // At most this many idle files of replicas stay open on each disk. An open file takes up to two descriptors.
   size_t idle_files_max = 128;
 
-  // If true, this process transfers leaderships to processes that have fewer. Set it alike on all processes.
-  bool balances_leaders = true;
+  // These control the balancing of leaders and the moves of replicas. Set them alike on all processes.
+  PlacementOptions placement;
 
   // The certificates for all connections. This process's certificate has the name "lockstep-node-NUMBER". If it is
   // unset, connections are neither encrypted nor authenticated.

@@ -1,0 +1,174 @@
+#include "runtime/node/multi/linux_process.h"
+
+#include <exception>
+#include <filesystem>
+#include <system_error>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "runtime/node/addresses.h"
+#include "runtime/node/multi/bulk_directory.h"
+#include "runtime/node/multi/multi_metrics.h"
+#include "runtime/posix/pooled_files.h"
+#include "runtime/recording/shared_recorder.h"
+
+namespace lockstep::runtime {
+namespace {
+
+// Clients and scrapers leave this many more descriptors than peers do, so that they cannot keep peers out.
+constexpr int kFilesReservedForPeers = 150;
+
+// Returns a factory whose exceptions and null results are errors, which affect only their replica.
+MachineFactory Guarded(MachineFactory make) {
+  return [make = std::move(make)](const ReplicaContext& context) -> absl::StatusOr<std::unique_ptr<ReplicaMachine>> {
+    try {
+      auto machine = make(context);
+      if (machine.ok() && *machine == nullptr) return absl::InvalidArgumentError("the machine factory returned null");
+      return machine;
+    } catch (const std::exception& error) {
+      return absl::InternalError(absl::StrCat("the machine factory threw an exception: ", error.what()));
+    }
+  };
+}
+
+}  // namespace
+
+LinuxProcess::LinuxProcess(MultiNodeOptions options) : options_(std::move(options)), entropy_(loop_.calls()) {}
+
+LinuxProcess::~LinuxProcess() { StopWorkers(); }
+
+absl::Status LinuxProcess::Open(MachineFactory make_machine) {
+  if (!loop_.status().ok()) return loop_.status();
+  auto pool = WorkerPool::Start(options_.workers);
+  if (!pool.ok()) return pool.status();
+  pool_ = *std::move(pool);
+  absl::Status status = OpenDirectories();
+  if (status.ok()) status = OpenGroups(Guarded(std::move(make_machine)));
+  if (status.ok()) status = MarkBulkDirectory(*disk_.files, bulk_disk_.files.get(), options_);
+  return status.ok() ? ServeMetrics() : status;
+}
+
+absl::Status LinuxProcess::OpenDisk(const std::string& directory, Disk& disk, std::unique_ptr<FileCache>& cache) {
+  auto lock = LockFolder(directory, loop_.calls());
+  if (!lock.ok()) return lock.status();
+  auto files = PosixFiles::Make(loop_, directory, SyncMethod::kThread);
+  if (!files.ok()) return files.status();
+  disk = {*std::move(lock), *std::move(files)};
+  cache = std::make_unique<FileCache>(*disk.files, options_.idle_files_max);
+  return absl::OkStatus();
+}
+
+absl::Status LinuxProcess::OpenDirectories() {
+  absl::Status status = OpenDisk(options_.directory, disk_, cache_);
+  if (status.ok() && !options_.data_directory.empty()) status = OpenDisk(options_.data_directory, bulk_disk_, bulk_cache_);
+  if (status.ok()) status = CheckBulkDirectory(*disk_.files, bulk_disk_.files.get(), options_);
+  if (!status.ok()) return status;
+  // The log and the recording each have their own PosixFiles, so that no other work queues ahead of theirs.
+  auto files = PosixFiles::Make(loop_, options_.directory, SyncMethod::kBest);
+  if (!files.ok()) return files.status();
+  log_files_ = *std::move(files);
+  if (options_.recording_bytes == 0) return absl::OkStatus();
+  files = PosixFiles::Make(loop_, options_.directory, SyncMethod::kThread);
+  if (!files.ok()) return files.status();
+  recording_files_ = *std::move(files);
+  recorder_ = std::make_unique<SharedRecorder>(
+      *recording_files_, loop_, loop_, RecorderOptions{.bytes_max = options_.recording_bytes, .cluster = options_.cluster});
+  return absl::OkStatus();
+}
+
+absl::Status LinuxProcess::OpenGroups(MachineFactory make_machine) {
+  observers_ = std::make_unique<ProcessObservers>(options_, recorder_.get());
+  for (const Disk* const disk : {&disk_, &bulk_disk_}) {
+    if (disk->files == nullptr) continue;
+    for (const absl::Status& why : disk->files->exposed()) observers_->Log(LogSeverity::kWarning, std::string(why.message()));
+  }
+  auto tls = LoadCertificates(options_.tls_policy);
+  if (!tls.ok()) return tls.status();
+  network_ = std::make_unique<TcpNetwork>(loop_, *std::move(tls));
+  auto groups = GroupSet::Open({.clock = loop_,
+                                .scheduler = loop_,
+                                .entropy = entropy_,
+                                .network = *network_,
+                                .files = *log_files_,
+                                .disks = *this,
+                                .make_machine = std::move(make_machine),
+                                .peers_observer = observers_.get(),
+                                .hooks = observers_->hooks()},
+                               options_);
+  if (!groups.ok()) return groups.status();
+  groups_ = *std::move(groups);
+  placement_ = std::make_unique<Placement>(loop_, entropy_, *groups_, options_.placement);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::shared_ptr<TlsContext>> LinuxProcess::LoadCertificates(const TlsPolicy& policy) {
+  if (!options_.tls.has_value()) return nullptr;
+  return TlsContext::Load(*options_.tls, policy, [this](TlsEvent event, const std::string& whom, const auto& why) {
+    if (event != TlsEvent::kReloaded) observers_->OnTrouble(whom, why);
+  });
+}
+
+absl::Status LinuxProcess::ServeMetrics() {
+  if (options_.metrics_address.empty()) return absl::OkStatus();
+  metrics_network_ = std::make_unique<TcpNetwork>(loop_, nullptr, TcpOptions{.reserved_files = kFilesReservedForPeers});
+  metrics_port_ = std::make_unique<MetricsPort>(
+      loop_, *metrics_network_,
+      MetricsPort::Pages{.metrics = [this] { return Metrics(); }, .health = [this] { return HealthOf(*groups_); }});
+  return metrics_port_->Listen(options_.metrics_address);
+}
+
+absl::Status LinuxProcess::ServeClients(const std::string& address, const std::string& announced) {
+  if (client_network_ != nullptr) return absl::FailedPreconditionError("clients are served already");
+  absl::Status status = CheckClientAddress(address, announced);
+  if (status.ok() && !announced.empty()) status = CheckAddress("announced", announced, true);
+  if (!status.ok()) return status;
+  auto tls = LoadCertificates(ClientPortPolicy(options_.tls_policy));
+  if (!tls.ok()) return tls.status();
+  auto network =
+      std::make_unique<TcpNetwork>(loop_, *std::move(tls), TcpOptions{.reserved_files = kFilesReservedForPeers});
+  status = groups_->ServeClients(*network, address, announced);
+  if (status.ok()) client_network_ = std::move(network);
+  return status;
+}
+
+std::string LinuxProcess::Metrics() { return MetricsOf(*groups_, placement_->stats(), pool_->stats(), loop_.turns()); }
+
+void LinuxProcess::StopBalancing() {
+  PlacementOptions options = options_.placement;
+  options.balances_leaders = false;
+  placement_.reset();
+  placement_ = std::make_unique<Placement>(loop_, entropy_, *groups_, options);
+}
+
+void LinuxProcess::StopWorkers() {
+  if (pool_ != nullptr) pool_->Stop();
+}
+
+void LinuxProcess::Close(const std::function<void()>& done) {
+  metrics_port_.reset();
+  placement_.reset();
+  groups_->Flush();
+  groups_.reset();
+  if (recorder_ == nullptr) return done();
+  recorder_->Flush([done](const absl::Status& /*status*/) { done(); });
+}
+
+FileCache& LinuxProcess::CacheOf(DiskRole disk) {
+  return disk == DiskRole::kData && bulk_cache_ != nullptr ? *bulk_cache_ : *cache_;
+}
+
+std::unique_ptr<Files> LinuxProcess::OpenView(DiskRole disk, const std::string& directory) {
+  return std::make_unique<PooledFiles>(loop_, *pool_, CacheOf(disk), directory);
+}
+
+absl::Status LinuxProcess::RemoveTree(DiskRole disk, const std::string& directory) {
+  if (directory.empty()) return absl::InvalidArgumentError("the directory to remove has no name");
+  const std::filesystem::path path = CacheOf(disk).files().PlaceOf(directory);
+  std::error_code error;
+  std::filesystem::remove_all(path, error);
+  if (error) return ErrnoStatus(error.value(), path.string(), "remove the directory");
+  const absl::Status synced = SyncFolder(loop_.calls(), path.parent_path().string());
+  return absl::IsNotFound(synced) ? absl::OkStatus() : synced;
+}
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,94 @@
+// LinuxProcess owns the Linux resources that a GroupSet runs on, and the GroupSet.
+//
+// It has no thread for its event loop. While the loop runs, only the loop's thread may call this object, except where
+// a method says otherwise.
+#ifndef LOCKSTEP_RUNTIME_NODE_MULTI_LINUX_PROCESS_H_
+#define LOCKSTEP_RUNTIME_NODE_MULTI_LINUX_PROCESS_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "runtime/multi/group_set.h"
+#include "runtime/multi/placement/placement.h"
+#include "runtime/node/multi/multi_node_options.h"
+#include "runtime/node/multi/observers.h"
+#include "runtime/node/node_metrics.h"
+#include "runtime/posix/event_loop.h"
+#include "runtime/posix/file_cache.h"
+#include "runtime/posix/posix_entropy.h"
+#include "runtime/posix/posix_files.h"
+#include "runtime/posix/tcp_network.h"
+#include "runtime/posix/worker_pool.h"
+
+namespace lockstep::runtime {
+
+class LinuxProcess final : private ReplicaDisks {
+ public:
+  explicit LinuxProcess(MultiNodeOptions options);
+  // Requires: the loop is not running.
+  ~LinuxProcess() override;
+
+  // Call it once, before the loop runs. After an error the object can only be destroyed. Errors: see MultiNode::Start.
+  absl::Status Open(MachineFactory make_machine);
+  // Waits for the background work that is running, and lets no more start. Any thread but the workers may call it.
+  void StopWorkers();
+  // Stops all replicas, writes the rest of the recording, and then calls `done`. Requires: StopWorkers has returned.
+  void Close(const std::function<void()>& done);
+
+  absl::Status ServeClients(const std::string& address, const std::string& announced);
+  // Ends the balancing of leaders and the pending moves.
+  void StopBalancing();
+  std::string Metrics();
+  std::string metrics_address() const { return metrics_port_ == nullptr ? "" : metrics_port_->address(); }
+
+  // Any thread may call these two.
+  EventLoop& loop() { return loop_; }
+  const MultiNodeOptions& options() const { return options_; }
+  // These two are valid until Close.
+  GroupSet& groups() { return *groups_; }
+  Placement& placement() { return *placement_; }
+
+ private:
+  // A locked directory that holds files of replicas.
+  struct Disk {
+    std::unique_ptr<Descriptor> lock;
+    std::unique_ptr<PosixFiles> files;
+  };
+
+  std::unique_ptr<Files> OpenView(DiskRole disk, const std::string& directory) override;
+  absl::Status RemoveTree(DiskRole disk, const std::string& directory) override;
+  FileCache& CacheOf(DiskRole disk);
+  absl::Status OpenDisk(const std::string& directory, Disk& disk, std::unique_ptr<FileCache>& cache);
+  absl::Status OpenDirectories();
+  absl::Status OpenGroups(MachineFactory make_machine);
+  absl::Status ServeMetrics();
+  // Returns null if the options have no certificates.
+  absl::StatusOr<std::shared_ptr<TlsContext>> LoadCertificates(const TlsPolicy& policy);
+
+  const MultiNodeOptions options_;
+  // These three outlive the loop, because the tasks that it never ran may hold files and views.
+  std::unique_ptr<FileCache> cache_;
+  std::unique_ptr<FileCache> bulk_cache_;
+  std::unique_ptr<WorkerPool> pool_;
+  // Each of the following members may use those before it.
+  EventLoop loop_;
+  PosixEntropy entropy_;
+  Disk disk_;
+  Disk bulk_disk_;  // It is empty without a `data_directory`.
+  std::unique_ptr<PosixFiles> log_files_;
+  std::unique_ptr<PosixFiles> recording_files_;
+  std::unique_ptr<SharedRecorder> recorder_;
+  std::unique_ptr<ProcessObservers> observers_;
+  std::unique_ptr<TcpNetwork> network_;
+  std::unique_ptr<TcpNetwork> client_network_;
+  std::unique_ptr<GroupSet> groups_;
+  std::unique_ptr<Placement> placement_;
+  std::unique_ptr<TcpNetwork> metrics_network_;
+  std::unique_ptr<MetricsPort> metrics_port_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_NODE_MULTI_LINUX_PROCESS_H_

@@ -1,0 +1,28 @@
+// The metrics and the health of a process that hosts many groups.
+#ifndef LOCKSTEP_RUNTIME_NODE_MULTI_MULTI_METRICS_H_
+#define LOCKSTEP_RUNTIME_NODE_MULTI_MULTI_METRICS_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "runtime/multi/group_set.h"
+#include "runtime/multi/placement/placement.h"
+#include "runtime/posix/event_loop.h"
+#include "runtime/posix/worker_pool.h"
+
+namespace lockstep::runtime {
+
+// Returns the status of all replicas, in ascending order of their groups.
+std::vector<ReplicaStatus> StatusOfReplicas(const GroupSet& groups);
+
+// Returns the metrics that docs/groups.md lists, in Prometheus's text format.
+std::string MetricsOf(GroupSet& groups, const PlacementStats& placement, const WorkerPool::Stats& workers,
+                      const LoopTurns& turns);
+
+// Returns an error if the shared log is damaged or about to run out of space. Trouble in one group does not count.
+absl::Status HealthOf(const GroupSet& groups);
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_NODE_MULTI_MULTI_METRICS_H_

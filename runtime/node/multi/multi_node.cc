@@ -1,0 +1,462 @@
+#include "runtime/node/multi/multi_node.h"
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <future>
+#include <optional>
+#include <system_error>
+#include <thread>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "core/check.h"
+#include "runtime/multi/transport/multi_transport.h"
+#include "runtime/node/addresses.h"
+#include "runtime/node/multi/linux_process.h"
+#include "runtime/node/multi/multi_metrics.h"
+#include "runtime/node/multi/request_queue.h"
+
+namespace lockstep::runtime {
+namespace {
+
+using Started = absl::StatusOr<RequestId>;
+constexpr RequestId kNotCancellable = 0;
+
+absl::Status WaitsOnLoop() {
+  return absl::FailedPreconditionError("a callback or an observer must not make a call of the MultiNode that waits");
+}
+
+// Returns the id of the member on `process`, which may be a voter or a learner.
+std::optional<NodeId> FindMember(const Group& group, uint32_t process) {
+  for (const NodeId member : group.state().configuration().Members()) {
+    if (member.number == process) return member;
+  }
+  return std::nullopt;
+}
+
+Completion AsCompletion(AnswerDone done) {
+  return [done = std::move(done)](absl::Status status) { done({.status = std::move(status)}); };
+}
+
+GroupSet::ReplicaDone AsReplicaDone(AnswerDone done) {
+  return [done = std::move(done)](const absl::StatusOr<NodeId>& id) { done({.status = id.status()}); };
+}
+
+// Transfers all leaderships that can move. The answer has the first error, and as its index the number of transfers.
+void HandOverAll(GroupSet& groups, AnswerDone done) {
+  struct Round {
+    size_t pending = 1;
+    Answer answer;
+    AnswerDone done;
+    void End() {
+      if (--pending == 0) done(answer);
+    }
+  };
+  const auto round = std::make_shared<Round>();
+  round->done = std::move(done);
+  for (const GroupId id : groups.groups()) {
+    Group* const group = groups.Find(id);
+    if (group == nullptr || group->state().role != Role::kLeader || !group->status().stopped.ok()) continue;
+    if (group->state().configuration().voters.size() < 2) continue;
+    ++round->pending;
+    group->HandOver([round, id](const Answer& answer) {
+      if (answer.status.ok()) ++round->answer.index;
+      if (!answer.status.ok()) {
+        round->answer.status.Update(absl::UnavailableError(absl::StrCat("group ", id, ": ", answer.status.message())));
+      }
+      round->End();
+    });
+  }
+  round->End();
+}
+
+// A locked directory that a backup is written to.
+struct BackupDirectory {
+  std::unique_ptr<Descriptor> lock;
+  std::unique_ptr<PosixFiles> files;
+};
+
+absl::StatusOr<std::shared_ptr<BackupDirectory>> CreateBackupDirectory(EventLoop& loop, const std::string& directory) {
+  if (directory.empty()) return absl::InvalidArgumentError("the backup's directory has no name");
+  auto lock = LockFolder(directory, loop.calls());
+  if (!lock.ok()) return lock.status();
+  if (std::error_code error; !std::filesystem::is_empty(directory, error)) {
+    return absl::AlreadyExistsError(absl::StrCat(directory, " is not an empty directory: choose a new one"));
+  }
+  auto files = PosixFiles::Make(loop, directory, SyncMethod::kThread);
+  if (!files.ok()) return files.status();
+  return std::make_shared<BackupDirectory>(BackupDirectory{*std::move(lock), *std::move(files)});
+}
+
+}  // namespace
+
+class MultiNode::Impl {
+ public:
+  explicit Impl(const MultiNodeOptions& options)
+      : process(options),
+        requests(process.loop(), {.requests_max = options.requests_max, .bytes_max = options.request_bytes_max},
+                 [this](GroupId id, RequestId request) {
+                   if (Group* const group = groups().Find(id); group != nullptr) group->Cancel(request);
+                 }) {}
+
+  absl::Status StartThread() {
+    std::promise<void> began;
+    try {
+      thread_ = std::thread([this, &began] {
+        loop_thread_ = std::this_thread::get_id();
+        began.set_value();
+        process.loop().Run();
+      });
+    } catch (const std::system_error& error) {
+      return absl::ResourceExhaustedError(absl::StrCat("cannot start the thread of the event loop: ", error.what()));
+    }
+    began.get_future().wait();
+    return absl::OkStatus();
+  }
+
+  void Stop() {
+    LOCKSTEP_CHECK(!IsOnLoop());
+    requests.Close();
+    process.StopWorkers();
+    process.loop().Post([this] {
+      is_closed_ = true;
+      requests.AbandonAll();
+      process.Close([this] { process.loop().Stop(); });
+    });
+    thread_.join();
+  }
+
+  GroupSet& groups() { return process.groups(); }
+  bool IsOnLoop() const { return std::this_thread::get_id() == loop_thread_; }
+  int64_t NowMicros() { return process.loop().ReadMonotonic().micros; }
+  int64_t Deadline(int64_t timeout_micros) {
+    return NowMicros() + std::clamp<int64_t>(timeout_micros, 0, kLongestTimeoutMicros);
+  }
+
+  absl::Status Run(const std::function<void()>& work) {
+    if (IsOnLoop()) return WaitsOnLoop();
+    // The task carries an exception of `work` to the caller.
+    const auto task = std::make_shared<std::packaged_task<absl::Status()>>([this, &work] {
+      if (is_closed_) return absl::FailedPreconditionError("this node is shutting down");
+      work();
+      return absl::OkStatus();
+    });
+    std::future<absl::Status> result = task->get_future();
+    process.loop().Post([task] { (*task)(); });
+    return result.get();
+  }
+
+  // Returns the result of `work`, or an empty value if it cannot run.
+  template <typename Work>
+  auto Get(const Work& work) {
+    decltype(work()) result{};
+    Run([&] { result = work(); }).IgnoreError();
+    return result;
+  }
+
+  // `start` may run after this call has timed out, so it must not refer to the caller's variables.
+  Answer Await(GroupId group, uint64_t bytes, int64_t timeout_micros, RequestQueue::Start start) {
+    if (IsOnLoop()) return {.status = WaitsOnLoop()};
+    const auto promise = std::make_shared<std::promise<Answer>>();
+    std::future<Answer> future = promise->get_future();
+    absl::Status queued = requests.Submit(group, bytes, timeout_micros, std::move(start),
+                                          [promise](Answer answer) { promise->set_value(std::move(answer)); });
+    if (!queued.ok()) return {.status = std::move(queued)};
+    // The timeout holds even if the loop is stuck.
+    const std::chrono::microseconds timeout(std::clamp<int64_t>(timeout_micros, 0, kLongestTimeoutMicros));
+    return future.wait_for(timeout) == std::future_status::ready ? future.get() : TimeoutAnswer();
+  }
+
+  // Returns a request that calls `start(Group&, AnswerDone)` if the replica is running.
+  template <typename Call>
+  RequestQueue::Start OnGroup(GroupId id, Call start) {
+    return [this, id, start = std::move(start)](AnswerDone done) mutable -> Started {
+      Group* const group = groups().Find(id);
+      if (group == nullptr) return groups().CheckRunning(id);
+      return start(*group, std::move(done));
+    };
+  }
+
+  // Waits for `start(Group&, NodeId member, AnswerDone)`, where `member` is the group's member on the process `number`.
+  template <typename Call>
+  Answer AwaitOnMember(GroupId id, uint32_t number, int64_t timeout_micros, Call start) {
+    return Await(id, 0, timeout_micros, OnGroup(id, [id, number, start](Group& group, AnswerDone done) -> Started {
+                   const std::optional<NodeId> member = FindMember(group, number);
+                   // A follower's configuration may be outdated. It refuses any member, and names the leader.
+                   if (member.has_value() || group.state().role != Role::kLeader) {
+                     return start(group, member.value_or(NodeId{number, 0}), std::move(done));
+                   }
+                   return absl::FailedPreconditionError(absl::StrCat("group ", id, " has no member on process ", number));
+                 }));
+  }
+
+  // Waits for `start(GroupSet&, AnswerDone)`.
+  template <typename Call>
+  absl::Status AwaitOnSet(int64_t timeout_micros, Call start) {
+    return Await(0, 0, timeout_micros, [this, start](AnswerDone done) -> Started {
+             start(groups(), std::move(done));
+             return kNotCancellable;
+           }).status;
+  }
+
+  RequestQueue::Start Proposal(GroupId id, SharedBytes command) {
+    return OnGroup(id, [command = std::move(command)](Group& group, AnswerDone done) mutable {
+      return group.Propose(std::move(command), std::move(done));
+    });
+  }
+
+  RequestQueue::Start Query(GroupId id, std::string query, ReadLevel level) {
+    return OnGroup(id, [query = std::move(query), level](Group& group, AnswerDone done) mutable {
+      return group.Read(std::move(query), level, std::move(done));
+    });
+  }
+
+  LinuxProcess process;
+  RequestQueue requests;
+  // The background work of a replica that stopped during a backup may still use these.
+  std::vector<std::shared_ptr<BackupDirectory>> interrupted_backups;
+
+ private:
+  std::thread thread_;
+  std::thread::id loop_thread_;
+  bool is_closed_ = false;  // Only the loop uses it.
+};
+
+absl::StatusOr<std::unique_ptr<MultiNode>> MultiNode::Start(const MultiNodeOptions& options,
+                                                            MachineFactory make_machine) {
+  if (absl::Status status = ValidateMultiNodeOptions(options); !status.ok()) return status;
+  if (make_machine == nullptr) return absl::InvalidArgumentError("a MultiNode needs a factory of state machines");
+  auto impl = std::make_unique<Impl>(options);
+  if (absl::Status status = impl->process.Open(std::move(make_machine)); !status.ok()) return status;
+  if (absl::Status status = impl->StartThread(); !status.ok()) return status;
+  return std::unique_ptr<MultiNode>(new MultiNode(std::move(impl)));
+}
+
+MultiNode::MultiNode(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+
+MultiNode::~MultiNode() { impl_->Stop(); }
+
+// ---- Creating and removing replicas ----------------------------------------------------------------------
+
+absl::Status MultiNode::CreateGroup(GroupId group, const std::string& kind, const std::vector<NodeId>& founders,
+                                    int64_t timeout_micros) {
+  if (std::ranges::any_of(founders, [](NodeId id) { return id.incarnation > kProcessIncarnationMax; })) {
+    return absl::InvalidArgumentError("`founders` must be ids of processes, as in MultiNodeOptions::id");
+  }
+  return impl_->AwaitOnSet(timeout_micros, [group, kind, founders](GroupSet& groups, AnswerDone done) {
+    groups.CreateGroup(group, kind, FoundersOn(founders), AsReplicaDone(std::move(done)));
+  });
+}
+
+absl::StatusOr<NewReplica> MultiNode::AddReplica(GroupId group, const std::string& kind, int64_t timeout_micros) {
+  const auto replica = std::make_shared<NewReplica>();
+  const absl::Status status = impl_->AwaitOnSet(timeout_micros, [group, kind, replica](GroupSet& groups, AnswerDone done) {
+    const std::string& announced = groups.options().announced_address;
+    replica->address = announced.empty() ? groups.address() : announced;
+    groups.AddReplica(group, kind, [replica, done = std::move(done)](const absl::StatusOr<NodeId>& id) {
+      replica->id = id.value_or(kNoNode);
+      done({.status = id.status()});
+    });
+  });
+  if (!status.ok()) return status;
+  return *replica;
+}
+
+absl::Status MultiNode::RemoveReplica(GroupId group, Removal removal, int64_t timeout_micros) {
+  return impl_->AwaitOnSet(timeout_micros, [group, removal](GroupSet& groups, AnswerDone done) {
+    groups.RemoveReplica(group, removal, AsCompletion(std::move(done)));
+  });
+}
+
+absl::Status MultiNode::DestroyGroup(GroupId group, int64_t timeout_micros) {
+  return impl_->AwaitOnSet(timeout_micros, [group](GroupSet& groups, AnswerDone done) {
+    groups.DestroyGroup(group, AsCompletion(std::move(done)));
+  });
+}
+
+// ---- Commands and queries --------------------------------------------------------------------------------
+
+Answer MultiNode::Propose(GroupId group, std::string command, int64_t timeout_micros) {
+  const uint64_t bytes = command.size();
+  return impl_->Await(group, bytes, timeout_micros, impl_->Proposal(group, SharedBytes(std::move(command))));
+}
+
+Answer MultiNode::Read(GroupId group, std::string query, ReadLevel level, int64_t timeout_micros) {
+  const uint64_t bytes = query.size();
+  return impl_->Await(group, bytes, timeout_micros, impl_->Query(group, std::move(query), level));
+}
+
+absl::Status MultiNode::Propose(GroupId group, SharedBytes command, AnswerDone done, int64_t timeout_micros) {
+  if (done == nullptr) return absl::InvalidArgumentError("the callback is null");
+  const uint64_t bytes = command.size();
+  return impl_->requests.Submit(group, bytes, timeout_micros, impl_->Proposal(group, std::move(command)), std::move(done));
+}
+
+absl::Status MultiNode::Read(GroupId group, std::string query, ReadLevel level, AnswerDone done, int64_t timeout_micros) {
+  if (done == nullptr) return absl::InvalidArgumentError("the callback is null");
+  const uint64_t bytes = query.size();
+  return impl_->requests.Submit(group, bytes, timeout_micros, impl_->Query(group, std::move(query), level), std::move(done));
+}
+
+absl::Status MultiNode::WaitUntilReady(GroupId group, int64_t timeout_micros) {
+  constexpr int64_t kRetryMicros = 10'000;
+  const int64_t deadline = impl_->Deadline(timeout_micros);
+  while (true) {
+    const absl::StatusOr<ReplicaStatus> replica = status(group);
+    if (!replica.ok()) return replica.status();
+    if (replica->phase == ReplicaPhase::kFailed) return replica->failure;
+    const bool is_running = replica->phase == ReplicaPhase::kRunning;
+    if (is_running && !replica->node.stopped.ok()) return replica->node.stopped;
+    absl::Status obstacle = is_running ? replica->node.ready : absl::UnavailableError("the replica is not running");
+    if (obstacle.ok()) {
+      const auto start = [](Group& running, AnswerDone done) { return running.AwaitCurrentState(std::move(done)); };
+      obstacle = impl_->Await(group, 0, deadline - impl_->NowMicros(), impl_->OnGroup(group, start)).status;
+    }
+    if (obstacle.ok()) return obstacle;
+    if (impl_->NowMicros() + kRetryMicros >= deadline) {
+      return absl::DeadlineExceededError(absl::StrCat("group ", group, " is not ready: ", obstacle.message()));
+    }
+    std::this_thread::sleep_for(std::chrono::microseconds(kRetryMicros));
+  }
+}
+
+// ---- Membership and leadership ---------------------------------------------------------------------------
+
+Answer MultiNode::AddMember(GroupId group, const NewReplica& replica, int64_t timeout_micros) {
+  if (absl::Status status = CheckAddress("address", replica.address, true); !status.ok()) return {.status = status};
+  return impl_->Await(group, 0, timeout_micros, impl_->OnGroup(group, [replica](Group& running, AnswerDone done) {
+    running.AddMember(replica.id, replica.address, std::move(done));
+    return kNotCancellable;
+  }));
+}
+
+Answer MultiNode::Promote(GroupId group, uint32_t process, int64_t timeout_micros) {
+  return impl_->AwaitOnMember(group, process, timeout_micros, [](Group& running, NodeId member, AnswerDone done) {
+    running.Promote(member, std::move(done));
+    return kNotCancellable;
+  });
+}
+
+Answer MultiNode::RemoveMember(GroupId group, uint32_t process, int64_t timeout_micros) {
+  return impl_->AwaitOnMember(group, process, timeout_micros, [](Group& running, NodeId member, AnswerDone done) {
+    running.Remove(member, std::move(done));
+    return kNotCancellable;
+  });
+}
+
+Answer MultiNode::TransferLeadership(GroupId group, uint32_t process, int64_t timeout_micros) {
+  return impl_->AwaitOnMember(group, process, timeout_micros, [](Group& running, NodeId member, AnswerDone done) {
+    return running.TransferLeadership(member, std::move(done));
+  });
+}
+
+Answer MultiNode::MoveReplica(GroupId group, uint32_t from, const NewReplica& to, int64_t timeout_micros) {
+  if (absl::Status status = CheckAddress("address", to.address, true); !status.ok()) return {.status = status};
+  const auto start = [&process = impl_->process, group, from, to](Group& running, AnswerDone done) {
+    // If the move is complete, `from` has no member any more, and any of its ids will do.
+    const NodeId leaving = FindMember(running, from).value_or(NodeId{from, 0});
+    process.placement().MoveReplica({.group = group, .from = leaving, .to = to.id, .address = to.address}, std::move(done));
+    return kNotCancellable;
+  };
+  return impl_->Await(group, 0, timeout_micros, impl_->OnGroup(group, start));
+}
+
+absl::Status MultiNode::HandOver(int64_t timeout_micros) {
+  const int64_t deadline = impl_->Deadline(timeout_micros);
+  // A transfer that was under way can bring a leadership here during a round, so the last round must find none.
+  for (bool is_first = true;; is_first = false) {
+    const Answer round = impl_->Await(0, 0, deadline - impl_->NowMicros(), [&impl = *impl_, is_first](AnswerDone done) {
+      if (is_first) impl.process.StopBalancing();
+      HandOverAll(impl.groups(), std::move(done));
+      return kNotCancellable;
+    });
+    if (round.index == 0) return round.status;
+    if (impl_->NowMicros() >= deadline) return TimeoutAnswer().status;
+  }
+}
+
+// ---- Backups ---------------------------------------------------------------------------------------------
+
+Answer MultiNode::Backup(GroupId group, const std::string& directory, ReadLevel level, int64_t timeout_micros) {
+  if (const auto replica = status(group); !replica.ok()) return {.status = replica.status()};
+  auto created = CreateBackupDirectory(impl_->process.loop(), directory);
+  if (!created.ok()) return {.status = created.status()};
+  auto start = [&impl = *impl_, target = *std::move(created), level](Group& running, AnswerDone done) mutable {
+    Files& files = *target->files;
+    running.Backup(files, level, [&impl, target = std::move(target), done = std::move(done)](const Answer& answer) {
+      // The lock is released first, so that the caller can use the directory at once.
+      target->lock.reset();
+      if (answer.reason == effect::Reason::kHalted || absl::IsUnknown(answer.status)) {
+        impl.interrupted_backups.push_back(target);
+      }
+      done(answer);
+    });
+    return kNotCancellable;
+  };
+  return impl_->Await(group, 0, timeout_micros, impl_->OnGroup(group, std::move(start)));
+}
+
+absl::Status MultiNode::RestoreGroup(GroupId group, const std::string& kind, const std::string& directory,
+                                     int64_t timeout_micros) {
+  if (std::error_code error; !std::filesystem::is_regular_file(std::filesystem::path(directory) / "backup", error)) {
+    return absl::NotFoundError(absl::StrCat(directory, " has no file 'backup': name a directory that Backup has written"));
+  }
+  auto files = PosixFiles::Make(impl_->process.loop(), directory, SyncMethod::kThread);
+  if (!files.ok()) return files.status();
+  const std::shared_ptr<Files> backup = *std::move(files);
+  return impl_->AwaitOnSet(timeout_micros, [group, kind, backup](GroupSet& groups, AnswerDone done) {
+    groups.RestoreGroup(group, kind, *backup, [backup, done = std::move(done)](const absl::StatusOr<NodeId>& id) {
+      done({.status = id.status()});
+    });
+  });
+}
+
+// ---- Clients and status ----------------------------------------------------------------------------------
+
+absl::Status MultiNode::ServeClients(const std::string& address, const std::string& announced) {
+  absl::Status status;
+  const absl::Status ran = impl_->Run([&] { status = impl_->process.ServeClients(address, announced); });
+  return ran.ok() ? status : ran;
+}
+
+absl::StatusOr<ReplicaStatus> MultiNode::status(GroupId group) {
+  std::optional<ReplicaStatus> replica;
+  if (absl::Status ran = impl_->Run([&] { replica = impl_->groups().status(group); }); !ran.ok()) return ran;
+  if (!replica.has_value()) return absl::NotFoundError(absl::StrCat("this process has no replica of group ", group));
+  return *std::move(replica);
+}
+
+std::vector<ReplicaStatus> MultiNode::replicas() {
+  return impl_->Get([this] { return StatusOfReplicas(impl_->groups()); });
+}
+
+std::string MultiNode::Metrics() {
+  return impl_->Get([this] { return impl_->process.Metrics(); });
+}
+
+std::string MultiNode::address() {
+  return impl_->Get([this] { return impl_->groups().address(); });
+}
+
+std::string MultiNode::client_address() {
+  return impl_->Get([this] { return impl_->groups().client_address(); });
+}
+
+std::string MultiNode::metrics_address() {
+  return impl_->Get([this] { return impl_->process.metrics_address(); });
+}
+
+absl::Status MultiNode::SetAddress(NodeId process, const std::string& address) {
+  if (process.number == 0 || process.number == impl_->process.options().id.number) {
+    return absl::InvalidArgumentError(absl::StrCat(ToString(process), " is not the id of another process"));
+  }
+  if (absl::Status status = CheckAddress("address", address, true); !status.ok()) return status;
+  return impl_->Run([&] { impl_->groups().transport().peers().SetAddress(process, address); });
+}
+
+absl::Status MultiNode::Run(const std::function<void(GroupSet&)>& work) {
+  return impl_->Run([&] { work(impl_->groups()); });
+}
+
+}  // namespace lockstep::runtime

@@ -1,0 +1,114 @@
+#include "runtime/node/multi/observers.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "runtime/node/observer_thread.h"
+#include "runtime/recording/shared_recorder.h"
+
+namespace lockstep::runtime {
+namespace {
+
+// Owns the chain of a replica's observers: the recording, the log, and the program's observer.
+class ReplicaObserver final : public ForwardingObserver {
+ public:
+  // `logger` passes events to `program`. Either may be null.
+  ReplicaObserver(std::unique_ptr<NodeObserver> program, std::unique_ptr<NodeObserver> logger)
+      : ForwardingObserver(logger != nullptr ? logger.get() : program.get()),
+        program_(std::move(program)),
+        logger_(std::move(logger)) {}
+
+  void Record(SharedRecorder& recorder, GroupId group, const DriverOptions& options) {
+    track_.emplace(recorder, group, options);
+  }
+
+  void OnStarted(const DurableState& durable, const State& state, const EffectSink& effects) override {
+    if (track_.has_value()) track_->OnStarted(durable, state, effects);
+    ForwardingObserver::OnStarted(durable, state, effects);
+  }
+  // Steps bypass the logger, which ignores them.
+  void OnStep(const Input& input, const State& state, const EffectSink& effects) override {
+    if (track_.has_value()) track_->OnStep(input, state, effects);
+    if (program_ != nullptr) program_->OnStep(input, state, effects);
+  }
+  void OnStorage(const absl::Status& status) override {
+    if (track_.has_value()) track_->OnStorage(status);
+    ForwardingObserver::OnStorage(status);
+  }
+  void OnStopped(const absl::Status& why) override {
+    if (track_.has_value()) track_->OnStopped(why);
+    ForwardingObserver::OnStopped(why);
+  }
+
+ private:
+  const std::unique_ptr<NodeObserver> program_;
+  const std::unique_ptr<NodeObserver> logger_;
+  std::optional<SharedRecorder::Track> track_;
+};
+
+}  // namespace
+
+ProcessObservers::ProcessObservers(const MultiNodeOptions& options, SharedRecorder* recorder)
+    : options_(options),
+      recorder_(recorder),
+      log_thread_(options.log == nullptr ? nullptr : std::make_unique<ObserverThread>(nullptr, 0)),
+      connections_(
+          options.id, [this](LogSeverity severity, const std::string& line) { Log(severity, line); }, nullptr) {}
+
+ProcessObservers::~ProcessObservers() = default;
+
+void ProcessObservers::Log(LogSeverity severity, std::string line) {
+  if (log_thread_ == nullptr) return;
+  // A line may quote an error of the program, which must not begin a line of its own.
+  std::ranges::replace_if(
+      line, [](char c) { return static_cast<unsigned char>(c) < ' '; }, ' ');
+  log_thread_->PostOptional([&log = options_.log, severity, line = std::move(line)] { log(severity, line); });
+}
+
+GroupSetHooks ProcessObservers::hooks() {
+  GroupSetHooks hooks;
+  hooks.make_observer = [this](GroupId group, const GroupOptions& options) {
+    return MakeReplicaObserver(group, options);
+  };
+  hooks.replica_failed = [this](GroupId group, NodeId replica, const absl::Status& why) {
+    Log(LogSeverity::kError, absl::StrCat("group ", group, ": node ", ToString(replica), ": ", why.message()));
+  };
+  hooks.replica_removed = [this](GroupId group, NodeId replica) {
+    Log(LogSeverity::kInfo, absl::StrCat("group ", group, ": node ", ToString(replica), ": the replica is deleted"));
+  };
+  return hooks;
+}
+
+std::unique_ptr<NodeObserver> ProcessObservers::MakeReplicaObserver(GroupId group, const GroupOptions& options) {
+  std::unique_ptr<NodeObserver> program = options_.make_observer ? options_.make_observer(group) : nullptr;
+  std::unique_ptr<NodeObserver> logger;
+  if (log_thread_ != nullptr) {
+    const auto log = [this, group](LogSeverity severity, const std::string& line) {
+      Log(severity, absl::StrCat("group ", group, ": ", line));
+    };
+    logger = std::make_unique<EventLogger>(options.id, log, program.get());
+  }
+  auto observer = std::make_unique<ReplicaObserver>(std::move(program), std::move(logger));
+  if (recorder_ != nullptr) observer->Record(*recorder_, group, options.driver);
+  return observer;
+}
+
+void ProcessObservers::OnConnected(NodeId peer, Channel channel) {
+  if (recorder_ != nullptr && channel == Channel::kMessages) {
+    recorder_->Note(traces::proto::NOTE_KIND_CONNECTED, peer, "");
+  }
+  connections_.OnConnected(peer, channel);
+}
+
+void ProcessObservers::OnDisconnected(NodeId peer, Channel channel, const absl::Status& why, bool was_up) {
+  if (recorder_ != nullptr && channel == Channel::kMessages && was_up) {
+    recorder_->Note(traces::proto::NOTE_KIND_DISCONNECTED, peer, std::string(why.message()));
+  }
+  connections_.OnDisconnected(peer, channel, why, was_up);
+}
+
+void ProcessObservers::OnTrouble(const std::string& whom, const absl::Status& why) { connections_.OnTrouble(whom, why); }
+
+}  // namespace lockstep::runtime

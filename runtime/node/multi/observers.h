@@ -1,0 +1,44 @@
+// ProcessObservers passes the events of a process and of its replicas to the recording, the log and the program.
+#ifndef LOCKSTEP_RUNTIME_NODE_MULTI_OBSERVERS_H_
+#define LOCKSTEP_RUNTIME_NODE_MULTI_OBSERVERS_H_
+
+#include <memory>
+#include <string>
+
+#include "runtime/multi/environment.h"
+#include "runtime/node/multi/multi_node_options.h"
+
+namespace lockstep::runtime {
+
+class ObserverThread;
+class SharedRecorder;
+
+// All methods must be called on the event loop.
+class ProcessObservers final : public PeersObserver {
+ public:
+  // `recorder` may be null. Both arguments outlive this object.
+  ProcessObservers(const MultiNodeOptions& options, SharedRecorder* recorder);
+  // Waits until the queued log lines have been written.
+  ~ProcessObservers() override;
+
+  // Returns the hooks of a GroupSet, which this object must outlive.
+  GroupSetHooks hooks();
+  // Queues a line for MultiNodeOptions::log.
+  void Log(LogSeverity severity, std::string line);
+
+  void OnConnected(NodeId peer, Channel channel) override;
+  void OnDisconnected(NodeId peer, Channel channel, const absl::Status& why, bool was_up) override;
+  void OnTrouble(const std::string& whom, const absl::Status& why) override;
+
+ private:
+  std::unique_ptr<NodeObserver> MakeReplicaObserver(GroupId group, const GroupOptions& options);
+
+  const MultiNodeOptions& options_;
+  SharedRecorder* const recorder_;
+  const std::unique_ptr<ObserverThread> log_thread_;  // It is null if nothing is logged.
+  EventLogger connections_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_NODE_MULTI_OBSERVERS_H_

@@ -1,0 +1,77 @@
+// RequestQueue carries requests from any thread to an event loop, and answers each of them exactly once.
+//
+// Requests that arrive together wake the loop once and start in the same iteration, so that they share a log write.
+#ifndef LOCKSTEP_RUNTIME_NODE_MULTI_REQUEST_QUEUE_H_
+#define LOCKSTEP_RUNTIME_NODE_MULTI_REQUEST_QUEUE_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "runtime/driver/requests.h"
+#include "runtime/multi/group_id.h"
+#include "runtime/posix/event_loop.h"
+
+namespace lockstep::runtime {
+
+// Longer timeouts are cut to this, about a century, so that adding the time cannot overflow.
+inline constexpr int64_t kLongestTimeoutMicros = int64_t{3'000'000'000} * 1'000'000;
+
+// Returns the answer to a request that has exceeded its timeout.
+Answer TimeoutAnswer();
+
+class RequestQueue {
+ public:
+  // Starts a request on the loop. It returns an error, or arranges that its argument is called. An id other than 0 lets
+  // the request be cancelled.
+  using Start = std::function<absl::StatusOr<RequestId>(AnswerDone)>;
+  using Cancel = std::function<void(GroupId, RequestId)>;
+
+  // `limits` bound the requests that have not started. `loop` outlives this object, and does not run afterwards.
+  RequestQueue(EventLoop& loop, const RequestLimits& limits, Cancel cancel);
+
+  // Queues a request of `bytes` bytes. `done` runs on the loop, with TimeoutAnswer at the latest. It is thread-safe.
+  // Errors, after which `done` does not run: ResourceExhausted; FailedPrecondition after Close.
+  absl::Status Submit(GroupId group, uint64_t bytes, int64_t timeout_micros, Start start, AnswerDone done);
+  // Refuses later requests. Those that are queued start before any task that is posted afterwards. It is thread-safe.
+  void Close();
+  // Answers all requests that have started, without cancelling them. Call it on the loop.
+  void AbandonAll();
+
+ private:
+  struct Queued {
+    GroupId group = 0;
+    int64_t deadline_micros = 0;
+    Start start;
+    AnswerDone done;
+  };
+  struct Started;
+  using Deadlines = std::multimap<int64_t, std::shared_ptr<Started>>;
+
+  void StartQueued();
+  void Finish(Started& request, Answer answer);
+  void Expire();
+  void SetTimer();
+
+  EventLoop& loop_;
+  const RequestLimits limits_;
+  const Cancel cancel_;
+
+  std::mutex mutex_;  // It guards the next three members.
+  std::vector<Queued> queued_;
+  uint64_t queued_bytes_ = 0;
+  bool is_closed_ = false;
+
+  Deadlines deadlines_;
+  Timer timer_;
+  int64_t timer_due_micros_ = 0;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_NODE_MULTI_REQUEST_QUEUE_H_

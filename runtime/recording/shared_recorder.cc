@@ -1,0 +1,217 @@
+#include "runtime/recording/shared_recorder.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/varint.h"
+#include "runtime/crc32c.h"
+#include "runtime/little_endian.h"
+#include "runtime/recording/core_build.h"
+#include "runtime/recording/ring.h"
+#include "traces/convert.h"
+#include "traces/recording_digest.h"
+#include "traces/state_convert.h"
+
+namespace lockstep::runtime {
+namespace {
+
+namespace proto = traces::proto;
+using traces::SharedEntryKind;
+
+// A crash loses at most one batch, and a loss of power also what has not been synced.
+constexpr int64_t kBatchMicros = 250'000;
+constexpr size_t kBatchBytes = 512 << 10;
+constexpr int64_t kSyncMicros = 1'000'000;
+// If more than this waits to be written, the disk is too slow and the recording is suspended.
+constexpr uint64_t kWaitingBytesMax = 32 << 20;
+constexpr int64_t kBackoffMinMicros = 1'000'000;
+constexpr int64_t kBackoffMaxMicros = 60'000'000;
+// A digest of the state costs as much as several steps. Each step has a check byte besides.
+constexpr uint64_t kStepsPerDigest = 256;
+constexpr size_t kNoteBytesMax = 1000;
+
+absl::Status WriteFrame(Ring& ring, std::string& frame, bool begins_file, bool syncs) {
+  const std::string_view entries = std::string_view(frame).substr(traces::kFrameHeaderBytes);
+  StoreLittle(frame.data(), static_cast<uint32_t>(entries.size()));
+  StoreLittle(frame.data() + sizeof(uint32_t), Crc32c(entries));
+  absl::Status status = begins_file ? ring.BeginFile() : absl::OkStatus();
+  if (status.ok() && begins_file) status = ring.Append(traces::kSharedRecordingLine);
+  if (status.ok()) status = ring.Append(frame);
+  return status.ok() && syncs ? ring.Sync() : status;
+}
+
+}  // namespace
+
+SharedRecorder::Track::Track(SharedRecorder& recorder, uint64_t group, const DriverOptions& options)
+    : recorder_(recorder),
+      group_(group),
+      election_timeout_micros_(options.election_timeout_micros),
+      heartbeat_micros_(options.heartbeat_micros) {}
+
+SharedRecorder::Track::~Track() { Note(proto::NOTE_KIND_STOPPED, ""); }
+
+void SharedRecorder::Track::OnStarted(const DurableState& /*durable*/, const State& state,
+                                      const EffectSink& /*effects*/) {
+  steps_ = 0;
+  if (!recorder_.status_.ok()) return;
+  AddState(state);
+  Note(proto::NOTE_KIND_STARTED, "");
+}
+
+void SharedRecorder::Track::OnStep(const Input& input, const State& state, const EffectSink& effects) {
+  ++steps_;
+  if (!recorder_.status_.ok()) return;
+  recorder_.AddStep(group_, steps_, input, traces::StepCheck(state, effects));
+  // The group's id spreads the digests of idle groups, whose steps coincide, over time.
+  if ((steps_ + group_) % kStepsPerDigest == 0) {
+    const Fingerprint digest = traces::StateDigest(state);
+    char* const bytes = recorder_.AddEntry(SharedEntryKind::kDigest, group_, steps_, 3 * sizeof(uint64_t));
+    StoreLittle(bytes, static_cast<uint64_t>(recorder_.clock_.ReadWallMillis()));
+    StoreLittle(bytes + sizeof(uint64_t), digest.high);
+    StoreLittle(bytes + 2 * sizeof(uint64_t), digest.low);
+  }
+  if (file_ != recorder_.file_) AddState(state);
+  recorder_.WriteIfFull();
+}
+
+void SharedRecorder::Track::OnStorage(const absl::Status& status) {
+  Note(status.ok() ? proto::NOTE_KIND_DISK_WORKS : proto::NOTE_KIND_DISK_FAILED, std::string(status.message()));
+}
+
+void SharedRecorder::Track::OnStopped(const absl::Status& why) {
+  Note(proto::NOTE_KIND_FAILED, std::string(why.message()));
+}
+
+void SharedRecorder::Track::Note(proto::NoteKind kind, std::string_view words) {
+  if (file_ != 0) recorder_.AddNote(group_, kind, kNoNode, words);
+}
+
+void SharedRecorder::Track::AddState(const State& state) {
+  file_ = recorder_.file_;
+  proto::Record whole;
+  traces::ToProto(state, whole.mutable_state());
+  const size_t bytes = whole.ByteSizeLong();
+  if (bytes > traces::kRecordBytesMax) return;  // No reader would accept it. The next file tries again.
+  proto::Record header;
+  header.mutable_header()->set_build(kCoreBuild);
+  proto::Recording& recording = *header.mutable_header()->mutable_recording();
+  traces::ToProto(state.id, recording.mutable_node());
+  recording.set_cluster(recorder_.options_.cluster);
+  recording.set_group(group_);
+  recording.set_file(file_);
+  recording.set_steps(steps_);
+  recording.set_now_micros(recorder_.clock_.ReadMonotonic().micros);
+  recording.set_wall_millis(recorder_.clock_.ReadWallMillis());
+  recording.set_election_timeout_micros(election_timeout_micros_);
+  recording.set_heartbeat_micros(heartbeat_micros_);
+  recorder_.AddRecord(group_, header);
+  recorder_.AddRecord(group_, whole);
+  recorder_.file_state_bytes_ += bytes + header.ByteSizeLong();
+}
+
+SharedRecorder::SharedRecorder(Files& files, const Clock& clock, Scheduler& scheduler, RecorderOptions options)
+    : files_(files),
+      clock_(clock),
+      options_(std::move(options)),
+      ring_(std::make_shared<Ring>(files, options_.directory, options_.bytes_max)),
+      timer_(scheduler) {}
+
+SharedRecorder::~SharedRecorder() = default;
+
+char* SharedRecorder::AddEntry(SharedEntryKind kind, uint64_t group, uint64_t step, size_t size) {
+  if (batch_.empty()) {
+    batch_.resize(traces::kFrameHeaderBytes);
+    timer_.Set(kBatchMicros, [this] { Write(); });
+  }
+  batch_.push_back(static_cast<char>(kind));
+  AppendVarint(batch_, group);
+  AppendVarint(batch_, step);
+  AppendVarint(batch_, size);
+  batch_.append(size, '\0');
+  return batch_.data() + batch_.size() - size;
+}
+
+void SharedRecorder::AddStep(uint64_t group, uint64_t step, const Input& input, uint8_t check) {
+  input_.Clear();
+  traces::ToProto(input, &input_);
+  char* const bytes = AddEntry(SharedEntryKind::kStep, group, step, 1 + input_.ByteSizeLong());
+  bytes[0] = static_cast<char>(check);
+  input_.SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(bytes + 1));
+}
+
+void SharedRecorder::AddRecord(uint64_t group, const proto::Record& record) {
+  char* const bytes = AddEntry(SharedEntryKind::kRecord, group, 0, record.ByteSizeLong());
+  record.SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(bytes));
+}
+
+void SharedRecorder::AddNote(uint64_t group, proto::NoteKind kind, NodeId peer, std::string_view words) {
+  if (!status_.ok()) return;
+  proto::Record record;
+  proto::Note& note = *record.mutable_note();
+  note.set_now_micros(clock_.ReadMonotonic().micros);
+  note.set_wall_millis(clock_.ReadWallMillis());
+  note.set_kind(kind);
+  if (peer != kNoNode) traces::ToProto(peer, note.mutable_peer());
+  // A protobuf string must be valid UTF-8, which the text of an error need not be, least of all after it is cut.
+  std::string text(words.substr(0, kNoteBytesMax));
+  std::ranges::replace_if(
+      text, [](char c) { return static_cast<unsigned char>(c) > 0x7f; }, '?');
+  note.set_words(std::move(text));
+  AddRecord(group, record);
+  WriteIfFull();
+}
+
+void SharedRecorder::WriteIfFull() {
+  if (batch_.size() >= std::min<uint64_t>(kBatchBytes, options_.bytes_max / Ring::kFilesMin)) Write();
+}
+
+void SharedRecorder::Write() {
+  if (batch_.empty()) return;
+  const uint64_t bytes = batch_.size();
+  if (bytes > traces::kSharedFrameBytesMax || (waiting_bytes_ > 0 && waiting_bytes_ + bytes > kWaitingBytesMax)) {
+    return Suspend(absl::UnavailableError("the disk was too slow for the recording"));
+  }
+  timer_.Stop();
+  const int64_t now = clock_.ReadMonotonic().micros;
+  const bool syncs = now - synced_micros_ >= kSyncMicros;
+  if (syncs) synced_micros_ = now;
+  waiting_bytes_ += bytes;
+  files_.RunInBackground(
+      [ring = ring_, frame = std::exchange(batch_, {}), begins_file = std::exchange(batch_begins_file_, false),
+       syncs]() mutable { return WriteFrame(*ring, frame, begins_file, syncs); },
+      lifetime_.Guard([this, bytes](const absl::Status& status) {
+        waiting_bytes_ -= bytes;
+        if (!status.ok()) Suspend(status);
+      }));
+  batch_.reserve(bytes + bytes / 8);
+  // If the states alone filled a file, every step would begin a new one.
+  file_bytes_ += bytes;
+  if (file_bytes_ >= std::max(options_.bytes_max / Ring::kFilesMin, 2 * file_state_bytes_)) BeginFile();
+}
+
+void SharedRecorder::BeginFile() {
+  ++file_;
+  batch_begins_file_ = true;
+  file_bytes_ = 0;
+  file_state_bytes_ = 0;
+}
+
+void SharedRecorder::Suspend(const absl::Status& why) {
+  if (!status_.ok()) return;
+  status_ = why;
+  batch_ = {};
+  backoff_micros_ = std::clamp(2 * backoff_micros_, kBackoffMinMicros, kBackoffMaxMicros);
+  timer_.Set(backoff_micros_, [this] {
+    const absl::Status reason = std::exchange(status_, absl::OkStatus());
+    if (waiting_bytes_ > 0) return Suspend(reason);
+    BeginFile();
+    Note(proto::NOTE_KIND_RECORDING_LOST, kNoNode, std::string(reason.message()));
+  });
+}
+
+void SharedRecorder::Flush(Completion done) {
+  Write();
+  files_.RunInBackground([ring = ring_] { return ring->Sync(); }, std::move(done));
+}
+
+}  // namespace lockstep::runtime

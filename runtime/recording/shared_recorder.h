@@ -1,0 +1,106 @@
+// SharedRecorder records the inputs of all replicas of one process in one ring of files.
+//
+//     driver of group 7 --- Track --+
+//     driver of group 8 --- Track --+--> one batch --- in the background ---> ring of files
+//
+// Like Recorder, it never waits for the disk, and its errors do not reach the replicas. Steps that cannot be written in
+// time are dropped, and each replica resumes with its complete state. traces/shared_recording_format.h defines the
+// format. All methods must be called on the scheduler's thread.
+#ifndef LOCKSTEP_RUNTIME_RECORDING_SHARED_RECORDER_H_
+#define LOCKSTEP_RUNTIME_RECORDING_SHARED_RECORDER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "runtime/clock.h"
+#include "runtime/driver/host.h"
+#include "runtime/files.h"
+#include "runtime/lifetime.h"
+#include "runtime/recording/recorder.h"
+#include "traces/shared_recording_format.h"
+#include "traces/trace.pb.h"
+
+namespace lockstep::runtime {
+
+class Ring;
+
+class SharedRecorder {
+ public:
+  // Records one replica. Its destructor records that the replica has stopped.
+  class Track final : public DriverObserver {
+   public:
+    // `recorder` outlives this object.
+    Track(SharedRecorder& recorder, uint64_t group, const DriverOptions& options);
+    ~Track() override;
+    Track(const Track&) = delete;
+    Track& operator=(const Track&) = delete;
+
+    void OnStarted(const DurableState& durable, const State& state, const EffectSink& effects) override;
+    void OnStep(const Input& input, const State& state, const EffectSink& effects) override;
+    void OnStorage(const absl::Status& status) override;
+    void OnStopped(const absl::Status& why) override;
+
+   private:
+    void AddState(const State& state);
+    void Note(traces::proto::NoteKind kind, std::string_view words);
+
+    SharedRecorder& recorder_;
+    const uint64_t group_;
+    uint64_t steps_ = 0;
+    uint64_t file_ = 0;  // The last file that has this replica's state, or 0.
+    const int64_t election_timeout_micros_;
+    const int64_t heartbeat_micros_;
+  };
+
+  // Only `bytes_max`, `directory` and `cluster` of the options are used. The background of `files` must be dedicated to
+  // the recorder. The other arguments outlive this object, and `files` outlives its background work.
+  SharedRecorder(Files& files, const Clock& clock, Scheduler& scheduler, RecorderOptions options);
+  // Writes nothing. Call Flush first.
+  ~SharedRecorder();
+  SharedRecorder(const SharedRecorder&) = delete;
+  SharedRecorder& operator=(const SharedRecorder&) = delete;
+
+  // Records an event that concerns all groups.
+  void Note(traces::proto::NoteKind kind, NodeId peer, std::string_view words) { AddNote(0, kind, peer, words); }
+  // Writes and syncs all that has been recorded, and then calls `done`.
+  void Flush(Completion done);
+
+  // Returns OK while recording, and otherwise the reason why it is suspended.
+  const absl::Status& status() const { return status_; }
+
+ private:
+  // Appends an entry of `size` bytes to the batch, and returns the place for those bytes.
+  char* AddEntry(traces::SharedEntryKind kind, uint64_t group, uint64_t step, size_t size);
+  void AddStep(uint64_t group, uint64_t step, const Input& input, uint8_t check);
+  void AddRecord(uint64_t group, const traces::proto::Record& record);
+  void AddNote(uint64_t group, traces::proto::NoteKind kind, NodeId peer, std::string_view words);
+  void WriteIfFull();
+  void Write();
+  void BeginFile();
+  void Suspend(const absl::Status& why);
+
+  Files& files_;
+  const Clock& clock_;
+  const RecorderOptions options_;
+  const std::shared_ptr<Ring> ring_;  // Only background work uses it.
+  traces::proto::Input input_;        // It is reused, so that most steps allocate nothing.
+  std::string batch_;                 // A frame whose header is not filled in yet.
+  bool batch_begins_file_ = true;
+  uint64_t file_ = 1;  // The files are counted from this object's construction.
+  uint64_t file_bytes_ = 0;
+  uint64_t file_state_bytes_ = 0;
+  uint64_t waiting_bytes_ = 0;  // The bytes that wait for the background thread.
+  int64_t synced_micros_ = 0;
+  absl::Status status_;
+  int64_t backoff_micros_ = 0;
+  Timer timer_;  // It writes the batch, or ends a suspension.
+  Lifetime lifetime_;
+};
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_RECORDING_SHARED_RECORDER_H_

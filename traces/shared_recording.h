@@ -1,0 +1,32 @@
+// Extracts one group from a shared recording (shared_recording_format.h), as the recording of a single member.
+//
+// The input is not trusted. Only one frame is in memory at a time. After damage, reading resumes at the next ring file.
+#ifndef LOCKSTEP_TRACES_SHARED_RECORDING_H_
+#define LOCKSTEP_TRACES_SHARED_RECORDING_H_
+
+#include <cstdint>
+#include <ostream>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+
+namespace lockstep::traces {
+
+// Returns true if one of the files that RecordingFiles finds at `path` is a shared recording.
+bool IsSharedRecording(const std::string& path);
+
+struct ExtractedGroup {
+  std::set<uint64_t> groups;        // All groups that the recording can replay.
+  std::vector<std::string> damage;  // One description for each part that could not be read.
+};
+
+// Writes the recording of `group` to `out`. Nothing is written if the group is not in the result's `groups`.
+// Errors: those of RecordingFiles; Unimplemented for another version of the format; Unavailable if a file cannot be
+// read or `out` cannot be written.
+absl::StatusOr<ExtractedGroup> ExtractGroup(const std::string& path, uint64_t group, std::ostream& out);
+
+}  // namespace lockstep::traces
+
+#endif  // LOCKSTEP_TRACES_SHARED_RECORDING_H_

@@ -1,0 +1,31 @@
+// The format of a shared recording, which holds the steps of all groups of one process in one ring of files.
+//
+//     file    "lockstep shared recording 1\n" | frame...
+//     frame   size: uint32 LE | CRC-32C of the entries: uint32 LE | entry...
+//     entry   kind: byte | group: varint | step: varint | size: varint | `size` bytes
+//
+// `step` counts the inputs that the group's replica has taken since its start. After its first step in each file, a
+// replica records a header and its complete state, so that it can be replayed from any file on.
+#ifndef LOCKSTEP_TRACES_SHARED_RECORDING_FORMAT_H_
+#define LOCKSTEP_TRACES_SHARED_RECORDING_FORMAT_H_
+
+#include <cstdint>
+#include <string_view>
+
+#include "traces/format.h"
+
+namespace lockstep::traces {
+
+inline constexpr std::string_view kSharedRecordingMagic = "lockstep shared recording ";
+inline constexpr std::string_view kSharedRecordingLine = "lockstep shared recording 1\n";
+inline constexpr uint32_t kSharedFrameBytesMax = 2 * kRecordBytesMax;
+
+enum class SharedEntryKind : uint8_t {
+  kStep = 1,    // The step's check byte (recording_digest.h), and its Input (core.proto).
+  kRecord = 2,  // A Record (trace.proto) with a header, a state or a note. A note of group 0 concerns all groups.
+  kDigest = 3,  // The Unix time in milliseconds, and the high and low words of the state's digest: three uint64 LE.
+};
+
+}  // namespace lockstep::traces
+
+#endif  // LOCKSTEP_TRACES_SHARED_RECORDING_FORMAT_H_
