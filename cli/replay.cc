@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "cli/arguments.h"
+#include "cli/group_recordings.h"
 #include "cli/model_trace.h"
 #include "cli/program.h"
 #include "cli/recording_replay.h"
@@ -25,6 +26,7 @@
 #include "traces/diff.h"
 #include "traces/reader.h"
 #include "traces/recording_reader.h"
+#include "traces/shared_recording.h"
 #include "traces/text.h"
 
 namespace lockstep::cli {
@@ -47,6 +49,7 @@ struct Arguments {
   bool no_color = false;
   std::string scenario;
   TimeWindow stretch;
+  uint64_t group = 0;
   uint64_t from = 0;
   uint64_t to = std::numeric_limits<uint64_t>::max();
 };
@@ -237,6 +240,8 @@ int RunReplay(const Program& program, int argc, char** argv) {
       "Write the steps up to --to in the specification's words (NDJSON), for `./run tlc Trace FILE` and --model");
   app.add_flag("--model", arguments.model,
                "FILE is what --tla wrote: check each line against the specification in C++");
+  app.add_option("--group", arguments.group, "Of recordings of processes with many groups: the group to replay")
+      ->check(CLI::PositiveNumber);
   app.add_option("--scenario", arguments.scenario,
                  "Of recordings: write what happened around a moment as a scenario file, which plays in the simulator");
   app.add_option("--at", arguments.stretch.at,
@@ -247,7 +252,11 @@ int RunReplay(const Program& program, int argc, char** argv) {
   app.add_flag("--no-color", arguments.no_color, "No colours, also on a terminal");
   if (const auto status = ParseArguments(app, argc, argv)) return *status;
   arguments.path = arguments.paths.front();
-  const bool is_recording = traces::IsRecording(arguments.path);
+  const bool is_recording = traces::IsRecording(arguments.path) || traces::IsSharedRecording(arguments.path);
+  if (arguments.group != 0 && !is_recording) {
+    std::fprintf(stderr, "replay: --group needs recordings, and %s is not one\n", arguments.path.c_str());
+    return kUnusable;
+  }
   if (arguments.paths.size() > 1 && !is_recording) {
     std::fprintf(stderr, "replay: %s is no recording of a member: give one trace or scenario file\n",
                  arguments.path.c_str());
@@ -272,7 +281,12 @@ int RunReplay(const Program& program, int argc, char** argv) {
   }
   const Palette palette = PaletteFor(UseColor(stdout, arguments.no_color));
   if (is_recording) {
-    return ReplayRecordings(arguments.paths, arguments.ndjson, arguments.scenario, arguments.stretch, palette);
+    GroupRecordings recordings;
+    if (const absl::Status status = recordings.Extract(arguments.paths, arguments.group); !status.ok()) {
+      std::fprintf(stderr, "replay: %s\n", std::string(status.message()).c_str());
+      return kUnusable;
+    }
+    return ReplayRecordings(recordings.paths(), arguments.ndjson, arguments.scenario, arguments.stretch, palette);
   }
   if (IsScenarioFile(arguments.path)) {
     return ReplayScenario(arguments.path, PrintOptionsOf(arguments), arguments.verbose, palette);

@@ -1,9 +1,11 @@
 #include "traces/shared_recording.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <fstream>
 #include <optional>
 #include <string_view>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -193,6 +195,8 @@ class Extractor {
 bool IsSharedRecording(const std::string& path) {
   const auto files = RecordingFiles(path);
   return files.ok() && std::ranges::any_of(*files, [](const std::string& file) {
+           // A pipe can be read only once.
+           if (std::error_code error; !std::filesystem::is_regular_file(file, error)) return false;
            std::ifstream in(file, std::ios::binary);
            return ReadAt(in, 0, kSharedRecordingMagic.size()) == kSharedRecordingMagic;
          });

@@ -41,27 +41,34 @@ void AddStatusMetrics(PrometheusText& page, std::span<const LabelledStatus> memb
     } else {
       page.Gauge(name, help);
     }
-    for (const LabelledStatus& member : members) page.Value(static_cast<double>(value_of(*member.status)), member.labels);
+    for (const LabelledStatus& member : members)
+      page.Value(static_cast<double>(value_of(*member.status)), member.labels);
   };
   using S = const NodeStatus&;
   add("lockstep_healthy", "1 if this node can serve requests.", [](S s) { return s.health().ok(); });
-  add("lockstep_is_leader", "1 if this node is the leader.", [](S s) { return s.role == Role::kLeader && s.stopped.ok(); });
-  add("lockstep_has_leader", "1 if this node knows a leader.", [](S s) { return s.leader != kNoNode && s.stopped.ok(); });
+  add("lockstep_is_leader", "1 if this node is the leader.",
+      [](S s) { return s.role == Role::kLeader && s.stopped.ok(); });
+  add("lockstep_has_leader", "1 if this node knows a leader.",
+      [](S s) { return s.leader != kNoNode && s.stopped.ok(); });
   add("lockstep_stopped", "1 if this node has stopped permanently.", [](S s) { return !s.stopped.ok(); });
   add("lockstep_storage_failing", "1 while the disk fails or is full.", [](S s) { return !s.storage.ok(); });
-  add("lockstep_machine_stalled", "1 while a call of the state machine does not return.", [](S s) { return !s.machine.ok(); });
-  add("lockstep_diverged", "1 if this node's state differed in the last comparison.", [](S s) { return !s.diverged.ok(); });
+  add("lockstep_machine_stalled", "1 while a call of the state machine does not return.",
+      [](S s) { return !s.machine.ok(); });
+  add("lockstep_diverged", "1 if this node's state differed in the last comparison.",
+      [](S s) { return !s.diverged.ok(); });
   add("lockstep_term", "The current term.", [](S s) { return s.term; });
   add("lockstep_last_index", "The last index of the log.", [](S s) { return s.last_index; });
   add("lockstep_commit_index", "The last index known to be committed.", [](S s) { return s.commit_index; });
   add("lockstep_applied_index", "The last index applied.", [](S s) { return s.applied_index; });
-  add("lockstep_snapshot_index", "The index of the latest snapshot.", [](S s) { return s.snapshot.last_included.index; });
+  add("lockstep_snapshot_index", "The index of the latest snapshot.",
+      [](S s) { return s.snapshot.last_included.index; });
   add("lockstep_voters", "The number of voters.", [](S s) { return s.configuration.configuration.voters.size(); });
   add("lockstep_cluster_version", "The cluster version of the applied state.", [](S s) { return s.cluster_version; });
   add("lockstep_open_requests", "The requests that wait for an answer.", [](S s) { return s.requests; });
   add("lockstep_open_request_bytes", "The bytes of those requests.", [](S s) { return s.request_bytes; });
   add("lockstep_leader_changes_total", "The leaders seen.", [](S s) { return s.leader_changes; });
-  add("lockstep_state_checks_passed_total", "The comparisons that confirmed this node's state.", [](S s) { return s.state_checks_passed; });
+  add("lockstep_state_checks_passed_total", "The comparisons that confirmed this node's state.",
+      [](S s) { return s.state_checks_passed; });
 }
 
 void AddTrafficMetrics(PrometheusText& page, const std::map<NodeId, PeerTraffic>& traffic) {

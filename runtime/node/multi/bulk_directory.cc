@@ -18,7 +18,8 @@ std::string LocationMarker(bool is_separate) {
 }
 
 std::string OwnerMarker(const MultiNodeOptions& options) {
-  return absl::StrCat("lockstep bulk data, format 1: cluster ", options.cluster, " process ", ToString(options.id), "\n");
+  return absl::StrCat("lockstep bulk data, format 1: cluster ", options.cluster, " process ", ToString(options.id),
+                      "\n");
 }
 
 template <typename... Words>

@@ -16,7 +16,7 @@ namespace lockstep::runtime {
 namespace {
 
 // Clients and scrapers leave this many more descriptors than peers do, so that they cannot keep peers out.
-constexpr int kFilesReservedForPeers = 150;
+constexpr uint32_t kFilesReservedForPeers = 150;
 
 // Returns a factory whose exceptions and null results are errors, which affect only their replica.
 MachineFactory Guarded(MachineFactory make) {
@@ -60,7 +60,8 @@ absl::Status LinuxProcess::OpenDisk(const std::string& directory, Disk& disk, st
 
 absl::Status LinuxProcess::OpenDirectories() {
   absl::Status status = OpenDisk(options_.directory, disk_, cache_);
-  if (status.ok() && !options_.data_directory.empty()) status = OpenDisk(options_.data_directory, bulk_disk_, bulk_cache_);
+  if (status.ok() && !options_.data_directory.empty())
+    status = OpenDisk(options_.data_directory, bulk_disk_, bulk_cache_);
   if (status.ok()) status = CheckBulkDirectory(*disk_.files, bulk_disk_.files.get(), options_);
   if (!status.ok()) return status;
   // The log and the recording each have their own PosixFiles, so that no other work queues ahead of theirs.
@@ -72,7 +73,8 @@ absl::Status LinuxProcess::OpenDirectories() {
   if (!files.ok()) return files.status();
   recording_files_ = *std::move(files);
   recorder_ = std::make_unique<SharedRecorder>(
-      *recording_files_, loop_, loop_, RecorderOptions{.bytes_max = options_.recording_bytes, .cluster = options_.cluster});
+      *recording_files_, loop_, loop_,
+      RecorderOptions{.bytes_max = options_.recording_bytes, .cluster = options_.cluster});
   return absl::OkStatus();
 }
 
@@ -80,7 +82,8 @@ absl::Status LinuxProcess::OpenGroups(MachineFactory make_machine) {
   observers_ = std::make_unique<ProcessObservers>(options_, recorder_.get());
   for (const Disk* const disk : {&disk_, &bulk_disk_}) {
     if (disk->files == nullptr) continue;
-    for (const absl::Status& why : disk->files->exposed()) observers_->Log(LogSeverity::kWarning, std::string(why.message()));
+    for (const absl::Status& why : disk->files->exposed())
+      observers_->Log(LogSeverity::kWarning, std::string(why.message()));
   }
   auto tls = LoadCertificates(options_.tls_policy);
   if (!tls.ok()) return tls.status();

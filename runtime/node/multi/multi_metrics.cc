@@ -30,7 +30,8 @@ void AddReplicaMetrics(PrometheusText& page, const std::vector<ReplicaStatus>& r
   page.Gauge("lockstep_replica_failed", "1 if the replica could not be opened or deleted.");
   for (const ReplicaStatus& replica : replicas) page.Value(replica.failure.ok() ? 0 : 1, labels(replica));
   page.Gauge("lockstep_replica_log_bytes", "The replica's records in the shared log that are still needed.");
-  for (const ReplicaStatus& replica : replicas) page.Value(static_cast<double>(replica.log_live_bytes), labels(replica));
+  for (const ReplicaStatus& replica : replicas)
+    page.Value(static_cast<double>(replica.log_live_bytes), labels(replica));
 }
 
 void AddLogMetrics(PrometheusText& page, const SharedLogStats& log) {
@@ -75,8 +76,10 @@ std::string MetricsOf(GroupSet& groups, const PlacementStats& placement, const W
   AddLogMetrics(page, groups.log().stats());
   AddTransportMetrics(page, groups.transport().statistics());
   AddTrafficMetrics(page, groups.transport().peers().traffic());
-  AddCounter(page, "lockstep_balanced_leaders_total", "The leaderships given away for balance.", placement.leaders_given);
-  AddCounter(page, "lockstep_moved_replicas_total", "The moves that this process completed.", placement.moves_completed);
+  AddCounter(page, "lockstep_balanced_leaders_total", "The leaderships given away for balance.",
+             placement.leaders_given);
+  AddCounter(page, "lockstep_moved_replicas_total", "The moves that this process completed.",
+             placement.moves_completed);
   AddGauge(page, "lockstep_worker_threads", "The threads of the worker pool, including spares.", workers.threads);
   AddGauge(page, "lockstep_blocked_worker_threads", "The threads whose job is taking long.", workers.blocked);
   AddCounter(page, "lockstep_long_loop_iterations_total", "The event loop iterations above 20 ms.", turns.long_count);

@@ -101,9 +101,10 @@ class MultiNode::Impl {
                  }) {}
 
   absl::Status StartThread() {
-    std::promise<void> began;
+    std::promise<void> promise;
+    const std::future<void> has_begun = promise.get_future();
     try {
-      thread_ = std::thread([this, &began] {
+      thread_ = std::thread([this, began = std::move(promise)]() mutable {
         loop_thread_ = std::this_thread::get_id();
         began.set_value();
         process.loop().Run();
@@ -111,7 +112,7 @@ class MultiNode::Impl {
     } catch (const std::system_error& error) {
       return absl::ResourceExhaustedError(absl::StrCat("cannot start the thread of the event loop: ", error.what()));
     }
-    began.get_future().wait();
+    has_begun.wait();
     return absl::OkStatus();
   }
 
@@ -181,23 +182,26 @@ class MultiNode::Impl {
   // Waits for `start(Group&, NodeId member, AnswerDone)`, where `member` is the group's member on the process `number`.
   template <typename Call>
   Answer AwaitOnMember(GroupId id, uint32_t number, int64_t timeout_micros, Call start) {
-    return Await(id, 0, timeout_micros, OnGroup(id, [id, number, start](Group& group, AnswerDone done) -> Started {
-                   const std::optional<NodeId> member = FindMember(group, number);
-                   // A follower's configuration may be outdated. It refuses any member, and names the leader.
-                   if (member.has_value() || group.state().role != Role::kLeader) {
-                     return start(group, member.value_or(NodeId{number, 0}), std::move(done));
-                   }
-                   return absl::FailedPreconditionError(absl::StrCat("group ", id, " has no member on process ", number));
-                 }));
+    return Await(
+        id, 0, timeout_micros, OnGroup(id, [id, number, start](Group& group, AnswerDone done) -> Started {
+          const std::optional<NodeId> member = FindMember(group, number);
+          // A follower's configuration may be outdated. It refuses any member, and names the leader.
+          if (member.has_value() || group.state().role != Role::kLeader) {
+            return start(group, member.value_or(NodeId{number, 0}), std::move(done));
+          }
+          return absl::FailedPreconditionError(absl::StrCat("group ", id, " has no member on process ", number));
+        }));
   }
 
   // Waits for `start(GroupSet&, AnswerDone)`.
   template <typename Call>
   absl::Status AwaitOnSet(int64_t timeout_micros, Call start) {
-    return Await(0, 0, timeout_micros, [this, start](AnswerDone done) -> Started {
-             start(groups(), std::move(done));
-             return kNotCancellable;
-           }).status;
+    return Await(0, 0, timeout_micros,
+                 [this, start](AnswerDone done) -> Started {
+                   start(groups(), std::move(done));
+                   return kNotCancellable;
+                 })
+        .status;
   }
 
   RequestQueue::Start Proposal(GroupId id, SharedBytes command) {
@@ -251,14 +255,15 @@ absl::Status MultiNode::CreateGroup(GroupId group, const std::string& kind, cons
 
 absl::StatusOr<NewReplica> MultiNode::AddReplica(GroupId group, const std::string& kind, int64_t timeout_micros) {
   const auto replica = std::make_shared<NewReplica>();
-  const absl::Status status = impl_->AwaitOnSet(timeout_micros, [group, kind, replica](GroupSet& groups, AnswerDone done) {
-    const std::string& announced = groups.options().announced_address;
-    replica->address = announced.empty() ? groups.address() : announced;
-    groups.AddReplica(group, kind, [replica, done = std::move(done)](const absl::StatusOr<NodeId>& id) {
-      replica->id = id.value_or(kNoNode);
-      done({.status = id.status()});
-    });
-  });
+  const absl::Status status =
+      impl_->AwaitOnSet(timeout_micros, [group, kind, replica](GroupSet& groups, AnswerDone done) {
+        const std::string& announced = groups.options().announced_address;
+        replica->address = announced.empty() ? groups.address() : announced;
+        groups.AddReplica(group, kind, [replica, done = std::move(done)](const absl::StatusOr<NodeId>& id) {
+          replica->id = id.value_or(kNoNode);
+          done({.status = id.status()});
+        });
+      });
   if (!status.ok()) return status;
   return *replica;
 }
@@ -290,13 +295,16 @@ Answer MultiNode::Read(GroupId group, std::string query, ReadLevel level, int64_
 absl::Status MultiNode::Propose(GroupId group, SharedBytes command, AnswerDone done, int64_t timeout_micros) {
   if (done == nullptr) return absl::InvalidArgumentError("the callback is null");
   const uint64_t bytes = command.size();
-  return impl_->requests.Submit(group, bytes, timeout_micros, impl_->Proposal(group, std::move(command)), std::move(done));
+  return impl_->requests.Submit(group, bytes, timeout_micros, impl_->Proposal(group, std::move(command)),
+                                std::move(done));
 }
 
-absl::Status MultiNode::Read(GroupId group, std::string query, ReadLevel level, AnswerDone done, int64_t timeout_micros) {
+absl::Status MultiNode::Read(GroupId group, std::string query, ReadLevel level, AnswerDone done,
+                             int64_t timeout_micros) {
   if (done == nullptr) return absl::InvalidArgumentError("the callback is null");
   const uint64_t bytes = query.size();
-  return impl_->requests.Submit(group, bytes, timeout_micros, impl_->Query(group, std::move(query), level), std::move(done));
+  return impl_->requests.Submit(group, bytes, timeout_micros, impl_->Query(group, std::move(query), level),
+                                std::move(done));
 }
 
 absl::Status MultiNode::WaitUntilReady(GroupId group, int64_t timeout_micros) {
@@ -356,7 +364,8 @@ Answer MultiNode::MoveReplica(GroupId group, uint32_t from, const NewReplica& to
   const auto start = [&process = impl_->process, group, from, to](Group& running, AnswerDone done) {
     // If the move is complete, `from` has no member any more, and any of its ids will do.
     const NodeId leaving = FindMember(running, from).value_or(NodeId{from, 0});
-    process.placement().MoveReplica({.group = group, .from = leaving, .to = to.id, .address = to.address}, std::move(done));
+    process.placement().MoveReplica({.group = group, .from = leaving, .to = to.id, .address = to.address},
+                                    std::move(done));
     return kNotCancellable;
   };
   return impl_->Await(group, 0, timeout_micros, impl_->OnGroup(group, start));
@@ -400,7 +409,8 @@ Answer MultiNode::Backup(GroupId group, const std::string& directory, ReadLevel 
 absl::Status MultiNode::RestoreGroup(GroupId group, const std::string& kind, const std::string& directory,
                                      int64_t timeout_micros) {
   if (std::error_code error; !std::filesystem::is_regular_file(std::filesystem::path(directory) / "backup", error)) {
-    return absl::NotFoundError(absl::StrCat(directory, " has no file 'backup': name a directory that Backup has written"));
+    return absl::NotFoundError(
+        absl::StrCat(directory, " has no file 'backup': name a directory that Backup has written"));
   }
   auto files = PosixFiles::Make(impl_->process.loop(), directory, SyncMethod::kThread);
   if (!files.ok()) return files.status();

@@ -109,6 +109,8 @@ void ProcessObservers::OnDisconnected(NodeId peer, Channel channel, const absl::
   connections_.OnDisconnected(peer, channel, why, was_up);
 }
 
-void ProcessObservers::OnTrouble(const std::string& whom, const absl::Status& why) { connections_.OnTrouble(whom, why); }
+void ProcessObservers::OnTrouble(const std::string& whom, const absl::Status& why) {
+  connections_.OnTrouble(whom, why);
+}
 
 }  // namespace lockstep::runtime

@@ -89,8 +89,8 @@ void RequestQueue::Expire() {
 void RequestQueue::AbandonAll() {
   timer_.Stop();
   while (!deadlines_.empty()) {
-    Finish(*deadlines_.begin()->second,
-           {.status = absl::UnknownError("it may have happened: this node has stopped"), .reason = effect::Reason::kHalted});
+    Finish(*deadlines_.begin()->second, {.status = absl::UnknownError("it may have happened: this node has stopped"),
+                                         .reason = effect::Reason::kHalted});
   }
 }
 
