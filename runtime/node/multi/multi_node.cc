@@ -27,12 +27,16 @@ absl::Status WaitsOnLoop() {
   return absl::FailedPreconditionError("a callback or an observer must not make a call of the MultiNode that waits");
 }
 
-// Returns the id of the member on `process`, which may be a voter or a learner.
-std::optional<NodeId> FindMember(const Group& group, uint32_t process) {
+// A process has two members in a group while a replica on its new disk replaces the one on its lost disk.
+enum class Pick : uint8_t { kOldest, kNewest };
+
+// Returns the id of the voter or learner on `process`.
+std::optional<NodeId> FindMember(const Group& group, uint32_t process, Pick pick) {
+  std::optional<NodeId> found;
   for (const NodeId member : group.state().configuration().Members()) {
-    if (member.number == process) return member;
+    if (member.number == process && (!found.has_value() || pick == Pick::kNewest)) found = member;
   }
-  return std::nullopt;
+  return found;
 }
 
 Completion AsCompletion(AnswerDone done) {
@@ -181,10 +185,10 @@ class MultiNode::Impl {
 
   // Waits for `start(Group&, NodeId member, AnswerDone)`, where `member` is the group's member on the process `number`.
   template <typename Call>
-  Answer AwaitOnMember(GroupId id, uint32_t number, int64_t timeout_micros, Call start) {
+  Answer AwaitOnMember(GroupId id, uint32_t number, Pick pick, int64_t timeout_micros, Call start) {
     return Await(
-        id, 0, timeout_micros, OnGroup(id, [id, number, start](Group& group, AnswerDone done) -> Started {
-          const std::optional<NodeId> member = FindMember(group, number);
+        id, 0, timeout_micros, OnGroup(id, [id, number, pick, start](Group& group, AnswerDone done) -> Started {
+          const std::optional<NodeId> member = FindMember(group, number, pick);
           // A follower's configuration may be outdated. It refuses any member, and names the leader.
           if (member.has_value() || group.state().role != Role::kLeader) {
             return start(group, member.value_or(NodeId{number, 0}), std::move(done));
@@ -340,21 +344,21 @@ Answer MultiNode::AddMember(GroupId group, const NewReplica& replica, int64_t ti
 }
 
 Answer MultiNode::Promote(GroupId group, uint32_t process, int64_t timeout_micros) {
-  return impl_->AwaitOnMember(group, process, timeout_micros, [](Group& running, NodeId member, AnswerDone done) {
+  return impl_->AwaitOnMember(group, process, Pick::kNewest, timeout_micros, [](Group& running, NodeId member, AnswerDone done) {
     running.Promote(member, std::move(done));
     return kNotCancellable;
   });
 }
 
 Answer MultiNode::RemoveMember(GroupId group, uint32_t process, int64_t timeout_micros) {
-  return impl_->AwaitOnMember(group, process, timeout_micros, [](Group& running, NodeId member, AnswerDone done) {
+  return impl_->AwaitOnMember(group, process, Pick::kOldest, timeout_micros, [](Group& running, NodeId member, AnswerDone done) {
     running.Remove(member, std::move(done));
     return kNotCancellable;
   });
 }
 
 Answer MultiNode::TransferLeadership(GroupId group, uint32_t process, int64_t timeout_micros) {
-  return impl_->AwaitOnMember(group, process, timeout_micros, [](Group& running, NodeId member, AnswerDone done) {
+  return impl_->AwaitOnMember(group, process, Pick::kNewest, timeout_micros, [](Group& running, NodeId member, AnswerDone done) {
     return running.TransferLeadership(member, std::move(done));
   });
 }
@@ -362,8 +366,9 @@ Answer MultiNode::TransferLeadership(GroupId group, uint32_t process, int64_t ti
 Answer MultiNode::MoveReplica(GroupId group, uint32_t from, const NewReplica& to, int64_t timeout_micros) {
   if (absl::Status status = CheckAddress("address", to.address, true); !status.ok()) return {.status = status};
   const auto start = [&process = impl_->process, group, from, to](Group& running, AnswerDone done) {
-    // If the move is complete, `from` has no member any more, and any of its ids will do.
-    const NodeId leaving = FindMember(running, from).value_or(NodeId{from, 0});
+    // If the move is complete, the replica that left is unknown, and any id that is not a member's stands for it.
+    NodeId leaving = FindMember(running, from, Pick::kOldest).value_or(to.id);
+    if (leaving == to.id) leaving = {from, 0};
     process.placement().MoveReplica({.group = group, .from = leaving, .to = to.id, .address = to.address},
                                     std::move(done));
     return kNotCancellable;

@@ -89,7 +89,7 @@ class MultiNode final {
   absl::Status WaitUntilReady(GroupId group, int64_t timeout_micros = kDefaultTimeoutMicros);
 
   // ---- Membership and leadership. Only a group's leader accepts these requests. A member is named by the number of
-  // its process.
+  // its process. If a process has two, RemoveMember and MoveReplica mean the older one, and the others the newer one.
 
   // Adds `replica` as a learner. The answer is Unavailable if it does not respond.
   Answer AddMember(GroupId group, const NewReplica& replica, int64_t timeout_micros = kDefaultTimeoutMicros);
