@@ -83,7 +83,8 @@ TEST_F(ManyGroups, ThreadsAndDescriptorsDoNotGrowWithGroups) {
   const ptrdiff_t threads = CountEntries("/proc/self/task");
   const ptrdiff_t descriptors = CountEntries("/proc/self/fd");
   Create(2, kGroups, {1, 2, 3});
-  for (GroupId group = 1; group <= kGroups; ++group) ASSERT_EQ(node(3).WaitUntilReady(group, kPatienceMicros), absl::OkStatus());
+  for (GroupId group = 1; group <= kGroups; ++group)
+    ASSERT_EQ(node(3).WaitUntilReady(group, kPatienceMicros), absl::OkStatus());
   // Every group sends a snapshot, which leaves its file open.
   Stop(3);
   for (GroupId group = 1; group <= kGroups; ++group) Put(group, "a", "c");
@@ -96,7 +97,7 @@ TEST_F(ManyGroups, ThreadsAndDescriptorsDoNotGrowWithGroups) {
   Start({3});
   for (GroupId group = 1; group <= kGroups; ++group) {
     ASSERT_TRUE(Receives(3, group, "a", "c"));
-    EXPECT_LE(Metric(3, "lockstep_catching_up"), options(3).catch_ups_max);
+    EXPECT_LE(Metric(3, "lockstep_catching_up"), options(3).catch_up.groups_max);
     EXPECT_GT(node(3).status(group)->node.snapshot.last_included.index, 0);
   }
   // Some threads and connections are created on first use.
@@ -241,7 +242,8 @@ TEST_F(ManyGroups, LeadersAreHandedOverAndBalancedAgain) {
   Start({1, 2, 3});
   Create(1, kGroups, {1, 2, 3});
   const auto is_balanced = [&] {
-    return std::ranges::all_of(std::vector{1U, 2U, 3U}, [&](uint32_t each) { return CountLeaderships(each) >= kGroups / 3 - 1; });
+    return std::ranges::all_of(std::vector{1U, 2U, 3U},
+                               [&](uint32_t each) { return CountLeaderships(each) >= kGroups / 3 - 1; });
   };
   ASSERT_TRUE(Eventually(is_balanced));
   ASSERT_TRUE(Eventually([&] { return node(1).HandOver().ok() && CountLeaderships(1) == 0; }));

@@ -80,7 +80,8 @@ GroupCluster::~GroupCluster() {
 absl::StatusOr<std::unique_ptr<ReplicaMachine>> GroupCluster::MakeMachine(const ReplicaContext& context) {
   if (context.kind == "unopenable" && is_unopenable_) throw std::runtime_error("this kind is not supported");
   if (context.kind == "bulk") {
-    if (absl::Status status = runtime::ReplaceFile(context.data_files, "", "chunk", "bytes"); !status.ok()) return status;
+    if (absl::Status status = runtime::ReplaceFile(context.data_files, "", "chunk", "bytes"); !status.ok())
+      return status;
   }
   return std::make_unique<ReplicaWithSessions<HookedMachine>>([this, kind = context.kind] {
     if (kind == "throws") throw std::runtime_error("the machine is broken");
@@ -91,7 +92,8 @@ absl::StatusOr<std::unique_ptr<ReplicaMachine>> GroupCluster::MakeMachine(const 
 }
 
 absl::Status GroupCluster::TryStart(uint32_t process) {
-  auto node = MultiNode::Start(options(process), [this](const ReplicaContext& context) { return MakeMachine(context); });
+  auto node =
+      MultiNode::Start(options(process), [this](const ReplicaContext& context) { return MakeMachine(context); });
   if (node.ok()) nodes_[process] = *std::move(node);
   return node.status();
 }
@@ -100,7 +102,8 @@ void GroupCluster::Start(const std::vector<uint32_t>& processes) {
   for (const uint32_t process : processes) ASSERT_EQ(TryStart(process), absl::OkStatus());
 }
 
-void GroupCluster::Create(GroupId first, GroupId last, const std::vector<uint32_t>& processes, const std::string& kind) {
+void GroupCluster::Create(GroupId first, GroupId last, const std::vector<uint32_t>& processes,
+                          const std::string& kind) {
   std::vector<NodeId> founders;
   founders.reserve(processes.size());
   for (const uint32_t process : processes) founders.push_back(options(process).id);

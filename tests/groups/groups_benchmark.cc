@@ -143,8 +143,9 @@ void MeasureBusy(HostProcesses& hosts, const HostPlan& plan) {
     const Rate one = RunLoad(hosts, 1);
     const Rate many = RunLoad(hosts, kBusyGroups);
     if (round < 0) continue;
-    std::printf("  commands/s (CPU us each): a Node %.0f (%.1f); 1 busy group %.0f (%.1f); 16 busy groups %.0f (%.1f)\n",
-                node.per_second, node.cpu_micros, one.per_second, one.cpu_micros, many.per_second, many.cpu_micros);
+    std::printf(
+        "  commands/s (CPU us each): a Node %.0f (%.1f); 1 busy group %.0f (%.1f); 16 busy groups %.0f (%.1f)\n",
+        node.per_second, node.cpu_micros, one.per_second, one.cpu_micros, many.per_second, many.cpu_micros);
     rates.push_back(many.per_second);
     to_node.push_back(100 * many.per_second / node.per_second);
     to_one.push_back(100 * many.per_second / one.per_second);
@@ -165,8 +166,9 @@ void MeasureFailover(HostProcesses& hosts) {
     hosts.Start(victim);
     const double started = NowSeconds();
     AwaitBalance(hosts);
-    std::printf("  process %zu led %zu groups: all have a leader after %.2f s; its restart takes %.2f s, balancing %.0f s\n",
-                victim + 1, static_cast<size_t>(led), elected - killed, started - elected, NowSeconds() - started);
+    std::printf(
+        "  process %zu led %zu groups: all have a leader after %.2f s; its restart takes %.2f s, balancing %.0f s\n",
+        victim + 1, static_cast<size_t>(led), elected - killed, started - elected, NowSeconds() - started);
     worst = std::max(worst, (elected - killed) / timeout);
   }
   std::printf("failover: at most %.2f election timeouts of %.0f ms; target 3: %s\n", worst, timeout * 1e3,

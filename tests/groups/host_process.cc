@@ -135,8 +135,9 @@ struct ChildArguments {
 };
 
 void RunMultiNode(const ChildArguments& arguments) {
-  auto started = MultiNode::Start(arguments.ToOptions<MultiNodeOptions>(),
-                                  [](const ReplicaContext&) { return std::make_unique<ReplicaWithSessions<Counter>>(); });
+  auto started = MultiNode::Start(arguments.ToOptions<MultiNodeOptions>(), [](const ReplicaContext&) {
+    return std::make_unique<ReplicaWithSessions<Counter>>();
+  });
   CheckOk(started.status());
   MultiNode& node = **started;
   CheckOk(node.ServeClients(arguments.addresses[HostProcesses::kCount + arguments.index]));
@@ -150,7 +151,8 @@ void RunMultiNode(const ChildArguments& arguments) {
     std::vector<GroupId> led;
     CheckOk(node.Run([&](runtime::GroupSet& set) {
       for (GroupId id = 1; id <= groups; ++id) {
-        if (const runtime::Group* group = set.Find(id); group != nullptr && CanAcknowledge(group->state())) led.push_back(id);
+        if (const runtime::Group* group = set.Find(id); group != nullptr && CanAcknowledge(group->state()))
+          led.push_back(id);
       }
     }));
     return led;

@@ -126,7 +126,8 @@ TEST_F(Misuse, ACallbackThatWaitsIsRefusedAndDoesNotDeadlock) {
   const auto done = [&](const runtime::Answer&) { nested.set_value(node(1).Propose(7, "a=c").status); };
   ASSERT_TRUE(node(1).Propose(7, SharedBytes(std::string("a=b")), done).ok());
   EXPECT_THAT(nested.get_future().get(), IsError(kPrecondition, "must not"));
-  EXPECT_THROW(node(1).Run([](runtime::GroupSet&) { throw std::runtime_error("mine"); }).IgnoreError(), std::runtime_error);
+  EXPECT_THROW(node(1).Run([](runtime::GroupSet&) { throw std::runtime_error("mine"); }).IgnoreError(),
+               std::runtime_error);
   Put(7, "a", "d");
 }
 
@@ -141,7 +142,8 @@ TEST_F(Misuse, EveryCallbackRunsOnceThroughTimeoutsAndShutdown) {
   for (size_t i = 0; i < kRequests; ++i) {
     const auto done = [&, i](const runtime::Answer&) {
       ++calls[i];
-      if (ending.Read(7, "a", ReadLevel::kLinearizable, [&](const runtime::Answer&) { --resubmitted; }).ok()) ++resubmitted;
+      if (ending.Read(7, "a", ReadLevel::kLinearizable, [&](const runtime::Answer&) { --resubmitted; }).ok())
+        ++resubmitted;
     };
     ASSERT_TRUE(ending.Propose(7, SharedBytes(std::string("a=c")), done, static_cast<int64_t>(i % 3) * 1000).ok());
   }

@@ -1,5 +1,6 @@
 #include "runtime/node/multi/linux_process.h"
 
+#include <algorithm>
 #include <exception>
 #include <filesystem>
 #include <system_error>
@@ -162,6 +163,21 @@ FileCache& LinuxProcess::CacheOf(DiskRole disk) {
 
 std::unique_ptr<Files> LinuxProcess::OpenView(DiskRole disk, const std::string& directory) {
   return std::make_unique<PooledFiles>(loop_, *pool_, CacheOf(disk), directory);
+}
+
+absl::StatusOr<std::vector<std::string>> LinuxProcess::ListDirectories(DiskRole disk, const std::string& directory) {
+  const std::string path = CacheOf(disk).files().PlaceOf(directory);
+  std::vector<std::string> names;
+  std::error_code error;
+  std::filesystem::directory_iterator at(path, error);
+  if (error == std::errc::no_such_file_or_directory) return names;
+  while (!error && at != std::filesystem::directory_iterator()) {
+    if (at->is_directory(error)) names.push_back(at->path().filename().string());
+    if (!error) at.increment(error);
+  }
+  if (error) return ErrnoStatus(error.value(), path, "list");
+  std::ranges::sort(names);
+  return names;
 }
 
 absl::Status LinuxProcess::RemoveTree(DiskRole disk, const std::string& directory) {

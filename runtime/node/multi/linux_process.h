@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "runtime/multi/group_set.h"
@@ -58,6 +59,7 @@ class LinuxProcess final : private ReplicaDisks {
   };
 
   std::unique_ptr<Files> OpenView(DiskRole disk, const std::string& directory) override;
+  absl::StatusOr<std::vector<std::string>> ListDirectories(DiskRole disk, const std::string& directory) override;
   absl::Status RemoveTree(DiskRole disk, const std::string& directory) override;
   FileCache& CacheOf(DiskRole disk);
   absl::Status OpenDisk(const std::string& directory, Disk& disk, std::unique_ptr<FileCache>& cache);

@@ -123,6 +123,14 @@ class MultiNode::Impl {
   void Stop() {
     LOCKSTEP_CHECK(!IsOnLoop());
     requests.Close();
+    // The saved positions only help to detect a rolled-back disk, so a log that hangs does not hold up the shutdown.
+    constexpr int64_t kPrepareMicros = 5'000'000;
+    const auto prepared = std::make_shared<std::promise<void>>();
+    const std::future<void> is_prepared = prepared->get_future();
+    process.loop().Post([this, prepared] {
+      groups().PrepareShutdown([prepared](const absl::Status& /*status*/) { prepared->set_value(); });
+    });
+    is_prepared.wait_for(std::chrono::microseconds(kPrepareMicros));
     process.StopWorkers();
     process.loop().Post([this] {
       is_closed_ = true;
@@ -344,23 +352,26 @@ Answer MultiNode::AddMember(GroupId group, const NewReplica& replica, int64_t ti
 }
 
 Answer MultiNode::Promote(GroupId group, uint32_t process, int64_t timeout_micros) {
-  return impl_->AwaitOnMember(group, process, Pick::kNewest, timeout_micros, [](Group& running, NodeId member, AnswerDone done) {
-    running.Promote(member, std::move(done));
-    return kNotCancellable;
-  });
+  return impl_->AwaitOnMember(group, process, Pick::kNewest, timeout_micros,
+                              [](Group& running, NodeId member, AnswerDone done) {
+                                running.Promote(member, std::move(done));
+                                return kNotCancellable;
+                              });
 }
 
 Answer MultiNode::RemoveMember(GroupId group, uint32_t process, int64_t timeout_micros) {
-  return impl_->AwaitOnMember(group, process, Pick::kOldest, timeout_micros, [](Group& running, NodeId member, AnswerDone done) {
-    running.Remove(member, std::move(done));
-    return kNotCancellable;
-  });
+  return impl_->AwaitOnMember(group, process, Pick::kOldest, timeout_micros,
+                              [](Group& running, NodeId member, AnswerDone done) {
+                                running.Remove(member, std::move(done));
+                                return kNotCancellable;
+                              });
 }
 
 Answer MultiNode::TransferLeadership(GroupId group, uint32_t process, int64_t timeout_micros) {
-  return impl_->AwaitOnMember(group, process, Pick::kNewest, timeout_micros, [](Group& running, NodeId member, AnswerDone done) {
-    return running.TransferLeadership(member, std::move(done));
-  });
+  return impl_->AwaitOnMember(group, process, Pick::kNewest, timeout_micros,
+                              [](Group& running, NodeId member, AnswerDone done) {
+                                return running.TransferLeadership(member, std::move(done));
+                              });
 }
 
 Answer MultiNode::MoveReplica(GroupId group, uint32_t from, const NewReplica& to, int64_t timeout_micros) {
