@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/arguments.h"
+#include "cli/group_recordings.h"
 #include "cli/program.h"
 #include "cli/scenario_replay.h"
 #include "cli/time_text.h"
@@ -24,6 +25,7 @@
 #include "sim/script/script.h"
 #include "traces/reader.h"
 #include "traces/recording_reader.h"
+#include "traces/shared_recording.h"
 #include "traces/view/trace_page.h"
 
 namespace lockstep::cli {
@@ -91,6 +93,7 @@ int RunView(const Program& program, int argc, char** argv) {
   std::vector<std::string> paths;
   std::string output, at;
   double seconds = 4;
+  uint64_t group = 0;
   CLI::App app(
       "Draws a run as one HTML page that works from a file: a lane for each node, messages as arrows, clients'\n"
       "operations as bars. The page opens at the violation. Exit status: 0 the page is written; 2 it cannot be.",
@@ -99,17 +102,23 @@ int RunView(const Program& program, int argc, char** argv) {
       ->required();
   app.add_option("--at", at, "Of recordings: this moment (without it, where something was wrong, or nobody led)");
   app.add_option("--seconds", seconds, "Of recordings: so much time around it")->capture_default_str();
+  app.add_option("--group", group, "Of recordings of processes with many groups: the group to draw")
+      ->check(CLI::PositiveNumber);
   app.add_option("--output", output, "The page (without it, the file's name with .html)");
   if (const auto status = ParseArguments(app, argc, argv)) return *status;
   const std::string& path = paths.front();
-  const bool is_recording = traces::IsRecording(path);
+  const bool is_recording = traces::IsRecording(path) || traces::IsSharedRecording(path);
   if (paths.size() > 1 && !is_recording) {
     return Fail(absl::InvalidArgumentError(path + " is no recording of a member: give one trace or scenario file"));
   }
   if (output.empty())
     output = path.substr(0, path.rfind('.') > path.rfind('/') + 1 ? path.rfind('.') : path.size()) + ".html";
+  GroupRecordings recordings;
+  if (is_recording || group != 0) {
+    if (const absl::Status status = recordings.Extract(paths, group); !status.ok()) return Fail(status);
+  }
   traces::view::TracePage page;
-  const absl::Status status = is_recording           ? ShowRecordings(paths, at, seconds, page)
+  const absl::Status status = is_recording           ? ShowRecordings(recordings.paths(), at, seconds, page)
                               : IsScenarioFile(path) ? ShowScenario(path, page)
                                                      : ShowTrace(path, page);
   if (!status.ok()) return Fail(status);
