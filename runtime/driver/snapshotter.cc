@@ -149,6 +149,8 @@ void Snapshotter::WriteImage(LogPosition last_included, const ConfigurationEntry
 }
 
 bool Snapshotter::NeedsLog() const {
+  // A snapshot that only lists data is cheap to send again, and a peer that cannot install it must not hold up the next.
+  if (!host_.machine.snapshots_are_complete()) return false;
   const auto& image = host_.snapshots.current();
   return is_needed_ && image.has_value() && bytes_since_image_ < std::min(image->bytes, kLogBytesMax);
 }

@@ -83,7 +83,7 @@ TEST_F(ObjectReplicaTest, ARestartReadsOnlyWhatFollowsTheSnapshot) {
   MustPut("old", 100 * kTestChunkBytes);
   Settle();
   MustPut("new", 10 * kTestChunkBytes);
-  for (uint32_t at = 1; at <= 3; ++at) LosePower(at);
+  processes_.clear();
   data_faults_[1].read_bytes = 0;
   StartAll();
   clock_.Advance(5 * kSecond);
@@ -237,6 +237,21 @@ TEST_F(ObjectReplicaTest, AReadRepairsItsChunkOrSaysThatItIsLost) {
   EXPECT_EQ(StatusAt(1).repair, absl::OkStatus());
 }
 
+TEST_F(ObjectReplicaTest, ALostChunkHoldsUpAReturningReplicaOnlyUntilItsObjectIsDeleted) {
+  Begin();
+  LeaveBehind(40);
+  MustPut("lost", 100);
+  Settle();
+  ASSERT_TRUE(Damage(1, "lost") && Damage(2, "lost"));
+  Start(3);
+  Settle();
+  EXPECT_FALSE(HasCaughtUp(3));
+  MustDelete("lost");
+  Settle();
+  ExpectModelAt(3);
+  EXPECT_EQ(StatusAt(3).fetched_chunks, 40U);
+}
+
 TEST_F(ObjectReplicaTest, TheScrubRepairsDamageAndKeepsItsRate) {
   objects_.scrub_interval_micros = 320 * kSecond;
   objects_.scrub_bytes_per_second = 1000;
@@ -293,13 +308,13 @@ TEST_F(ObjectReplicaTest, AFullDiskRefusesDataUntilDeletionsMakeRoom) {
   for (uint32_t full = 1; full <= 2; ++full) {
     data_faults_[full].capacity = 60'000;
     absl::Status status;
-    for (int i = 0; i < 100 && status.ok(); ++i) status = Put(absl::StrCat("key", i), 1500);
+    for (int i = 0; i < 200 && status.ok(); ++i) status = Put(absl::StrCat("key", i), kTestChunkBytes);
     ASSERT_TRUE(absl::IsResourceExhausted(status)) << status;
     EXPECT_TRUE(absl::StrContains(status.message(), absl::StrCat("disk of process ", full, " is full"))) << status;
     Settle();
     EXPECT_TRUE(absl::IsResourceExhausted(Put("small", 10)));
     for (uint32_t at = 1; at <= 3; ++at) ExpectModelAt(at);
-    while (model_.size() > 3) MustDelete(std::string(model_.begin()->first));
+    while (!model_.empty()) MustDelete(std::string(model_.begin()->first));
     Settle();
     MustPut("again", 9000);
     EXPECT_EQ(LeaderOf(kGroup), 1U);
