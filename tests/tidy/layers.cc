@@ -31,6 +31,7 @@ constexpr auto kLayers = std::to_array<std::string_view>({
     "runtime/multi/transport",
     "runtime/multi",
     "runtime/multi/placement",
+    "runtime/objects",
     "server/rpc",
     "server/http",
     "server/common",
