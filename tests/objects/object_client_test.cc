@@ -74,11 +74,13 @@ class ObjectClientTest : public testing::Test {
 
   ObjectClient objects() { return ObjectClient(*client_, {.chunk_bytes = 64 << 10}); }
 
-  // Only the leader accepts a transfer of the leadership to itself.
   void StopLeader() {
-    for (uint32_t i = 0;; i = (i + 1) % 3) {
-      if (nodes_[i]->TransferLeadership(kGroup, i + 1).done()) return nodes_[i].reset();
+    for (int attempt = 0; attempt < 10; ++attempt) {
+      ASSERT_TRUE(nodes_[0]->WaitUntilReady(kGroup, kTimeoutMicros).ok());
+      const NodeId leader = nodes_[0]->status(kGroup).value().node.leader;
+      if (leader != kNoNode) return nodes_.at(leader.number - 1).reset();
     }
+    FAIL() << "the group has no leader";
   }
 
   const std::string directory_ = testing::TempDir() + "/object_client_test";
