@@ -174,7 +174,8 @@ void Caller::Pump() {
   }
 }
 
-// Returns whether the next one may be begun, too.
+// Sends the queued request `id`, or fails it if it cannot be sent. Returns false if the request has to wait for a
+// sequence number; the requests behind it in its queue must then wait too.
 bool Caller::Begin(uint64_t id, Open& open, MemberConnection& connection) {
   if (open.kind == CallKind::kPropose && open.session != session_ && open.may_have_happened) {
     GiveUp(id, absl::NotFoundError("its session has ended"));
@@ -274,7 +275,7 @@ void Caller::OnReply(const ClientReply& reply) {
 void Caller::OnSession(const ClientReply& reply) {
   session_attempt_ = 0;
   if (reply.verdict != ClientVerdict::kDone) return BackOff(reply.why);
-  // A client that has a session sends only one command of its own: the one that ends it.
+  // If a session was open, this reply answers the command that ends it, so there is no new session id to read.
   if (std::exchange(session_, 0) != 0) return;
   const auto session = runtime::DecodeSessionReply(reply.bytes.view());
   if (!session.ok()) return BackOff(session.status());

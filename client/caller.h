@@ -56,7 +56,7 @@ class Caller {
   // `members` lists the client addresses of some members; the others are discovered. The objects in `host` must outlive
   // this object.
   Caller(const Host& host, const std::vector<std::string>& members, const CallerOptions& options);
-  // This Caller knows no member until AddMember, and gets its connections from `connect`.
+  // Creates a Caller that knows no member until AddMember is called. It creates its connections with `connect`.
   using Connect = std::function<std::unique_ptr<MemberConnection>(const std::string&, MemberConnection::Callbacks)>;
   Caller(const Host& host, Connect connect, const CallerOptions& options);
   // Cancels all pending requests. Requests that their callbacks make are dropped.
@@ -70,7 +70,7 @@ class Caller {
 
   // Connects to the member at `address`, unless it is known already.
   void AddMember(const std::string& address);
-  // Sends later stale reads to the next member, for example because this one has returned damaged data.
+  // Sends later stale reads to the next member, for example because the current one has returned damaged data.
   void RotateStaleMember();
   // Ends all pending requests with `why`, as a timeout would. Later requests are not affected.
   void FailPending(const absl::Status& why);

@@ -311,7 +311,7 @@ class Load {
     });
   }
 
-  // These are shared by all clients.
+  // All clients share these static members.
   static uint64_t longest;
   static bool stopped;
 

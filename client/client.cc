@@ -22,7 +22,7 @@ using runtime::ClientCallKind;
 
 constexpr int64_t kCloseMicros = 1'000'000;
 
-// A request has no group if it is for the members of a single group.
+// The group id is empty for a request to a single-group cluster.
 using GroupId = std::optional<uint64_t>;
 
 ClientCallKind KindOf(ReadLevel level) {
@@ -151,7 +151,8 @@ class Client::Impl {
     return *caller_;
   }
 
-  // The Caller was started before the program showed which kind of processes it talks to. They would refuse it.
+  // Returns the MultiCaller, and creates it on first use. The single-group Caller was started before it was known that
+  // the processes host many groups. They would refuse its connections, so it is destroyed if it has never been used.
   client::MultiCaller& UseMultiCaller() {
     if (multi_caller_ != nullptr) return *multi_caller_;
     if (!has_used_caller_ && closing_callers_ == 0) caller_.reset();

@@ -90,12 +90,12 @@ class Client final {
   std::future<Answer> ReadAsync(std::string query, ReadLevel level = ReadLevel::kLinearizable,
                                 int64_t timeout_micros = 0);
 
-  // Returns the handle of a group, for addresses of processes that host many groups. The call costs nothing.
+  // Returns a handle for requests to `group`. Use it if the processes host many groups. The call is cheap.
   GroupClient group(uint64_t group);
 
-  // Runs `task` on the client's thread, where it may use the MultiCaller until the client is destroyed. It is meant for
-  // libraries on top of Client. Their calls do not count against `requests_max` and `bytes_max`. If status() is an
-  // error, this returns it and `task` does not run.
+  // Runs `task` on the client's thread, where it may use the MultiCaller until the client is destroyed. This method is
+  // meant for libraries built on Client. Requests made directly on the MultiCaller do not count against `requests_max`
+  // and `bytes_max`. If status() is an error, Post returns that error and `task` does not run.
   absl::Status Post(std::function<void(client::MultiCaller&)> task);
   // Returns true within a callback or a task of this client, where waiting for the client would never end.
   bool IsOwnThread() const;

@@ -10,8 +10,8 @@
 namespace lockstep::client {
 namespace {
 
-// A process that nobody lists any more is forgotten after this many failed attempts to connect. It is not forgotten at
-// once, because a process that has just restarted lists only itself.
+// A process that no other process announces any more is forgotten after this many failed attempts to connect. It is not
+// forgotten at once, because a process that has just restarted announces only itself.
 constexpr int kFailuresBeforeForgetting = 60;
 // An error message gives the reasons of at most this many processes.
 constexpr int kReasonsMax = 5;
@@ -20,7 +20,8 @@ constexpr int kReasonsMax = 5;
 
 struct MultiCaller::Process {
   std::unique_ptr<PortConnection> connection;
-  bool is_usable = false;  // It is connected, belongs to this cluster, and has been asked to watch all groups.
+  // True if the process is connected, belongs to this cluster, and has been asked to watch all groups.
+  bool is_usable = false;
   absl::Status trouble = absl::UnavailableError("not connected yet");
   int failures = 0;
 };
@@ -30,12 +31,13 @@ struct MultiCaller::Group {
       : id(group), call_id_offset(sent_calls), refusal_timer(scheduler) {}
 
   const uint64_t id;
-  // The offset keeps the ids of calls distinct from those that were sent before the group was last forgotten.
+  // This offset is added to call ids. A group can be forgotten and used again, and its new ids must differ from the
+  // old.
   const uint64_t call_id_offset;
   std::unique_ptr<Caller> caller;
-  // The key of these two is the address of a process. The Caller owns the connections.
+  // Both maps are keyed by process address. The Caller owns the connections.
   std::map<std::string, GroupConnection*> connections;
-  std::map<std::string, runtime::ClientGroupStatus> statuses;  // It has only processes that are usable.
+  std::map<std::string, runtime::ClientGroupStatus> statuses;  // Only usable processes have an entry.
   size_t pending = 0;
   uint64_t last_call = 0;
   runtime::Timer refusal_timer;
@@ -241,7 +243,7 @@ void MultiCaller::OnReply(const Process& process, const runtime::ClientReply& re
 
 void MultiCaller::ForgetIdleGroups() {
   if (groups_.size() <= options_.groups_max) return;
-  std::vector<std::pair<uint64_t, uint64_t>> idle;  // Each pair is a group's last call and its id.
+  std::vector<std::pair<uint64_t, uint64_t>> idle;  // Each pair holds a group's `last_call` and the group's id.
   for (const auto& [id, group] : groups_) {
     if (group->pending == 0) idle.emplace_back(group->last_call, id);
   }
@@ -274,7 +276,7 @@ absl::Status MultiCaller::FindRefusal(const Group& group) const {
                    ": check the id, create the group, or give the client the address of a process that hosts it")));
 }
 
-// Starts the delay after which the pending requests of an unknown group are refused, or stops it.
+// Starts or cancels the timer that refuses the pending requests of a group that no process hosts.
 void MultiCaller::ScheduleRefusal(Group& group) {
   if (group.pending == 0 || FindRefusal(group).ok()) return group.refusal_timer.Stop();
   if (group.refusal_timer.is_set()) return;

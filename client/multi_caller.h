@@ -82,11 +82,11 @@ class MultiCaller {
   const Host host_;
   const MultiCallerOptions options_;
   const std::set<std::string> initial_addresses_;
-  uint64_t cluster_ = 0;                                       // It is 0 until a process has been reached.
+  uint64_t cluster_ = 0;                                       // The cluster id, or 0 until a process has been reached.
   std::map<std::string, std::unique_ptr<Process>> processes_;  // The key is the address.
   std::map<uint64_t, std::unique_ptr<Group>> groups_;
-  uint64_t calls_ = 0;       // It counts the calls of Call.
-  uint64_t sent_calls_ = 0;  // It counts the calls that were sent, including retries.
+  uint64_t calls_ = 0;       // The number of times that Call has been invoked.
+  uint64_t sent_calls_ = 0;  // The number of calls sent to processes, including retries.
   bool ending_ = false;
   size_t closing_groups_ = 0;
   runtime::Timer forget_timer_;

@@ -164,7 +164,8 @@ TEST(MultiCallerTest, LateReplyDoesNotReachAGroupThatWasForgotten) {
   GroupsAndClient test({.groups_max = 0});
   test.groups.Place(7, {1});
   test.clock.Advance(100'000);
-  // The read times out while the process works on it, and the group is forgotten. The next call is its first again.
+  // The read times out while the process works on it, and the client forgets the group. The group's next call is then
+  // numbered as its first call again.
   std::optional<Answer> read;
   test.caller->Call(
       7, Kind::kReadLinearizable, "", [&read](Answer answer) { read = std::move(answer); }, 700);
@@ -214,7 +215,7 @@ TEST(MultiCallerTest, CommandsTakeEffectOnceInTheirOwnGroupWhileGroupsMove) {
   constexpr uint64_t kGroups = 6;
   std::map<Outcome, int> outcomes;
   for (uint64_t seed = 1; seed <= 20; ++seed) {
-    std::map<std::string, std::pair<uint64_t, Answer>> answers;  // The value has the group of the word.
+    std::map<std::string, std::pair<uint64_t, Answer>> answers;  // Maps each word to its group and its answer.
     GroupsAndClient test({.caller = {.default_timeout_micros = 150'000, .window = 4}, .groups_max = 4}, seed);
     test.cut_ppm = 10'000;
     for (int step = 0; step < 600; ++step) {

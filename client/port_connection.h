@@ -23,7 +23,7 @@ namespace lockstep::client {
 class PortConnection final : public MemberConnection, private runtime::ConnectionHandler {
  public:
   using OnGroupStatus = std::function<void(const runtime::ClientGroupStatus&)>;
-  // If `on_group_status` is set, the other side must host many groups, and otherwise a single one.
+  // If `on_group_status` is set, the server must host many groups. Otherwise it must host a single group.
   PortConnection(runtime::Scheduler& scheduler, runtime::Entropy& entropy, runtime::Network& network,
                  std::string address, const MemberConnectionOptions& options, Callbacks callbacks,
                  OnGroupStatus on_group_status = nullptr);

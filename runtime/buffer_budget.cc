@@ -11,10 +11,10 @@ constexpr size_t kSharesPerBudget = 16;
 constexpr int64_t kTickMicros = 100'000;
 constexpr uint64_t kStallTicksUnderPressure = 20;
 constexpr uint64_t kStallTicksWhenFull = 3;
-// A connection is not stalled if it transfers this fraction of what it holds, or this many bytes.
+// A connection is not stalled if it transfers 1/kProgressDivisor of the bytes that it holds, or kProgressBytes.
 constexpr size_t kProgressDivisor = 32;
 constexpr size_t kProgressBytes = 1 << 20;
-// Under pressure, room depends on other connections, so waiting charges poll for it.
+// Under memory pressure, only other connections can free room, so waiting charges check for room at this interval.
 constexpr int64_t kPollMicros = 10'000;
 // The most charges of one account that are woken in one task.
 constexpr size_t kWakesMax = 64;
@@ -88,7 +88,8 @@ void BufferBudget::Tick() {
       return ticks_ - account.stalled_since_tick_ >= kStallTicksUnderPressure;
     });
   }
-  // Connections can stay busy and still never free what they hold, such as open calls.
+  // A connection can keep transferring data and still never free its memory, for example that of open calls. So if the
+  // pool stays nearly full, connections are evicted even if they have not stalled.
   nearly_full_ticks_ = is_nearly_full() ? nearly_full_ticks_ + 1 : 0;
   if (nearly_full_ticks_ > kStallTicksUnderPressure) {
     nearly_full_ticks_ = 0;
@@ -208,7 +209,7 @@ bool BufferCharge::MayStart() {
     Wait();
     return false;
   }
-  // A buffer that is not empty waits sooner, so that stalled streams leave room for the connection's other calls.
+  // A buffer with unsent bytes has lower limits, so that stalled streams leave room for the connection's other calls.
   const size_t share = account_->share_bytes();
   if (unsent_ < share / 4 && account_->unsent_ < share / 2 && !account_->is_congested()) return true;
   waits_for_drain_ = true;

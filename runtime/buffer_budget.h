@@ -87,7 +87,7 @@ class BufferBudget {
   const size_t share_bytes_;
   const Pools limits_;
   Pools used_{};
-  // The smallest request for which no eviction was possible in this tick, for each pool.
+  // For each pool, the smallest request in this tick for which eviction could not make room.
   Pools hopeless_bytes_{SIZE_MAX, SIZE_MAX, SIZE_MAX};
   BufferStatistics statistics_;
   uint64_t ticks_ = 0;
@@ -125,16 +125,16 @@ class BufferAccount : public std::enable_shared_from_this<BufferAccount> {
   std::function<void()> evict_;  // Null once the connection is closed.
   bool is_evicted_ = false;      // The connection is about to close, so its bytes count as free.
   bool is_holder_ = false;
-  size_t held_ = 0;    // Without the oversize part of any charge.
-  size_t unsent_ = 0;  // The same.
+  size_t held_ = 0;    // The bytes held, excluding the oversize part of each charge.
+  size_t unsent_ = 0;  // The unsent bytes, also excluding the oversize parts.
   size_t oversize_ = 0;
   BufferBudget::Pools pooled_{};
   uint64_t stalled_since_tick_ = 0;
-  size_t transferred_ = 0;  // Since that tick.
+  size_t transferred_ = 0;  // The bytes sent or received since `stalled_since_tick_`.
   std::list<BufferCharge*> waiting_;
 };
 
-// The size of one buffer. A charge without an account admits everything and is never congested.
+// Charges the size of one buffer to an account. Without an account, it admits everything and is never congested.
 class BufferCharge {
  public:
   // `on_room` is called in a later task after MayStart or MayProduce has returned false, when it is worth asking again.
@@ -158,7 +158,8 @@ class BufferCharge {
   // Asks for a call of `on_room` in a later task, after the charges that are waiting already.
   void Wait();
 
-  // Returns the bytes and detaches from the account. The destructor may then run on any thread.
+  // Gives the charged bytes back to the budget and detaches from the account. The destructor may then run on any
+  // thread.
   void Release();
   // Like Release, but the bytes stay charged until `owner` has been destroyed.
   void ReleaseWith(std::weak_ptr<const void> owner);
@@ -173,8 +174,9 @@ class BufferCharge {
   std::function<void()> on_room_;
   size_t held_ = 0;
   size_t unsent_ = 0;
-  bool waits_for_drain_ = false;                                // Wait is called once unsent_ is 0.
-  std::optional<std::list<BufferCharge*>::iterator> position_;  // In the account's waiting_.
+  bool waits_for_drain_ = false;  // Wait is called once unsent_ is 0.
+  // The position of this charge in the account's `waiting_` list.
+  std::optional<std::list<BufferCharge*>::iterator> position_;
 };
 
 }  // namespace lockstep::runtime

@@ -18,7 +18,7 @@ enum class Outcome : uint8_t {
 // This is the result of a request.
 struct Answer {
   Outcome outcome = Outcome::kRefused;
-  absl::Status why;   // It is OK if the request is done.
+  absl::Status why;   // OK if the outcome is kDone, and otherwise the reason for the failure.
   std::string reply;  // This is the state machine's reply if the request is done.
 
   bool done() const { return outcome == Outcome::kDone; }
@@ -26,7 +26,7 @@ struct Answer {
 
 enum class ReadLevel : uint8_t {
   kLinearizable,  // A quorum confirms the leader after the read began.
-  kLease,         // The leader's lease replaces that round if it has one. This relies on bounded clock drift.
+  kLease,         // A leader with a valid lease skips the quorum's confirmation. This relies on bounded clock drift.
   kStale,         // A member answers from its own state, which may be behind.
 };
 

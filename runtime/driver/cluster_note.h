@@ -1,4 +1,4 @@
-// The note that marks a state on disk with its cluster.
+// The cluster note is a metadata row that records which cluster an on-disk state belongs to.
 //
 // A log position alone does not identify a state, since two clusters can reach the same index and term. The driver
 // therefore stores the cluster's id with the first commit after each start and with every restore, and compares it when

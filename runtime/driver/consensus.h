@@ -29,7 +29,7 @@ class Consensus {
   virtual absl::StatusOr<RequestId> Read(std::string query, ReadLevel level, AnswerDone done) = 0;
   virtual absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange& change, AnswerDone done) = 0;
   virtual absl::StatusOr<RequestId> TransferLeadership(NodeId target, AnswerDone done) = 0;
-  // Starts to return the disk space of log entries that a snapshot can replace. It affects only this node.
+  // Starts to free the disk space of log entries that a snapshot can replace. Only this node is affected.
   virtual void ReclaimLogSpace() {}
   // Returns the core's state, which may change in every event loop iteration.
   virtual const State& state() const = 0;

@@ -61,9 +61,9 @@ void Driver::OnStallChanged() {
   for (const RequestId id : stale) Finish(id, {.status = machine_status_, .leader = state_.leader});
 }
 
-// A leader is unfit if its state machine is stalled or has no disk space, since it would commit entries and answer
-// none. It is also unfit if a failed transfer has cost it the lease for the rest of its term: OnLeading would not come
-// again.
+// A leader is unfit if its state machine is stalled or has no disk space, since it would commit entries but answer no
+// request. It is also unfit if a failed transfer has cost it the lease for the rest of its term, because OnLeading
+// would not be called again in that term.
 void Driver::HandOverIfUnfit() {
   if (state_.role != Role::kLeader || state_.transfer.has_value()) return;
   const bool has_lost_lease = state_.options.lease_micros > 0 && state_.leading.lease_revoked;
@@ -71,7 +71,7 @@ void Driver::HandOverIfUnfit() {
   const int64_t now = ReadClock().micros;
   const NodeId successor = peer_activity_.FindSuccessor(state_, avoided_successor_);
   if (successor == kNoNode || now < next_handover_micros_) return;
-  // The same command may have stalled every member. They then pass the role around only slowly.
+  // One command may have stalled every member. This minimum interval keeps leadership from circulating rapidly.
   constexpr int64_t kElectionTimeoutsBetweenHandovers = 10;
   next_handover_micros_ = now + kElectionTimeoutsBetweenHandovers * options_.election_timeout_micros;
   avoided_successor_ = successor;

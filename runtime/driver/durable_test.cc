@@ -67,7 +67,7 @@ class FullMachine final : public StateMachine, private DurableMachine {
   int& refusals_;
 };
 
-// Takes checkpoints. While `stall` is kAfterCopy, the next one makes it refuse commits as if the disk were full.
+// Takes checkpoints. If `stall` is kAfterCopy, it refuses commits after the next checkpoint, as if the disk were full.
 class StallingMachine final : public ForwardingMachine, private DurableMachine {
  public:
   enum class Stall { kNo, kAfterCopy, kYes };
@@ -289,7 +289,8 @@ TEST_F(DurableTest, TheStateOfAnotherClusterIsRefused) {
   for (const auto& [path, content] : foreign) EXPECT_EQ(disk.Content(path), content);
 }
 
-// Nothing is written after the restart. The leader may send before or after it has heard of the change.
+// Nothing is written after the restart. The leader may send its state before or after it learns that the node now keeps
+// its state in memory.
 TEST_F(DurableTest, ANodeThatSwitchesToMemoryDuringATransferCatchesUp) {
   for (const int64_t pause_micros : {0, 60'000, 110'000, 160'000, 3'000'000}) {
     for (const uint32_t chunk_bytes : {100, 1 << 20}) {

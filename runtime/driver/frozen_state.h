@@ -12,7 +12,7 @@
 
 namespace lockstep::runtime {
 
-// This source forwards to one that a state machine has made, and returns that one's exceptions as errors.
+// Wraps the SnapshotSource of a state machine, and converts the exceptions that it throws to errors.
 class FrozenState final : public SnapshotSource {
  public:
   // Returns the result of `machine.Freeze()`. Errors: Internal if that throws or returns null.

@@ -9,8 +9,8 @@
 
 namespace lockstep::runtime {
 
-// `last` is the last entry that the snapshot includes. Errors: those of the snapshot and of the state machine.
-// A state on disk is marked with `cluster`, unless that is zero (cluster_note.h).
+// `last` is the last entry that the snapshot includes. Errors of the snapshot and of the state machine are passed on.
+// An on-disk state is marked as belonging to `cluster`, unless `cluster` is zero (cluster_note.h).
 absl::Status RestoreMachine(StateMachine& machine, LogPosition last, SnapshotSource& source, uint64_t cluster = 0);
 
 }  // namespace lockstep::runtime

@@ -15,8 +15,8 @@ struct SharedBudget {
   uint64_t used = 0;
 };
 
-// One user's part of a SharedBudget. A user may hold as much as then remains free, so one that never releases its part
-// leaves room for the others.
+// One user's part of a SharedBudget. A user may hold at most as much as it leaves free, so a user that never releases
+// its part still leaves room for the others.
 class BudgetShare {
  public:
   // `budget` outlives this object. If it is null, there is no limit.

@@ -35,7 +35,8 @@ class StallDetector {
   bool is_stalled() const { return ticks_ > kTicks; }
 
  private:
-  // The first tick may follow a call's start at once, so a stall takes one tick more than this.
+  // The timeout lasts this many ticks. The first tick may come right after a call starts, so a stall is reported only
+  // after kTicks + 1 ticks.
   static constexpr int kTicks = 8;
 
   void Tick() {
@@ -56,7 +57,7 @@ class StallDetector {
   const int64_t tick_micros_;
   const std::function<void()> changed_;
   int open_calls_ = 0;
-  int ticks_ = 0;  // This many ticks have found a call open since the last one returned.
+  int ticks_ = 0;  // The number of ticks with a call in progress since a call last returned.
   Timer timer_;
   Lifetime lifetime_;
 };

@@ -87,7 +87,7 @@ void StateExporter::ReadPiece() {
   if (!piece->empty()) {
     return ContinueAfter([sink = running_->sink, piece = *std::move(piece)] { return sink->Append(piece); });
   }
-  // A source in the background is destroyed there, which this ensures before the next Freeze.
+  // A BackgroundSource destroys its source in the background. Resetting it now queues that before the next Freeze.
   source_.reset();
   host_.files.RunInBackground([sink = running_->sink] { return sink->Finish(); },
                               lifetime_.Guard([this](const absl::Status& status) { End(status); }));

@@ -1,7 +1,7 @@
 // StateExporter streams the state machine's state at one log position to a sink, for backups and state comparisons.
 //
-// It freezes the state between two slices of commands and reads it piece by piece, while commands are applied. At most
-// one export runs and one waits. An export and a snapshot's image exclude each other.
+// It freezes the state between two batches of commands and reads it piece by piece, while commands are applied. At most
+// one export runs and one waits. An export never runs while a snapshot image is being written.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_STATE_EXPORTER_H_
 #define LOCKSTEP_RUNTIME_DRIVER_STATE_EXPORTER_H_
 
@@ -35,10 +35,10 @@ class StateSink {
 class StateExporter {
  public:
   struct Export {
-    // The state is that after exactly this entry. If it is 0, the state is the first one that can be frozen.
+    // The state is exported as of exactly this log index. If the index is 0, the state is frozen as soon as possible.
     Index index = 0;
     std::shared_ptr<StateSink> sink;
-    // It runs once, later, with the index of the exported state, unless the exporter has been stopped.
+    // This callback runs once, later, with the index of the exported state, unless the exporter has been stopped.
     std::function<void(absl::StatusOr<Index>)> done;
   };
 
@@ -52,9 +52,10 @@ class StateExporter {
         snapshotter_(snapshotter),
         timer_(host.scheduler) {}
 
-  // Adds an export. One that waits for an index is aborted for it, because that index may never be reached.
+  // Adds an export. An earlier export that still waits for its index is aborted, because the index may never be
+  // reached.
   void Add(Export wanted);
-  // Begins the waiting export if that is possible. The driver calls this after each slice of commands.
+  // Begins the waiting export if that is possible. The driver calls this after each batch of commands.
   void Poll();
   // Abandons all exports.
   void Stop();

@@ -29,7 +29,8 @@ class BackupTest : public GroupFixture {
     return RestoreBackup(backup_, directory, entropy_, options,
                          setup_.has_sessions ? MachineKind::kSessions : MachineKind::kPlain);
   }
-  // Expects that `number` leads alone with the value of Put, and that a new member receives that.
+  // Expects that node `number` is the only member, leads and has the value written by Put, and that a new member
+  // receives that value.
   void ExpectNewCluster(uint32_t number) {
     clock_.Advance(2 * kSecond);
     EXPECT_EQ(At(number).state().configuration().Members(), NodeSet{Id(number)});

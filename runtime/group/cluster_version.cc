@@ -27,7 +27,7 @@ void ClusterVersionKeeper::Poll() {
   const uint32_t current = machine_.cluster_version();
   if (current != 0 && host_.driver.stopped().ok()) host_.peers.RequireApplicationVersion(kMachineVersionBase + current);
   const State& state = host_.driver.state();
-  // While a change is uncommitted, a member that it removes may yet stay.
+  // An uncommitted configuration change may still be undone, so a member that it removes may remain in the cluster.
   const bool may_raise =
       state.role == Role::kLeader && state.log.configuration().index <= state.commit_index && !is_proposing_;
   const uint32_t common = may_raise ? CommonVersion() : 0;

@@ -70,7 +70,7 @@ TEST_F(ReplicaDivergenceTest, AnOlderProgramAppliesNothingOfANewerVersion) {
   Restart(3, 1);
   EXPECT_TRUE(ProcessOf(3).own.applied.empty());
   EXPECT_FALSE(At(3).ready().ok());
-  // If all members are rolled back, nobody refuses the others, and the log stops them.
+  // If all members are downgraded, none refuses the others' connections. The version recorded in the log stops them.
   processes_.clear();
   for (uint32_t number = 1; number <= 3; ++number) Restart(number, 1);
   int stopped = 0;

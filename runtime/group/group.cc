@@ -192,7 +192,7 @@ absl::Status Group::StartPeers() {
 
 absl::Status Group::StartFounder() {
   if (options_.unsafe_may_vote_twice && !data_.founding.formed) {
-    // Without the disks' ids, this node cannot tell another founder that all have met.
+    // Clearing the disk ids keeps this node from telling other founders that the bootstrap has completed.
     data_.founding.disks.clear();
     data_.founding.formed = true;
     if (absl::Status status = SaveFounding(host_.files, identity(), data_.founding); !status.ok()) return status;
@@ -235,8 +235,8 @@ absl::Status Group::StartDriver() {
                                parts_->machine, sender, parts_->machine_files, host_.shared},
                               options, data_.stored, relay_.get());
   if (!driver.ok()) return NamingDirectory(options_, driver.status());
-  // An inferred kind is certain only now that the state on disk has been accepted. If it cannot be recorded, the next
-  // start infers it again.
+  // An inferred machine kind is confirmed only now that the on-disk state has been accepted. If the kind cannot be
+  // recorded, the next start infers it again.
   if (records_ == nullptr) RecordMachineKind(host_.files, MachineKindOf(parts_->machine)).IgnoreError();
   driver_ = *std::move(driver);
   data_.stored = {};
@@ -276,7 +276,7 @@ void Group::StartMachineParts() {
   comparison_ = std::make_unique<StateComparison>(host, version);
 }
 
-// These parts refer to the driver, so they must go before it.
+// These parts refer to the driver, so they must be destroyed before it.
 void Group::StopMachineParts() {
   comparison_.reset();
   version_keeper_.reset();
@@ -284,7 +284,8 @@ void Group::StopMachineParts() {
 }
 
 void Group::StopAsOlderCopy(const absl::Status& why) {
-  // The next start is refused at once, because it could vote before it hears from the others.
+  // Mark the directory so that the next start fails at once. Otherwise the node could vote before a peer reports the
+  // rollback again.
   const absl::Status marked = records_ == nullptr ? RefuseDirectory(host_.files, why) : absl::OkStatus();
   if (records_ != nullptr) records_->SaveRefusal(why);
   if (parts_->hooks.older_copy_found) parts_->hooks.older_copy_found(why);

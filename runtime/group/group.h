@@ -82,11 +82,11 @@ struct GroupParts {
   Network& network;  // It carries the connections between members.
   StateMachine& machine;
   NodeObserver* observer = nullptr;
-  // A state machine with its own thread runs in the background of this object (NeedsMachineFiles). If it is null, the
-  // machine shares the background of GroupHost::files.
+  // A state machine that needs its own thread (NeedsMachineFiles) runs on the background thread of `machine_files`. If
+  // this is null, the machine shares the background thread of GroupHost::files.
   Files* machine_files = nullptr;
   GroupHooks hooks;
-  // If this is not null, the group reaches its members through it, and neither listens nor uses `network`.
+  // If `transport` is not null, the group reaches its members through it, and neither listens nor uses `network`.
   GroupTransport* transport = nullptr;
 };
 
@@ -128,8 +128,9 @@ class Group final : public Consensus {
   void Cancel(RequestId id);
   void TakeSnapshot();
   void ReclaimLogSpace() override;
-  // Returns ResourceExhausted if the disk is full and the log is about to run out. A program that stops proposing then
-  // keeps a node that can be elected and serve reads. It should call RetryLogAllocation about once a second.
+  // Returns ResourceExhausted if the disk is full and the log's preallocated space is nearly used up. If the program
+  // then stops proposing, the node can still be elected and serve reads. The program should then call
+  // RetryLogAllocation about once a second.
   absl::Status log_space() const;
   void RetryLogAllocation();
 
@@ -150,8 +151,8 @@ class Group final : public Consensus {
   absl::Status ServeClients(Network& network, const std::string& address, const std::string& announced = "");
   // Returns FailedPrecondition if clients are served already, or if the state machine has no sessions (SessionMachine).
   absl::Status CanServeClients() const;
-  // Returns the receiver of clients' requests, whose commands are already encoded for the SessionMachine. A port that
-  // serves several groups uses it instead of ServeClients.
+  // Returns the interface for clients' requests, whose commands are already encoded for the SessionMachine. A client
+  // port that serves several groups uses this interface instead of ServeClients.
   Consensus& encoded_requests();
   // Returns the address at which clients are served, or an empty string.
   std::string client_address() const;
@@ -189,7 +190,7 @@ class Group final : public Consensus {
     transport_->SendNote(options_.group, Topic::kApplication, dest, bytes);
   }
   GroupTransport& transport() { return *transport_; }
-  // It requires that GroupParts::transport is null.
+  // Requires: GroupParts::transport is null.
   Peers& peers() { return *peers_; }
 
   // ---- Status.
@@ -200,7 +201,7 @@ class Group final : public Consensus {
   const State& state() const override;
   // Returns the driver, or null unless has_driver().
   const Driver* driver() const { return driver_.get(); }
-  // Returns true from the driver's start on, unless the data directory turns out to be an older copy.
+  // Returns true once the driver has started, unless the data directory has turned out to be an older copy.
   bool has_driver() const { return driver_ != nullptr; }
   const GroupOptions& options() const { return options_; }
   // Returns what was found when the log was opened.
@@ -235,10 +236,10 @@ class Group final : public Consensus {
   DataDirectory data_;  // With SharedStorage, its `log` and `snapshots` are null.
   LogStore* log_ = nullptr;
   SnapshotStore* snapshots_ = nullptr;
-  GroupRecords* records_ = nullptr;  // It is null unless the storage is shared.
+  GroupRecords* records_ = nullptr;  // Null unless the storage is shared.
   std::unique_ptr<Relay> relay_;
   std::unique_ptr<Peers> peers_;
-  GroupTransport* transport_ = nullptr;  // It is `peers_` or GroupParts::transport.
+  GroupTransport* transport_ = nullptr;  // Points to `peers_` or to GroupParts::transport.
   std::unique_ptr<Founder> founder_;
   std::unique_ptr<Driver> driver_;
   State idle_state_;      // The value of state() while there is no driver.
@@ -253,7 +254,7 @@ class Group final : public Consensus {
   std::unique_ptr<StateComparison> comparison_;
   uint64_t leader_changes_ = 0;
   std::unique_ptr<Consensus> encoded_requests_;  // The client port's requests go through it.
-  Consensus* wrapped_requests_ = nullptr;        // It is `encoded_requests_` or the hook's wrapper around it.
+  Consensus* wrapped_requests_ = nullptr;        // Points to `encoded_requests_`, or to the hook's wrapper around it.
   std::unique_ptr<ClientPort> client_port_;
   std::unique_ptr<ClientAddresses> client_addresses_;
 };

@@ -18,8 +18,8 @@ namespace lockstep::runtime {
 
 // Determines how Group::Propose treats a command if the state machine is a SessionMachine.
 enum class CommandEncoding : uint8_t {
-  // The results of the Encode functions in sessions.h are passed on, and their replies are returned encoded. Any other
-  // command goes to the wrapped machine, and its reply is that machine's.
+  // A command produced by an Encode function of sessions.h is passed on unchanged, and its reply is returned encoded.
+  // Any other command goes to the wrapped machine, and the caller gets the wrapped machine's reply.
   kDetect,
   // Every command goes to the wrapped machine. Choose this if commands can begin with bytes from untrusted users.
   kPlain,
@@ -37,7 +37,7 @@ struct GroupOptions {
     driver.core.snapshot_trailing_bytes = 64 << 20;
   }
 
-  // ---- Identity. The data directory records it and does not open under another one.
+  // ---- Identity. The data directory records the identity, and cannot be opened with a different one.
 
   // The cluster id is a random non-zero number, the same on all nodes. Nodes of other clusters are refused.
   ClusterId cluster = 0;
@@ -46,26 +46,26 @@ struct GroupOptions {
   // Nodes are numbered from 1. A node that lost its disk returns with the next incarnation and an empty directory, and
   // joins as a new member.
   NodeId id;
-  // A founder gives the first configuration here, the same on all founders. A node that joins later leaves it empty
-  // and waits to be added. It is ignored once the node has files.
+  // A founder gives the first configuration here, the same on all founders. A node that joins later leaves it empty and
+  // waits to be added. This option is ignored once the node has files.
   std::optional<Configuration> founding;
-  // This option is dangerous. A founder with an empty directory then takes part without asking the others whether it
-  // ever did before. If it did, it may vote for a second leader in a term, and acknowledged writes may be lost.
+  // This option is dangerous. If it is true, a founder with an empty directory participates without asking the others
+  // whether it has participated before. If it has, it may vote twice in a term, and acknowledged writes may be lost.
   bool unsafe_may_vote_twice = false;
-  // After the permanent loss of a majority, the survivor names the cluster whose files it has. It becomes the only
-  // member of `cluster`, which must be a new id, and keeps its whole log. Writes that the lost members acknowledged and
-  // the survivor never received are gone. The option is ignored once the takeover is done.
+  // After the permanent loss of a majority, set this on the surviving node to the cluster that its files belong to. The
+  // node becomes the only member of `cluster`, which must be a new id, and keeps its whole log. Writes that the lost
+  // members acknowledged and the survivor never received are gone. The option is ignored once this takeover is done.
   std::optional<FormerCluster> former;
   // The newest version of the replicated application that the program supports. Peers learn it when they connect
-  // (ApplicationVersionOf). Number versions from 3: a peer that states none counts as version 1 or 2. A
-  // SessionMachine's supported version replaces it.
+  // (ApplicationVersionOf). Start numbering at 3, because a peer that announces no version counts as version 1 or 2.
+  // With a SessionMachine, that machine's supported version is used instead of this option.
   uint32_t application_version = 0;
 
   // ---- The state machine.
 
   CommandEncoding command_encoding = CommandEncoding::kDetect;
-  // If false, a data directory is opened although it was written with a SessionMachine and this node has none, or the
-  // reverse. That loses data unless the error that it suppresses is mistaken.
+  // If true, a node without a SessionMachine refuses a data directory that was written with one, and vice versa. Set it
+  // to false only if that refusal is mistaken; otherwise data is lost.
   bool checks_machine_kind = true;
   // The members compare hashes of their states at this interval, and after each start. A comparison reads the whole
   // state, and needs Freeze to yield equal bytes for equal states. If it is 0, only CompareStates compares them.
@@ -78,7 +78,7 @@ struct GroupOptions {
 
   // ---- Locations.
 
-  // Node creates and locks this data directory. Group only names it in errors.
+  // The path of the data directory. Node creates and locks it; Group uses the path only in error messages.
   std::string directory;
   std::string listen_address = "127.0.0.1:0";  // The form is "host:port". Port 0 selects a free port.
   std::string announced_address;               // Peers connect to this address. The default is the listening one.

@@ -40,7 +40,8 @@ absl::StatusOr<RequestId> Group::Read(std::string query, ReadLevel level, Answer
   if (driver_ == nullptr) return Refuse(query.size(), std::move(done));
   if (level == ReadLevel::kStale && driver_->stopped().ok() && !ready().ok())
     return Refuse(query.size(), std::move(done));
-  // A derived lease assumes equal election timeouts on all members, which nobody has promised.
+  // A derived lease is safe only if all members have the same election timeout. That is not guaranteed, so reads do not
+  // rely on it.
   if (level == ReadLevel::kLease && options_.driver.core.lease_micros == 0) level = ReadLevel::kLinearizable;
   return driver_->Read(std::move(query), level, std::move(done));
 }
@@ -142,7 +143,7 @@ void Group::Backup(Files& destination, ReadLevel level, AnswerDone done) {
                        std::move(done));
   }
   if (level == ReadLevel::kStale) return ExportBackup(destination, done);
-  // An answer that is OK comes from a driver that still exists.
+  // If the answer is OK, the driver still exists, so ExportBackup may use it.
   const auto id = driver_->AwaitCurrentState([this, &destination, done](const Answer& answer) {
     if (!answer.status.ok()) return done(answer);
     ExportBackup(destination, done);

@@ -73,8 +73,8 @@ absl::Status CheckSnapshotHasSessions(SnapshotStore& snapshots) {
   return KindMismatch(MachineKind::kSessions, absl::StrCat("or its snapshot is damaged: ", status.message()));
 }
 
-// A command that names a session registered before it proves that a SessionMachine wrote the log. Without such a
-// command, a single malformed one counts as proof of the opposite.
+// A command that refers to a session registered earlier in the log proves that a SessionMachine wrote the log. If there
+// is no such command, a single malformed command counts as proof that a plain machine wrote it.
 absl::Status CheckLogHasSessions(DataDirectory& data) {
   const Log& log = data.stored.log;
   std::set<SessionId> registered;
@@ -117,7 +117,7 @@ absl::Status CheckMachineKind(Files& files, DataDirectory& data, MachineKind kin
   if (*recorded == kind) return absl::OkStatus();
   if (!HasCommands(data)) {
     const absl::Status status = RecordMachineKind(files, kind);
-    // A node must be able to start on a full disk, but not with a record that is wrong.
+    // A full disk must not prevent the start, unless the directory would keep a record of the wrong kind.
     return absl::IsResourceExhausted(status) && !recorded->has_value() ? absl::OkStatus() : status;
   }
   if (recorded->has_value()) return KindMismatch(kind, "says the file 'machine'");

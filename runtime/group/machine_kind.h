@@ -28,8 +28,8 @@ inline MachineKind MachineKindOf(StateMachine& machine) {
 
 // Returns FailedPrecondition if the directory records another kind. Errors: also DataLoss, and those of the disk.
 absl::Status CheckRecordedKind(Files& files, MachineKind kind);
-// Does the same for an open directory, and infers the kind if none is recorded. A directory without commands is
-// accepted for both kinds, and `kind` is recorded in it.
+// Like CheckRecordedKind, but for an open directory, and infers the kind if none is recorded. A directory without
+// commands is accepted for both kinds, and `kind` is recorded in it.
 absl::Status CheckMachineKind(Files& files, DataDirectory& data, MachineKind kind);
 // Records `kind` durably, unless it is recorded already. Errors: those of the disk.
 absl::Status RecordMachineKind(Files& files, MachineKind kind);

@@ -138,7 +138,7 @@ TEST_F(MachineKindTest, AReleasedDirectoryWithSessionsOpens) {
   ExpectValueAfterRestart();
 }
 
-// A released node accepted raw commands for a SessionMachine and dropped them. A plain machine writes such a log here.
+// Earlier releases accepted raw commands for a SessionMachine and dropped them. A plain machine writes such a log here.
 TEST_F(MachineKindTest, AReleasedLogWithAStrayCommandOpensIfItShowsASession) {
   Bootstrap();
   ASSERT_EQ(Propose(1, "stray").status, absl::OkStatus());

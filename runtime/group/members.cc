@@ -17,8 +17,8 @@ constexpr size_t kAddressBytesMax = 300;
 constexpr Index kBehindMax = 1000;
 
 // The first byte of a message is its kind.
-constexpr char kProbe = '?';          // The address to which it was sent follows, except from released nodes.
-constexpr char kProbeResponse = '!';  // The same address follows, except from released nodes.
+constexpr char kProbe = '?';          // Followed by the address being probed. Earlier releases omit it.
+constexpr char kProbeResponse = '!';  // Followed by the same address. Earlier releases omit it.
 constexpr char kAmIMember = 'm';
 constexpr char kRemoved = '-';  // The index of the configuration that removed the receiver follows.
 
@@ -91,7 +91,7 @@ void Members::AskJoining(NodeId node) {
   joining.timer->Set(host_.poll_micros * kJoinPolls / kJoinTries, [this, node] { AskJoining(node); });
 }
 
-// The node has not answered. It is reached as before, so that a mistyped address does not cut off a member.
+// The node has not answered at the new address. Restore its previous one, so that a typo does not cut off a member.
 void Members::AbandonJoin(NodeId node) {
   Joining joining = std::move(joining_.extract(node).mapped());
   const absl::Status trouble = host_.peers.trouble(node);
@@ -213,7 +213,7 @@ void Members::UseAddresses(const std::vector<MemberAddress>& addresses) {
 // Only a configuration after `joined_` can remove this node. Earlier ones lack it because it had not joined yet.
 void Members::TrackMembership() {
   const State& state = host_.state();
-  // An entry behind the log's base may have been truncated, so it counts only if it is found again.
+  // An entry after the log's base may have been truncated, so `joined_` is kept only if the scan below finds it again.
   if (joined_.has_value() && *joined_ > state.log.base_index()) joined_.reset();
   bool was_member = false;
   for (const ConfigurationEntry& entry : state.log.configurations()) {

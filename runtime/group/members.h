@@ -41,7 +41,7 @@ class Members {
     std::function<void(const absl::Status&)> removed;
     // The interval of the checks for removal. Add waits for ten intervals.
     int64_t poll_micros = 500'000;
-    // Returns true if a peer responds to this leader. If it is null, every peer is assumed to.
+    // Returns true if a peer responds to this leader. If this function is null, every peer counts as responsive.
     std::function<bool(NodeId)> is_responsive;
   };
   // The objects in `host` must outlive this object.
@@ -71,7 +71,7 @@ class Members {
     AnswerDone done;
     int tries = 0;
     std::unique_ptr<Timer> timer;
-    // These two restore the node's address if it does not answer at the new one.
+    // The node's earlier address, which is restored if the node does not answer at the new one.
     std::string previous_address;
     bool previous_was_set = false;
   };

@@ -80,7 +80,8 @@ absl::StatusOr<DataDirectory> OpenStaged(OfflineFiles& staged, Entropy& entropy,
   return OpenDataDirectory(staged, entropy, options);
 }
 
-// A checkpoint names its cluster and cannot be copied. This makes sure that the state on disk includes it, durably.
+// A checkpoint contains its cluster's id, so it cannot be copied to the new cluster. This function instead makes sure
+// that the on-disk state durably includes everything in the checkpoint.
 absl::Status AbsorbCheckpoint(const DataDirectory& data, StateMachine& machine, ClusterId cluster) {
   DurableMachine& durable = *machine.durable();
   std::vector<Note> notes;

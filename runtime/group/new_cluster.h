@@ -35,8 +35,8 @@ absl::Status MakeClusterFromSnapshot(Files& files, Entropy& entropy, const DataD
 // Completes an interrupted conversion if it was committed, and otherwise discards it. Call before opening the files.
 absl::Status FinishNewCluster(Files& files);
 
-// Returns the id of the cluster that the files belong to, or will once they are opened. Changes nothing.
-// Errors: NotFound if there are no such files.
+// Returns the id of the cluster that the files belong to. If a conversion was interrupted, this is the id that they
+// will have once they are opened. Changes nothing. Errors: NotFound if there are no such files.
 absl::StatusOr<ClusterId> FindCluster(Files& files);
 
 }  // namespace lockstep::runtime

@@ -39,8 +39,8 @@ struct NodeStatus {
   Index applied_index = 0;  // The last entry that the state machine has applied.
   ConfigurationEntry configuration;
   Snapshot snapshot;
-  // It is OK once the bootstrap is complete. Until then the node neither votes nor acknowledges, the error says what an
-  // operator can do, and `awaited` lists the missing founders.
+  // OK once the bootstrap is complete. Until then the node neither votes nor acknowledges entries, this error says what
+  // an operator can do, and `awaited` lists the missing founders.
   absl::Status founding;
   std::vector<NodeId> awaited;
   absl::Status storage;              // An error while the disk fails or is full.

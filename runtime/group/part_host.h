@@ -1,4 +1,4 @@
-// PartHost gives the periodic parts of a Group access to the rest of it.
+// PartHost gives a Group's periodically running components access to the rest of the Group.
 #ifndef LOCKSTEP_RUNTIME_GROUP_PART_HOST_H_
 #define LOCKSTEP_RUNTIME_GROUP_PART_HOST_H_
 
@@ -10,7 +10,7 @@
 
 namespace lockstep::runtime {
 
-// Everything in it outlives the part.
+// All referenced objects outlive the component that uses them.
 struct PartHost {
   Clock& clock;
   Scheduler& scheduler;

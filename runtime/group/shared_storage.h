@@ -28,7 +28,7 @@ struct SharedStorage {
   SnapshotStore& snapshots;
   GroupRecords& records;
   StoredLog stored;
-  FoundingRecord founding;  // It is durable.
+  FoundingRecord founding;  // The group's bootstrap record, which the owner has already stored durably.
   bool is_new = false;
 };
 

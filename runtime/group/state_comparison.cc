@@ -116,7 +116,7 @@ void StateComparison::Announce() {
 
 void StateComparison::BeginRound(Index index) {
   Finish(absl::AbortedError("another leader has begun a new comparison"));
-  // Reports of an earlier round at the same index would hide what has changed since.
+  // Discard the reports of an earlier round at the same index, because they would hide a divergence since that round.
   if (index == round_.index) reports_.clear();
   round_lifetime_.Renew();
   overdue_timer_.Stop();

@@ -24,7 +24,7 @@ class StateComparison {
  public:
   // `version` is the state machine's supported version.
   StateComparison(const PartHost& host, uint32_t version);
-  // Answers an open request.
+  // Answers the pending Compare request, if there is one.
   ~StateComparison();
   StateComparison(const StateComparison&) = delete;
   StateComparison& operator=(const StateComparison&) = delete;
@@ -72,10 +72,11 @@ class StateComparison {
   const uint32_t version_;
   Round round_;
   bool is_hashing_ = false;
-  std::map<NodeId, Report> reports_;  // Each member's latest report may be of a round that this node has yet to begin.
+  // Each member's latest report. It may belong to a round that this node has not begun yet.
+  std::map<NodeId, Report> reports_;
   AnswerDone done_;
   bool is_requested_ = false;  // A member has asked this leader for a round.
-  int requests_left_;          // This node asks so many more times for its first round.
+  int requests_left_;          // How many more times this node will ask the leader for its first round.
   int64_t next_request_micros_ = INT64_MIN;
   int64_t next_round_micros_;
   absl::Status diverged_;

@@ -14,14 +14,14 @@ using session_format::Kind;
 using session_format::KindOf;
 using session_format::Verdict;
 
-// The encoders put this mark above the time. It makes the field negative, so a release that does not know the mark
-// ignores the time. The leader overwrites the whole field.
+// The encoders set a marker in the bits above the timestamp. The marker makes the field negative, so a release that
+// does not know it ignores the timestamp. The leader overwrites the whole field.
 constexpr int kTimeBits = 44;
 constexpr int64_t kMillisMax = (int64_t{1} << kTimeBits) - 1;
 constexpr uint64_t kMark = 0xC5E55;
 
-// A version command is a head of this kind, this text and the version. The text keeps malformed commands in old logs
-// from being read as one.
+// A version command consists of a head with kVersionKind, a fixed text and the version. The fixed text keeps malformed
+// commands in old logs from being mistaken for version commands.
 constexpr auto kVersionKind = static_cast<Kind>(5);
 constexpr std::string_view kVersionText = "cluster version";
 

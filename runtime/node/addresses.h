@@ -9,7 +9,8 @@
 
 namespace lockstep::runtime {
 
-// Returns InvalidArgument, naming `option`, if `address` is malformed. An address that others connect to `needs_port`.
+// Returns InvalidArgument, naming `option`, if `address` is malformed. Set `needs_port` if others connect to the
+// address.
 absl::Status CheckAddress(const std::string& option, const std::string& address, bool needs_port);
 
 // Checks all addresses in NodeOptions or MultiNodeOptions.

@@ -28,7 +28,7 @@ void LogToStandardError(LogSeverity severity, const std::string& message) {
 }
 
 void EventLogger::Log(LogSeverity severity, const std::string& message) const {
-  // A message may quote an exception or a peer, neither of which may begin a line of its own.
+  // A message may quote text from an exception or a peer. Line breaks in that text must not start a new log line.
   std::string line = absl::StrCat("node ", ToString(self_), ": ", message);
   std::ranges::replace_if(
       line, [](char c) { return static_cast<unsigned char>(c) < ' '; }, ' ');

@@ -6,8 +6,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// Behind a handler that does not return, log lines and connection events are dropped at the first bound, and the node
-// blocks at the second.
+// If a handler does not return, tasks queue up. Beyond kOptionalTasksMax, log lines and connection events are dropped.
+// At kTasksMax, the node's thread blocks.
 constexpr size_t kOptionalTasksMax = 1024;
 constexpr size_t kTasksMax = 65'536;
 

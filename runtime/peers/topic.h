@@ -3,8 +3,8 @@
 //     frame header    key (8 bytes), then the note
 //     frame payload   group (8 bytes) and topic (1 byte); empty for group 0
 //
-// The key is the group id with some bits flipped, so two groups can have the same key for different topics. Released
-// nodes read only the key and ignore the payload. Newer nodes go by the payload if there is one.
+// The key is the group id with some bits flipped, so two groups can have the same key for different topics. Earlier
+// releases read only the key and ignore the payload. Newer ones take the group and topic from the payload if it exists.
 #ifndef LOCKSTEP_RUNTIME_PEERS_TOPIC_H_
 #define LOCKSTEP_RUNTIME_PEERS_TOPIC_H_
 
@@ -13,7 +13,7 @@
 
 namespace lockstep::runtime {
 
-// The values are on the wire.
+// These values are part of the wire format.
 enum class Topic : uint8_t {
   kApplication = 0,
   kBootstrap = 1,
@@ -31,7 +31,7 @@ inline constexpr std::array kTopics = {Topic::kApplication,     Topic::kBootstra
                                        Topic::kClientAddresses, Topic::kMembers,   Topic::kStateComparison,
                                        Topic::kMachineKind};
 
-// Returns the key in the frame header. The keys are those of released nodes and must not change.
+// Returns the key in the frame header. Earlier releases use the same keys, so they must not change.
 constexpr uint64_t NoteKey(uint64_t group, Topic topic) {
   switch (topic) {
     case Topic::kApplication:

@@ -138,7 +138,7 @@ TEST_F(TopicTest, ReleasedNodesFindTheHeaderThatTheyExpect) {
   }
 }
 
-// A released node has one group, and so has the node that replaces its peer in a rolling upgrade.
+// A node of an earlier release has one group, and so does an upgraded peer during a rolling upgrade.
 TEST_F(TopicTest, NotesOfReleasedNodesArrive) {
   for (const uint64_t group : kGroups) {
     for (const Topic topic : kTopics) Subscribe(group, topic);

@@ -24,7 +24,7 @@ struct Fault {
 class FaultyCalls : public SystemCalls {
  public:
   // Returns the fault for one call, given its name ("pwrite") and the path that it affects ("" if none). To delay the
-  // call, return late. The function may be called from several threads concurrently.
+  // call, block in this function. The function may be called from several threads concurrently.
   using Decide = std::function<Fault(std::string_view call, const std::string& path)>;
   explicit FaultyCalls(Decide decide) : decide_(std::move(decide)) {}
 

@@ -9,7 +9,7 @@
 namespace lockstep::runtime {
 
 struct FileCache::Entry {
-  std::string path;  // It is empty if the file cannot be reopened by name.
+  std::string path;  // Empty if the file cannot be reopened by name.
   OpenMode mode = OpenMode::kRead;
   std::unique_ptr<File> file;
   size_t users = 0;
@@ -103,10 +103,10 @@ absl::StatusOr<File*> FileCache::Acquire(Entry& entry) {
   if (entry.file != nullptr) return entry.file.get();
   const std::string path = entry.path;
   lock.unlock();
-  // Only an entry whose File has just been destroyed is both closed and without a name.
+  // A closed entry has an empty path only if its File has just been destroyed.
   auto file = path.empty() ? absl::NotFoundError("the file has been closed") : files_.Open(path, entry.mode);
   lock.lock();
-  // A thread that has changed the name meanwhile has opened the file before it did so.
+  // If another thread has renamed or removed the file meanwhile, it has set `entry.file` first. Keep that descriptor.
   if (entry.file == nullptr && file.ok()) entry.file = *std::move(file);
   File* const opened = entry.file.get();
   if (opened == nullptr) --entry.users;

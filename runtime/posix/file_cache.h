@@ -46,7 +46,8 @@ class FileCache {
   void Release(Entry& entry);
   // Acquires all files with this name, and appends them to `held`. EndChange must follow, also after an error.
   absl::Status BeginChange(const std::string& path, std::vector<EntryPtr>& held);
-  // If `is_done`, the files now have the name `new_path`, or none if that is empty.
+  // If `is_done` is true, the files in `held` now have the name `new_path`. An empty `new_path` means they were
+  // removed.
   void EndChange(const std::string& path, const std::vector<EntryPtr>& held, bool is_done, const std::string& new_path);
   void Forget(Entry& entry);
   // These two require the mutex.

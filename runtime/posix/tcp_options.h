@@ -17,7 +17,7 @@ struct TcpOptions {
   int unacknowledged_seconds = 5;
   // A listener accepts no connection that would leave fewer free descriptors than this (open_files.h).
   uint32_t reserved_files = 50;
-  // While accepting is paused, `paused` is called with the reason every kPauseMicros. It may be null.
+  // While accepting is paused, `paused` is called with the reason every kPauseMicros. The callback may be null.
   static constexpr int64_t kPauseMicros = 100'000;
   std::function<void(const absl::Status&)> paused;
 };

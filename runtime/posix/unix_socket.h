@@ -20,8 +20,8 @@ inline bool IsUnixAddress(std::string_view address) { return address.starts_with
 // Errors: InvalidArgument if the path is empty or too long for a socket.
 absl::StatusOr<SocketAddress> ParseUnixAddress(const std::string& address);
 
-// Returns the "host:port" for which a certificate at `address` must be valid. For a Unix socket that is its name if the
-// name has this form, as in etcd's unixs://localhost:2379, and otherwise localhost.
+// Returns the "host:port" for which a certificate at `address` must be valid. For a Unix socket whose file name has the
+// form "host:port", as in etcd's unixs://localhost:2379, this is the file name. For other Unix sockets it is localhost.
 std::string CertificateAddress(const std::string& address);
 
 // Removes the socket file of `address` if nothing listens on it, as after a crash. Leaves any other file alone.

@@ -45,7 +45,7 @@ void WorkerPool::Stop() {
   has_work_.notify_all();
   monitor_wakeup_.notify_one();
   if (monitor_.joinable()) monitor_.join();
-  // Only the monitor changes the list.
+  // Only the monitor thread changes `threads_`.
   for (Thread& each : threads_) each.thread.join();
 }
 

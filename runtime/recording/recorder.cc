@@ -40,7 +40,7 @@ constexpr std::chrono::seconds kLastWrite(1);
 struct Recorder::Batch {
   google::protobuf::Arena arena;
   std::vector<proto::Record*> records;
-  uint64_t begins_file = 0;  // The recorder's number of the file that this batch starts, or 0.
+  uint64_t begins_file = 0;  // If this batch starts a new file, this is that file's sequence number; otherwise it is 0.
   int64_t begun_micros = 0;
 };
 

@@ -26,7 +26,8 @@ constexpr int64_t kSyncMicros = 1'000'000;
 constexpr uint64_t kWaitingBytesMax = 32 << 20;
 constexpr int64_t kBackoffMinMicros = 1'000'000;
 constexpr int64_t kBackoffMaxMicros = 60'000'000;
-// A digest of the state costs as much as several steps. Each step has a check byte besides.
+// A digest of the state costs as much as several steps, so it is taken only this often. Every step also has a check
+// byte.
 constexpr uint64_t kStepsPerDigest = 256;
 constexpr size_t kNoteBytesMax = 1000;
 
@@ -62,7 +63,7 @@ void SharedRecorder::Track::OnStep(const Input& input, const State& state, const
   ++steps_;
   if (!recorder_.status_.ok()) return;
   recorder_.AddStep(group_, steps_, input, traces::StepCheck(state, effects));
-  // The group's id spreads the digests of idle groups, whose steps coincide, over time.
+  // Idle groups step in unison. Adding the group's id spreads their digests over time.
   if ((steps_ + group_) % kStepsPerDigest == 0) {
     const Fingerprint digest = traces::StateDigest(state);
     char* const bytes = recorder_.AddEntry(SharedEntryKind::kDigest, group_, steps_, 3 * sizeof(uint64_t));
@@ -152,7 +153,7 @@ void SharedRecorder::AddNote(uint64_t group, proto::NoteKind kind, NodeId peer, 
   note.set_wall_millis(clock_.ReadWallMillis());
   note.set_kind(kind);
   if (peer != kNoNode) traces::ToProto(peer, note.mutable_peer());
-  // A protobuf string must be valid UTF-8, which the text of an error need not be, least of all after it is cut.
+  // A protobuf string must be valid UTF-8. An error's text may not be, especially after it has been truncated.
   std::string text(words.substr(0, kNoteBytesMax));
   std::ranges::replace_if(
       text, [](char c) { return static_cast<unsigned char>(c) > 0x7f; }, '?');
@@ -184,7 +185,8 @@ void SharedRecorder::Write() {
         if (!status.ok()) Suspend(status);
       }));
   batch_.reserve(bytes + bytes / 8);
-  // If the states alone filled a file, every step would begin a new one.
+  // Each file repeats the replicas' full states, so it may grow to at least twice their size. Otherwise the states
+  // alone could fill a file, and every step would begin a new one.
   file_bytes_ += bytes;
   if (file_bytes_ >= std::max(options_.bytes_max / Ring::kFilesMin, 2 * file_state_bytes_)) BeginFile();
 }

@@ -90,14 +90,14 @@ class SharedRecorder {
   traces::proto::Input input_;        // It is reused, so that most steps allocate nothing.
   std::string batch_;                 // A frame whose header is not filled in yet.
   bool batch_begins_file_ = true;
-  uint64_t file_ = 1;  // The files are counted from this object's construction.
+  uint64_t file_ = 1;  // The current file's sequence number, counted from this object's construction.
   uint64_t file_bytes_ = 0;
   uint64_t file_state_bytes_ = 0;
   uint64_t waiting_bytes_ = 0;  // The bytes that wait for the background thread.
   int64_t synced_micros_ = 0;
   absl::Status status_;
   int64_t backoff_micros_ = 0;
-  Timer timer_;  // It writes the batch, or ends a suspension.
+  Timer timer_;  // Fires to write the batch or to end a suspension.
   Lifetime lifetime_;
 };
 

@@ -92,7 +92,8 @@ struct BackgroundWork final : rocksdb::EventListener {
   std::atomic<bool> compaction_lacks_space = false;
   std::atomic<bool> is_level0_changed = true;
   std::atomic<uint64_t> level0_files = 0;
-  // These count the bytes of write batches: in all, at the start of the last flush, and covered by finished flushes.
+  // These count the bytes of write batches: the total, the total when the last flush started, and the part that
+  // finished flushes have stored.
   std::atomic<uint64_t> written_bytes = 0;
   std::atomic<uint64_t> sealed_bytes = 0;
   std::atomic<uint64_t> flushed_bytes = 0;

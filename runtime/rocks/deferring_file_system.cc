@@ -21,8 +21,8 @@ bool IsMetadata(std::string_view name) {
   return name.starts_with("MANIFEST-") || name.ends_with(".dbtmp") || name.ends_with(".log");
 }
 
-// For any other error of a flush, RocksDB 7.8 rolls back all column families, and fails an assertion if one of them had
-// nothing to flush.
+// Returns the error with which an aborted write fails. If a flush fails with any other error, RocksDB 7.8 rolls back
+// all column families, and fails an assertion if one of them had nothing to flush.
 IOStatus Aborted() {
   return rocksdb::status_to_io_status(rocksdb::Status::ShutdownInProgress("the database is closing"));
 }
@@ -274,7 +274,8 @@ void DeferringFileSystem::ExpectFlush(const std::string& path) {
 IOStatus DeferringFileSystem::NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
                                               std::unique_ptr<rocksdb::FSWritableFile>* file, IODebugContext* debug) {
   const std::string_view name = BaseName(path);
-  // RocksDB reads its options file back at once, and does without one. Nothing else reads it.
+  // RocksDB reads its options file back right after writing it, so the write cannot be deferred. RocksDB works without
+  // the file, and nothing else reads it.
   if (name.starts_with("OPTIONS-")) return IOStatus::NotSupported(path);
   if (IsMetadata(name)) {
     auto metadata = std::make_unique<MetadataFile>(*this);

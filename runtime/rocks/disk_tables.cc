@@ -92,7 +92,7 @@ struct DiskTables::Changes {
   std::unordered_map<std::string, std::optional<std::string>> newest;
   // The tables of a state that is being restored, and has no readers yet.
   std::deque<LoadedTable> loaded;
-  // A crash may still leave any of these states, because the one that replaced them is not durable yet.
+  // After a crash, the node may still restart from any of these states, because their replacement is not durable yet.
   std::vector<std::shared_ptr<State>> superseded;
 };
 

@@ -64,7 +64,8 @@ std::vector<rocksdb::ColumnFamilyDescriptor> MakeColumnFamilies(const StateFiles
   table.cache_index_and_filter_blocks_with_high_priority = true;
   table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
   table.metadata_block_size = thresholds.block_bytes;
-  // Those of newly flushed files are small, and every lookup of a missing key consults them, so they are pinned.
+  // The indexes and filters of newly flushed files are pinned: they are small, and every lookup of a missing key reads
+  // them.
   table.metadata_cache_options.partition_pinning = rocksdb::PinningTier::kFlushedAndSimilar;
   table.metadata_cache_options.unpartitioned_pinning = rocksdb::PinningTier::kFlushedAndSimilar;
   table.metadata_cache_options.top_level_index_pinning = rocksdb::PinningTier::kAll;
@@ -72,8 +73,8 @@ std::vector<rocksdb::ColumnFamilyDescriptor> MakeColumnFamilies(const StateFiles
   rocksdb::ColumnFamilyOptions plain;
   plain.write_buffer_size =
       in_memory ? StateFiles::kFileBytes : std::min(thresholds.memtable_bytes, state.unwritten_bytes / 2);
-  // RocksDB never stops writes, because a reader that has to write would block on a full disk. StateFiles::Write
-  // applies these limits instead.
+  // RocksDB's write stalls are disabled, because a reader that has to write would block on a full disk.
+  // StateFiles::Write applies these limits instead.
   plain.max_write_buffer_number = kNoLimit;
   plain.level0_stop_writes_trigger = kNoLimit;
   plain.hard_pending_compaction_bytes_limit = 0;

@@ -303,7 +303,7 @@ absl::StatusOr<std::unique_ptr<StateFiles>> StateFiles::Replace(const Checkpoint
   Accept();
   std::unique_ptr<StateFiles> next(new StateFiles(options_, named_, folder_number_ + 1));
   if (const rocksdb::Status made = MakeStateFolder(env(), next->folder_, files); !made.ok()) return ToStatus(made);
-  // The next start opens the new database in any case. Free this one's cache for it.
+  // The next start opens the new database in any case. Free the old database's cache to make room for the new one.
   is_replaced_ = true;
   blocks_->SetCapacity(0);
   absl::Status status = next->OpenFiles(/*exists=*/true);

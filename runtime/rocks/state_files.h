@@ -129,7 +129,8 @@ class StateFiles final {
   // Writes `batch` and clears it. Errors: ResourceExhausted if the disk is full, or so far behind that the write would
   // stall. Without `may_refuse` it waits for a slow disk, and keeps the batch in memory if the disk is full.
   absl::Status Write(rocksdb::WriteBatch& batch, bool may_refuse);
-  // While this is set, writes only repair the state in a way that the next start would repeat. They do not accept it.
+  // While this is set, writes are treated as repairs that the next start would repeat. They do not count as accepting
+  // the state (see Open).
   void SetRecovering(bool is_recovering) { is_recovering_ = is_recovering; }
   // Makes all earlier writes durable. Thread-safe. Returns ResourceExhausted if the disk is full. Any other error ends
   // the process.
@@ -167,7 +168,7 @@ class StateFiles final {
   StateNumber MakeState();
   // Adds a write to `batch` that makes `state` the one that the next start opens.
   void SetServing(StateNumber state, rocksdb::WriteBatch& batch) const;
-  // Removes the states from `first` up to, but not including, `last`. Any thread. Destructors call this, so it ignores
+  // Removes the states from `first` up to, but not including, `last`. Thread-safe. Destructors call this, so it ignores
   // errors: the next start removes what is left.
   void RemoveStates(StateNumber first, StateNumber last);
 
@@ -224,7 +225,7 @@ class StateFiles final {
   std::shared_ptr<rocksdb::WriteBufferManager> memtables_;  // It is null if the files are in memory.
   std::once_flag accepted_;
   bool is_new_ = false;
-  bool has_leftovers_ = false;  // Other databases in the folder belong to earlier processes, not to this one.
+  bool has_leftovers_ = false;  // If true, any other databases in the folder are leftovers of earlier processes.
   std::atomic<bool> is_recovering_ = false;
   std::atomic<bool> is_changed_ = false;   // The state differs from the one that Open has found.
   std::atomic<bool> is_replaced_ = false;  // If true, the destructor removes the files.

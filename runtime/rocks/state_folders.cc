@@ -56,8 +56,8 @@ rocksdb::Status StatusOf(const absl::Status& status) {
   return absl::IsResourceExhausted(status) ? rocksdb::Status::NoSpace(text) : rocksdb::Status::IOError(text);
 }
 
-// Removes a received database that has not been opened. A start would take what is left of it for the newest database
-// as long as it has its CURRENT, so that goes first, and durably.
+// Removes a received database that has not been opened. Its CURRENT file is removed first, and durably. Otherwise a
+// start after a crash would mistake the partly removed database for the newest one.
 rocksdb::Status DiscardStateFolder(rocksdb::Env& env, const std::string& folder) {
   std::vector<std::string> names;
   rocksdb::Status status = List(env, folder, names);
@@ -142,7 +142,8 @@ rocksdb::Status FindDatabase(rocksdb::Env& env, const std::string& root, FoundDa
     if (rocksdb::Status status = List(env, folder, names); !status.ok()) return status;
     found = {.exists = std::ranges::count(names, kCurrent + 1) != 0, .number = number};
     if (found.exists) return rocksdb::Status::OK();
-    // A received database has no LOCK until it is complete, and the one that it replaces exists until then.
+    // CURRENT is missing, which is damage only if the database was once complete. A received database gets its LOCK
+    // file only once it is complete, and the database that it replaces exists until then.
     const bool is_damaged = number != 0 ? std::ranges::count(names, "LOCK") != 0
                                         : numbers.size() > 1 || std::ranges::any_of(names, IsOfCreatedDatabase);
     if (is_damaged) {

@@ -37,7 +37,7 @@ struct FoundDatabase {
 rocksdb::Status FindDatabase(rocksdb::Env& env, const std::string& root, FoundDatabase& found);
 // Creates the missing directories above `folder`, durably.
 rocksdb::Status MakeParentFolders(rocksdb::Env& env, const std::string& folder);
-// Removes every database but that of `number`, and the copies and unfinished files of that one.
+// Removes all databases except database `number`, and also that database's checkpoint copies and unfinished files.
 rocksdb::Status RemoveLeftovers(rocksdb::Env& env, const std::string& root, uint64_t number);
 // Makes the folder, CURRENT and MANIFEST of a database durable as they are. This needs no free space.
 rocksdb::Status SyncManifest(rocksdb::Env& env, const std::string& folder);

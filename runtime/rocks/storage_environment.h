@@ -46,7 +46,7 @@ class StorageEnvironment {
   virtual void NotifyAll() = 0;
 };
 
-// Returns an environment with the operating system's threads and clock. If `files` is null, it has its files too.
+// Returns an environment with the operating system's threads and clock. If `files` is null, it uses the real disk.
 std::shared_ptr<StorageEnvironment> MakeSystemEnvironment(std::shared_ptr<rocksdb::Env> files = nullptr);
 
 }  // namespace lockstep::runtime

@@ -32,7 +32,7 @@ class Founder final {
     std::function<void()> formed;
     // Called when status() changes, or when this node already participates and has rejected another founder.
     std::function<void(const absl::Status&)> news;
-    // If this is set, it replaces `save`. The completion runs after the call, once the record is durable or has failed.
+    // If set, this is used instead of `save`. The completion runs later, once the record is durable or the write fails.
     std::function<void(const FoundingRecord&, Completion)> save_async;
   };
   // `record` is the record stored on disk. `scheduler` and `peers` must outlive this object.

@@ -85,7 +85,7 @@ void RollbackDetector::Receive(NodeId source, std::string_view bytes) {
   if (bytes[0] == kAsks) SendPositions(source, kTells);
   const auto received = ParseAcknowledgedPositions(bytes.substr(1));
   const State& state = host_.state();
-  // The source need not be a member here: an older copy does not know who has joined since.
+  // The sender need not be in this node's configuration: a rolled-back node does not know who has joined since.
   if (!received.ok() || !received->contains(state.id) || refused_) return;
   const absl::Status examined = Examine(state, source, received->at(state.id));
   if (examined.ok()) return;

@@ -31,7 +31,7 @@ class RollbackDetector final {
     uint64_t group = 0;
     // Returns the core's current state.
     std::function<const State&()> state;
-    // If this is not null, it keeps the positions, and `files` is not used.
+    // If `store` is not null, the positions are saved there, and `files` is not used.
     PositionStore* store = nullptr;
   };
   // `refused` is called if this node's disk is an older copy; the node must then stop. It is called at most once, and

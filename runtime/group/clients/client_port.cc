@@ -38,7 +38,7 @@ ClientVerdict VerdictOn(const absl::Status& status) {
   }
 }
 
-// An error with a reason comes from the node. An error without one comes from the state machine, and is final.
+// An error that carries a reason comes from the node. Any other error comes from the state machine, and is final.
 ClientVerdict VerdictOn(const Answer& answer, bool is_read) {
   const bool is_machines = is_read && answer.reason == effect::Reason::kNone && answer.index != 0;
   return is_machines && !answer.status.ok() ? ClientVerdict::kRefused : VerdictOn(answer.status);

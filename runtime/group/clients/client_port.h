@@ -57,7 +57,7 @@ class ClientPort {
   // `scheduler`, `network` and the node must outlive this object.
   ClientPort(Scheduler& scheduler, Network& network, Member member, ClientPortOptions options);
   // Returns this process's replica of `group`, which takes commands that are encoded for a SessionMachine. The port
-  // does not keep the pointer. Clients are told the error (ClientGroupStatus::serving).
+  // does not keep the pointer. If the function returns an error, clients receive it in ClientGroupStatus::serving.
   using FindGroup = std::function<absl::StatusOr<Consensus*>(uint64_t group)>;
   // Serves all groups of a process. `options.self` is the id of the process.
   ClientPort(Scheduler& scheduler, Network& network, FindGroup find_group, ClientPortOptions options);
@@ -69,7 +69,7 @@ class ClientPort {
 
   // Call when the role, the term or the leader may have changed. It is safe to call from a driver observer.
   void OnRoleChanged();
-  // A port for many groups needs this call instead, and also whenever the result of FindGroup may have changed.
+  // On a port for many groups, call this instead of OnRoleChanged, and also when FindGroup's result may have changed.
   void OnGroupChanged(uint64_t group);
   // Sets the client addresses of the members, or of the known processes, which the port announces to its clients.
   void SetMembers(std::vector<std::string> members);
@@ -92,7 +92,7 @@ class ClientPort {
 
   Scheduler& scheduler_;
   Network& network_;
-  const Member member_;  // Only one of these two is set.
+  const Member member_;  // Exactly one of `member_` and `find_group_` is set.
   FindGroup find_group_;
   const ClientPortOptions options_;
   Lifetime lifetime_;

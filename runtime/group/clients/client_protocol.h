@@ -26,7 +26,7 @@
 
 namespace lockstep::runtime {
 
-// The member of a single group speaks these versions.
+// A member of a single-group cluster supports this range of protocol versions.
 inline constexpr uint32_t kClientVersionMin = 1;
 inline constexpr uint32_t kClientVersionMax = 1;
 inline constexpr uint32_t kMultiGroupClientVersion = 2;
@@ -65,7 +65,7 @@ struct ClientCall {
   uint64_t id = 0;  // Chosen by the client, and unique within a connection.
   ClientCallKind kind = ClientCallKind::kPropose;
   SharedBytes bytes;
-  uint64_t group = 0;  // It is 0 in version 1. In version 2, `id` need only be unique within the group.
+  uint64_t group = 0;  // Always 0 in version 1. In version 2, `id` need only be unique within the group.
 
   friend bool operator==(const ClientCall&, const ClientCall&) = default;
 };
@@ -90,7 +90,7 @@ struct ClientReply {
 
 struct ClientWatch {
   uint64_t group = 0;
-  bool watches = true;  // False ends the announcements.
+  bool watches = true;  // If false, the process stops sending this group's status.
 
   friend bool operator==(const ClientWatch&, const ClientWatch&) = default;
 };

@@ -202,7 +202,7 @@ class GroupFixture : public testing::Test {
     return answer->value_or(Answer{.status = absl::InternalError("no answer")});
   }
   absl::Status Await(const std::function<void(const AnswerDone&)>& ask) { return AwaitAnswer(ask).status; }
-  // Does the same for a request that can be refused at once.
+  // Like AwaitAnswer, but for a request that can be refused at once.
   Answer AwaitRequest(const std::function<absl::StatusOr<RequestId>(const AnswerDone&)>& ask) {
     return AwaitAnswer([&](const AnswerDone& done) {
       if (const auto id = ask(done); !id.ok()) clock_.RunAfter(0, [done, id] { done({.status = id.status()}); });

@@ -111,7 +111,7 @@ TEST_P(ReleasedLogTest, ContinuesInASegmentOfTheNewVersion) {
   EXPECT_EQ(RecordedFileBytes(disk_.Content(PathOf(2))), kSegmentBytes);
 }
 
-// The releases read bytes 0..47 and the checksum, so a rollback depends on these.
+// Earlier releases read bytes 0..47 and the checksum, so these must stay compatible to allow a downgrade.
 TEST_P(ReleasedLogTest, ANewHeaderDiffersOnlyInBytesThatTheReleaseIgnores) {
   const std::string header = EncodeSegmentHeader(header_, kSegmentBytes);
   ASSERT_EQ(header.size(), kSegmentHeaderBytes);

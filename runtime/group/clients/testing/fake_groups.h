@@ -66,7 +66,7 @@ class FakeGroups {
   const std::vector<std::string>& words(uint64_t group) { return groups_[group].list.words; }
   size_t session_count(uint64_t group) { return groups_[group].sessions.session_count(); }
 
-  std::map<uint64_t, absl::Status> errors;  // Every process reports these for the groups.
+  std::map<uint64_t, absl::Status> errors;  // Every process reports the given error for each group listed here.
   uint32_t last_process = 0;                // This process was the last to look up a group.
 
  private:
