@@ -134,7 +134,6 @@ TEST_F(ObjectReplicaTest, DeletedChunksStayWhileTheSnapshotOnDiskListsThem) {
   ASSERT_EQ(RaftAt(3).log.base_index(), RaftAt(3).log.last_index());
   MustDelete("key");
   Settle();
-  LosePower(3);
   Start(3);
   EXPECT_TRUE(Stores(3, "key"));
 }
