@@ -78,7 +78,7 @@ class JobQueue final : public lockstep::StateMachine {
     }
     if (bytes == "take") return Take(command.log_millis);
     if (bytes.starts_with("done ")) return jobs_.erase(Number(bytes.substr(5))) != 0 ? "done" : "no such job";
-    // Until all members support version 2, this one must behave like those that do not.
+    // Until all members support version 2, this member must behave like those that do not.
     if (bytes == "clear" && command.cluster_version >= 2) {
       jobs_.clear();
       return "cleared";
@@ -140,7 +140,7 @@ int Serve(const std::vector<std::string>& arguments) {
   const auto node = lockstep::NodeThread::Start(options, machine, nullptr);
   if (!node.ok()) return Fail(node.status());
   if (const absl::Status status = (*node)->ServeClients(clients); !status.ok()) return Fail(status);
-  // The member goes on if this times out, because the others may start later.
+  // The member keeps running if this wait times out, because the other members may start later.
   const absl::Status ready = (*node)->WaitUntilReady(kTimeoutMicros);
   (*node)->Run([&ready](lockstep::Node& inner) {
     std::cout << (ready.ok() ? "ready" : "waiting") << " at " << inner.client_address() << std::endl;

@@ -47,7 +47,8 @@ bool StateHasher::Step(const Slice& slice) {
   }
   return versions_.Read([&](const VersionView& version, bool is_base) {
     hash_.Add(version, is_base);
-    // A frozen engine counts its reading elsewhere, so the hashing is counted here.
+    // A frozen engine charges its reads to a separate Work counter, so the hashing is charged to the machine's counter
+    // here.
     work_.Spend(1);
     work_.SpendBytes(version.key.size() + version.value.size());
     return !slice.is_over();

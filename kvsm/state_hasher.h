@@ -28,7 +28,7 @@ class StateHasher {
   // users and the roles. It is available at once.
   uint32_t summary() const { return summary_; }
 
-  // Hashes the rest until `slice`, which counts the machine's work, is over. Returns true if more remain.
+  // Continues hashing until `slice` is over. The slice must measure the machine's Work. Returns true if work remains.
   bool Step(const Slice& slice);
   // Returns the hash of the whole state. Requires: Step has returned false.
   uint32_t hash() const { return hash_.value(); }

@@ -35,7 +35,7 @@ class ZnodeHost {
   void Create();
   // Loads the state from the engine's bulk rows. Errors: DataLoss.
   absl::Status Open();
-  // Takes the state that `loader` has built from rows that the engine has too. Errors: DataLoss.
+  // Takes over the state that `loader` has built. The engine must already store the same rows. Errors: DataLoss.
   absl::Status Adopt(znodes::State::Loader& loader);
 
   // The remaining methods require a state.
@@ -50,7 +50,7 @@ class ZnodeHost {
   Engine& engine_;
   std::unique_ptr<znodes::State> state_;
   znodes::Observer* observer_ = nullptr;
-  std::optional<uint64_t> followed_changes_;  // This was Members::changes() at the last call of FollowMembers.
+  std::optional<uint64_t> followed_changes_;  // The value of Members::changes() at the last call of FollowMembers.
 };
 
 // ZnodeLoader builds the znodes of an image, and stores their rows in the engine as they arrive.

@@ -31,7 +31,7 @@ class ZnodeReader {
   ZnodeReader(const std::shared_ptr<Machine>& machine, Source source);
 
   const std::shared_ptr<Machine> machine_;
-  const uint64_t slice_;  // It is a copy, since another thread must not read the machine's Work.
+  const uint64_t slice_;  // A copy of the slice size, since another thread must not read the machine's Work.
   // Exactly one of these two is set.
   std::unique_ptr<znodes::State::Frozen> tree_;
   std::unique_ptr<Engine::RowCursor> stored_;

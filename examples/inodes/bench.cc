@@ -68,7 +68,7 @@ int FreePort() {
 struct Usage {
   double cpu_seconds = 0;
   uint64_t read_bytes = 0;  // This excludes reads from the page cache.
-  uint64_t memory_mib = 0;  // This is the peak, without file-backed pages.
+  uint64_t memory_mib = 0;  // The peak memory use, excluding file-backed pages.
 };
 
 class Masters {

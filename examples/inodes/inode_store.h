@@ -50,7 +50,7 @@ class InodeStore {
   using Visitor = std::function<bool(std::string_view name, const Entry& entry)>;
   virtual void Scan(InodeId parent, const Visitor& visitor) = 0;
 
-  // Add inserts a new edge with its inode. Remove deletes an existing one.
+  // Add inserts a new edge with its inode. Remove deletes an existing edge and its inode.
   virtual void Add(InodeId parent, std::string_view name, const Entry& entry) = 0;
   virtual void Remove(InodeId parent, std::string_view name, const Entry& entry) = 0;
   // Allocates `count` consecutive ids that were never used, and returns the first.

@@ -78,7 +78,8 @@ absl::Status InodeTree::CreateMany(std::string_view directory, const std::vector
   if (!parent.ok()) return parent.status();
   std::vector<std::pair<std::string_view, Entry>> entries;
   entries.reserve(names.size());
-  // An empty directory needs no lookups, and names that ascend are distinct.
+  // In an empty directory no name can exist yet, and names in ascending order cannot repeat, so these checks can be
+  // skipped.
   const bool is_empty = IsEmpty(*parent);
   bool in_order = true;
   for (const std::string_view each : names) {

@@ -120,8 +120,8 @@ TEST_P(InodeTreeTest, WhatIsNoSnapshotIsRefused) {
   }
 }
 
-// ---- Both machines get the same commands. Each is sometimes restarted from a snapshot, or the one on disk from its
-// files.
+// ---- Both machines get the same commands. Each is sometimes restarted from a snapshot, and the disk machine is also
+// restarted from its own files.
 
 class Drawn {
  public:

@@ -11,8 +11,8 @@
 namespace lockstep::kvsm {
 namespace {
 
-// The engine's metadata rows hold the counts of a key bucket, the bytes that a compaction frees in a revision bucket
-// and in a large revision, and the engine's counters.
+// The engine's metadata rows hold: the counts of each key bucket; the bytes that a compaction would free, for each
+// revision bucket and for each large revision; and the engine's counters.
 constexpr std::string_view kCountRow = "\1c";
 constexpr std::string_view kGarbageRow = "\1g";
 constexpr std::string_view kSummaryRow = "\1s";
@@ -163,7 +163,7 @@ bool DiskEngine::LoadRows() {
     if (!tombstone.has_value()) {
       is_valid = false;
     } else if (tombstone->revision > last_change_.revision) {
-      rows_.WriteOne(name, {});  // Its turn never ended.
+      rows_.WriteOne(name, {});  // The row belongs to a batch that was never committed.
     } else {
       tombstones_.Add(*std::move(tombstone));
     }

@@ -37,7 +37,7 @@ bool DiskEngine::DeleteSome(const KeyRange& range, Revision revision, uint32_t& 
     const bool reaches_end = range.kind == KeyRange::Kind::kFrom || (!whole.end.empty() && whole.end <= range.end);
     const bool wants_each = range.wants_values || bucket.weight.leased > 0 || bucket.last_changed == revision;
     if (bucket.count == 0) {
-      // Nothing is there.
+      // The bucket has no keys to delete.
     } else if (from == whole.begin && reaches_end && !wants_each && !tombstones_.Overlap(whole)) {
       DeleteBucket(place, whole);
       sub = whole.end_sub;

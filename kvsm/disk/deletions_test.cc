@@ -71,7 +71,7 @@ class DeletionsTest : public testing::Test {
     Open();
     machine = Machine::Open(database_->OpenEngine().value()).value();
   }
-  // Returns the work that it took.
+  // Applies a command, and returns the units of work that it took.
   uint64_t Apply(const google::protobuf::MessageLite& request, CommandKind kind = CommandKind::kTxn) {
     const std::string command = EncodeCommand(kind, 0, request.SerializeAsString());
     const uint64_t before = machine->work().done();

@@ -337,7 +337,8 @@ absl::Status DiskEngine::EndLoad(Visitor visitor) {
 
 // ---- Compaction and garbage collection.
 
-// Whole revision buckets are subtracted at once. In the last one, the change records give the bytes for each revision.
+// Whole revision buckets are subtracted at once. In the last, partial bucket, the change records give the bytes for
+// each revision.
 bool DiskEngine::CompactSome(Revision revision, const Slice& slice) {
   LOCKSTEP_CHECK(revision >= compacted_);
   if (revision == compacted_) return false;

@@ -60,7 +60,7 @@ class DiskEngine final : public Engine {
   int64_t Count(const KeyRange& range, Revision at) const override;
   void ScanChanges(ChangePosition first, Revision last, Visitor visitor) const override;
   bool CompactSome(Revision revision, const Slice& slice) override;
-  // Collects nothing for a compaction until EndTurn has committed it.
+  // A compaction's garbage is collected only after EndTurn has committed the compaction.
   bool Collect(size_t versions_max) override;
   void Pin(Revision revision) override { ++pins_[revision]; }
   void Unpin(Revision revision) override;

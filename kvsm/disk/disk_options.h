@@ -20,7 +20,7 @@ class StorageEnvironment;
 
 namespace lockstep::kvsm {
 
-// The sizes at which the engine changes its strategy. They affect speed and memory use, never an answer.
+// The sizes at which the engine changes its strategy. They affect speed and memory use, but never a result.
 struct DiskThresholds {
   // Returns thresholds that a few dozen keys cross, for tests and the simulator.
   static constexpr DiskThresholds Tiny() {

@@ -11,7 +11,7 @@ namespace {
 
 constexpr int32_t kEveryPermission = -1;
 
-// An address is an identity too, but nobody logs in with it.
+// A client's IP address is an identity too, but it does not count as a login.
 bool IsLogin(const Id& identity) { return identity.scheme == "digest" || identity.scheme == "x509"; }
 
 }  // namespace

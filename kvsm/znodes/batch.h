@@ -43,13 +43,13 @@ struct Open {
   int32_t timeout_millis = 0;
 };
 
-// Write is a request for which IsWrite holds. It takes effect only if `epoch` is the session's current one and `number`
-// is the next of that epoch, counting from 1. A request that fails with an error also uses up its number.
+// Write carries a request for which IsWrite is true. It takes effect only if `epoch` is the session's current epoch and
+// `number` is the next write number in that epoch, counting from 1. A request that fails also uses up its number.
 struct Write {
   SessionId session = 0;
   int64_t epoch = 0;
   int64_t number = 0;
-  std::string_view identities;  // JuteWriter::Ids has encoded them.
+  std::string_view identities;  // The client's identities, encoded by JuteWriter::Ids.
   OpCode op = OpCode::kCheck;
   std::string_view body;
 };

@@ -9,11 +9,11 @@
 namespace lockstep::znodes {
 namespace {
 
-// Reads wait while a transaction is half applied, so a session's end goes on past the end of a slice until it has
-// deleted this many nodes in that slice.
+// Ending a session deletes at least this many ephemeral nodes in each slice, even if that overruns the slice. Reads
+// wait while the transaction is half applied, so it should not be spread over many slices.
 constexpr uint64_t kDeletionsPerSliceMin = 64;
 
-// The time that this takes does not depend on where the passwords differ.
+// Compares in constant time, so that the timing does not reveal where the passwords differ.
 bool IsSamePassword(const Password& a, const Password& b) {
   int difference = 0;
   for (size_t i = 0; i < a.size(); ++i) difference |= a[i] ^ b[i];

@@ -18,15 +18,15 @@
 
 namespace lockstep::znodes {
 
-// A new leader extends every lease to this long, which gives the owners time to find it.
+// A new leader extends every lease to at least this long, which gives the session owners time to find the new leader.
 inline constexpr int64_t kLeaseExtensionMillis = 3000;
-// One command ends at most this many sessions and due nodes.
+// One command expires at most this many sessions, container nodes and TTL nodes.
 inline constexpr int kExpiriesPerCommandMax = 1000;
 
 // The methods implement those of State that have the same names.
 class Commands {
  public:
-  // `tables` must outlive it.
+  // `tables` must outlive this object.
   explicit Commands(Tables& tables) : tables_(tables) {}
 
   bool ApplySome(std::string_view batch, int64_t log_millis, bool no_space, const kvsm::Slice& slice,
@@ -42,7 +42,7 @@ class Commands {
   struct Progress {
     BatchHeader header;
     bool wants_responses = false;
-    size_t offset = 0;  // The next record starts here, or the one that is ending a session.
+    size_t offset = 0;  // The offset of the next record, or of the record that is still ending a session.
   };
 
   bool BeginBatch(std::string_view batch, int64_t log_millis, bool no_space, Observer* observer);

@@ -15,8 +15,8 @@ void SpendOnRow(kvsm::Work& work, std::string_view name, std::string_view value)
 
 }  // namespace
 
-// A View reads the live rows, except those that have changed since it was made. It keeps the old values of these, from
-// their first change until it has passed them.
+// A View yields the rows as they were when it was created. It reads unchanged rows from the live state. When a row
+// first changes, the View saves its old value until it has read past that row.
 class Journal::View final : public State::Frozen {
  public:
   explicit View(Journal& journal) : journal_(journal) { journal_.views_.push_back(this); }
@@ -38,7 +38,7 @@ class Journal::View final : public State::Frozen {
 
   bool ReadSome(const kvsm::Slice& slice, RowVisitor visitor) override {
     if (is_done_) return false;
-    // Each of these functions passes rows, and returns true if the slice has room for more.
+    // Each of these functions passes rows to the visitor, and returns true if the slice has room for more.
     const auto pass = [&](std::string_view name, std::string_view value) {
       if (!value.empty()) visitor(name, value);
       last_name_ = name;

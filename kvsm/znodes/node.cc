@@ -56,7 +56,8 @@ void Node::SetData(std::optional<std::string_view> data) {
 }
 
 Stat Node::stat() const {
-  // Every child that was created and is gone has also been deleted, and cversion counts both.
+  // The cversion counts both creations and deletions of children. The deletions are the creations minus the current
+  // children.
   const int32_t children_deleted = WrappingAdd(children_created(), -child_count());
   return {.czxid = czxid,
           .mzxid = mzxid,

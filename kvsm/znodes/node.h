@@ -14,12 +14,12 @@
 
 namespace lockstep::znodes {
 
-// Adds as Java does, where the largest number is followed by the smallest.
+// Adds with wraparound on overflow, as Java does.
 inline int32_t WrappingAdd(int32_t a, int32_t b) {
   return static_cast<int32_t>(static_cast<uint32_t>(a) + static_cast<uint32_t>(b));
 }
 
-// Returns the version that follows `version`. It skips -1, which no request could ask for.
+// Returns the version that follows `version`. It skips -1, which in a request means "any version".
 inline int32_t NextVersion(int32_t version) { return version == -2 ? 0 : WrappingAdd(version, 1); }
 
 // A Branch holds the fields that only parents, containers and TTL nodes need.

@@ -11,8 +11,8 @@
 
 namespace lockstep::znodes {
 
-// A Change is the cause of a watch event. Creating or deleting a node causes two: first the node's, then a
-// kChildrenChanged of its parent. A change of an ACL causes none.
+// A Change is the cause of a watch event. Creating or deleting a node produces two changes: first one for the node,
+// then a kChildrenChanged for its parent. Setting an ACL produces no change.
 struct Change {
   EventType type = EventType::kCreated;
   std::string_view path;
@@ -36,8 +36,8 @@ class Observer {
   // Called for each change of a transaction that succeeds, in order, and before OnWrite or OnSessionEnded.
   virtual void OnChange(const Change& change) = 0;
 
-  // Called after a Write record has taken its turn. `error` belongs in the response's header. `body` is the rest of the
-  // response, and is empty unless `error` is kOk. For kCloseSession, OnSessionEnded follows.
+  // Called after a Write record has been executed, successfully or not. `error` belongs in the response's header.
+  // `body` is the rest of the response, and is empty unless `error` is kOk. For kCloseSession, OnSessionEnded follows.
   virtual void OnWrite(const Write& write, Error error, std::string_view body) = 0;
 
   // Called after a session has been closed or has expired, and its ephemeral nodes have been deleted.

@@ -34,8 +34,8 @@ Error Planner::Plan(const Operation& operation, Step& step) {
   return PlanSetDataOrCheck(operation, step);
 }
 
-// Clients send an opcode and a mode that agree. If they do not, the opcode says whether a node is a container, except
-// in a multi, where the mode does.
+// Clients normally send an opcode and a mode that agree. If they disagree, the opcode decides whether the node is a
+// container. Within a multi, the mode decides instead.
 std::optional<NodeKind> Planner::KindOf(const Operation& create) const {
   const auto mode = static_cast<CreateMode>(create.mode);
   if (mode < CreateMode::kPersistent || mode > CreateMode::kPersistentSequentialWithTtl) return std::nullopt;
@@ -67,7 +67,8 @@ Error Planner::PlanCreate(const Operation& operation, Step& step) {
   if (!IsValidPath(path)) return Error::kBadArguments;
   if (Look(path).has_value()) return Error::kNodeExists;
   if (parent->is_ephemeral) return Error::kNoChildrenForEphemerals;
-  // ZooKeeper's tools set a quota by creating nodes there. Accepting them would promise a limit that nothing enforces.
+  // ZooKeeper's tools set a quota by creating nodes below /zookeeper/quota. Accepting them would promise a limit that
+  // nothing enforces.
   if (IsBelowQuotaPath(path)) return Error::kBadArguments;
   if (options_.no_space) return Error::kQuotaExceeded;
 
@@ -102,7 +103,7 @@ Error Planner::PlanDelete(const Operation& operation, Step& step) {
 Error Planner::PlanSetDataOrCheck(const Operation& operation, Step& step) {
   const bool is_check = operation.op == OpCode::kCheck;
   std::optional<Facts> facts = Look(operation.path);
-  // The path of a node is valid, so only a miss needs the check.
+  // An existing node always has a valid path, so the path is validated only if no node is found.
   if (!facts.has_value()) return IsValidPath(operation.path) ? Error::kNoNode : Error::kBadArguments;
   if (!IsPermitted(facts->acl, is_check ? kPermitRead : kPermitWrite)) return Error::kNoAuth;
   if (!IsVersionMatch(operation.version, facts->version)) return Error::kBadVersion;

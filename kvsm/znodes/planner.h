@@ -68,7 +68,7 @@ class Planner {
   bool Resolve(std::span<const Acl> requested, SharedAcl& acl);
   bool IsPermitted(std::span<const Acl> acl, int32_t permission);
   std::optional<Facts> Look(std::string_view path) const;
-  // Makes later steps see `facts`, or no node.
+  // Makes later steps see a node with `facts` at `path`, or no node if `facts` is empty.
   void Assume(std::string_view path, std::optional<Facts> facts);
 
   Tree& tree_;

@@ -40,7 +40,8 @@ void AppendChildren(const Tree& tree, const Node& parent, Listing listing) {
   listing.Finish();
 }
 
-// The prefix is text and not a path, so "/a" matches "/ab". One that is blank, apart from a slash, matches everything.
+// The prefix is matched as text, not as a path, so "/a" matches "/ab". A prefix that is blank or just a slash matches
+// every node.
 void AppendEphemerals(const Tree& tree, SessionId session, std::string_view prefix, Listing listing) {
   std::string_view trimmed = prefix;
   while (!trimmed.empty() && static_cast<unsigned char>(trimmed.front()) <= ' ') trimmed.remove_prefix(1);

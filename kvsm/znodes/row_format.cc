@@ -191,7 +191,7 @@ void EncodeRows(const SessionRow& session, RowVisitor visitor) {
   visitor(name, value);
 }
 
-// The clock of a new state starts at 0, so a duration is also a deadline.
+// The clock of a new state starts at 0, so a TTL or a grace period can be stored unchanged as the deadline.
 void EncodeRows(const NodeRow& node, RowVisitor visitor) {
   std::string acl;
   JuteWriter(acl).Acls(node.acl);

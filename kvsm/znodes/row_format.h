@@ -51,7 +51,7 @@ struct NodeValue {
   NodeKind kind = NodeKind::kPersistent;
   Stat stat;  // Only czxid, mzxid, ctime, mtime, version and aversion are stored.
   int64_t session_or_ttl = 0;
-  std::string_view acl;  // This is in Jute.
+  std::string_view acl;  // The Jute encoding of the ACL.
   std::optional<std::string_view> data;
 };
 
@@ -60,7 +60,7 @@ struct BranchValue {
   Zxid pzxid = 0;
   int64_t due_millis = 0;
 
-  // Returns true if a node that was created at `czxid` needs no row for this.
+  // Returns true if all fields have the defaults for a node created at `czxid`. Such a node needs no branch row.
   bool IsDefault(Zxid czxid) const { return children_created == 0 && pzxid == czxid && due_millis == 0; }
 };
 

@@ -14,7 +14,7 @@ namespace lockstep::znodes {
 // The methods implement those of State::Loader. After an error, every call returns that error.
 class RowLoader {
  public:
-  // `tables` must outlive it.
+  // `tables` must outlive this object.
   explicit RowLoader(Tables& tables) : tables_(tables) {}
 
   absl::Status Add(std::string_view name, std::string_view value);

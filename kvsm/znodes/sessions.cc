@@ -8,7 +8,7 @@
 namespace lockstep::znodes {
 namespace {
 
-// Returns the first element of `map` whose row follows the name `after`.
+// Returns the first element of `map` whose row name sorts after `after`.
 template <typename Map>
 auto FirstRowAfter(const Map& map, char tag, std::string_view after) {
   if (const std::optional<int64_t> id = ParseIdRowName(tag, after)) return map.upper_bound(*id);
@@ -39,7 +39,7 @@ std::optional<SessionId> Sessions::FirstExpired(int64_t clock_millis) const {
 
 void Sessions::Put(const SessionRow& session, int64_t deadline_millis) {
   if (const SessionRow* const old = Find(session.id)) {
-    // An owner that resumes its only session keeps the lease that it has.
+    // Removing an owner's only session also drops its lease, so carry the lease's deadline over to the resumed session.
     if (old->owner == session.owner) {
       deadline_millis = std::max(deadline_millis, owners_.at(old->owner).deadline_millis.value_or(0));
     }

@@ -20,7 +20,7 @@ namespace lockstep::znodes {
 
 class Sessions final : public RowSource {
  public:
-  // The arguments must outlive it.
+  // The arguments must outlive this object.
   Sessions(Journal& journal, kvsm::Work& work) : journal_(journal), work_(work) {}
 
   int64_t size() const { return static_cast<int64_t>(sessions_.size()); }
@@ -28,20 +28,21 @@ class Sessions final : public RowSource {
   const SessionRow* Find(SessionId id) const;
   // Visits the sessions in the order of their ids.
   void Visit(absl::FunctionRef<void(const SessionRow&)> visitor) const;
-  // Returns a session whose owner's lease lapsed more than its timeout ago.
+  // Returns a session whose timeout has passed since its owner's lease lapsed, or nothing if there is no such session.
   std::optional<SessionId> FirstExpired(int64_t clock_millis) const;
 
   // Adds a session, or replaces the one with its id. Its owner's lease then lasts until at least `deadline_millis`.
   void Put(const SessionRow& session, int64_t deadline_millis);
   // Requires: the session exists.
   void Remove(SessionId id);
-  // Uses up the number of `write` and returns true, if that is the next one of a session's current epoch.
+  // Returns true, and consumes the write's number, if `write` is the next write in its session's current epoch.
   bool TakeTurn(const Write& write);
-  // These never shorten a lease. An owner without sessions has none.
+  // Renew extends one owner's lease to `deadline_millis`, and RenewAll extends every owner's lease. A lease that
+  // already ends later is left unchanged. An owner without sessions has no lease, so renewing it has no effect.
   void Renew(OwnerId owner, int64_t deadline_millis);
   void RenewAll(int64_t deadline_millis);
 
-  // These add rows, and do not tell the journal.
+  // These load stored rows. They do not notify the journal.
   void LoadLease(OwnerId owner, int64_t deadline_millis);
   void LoadSession(const SessionRow& session);
   // Returns true if a lease has been loaded for an owner without sessions.
@@ -55,12 +56,12 @@ class Sessions final : public RowSource {
 
  private:
   struct Owner {
-    // The owner of imported sessions has no lease until the first RenewAll, and they do not expire before that.
+    // Empty for the owner of imported sessions until the first RenewAll. Those sessions cannot expire before then.
     std::optional<int64_t> deadline_millis;
     absl::btree_set<std::pair<int32_t, SessionId>> by_timeout;
   };
 
-  // This orders ids as the names of their rows do.
+  // Orders ids as unsigned numbers, which is the order of their row names.
   struct UnsignedOrder {
     bool operator()(int64_t a, int64_t b) const { return static_cast<uint64_t>(a) < static_cast<uint64_t>(b); }
   };

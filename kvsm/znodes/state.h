@@ -51,11 +51,11 @@ class State {
 
   // ---- Commands. A method that returns true has more to do, and must be called again with the same arguments, apart
   // from the slice, before any other command. `observer` may be null. The log's time goes back only after a restore;
-  // deadlines then keep the time that they had left.
+  // each deadline then keeps its remaining time.
 
   // Applies a batch at the log time `log_millis`. If `no_space` or the batch's own flag is set, every create and
   // setData fails whatever its data, and so does a setACL that makes the ACL larger. The error is kQuotaExceeded,
-  // unless there is another. A malformed batch has no effect.
+  // unless the request would have failed anyway with another error. A malformed batch has no effect.
   bool ApplySome(std::string_view batch, int64_t log_millis, bool no_space, const kvsm::Slice& slice,
                  Observer* observer);
 

@@ -16,7 +16,7 @@ int64_t ClampLogTime(int64_t log_millis) { return std::clamp<int64_t>(log_millis
 
 }  // namespace
 
-// ZooKeeper does not count these nodes as created, so the root starts with the cversion -1.
+// ZooKeeper does not count the system nodes as created children, so the root's cversion starts at -1.
 void Tables::AddSystemNodes() {
   for (const std::string_view path : {kRootPath, kSystemPath, kConfigPath, kQuotaPath}) {
     const bool is_config = path == kConfigPath;

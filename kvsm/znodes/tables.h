@@ -15,7 +15,7 @@
 namespace lockstep::znodes {
 
 struct Tables final : RowSource {
-  // Creates tables without any node. `counter` must outlive them.
+  // Creates tables without any node. `counter` must outlive this object.
   explicit Tables(kvsm::Work& counter)
       : work(counter), journal(*this, work), sessions(journal, work), tree(journal, work) {}
 

@@ -103,7 +103,7 @@ class TestState : public Observer {
   kvsm::Work work;
   std::unique_ptr<State> state = std::make_unique<State>(work);
 
-  // These are the circumstances of the next command.
+  // The next command uses these parameters.
   OwnerId owner = 7;
   SessionId session = 0;
   std::vector<Id> identities = {{"ip", "10.1.2.3"}};

@@ -32,7 +32,7 @@ class Tree final : public RowSource {
   // A NodeScanner returns false to stop the scan.
   using NodeScanner = absl::FunctionRef<bool(const Node& node)>;
 
-  // Creates a tree without any node. The arguments must outlive it.
+  // Creates a tree without any node. The arguments must outlive the tree.
   Tree(Journal& journal, kvsm::Work& work) : journal_(journal), work_(work) {}
 
   AclTable& acls() { return acls_; }
@@ -58,7 +58,7 @@ class Tree final : public RowSource {
   void SetData(Node& node, std::optional<std::string_view> data, int32_t version, const Stamp& stamp);
   void SetAcl(Node& node, SharedAcl acl);
 
-  // These add rows in the order of their names, and do not tell the journal. `parent` is null for the root.
+  // These load stored rows, in the order of their names, and do not notify the journal. `parent` is null for the root.
   Node& LoadNode(Node* parent, Node::Pointer node);
   void LoadBranch(Node& node, const BranchValue& value);
 
@@ -81,7 +81,7 @@ class Tree final : public RowSource {
     }
   };
 
-  // This orders nodes by a number, and then by their paths.
+  // An entry of a secondary index. Entries are ordered by `number`, and then by the node's path.
   struct Indexed {
     int64_t number = 0;
     Node* node = nullptr;

@@ -35,7 +35,7 @@ class RequestRouter {
   using LocalCall = std::function<void(const LeaderRequest& request, CallDone done)>;
   using Done = std::function<void(const RpcStatus& status, const SharedBytes& reply)>;
 
-  // The way that the state machine's reply to a command takes.
+  // The path that the state machine's reply to a command takes to the requester.
   enum class ReplyRoute : uint8_t { kLocal, kFromLeader, kToFollower };
 
   class Protocol {
@@ -117,11 +117,12 @@ class RequestRouter {
 
   uint64_t last_id_ = 0;
   std::map<uint64_t, Open> open_;
-  std::deque<std::pair<int64_t, uint64_t>> deadlines_;  // They ascend, since all requests have the same timeout.
+  // The deadlines are in ascending order, since all requests have the same timeout.
+  std::deque<std::pair<int64_t, uint64_t>> deadlines_;
   std::vector<uint64_t> waiting_;
   uint64_t failed_ = 0;
   size_t proposals_ = 0;          // The number of proposals that this node's driver has not answered yet.
-  Term first_proposal_term_ = 0;  // None of them was made in an earlier term.
+  Term first_proposal_term_ = 0;  // No unanswered proposal was made before this term.
   NodeId leader_;                 // The last known leader.
 
   Timer timeout_;

@@ -149,7 +149,7 @@ Future<LockHandle> Client::CampaignAsync(std::string name, std::string value, Lo
   const size_t bytes = name.size() + value.size();
   const auto state = std::make_shared<internal::LockState>(dispatcher_);
   internal::LockRequest request{std::move(name), std::move(value), options.ttl.count(), options.wait};
-  // Without `wait`, the call is an ordinary one that should not block forever.
+  // Without `wait`, the call does not queue for the lock, so it keeps the default timeout.
   if (options.wait && !timeout.has_value()) timeout = kNoTimeout;
   return dispatcher_->Call<LockHandle>(
       timeout, {bytes},

@@ -46,7 +46,7 @@ struct ClientOptions {
 };
 
 struct LockOptions {
-  // The lock is free this long after its holder has died.
+  // The lock is released this long after its holder has died.
   std::chrono::seconds ttl = std::chrono::seconds(10);
   // If false, the call fails with FailedPrecondition instead of waiting for another holder.
   bool wait = true;
@@ -126,9 +126,9 @@ class Client {
   Result<Empty> RevokeLease(LeaseId lease, Timeout timeout = {}) { return RevokeLeaseAsync(lease, timeout).Get(); }
   Future<Empty> RevokeLeaseAsync(LeaseId lease, Timeout timeout = {});
 
-  // ---- Locks and elections. They own all keys below "NAME/", and interoperate with `etcdctl lock` and `etcdctl
-  // elect`. Waiters are served in order. Lock, Campaign and WaitForLeader wait forever by default. A call that fails
-  // leaves the queue.
+  // ---- Locks and elections. Each uses all keys below "NAME/", and interoperates with `etcdctl lock` and `etcdctl
+  // elect`. Waiters are served in order. Lock, Campaign and WaitForLeader wait forever by default. A call that fails is
+  // removed from the queue of waiters.
 
   Result<LockHandle> Lock(std::string name, LockOptions options = {}, Timeout timeout = {}) {
     return LockAsync(std::move(name), options, timeout).Get();
@@ -149,8 +149,8 @@ class Client {
   }
   Future<GetResponse> LeaderAsync(std::string name, Timeout timeout = {});
 
-  // Waits for a leader's key whose `mod_revision` differs from `known_revision`. Pass that of the previous result to
-  // follow an election.
+  // Waits for a leader's key whose `mod_revision` differs from `known_revision`. To follow an election, pass the
+  // `mod_revision` of the previous result.
   Result<Record> WaitForLeader(std::string name, int64_t known_revision = 0, Timeout timeout = {}) {
     return WaitForLeaderAsync(std::move(name), known_revision, timeout).Get();
   }

@@ -41,14 +41,15 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
 
   // ---- The loop's thread.
 
-  // Both must stay valid until Detach.
+  // `loop` and `core` must stay valid until Detach.
   void Attach(runtime::EventLoop& loop, ClientCore& core);
   // Closes the core, and refuses all queued and later calls with `why`.
   void Detach(const absl::Status& why);
 
   // ---- Any thread.
 
-  // Runs `start(core, deadline, done)` on the loop. If it returns an activity, Future::Cancel aborts that.
+  // Runs `start(core, deadline, done)` on the loop. If `start` returns an activity, Future::Cancel aborts that
+  // activity.
   template <typename T, typename Start>
   Future<T> Call(Timeout timeout, CallTraits traits, Start start);
   // Runs `work` on the loop, or drops it if the loop has ended.
@@ -151,8 +152,8 @@ class Dispatcher::CallJob final : public Job,
   const std::shared_ptr<Dispatcher> dispatcher_;
   const CallTraits traits_;
   Start start_;
-  std::shared_ptr<CallJob> self_;      // It is set while the core has the call.
-  std::atomic<bool> is_open_ = false;  // A backup finishes on the file thread.
+  std::shared_ptr<CallJob> self_;      // Keeps this job alive while the core runs the call.
+  std::atomic<bool> is_open_ = false;  // Atomic, because a backup finishes on the file thread.
   std::weak_ptr<Activity> activity_;
 };
 

@@ -46,7 +46,7 @@ struct LeaseState : HandleState, std::enable_shared_from_this<LeaseState> {
   LeaseEvents Events();
   bool is_alive() const { return dispatcher->now() < expiry_micros; }
   void OnLost(std::function<void(const absl::Status&)> callback);
-  // Calls `on_lost` if there is both a loss and a callback.
+  // Calls `on_lost` if the lease has been lost and the callback has been set.
   void ReportLoss(std::unique_lock<std::mutex> lock);
 
   LeaseId id = 0;

@@ -78,7 +78,7 @@ class LockHandle {
   LockHandle& operator=(LockHandle&& other) noexcept;
   ~LockHandle();
 
-  // Returns a number that is greater than that of every earlier holder.
+  // Returns a number that is greater than the fencing token of every earlier holder of the lock.
   int64_t fencing_token() const;
   // Returns a condition for a transaction, which is true only while the lock is held.
   Compare Guard() const;
@@ -86,7 +86,7 @@ class LockHandle {
   const std::string& key() const;
   LeaseId lease() const;
 
-  // These two are like those of LeaseHandle. Unlock does not count as a loss.
+  // These behave like LeaseHandle::is_alive and LeaseHandle::OnLost. Unlock does not count as a loss.
   bool is_held() const;
   void OnLost(std::function<void(const absl::Status& why)> callback);
 

@@ -34,7 +34,8 @@ absl::Status Server::Restore(const std::string& backup_path, const ServerOptions
   if (!settings.ok()) return settings.status();
   const auto level = runtime::ParseLogLevel(settings->log_level);
   if (!level.ok()) return level.status();
-  // The import of etcd's directory uses a temporary database, whose failure would end the process.
+  // Directories are refused here: importing an etcd directory needs a temporary database, whose failure would end the
+  // process.
   if (std::error_code ignored; std::filesystem::is_directory(backup_path, ignored)) {
     return absl::InvalidArgumentError(backup_path +
                                       " is a directory; import etcd's directory with 'lockstepd restore'");

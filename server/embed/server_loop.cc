@@ -47,7 +47,8 @@ absl::StatusOr<std::shared_ptr<ServerLoop>> ServerLoop::Create(const ServerOptio
 ServerLoop::ServerLoop(const ServerOptions& options, runtime::Settings settings, runtime::LogLevel level)
     : options_(options),
       settings_(std::move(settings)),
-      // The threads of a halted server outlive whatever the user's callback refers to.
+      // A halted server's threads may outlive the objects that the user's log callback uses, so logging stops at the
+      // halt.
       log_(level, options.log == nullptr ? runtime::LogLines::Output() : [this](std::string_view line) {
         if (!is_halted_) options_.log(line);
       }),

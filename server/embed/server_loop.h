@@ -29,7 +29,7 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
 
   static absl::StatusOr<std::shared_ptr<ServerLoop>> Create(const ServerOptions& options);
 
-  // Call one of these two, once. server.h describes them and the following methods.
+  // Call exactly one of the next two methods, once. server.h describes them and the following methods.
   absl::Status StartOnOwnThread();
   absl::Status RunOnThisThread(int stop_fd);
 
@@ -46,7 +46,7 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
  private:
   ServerLoop(const ServerOptions& options, runtime::Settings settings, runtime::LogLevel level);
 
-  // These run on the loop's thread. `stop_fd` is negative on a thread of the server's own.
+  // These run on the loop's thread. `stop_fd` is negative if the server runs on its own thread.
   absl::Status Serve(int stop_fd);
   void WatchForStop(int stop_fd);
   void OnStarted(const absl::Status& status);
@@ -55,8 +55,8 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
   void OnFailure(const absl::Status& why);
   void BeginStop();
 
-  // Stops the member after a failure of the disk engine, from whose stack there is no way back. As after a crash,
-  // nothing is flushed or destroyed: the threads involved sleep forever. It may run on any of the server's threads.
+  // Stops the member after a failure of the disk engine, whose failure callback must not return. As after a crash,
+  // nothing is flushed or destroyed: the threads involved sleep forever. Any of the server's threads may call this.
   [[noreturn]] void Halt();
   void MarkStarted(Urls urls);
   void MarkEnded(const absl::Status& result);

@@ -12,8 +12,8 @@ namespace {
 
 using runtime::Settings;
 
-// A member without a peer port has the peer URL that lockstepd has by default, so either can open the other's
-// directory.
+// A member without a peer port uses lockstepd's default peer URL, so that an embedded server and lockstepd can open
+// each other's data directories.
 constexpr const char* kUnusedPeerUrl = "http://localhost:2380";
 // A member with no client URL at all would count as one that has never started, and could rejoin after losing its data.
 constexpr const char* kUnusedClientUrl = "http://localhost:0";

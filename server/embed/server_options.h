@@ -29,7 +29,8 @@ struct ServerOptions {
   // ---- The cluster. A member takes its identity from these options only at its first start.
 
   std::string name = "default";
-  // The other members reach this one here. If it is empty, there is no peer port, and the member must be alone.
+  // The URL at which the other members reach this one. If it is empty, no peer port is opened, and this must be the
+  // only member.
   std::string peer_url = {};
   std::string listen_peer_url = {};  // It defaults to `peer_url`.
   // These are the peer URLs of all members by name, including this one. If it is empty, this member founds a cluster
@@ -48,14 +49,15 @@ struct ServerOptions {
   // If it is set, the member serves etcd's clients here. Port 0 selects a free port, which Server::client_url returns.
   std::string client_url = {};
   std::string advertise_client_url = {};  // It defaults to `client_url`.
-  // With `ca_file`, clients must show a certificate, whose common name is their user.
+  // If `ca_file` is set, each client must present a certificate, whose common name is the client's user name.
   TlsOptions client_tls = {};
   // If it is set, the member serves /metrics and /health here. The client URL serves them too.
   std::string metrics_url = {};
   // If it is set, the member serves ZooKeeper's clients at this HOST:PORT. Port 0 selects a free port, which
   // Server::zookeeper_address returns. Only ACLs protect znodes: `enable_auth` does not apply to them.
   std::string zookeeper_address = {};
-  // This is the same with TLS. It uses `client_tls`, and a client's certificate gives it an x509 identity.
+  // Like `zookeeper_address`, but with TLS. The port uses `client_tls`, and a client's certificate gives the client an
+  // x509 identity.
   std::string secure_zookeeper_address = {};
 
   // ---- Storage.
@@ -64,8 +66,8 @@ struct ServerOptions {
   uint64_t cache_bytes = uint64_t{512} << 20;  // Only the disk engine has a cache.
   // Writes are refused once the keys and their history take this much.
   int64_t quota_bytes = int64_t{2} << 30;
-  // The leader compacts all but about this many revisions, and all but 1,000 while half of the quota is in use. Zero
-  // turns automatic compaction off.
+  // The leader compacts the history to about this many revisions, or to 1,000 revisions while at least half of the
+  // quota is in use. Zero turns automatic compaction off.
   int64_t history_revisions = 100'000;
 
   // ---- Authentication and the in-process client.
@@ -80,16 +82,17 @@ struct ServerOptions {
   // ---- Notifications.
 
   std::string log_level = "warn";  // It is "debug", "info", "warn" or "error".
-  // It receives each log line as JSON with a newline, on any of the server's threads. It must not block or call the
-  // server. If it is null, lines go to standard error.
+  // This callback receives each log line as JSON with a newline, on any of the server's threads. It must not block or
+  // call the server. If it is null, lines go to standard error.
   std::function<void(std::string_view line)> log = {};
   // These three run on the callback thread. `on_stopped` receives the result of Server::Wait, unless Start has failed.
   std::function<void()> on_ready = {};
   std::function<void()> on_stopping = {};
   std::function<void(const absl::Status&)> on_stopped = {};
 
-  // It may change any setting that lockstepd has, after the options above have been applied. Its changes are not
-  // validated, and runtime::Settings may change between releases.
+  // This optional callback gives access to all of lockstepd's settings. It is called with the settings that result from
+  // the options above, and may modify them. Its changes are not validated, and runtime::Settings may change between
+  // releases.
   std::function<void(runtime::Settings&)> configure = {};
 };
 

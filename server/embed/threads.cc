@@ -28,7 +28,7 @@ class FunctionTask final : public Task {
 absl::StatusOr<std::thread> StartThread(std::function<void()> work) {
   sigset_t blocked;
   sigfillset(&blocked);
-  // Crash handlers and profilers need these.
+  // These signals stay unblocked, because crash handlers and profilers need them.
   for (const int signal : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS, SIGABRT, SIGPROF})
     sigdelset(&blocked, signal);
   sigset_t previous;

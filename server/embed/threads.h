@@ -22,8 +22,8 @@ class Task {
   virtual void Run() = 0;
 };
 
-// Runs tasks in order on a thread that starts with the first of them. Unlike runtime::Worker, it drops no task, and one
-// of its own tasks may finish it. Any thread may call any method.
+// Runs tasks in order on a thread that starts with the first task. Unlike runtime::Worker, it drops no task, and a task
+// may call Finish on its own TaskThread. Any thread may call any method.
 class TaskThread {
  public:
   TaskThread();

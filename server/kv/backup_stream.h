@@ -42,7 +42,7 @@ class BackupStream final : public Activity, private runtime::RpcHandler {
   BackupInfo info_;
   size_t unwritten_bytes_ = 0;
   runtime::Sha256 digest_;
-  std::string tail_;  // These last bytes are not in the digest, because they may be the checksum.
+  std::string tail_;  // The last bytes received. They are not hashed yet, because they may be the trailing checksum.
   bool is_verified_ = false;
   runtime::Timer deadline_timer_;
 };

@@ -128,7 +128,7 @@ class Caller::UnaryCall final : private runtime::RpcHandler {
   std::optional<decltype(Caller::alarms_)::iterator> alarm_;
   std::unique_ptr<runtime::OpenRpc> rpc_;  // It is null between attempts.
   std::optional<std::string> response_;
-  bool may_have_run_ = false;  // It covers all attempts that have ended.
+  bool may_have_run_ = false;  // True if any finished attempt may have taken effect.
   std::string last_error_;
 };
 

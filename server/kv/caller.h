@@ -68,7 +68,7 @@ class Activity {
   virtual void Start() = 0;
   // The activity has been retired when this is called.
   virtual void OnAborted(const absl::Status& why) = 0;
-  // Disables the callbacks that `lifetime_` guards. The caller drops its reference in a later task.
+  // Disables the callbacks that `lifetime_` guards. The Caller drops its reference to this activity in a later task.
   void Retire();
   bool has_ended() const { return lifetime_.has_ended(); }
 
@@ -84,7 +84,7 @@ class Caller {
  public:
   // `response` is valid only during the callback, and only if the status is OK.
   using CallDone = std::function<void(const Failure& failure, std::string_view response)>;
-  // The status is that of a login that has failed for good, or OK.
+  // The callback receives OK, or the error of a login that has failed permanently.
   using Retry = std::function<void(const absl::Status&)>;
 
   // `clock` and `scheduler` outlive this object.
@@ -142,7 +142,7 @@ class Caller {
   std::string token_;
   uint64_t token_generation_ = 0;
   std::vector<Retry> awaiting_login_;
-  absl::Status shutdown_;  // It is OK until Shutdown or Close.
+  absl::Status shutdown_;  // OK until Shutdown or Close is called.
   bool is_closed_ = false;
   uint64_t last_number_ = 0;
   // One timer serves all calls. Each has one entry here, which consists of a time and the call's number.

@@ -10,7 +10,7 @@ namespace {
 
 KeyRange KeysOfLock(const std::string& name) { return KeyRange::Prefix(name + "/"); }
 
-// A watch that has missed compacted events is as good a reason to look again as an event.
+// Returns true if the keys must be read again: the watch has either seen an event or missed events that were compacted.
 bool MayHaveChanged(const absl::Status& watched) { return watched.ok() || absl::IsOutOfRange(watched); }
 
 }  // namespace
@@ -125,7 +125,7 @@ void Contender::DropLease() {
 
 void Contender::OnAborted(const absl::Status& why) {
   deadline_timer_.Stop();
-  // The owner learns of the loss before another contender can acquire the lock.
+  // Notify the user before dropping the lease, so that it learns of the loss before another contender can get the lock.
   acquired_ != nullptr ? std::exchange(acquired_, nullptr)(Failure{why}) : events_.lost(why);
   DropLease();
 }

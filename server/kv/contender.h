@@ -56,7 +56,7 @@ class Contender final : public Activity, public std::enable_shared_from_this<Con
   void OnChecked(const TxnResponse& response);
   // Runs `step` again after a timeout, and ends the contender after any other error.
   void OnStepFailed(const absl::Status& why, void (Contender::*step)());
-  // A waiter joins the queue again with a new lease. An owner has lost its lock.
+  // Handles the loss of this contender's key. A waiter rejoins the queue with a new lease; an owner has lost its lock.
   void OnKeyLost(const absl::Status& why);
   void StopWatching();
   void DropLease();
@@ -80,7 +80,7 @@ void Proclaim(Caller& caller, const Ownership& ownership, std::string value, int
 // Reads the key that owns `name`.
 void Leader(Caller& caller, const std::string& name, int64_t deadline, Done<GetResponse> done);
 
-// Waits until a key owns `name` whose `mod_revision` is not `known_revision`.
+// Waits until `name` is owned by a key whose `mod_revision` differs from `known_revision`.
 class LeaderWaiter final : public Activity {
  public:
   LeaderWaiter(Caller& caller, std::string name, int64_t known_revision, int64_t deadline, Done<Record> done);

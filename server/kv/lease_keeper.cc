@@ -49,7 +49,8 @@ void KeepAlive(Caller& caller, LeaseId lease, LeaseEvents events, int64_t deadli
   const int64_t requested = caller.now();
   RenewLease(caller, lease, deadline, [=, &caller](const Result<LeaseInfo>& renewed) {
     if (!renewed.ok()) return done(renewed.failure());
-    // A renewal that was retried for long proves little about the time that is left.
+    // The lease's remaining time is counted from the request. If the renewal took over half of the TTL, renew again
+    // first.
     const bool is_stale = caller.now() - requested > renewed->ttl_seconds * 1'000'000 / 2;
     if (is_stale) return KeepAlive(caller, lease, events, deadline, done);
     done(std::weak_ptr<Activity>(caller.Spawn<LeaseKeeper>(*renewed, requested, events)));

@@ -1,7 +1,7 @@
 // LeaseKeeper renews a lease three times per time to live, and reports its loss no later than the cluster expires it.
 //
-// The cluster counts the time to live from a moment after the request was sent. The keeper counts it from before, so it
-// is early as long as the clocks run at the same rate.
+// The cluster counts the time to live from when it handles the request. The keeper counts from before it sends the
+// request, so its deadline comes first as long as both clocks run at the same rate.
 #ifndef LOCKSTEP_SERVER_KV_LEASE_KEEPER_H_
 #define LOCKSTEP_SERVER_KV_LEASE_KEEPER_H_
 
@@ -16,7 +16,7 @@ namespace lockstep::kv::internal {
 struct LeaseEvents {
   // The lease lasts until this monotonic time, unless it is revoked.
   std::function<void(int64_t expiry_micros)> renewed;
-  // It is called once, also if the keeper is aborted.
+  // Called once when the lease is lost or the keeper is aborted.
   std::function<void(const absl::Status&)> lost;
 };
 

@@ -22,7 +22,7 @@ namespace lockstep::kv::internal {
 
 class LocalReads {
  public:
-  // It returns null if reads must take the ordinary path.
+  // A Source returns the state to read directly, or null if reads must take the ordinary path.
   using Source = std::function<const kvsm::Machine*()>;
 
   // `caller` outlives this object. `source` is null for a remote cluster.

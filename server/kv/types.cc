@@ -19,7 +19,7 @@ KeyRange KeyRange::Prefix(std::string_view prefix) {
 KeyRange KeyRange::Between(std::string_view begin, std::string_view end) {
   if (begin.empty()) begin = kZeroByte;
   if (begin < end) return {std::string(begin), std::string(end)};
-  // The range is empty, so it must avoid the two ends that the protocol gives other meanings.
+  // Encode the empty range as [key, key). The end must not be "" or "\0", which have special meanings in the protocol.
   const std::string key = begin == kZeroByte ? "\x01" : std::string(begin);
   return {key, key};
 }

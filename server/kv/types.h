@@ -22,7 +22,7 @@ struct Record {
   std::string value;
   int64_t create_revision = 0;  // The key was created at this revision.
   int64_t mod_revision = 0;     // This version was written at this revision.
-  int64_t version = 0;          // It counts the writes since the key was created.
+  int64_t version = 0;          // The number of writes to the key since it was created.
   LeaseId lease = 0;
 
   friend bool operator==(const Record&, const Record&) = default;
@@ -116,8 +116,8 @@ struct DeleteResponse {
 
 enum class Relation : uint8_t { kEqual, kGreater, kLess, kNotEqual };
 
-// A condition that must hold for every key of a range. The numbers of a missing key are zero, and every comparison of
-// its value is false.
+// A condition that must hold for every key of a range. For a missing key, the version, revisions and lease count as
+// zero, and every comparison of its value is false.
 struct Compare {
   enum class Target : uint8_t { kVersion, kCreateRevision, kModRevision, kValue, kLease };
 

@@ -42,7 +42,7 @@ class WatchStream final : public Activity,
   void Deliver();
 
   const KeyRange keys_;
-  // Its `start_revision` is the first revision that has not been received. It is zero until that is known.
+  // `options_.start_revision` is the first revision that has not been received, or zero while that is unknown.
   WatchOptions options_;
   const int64_t deadline_;
   Done<std::weak_ptr<WatchStream>> created_;

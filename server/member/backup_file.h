@@ -22,7 +22,7 @@ struct RestoreContext {
   Files& files;
   RestoreProgress& progress;
   const LogLines& log;
-  // This is the field of RestoreOptions.
+  // See RestoreOptions::zookeeper_data_log_dir.
   std::string zookeeper_data_log_dir;
 };
 

@@ -40,7 +40,7 @@ class ClientServers {
   // Closes all connections and ends their calls.
   void Close();
 
-  // Returns where the server listens for an `address` of the settings. The two differ if its port is 0.
+  // Returns the address actually bound for `address` from the settings. The two differ if the configured port is 0.
   const std::string& BoundAddress(const std::string& address) const { return bound_addresses_.at(address); }
   // Return the bound "host:port" of the plain and of the TLS port for ZooKeeper's clients, or "" if it is not open.
   std::string zookeeper_address() const { return zookeeper_ == nullptr ? "" : zookeeper_->address(); }

@@ -69,7 +69,7 @@ struct ClientNetworks {
   };
 
   std::map<std::string, Port> ports;  // There is one for each client and metrics address of the settings.
-  // Each of these two is set if its address in Settings::zookeeper is.
+  // Each of these two networks is set if the corresponding address in Settings::zookeeper is set.
   std::unique_ptr<Network> zookeeper;
   std::unique_ptr<Network> secure_zookeeper;
   CertificateExpiry certificate_expiry;

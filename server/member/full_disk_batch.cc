@@ -8,7 +8,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// Returns true if `operation` stores data, which it then loses.
+// Removes the data from a create or setData operation and returns true. Returns false for any other operation.
 bool DropData(znodes::Operation& operation) {
   if (!znodes::IsCreate(operation.op) && operation.op != znodes::OpCode::kSetData) return false;
   operation.data.reset();

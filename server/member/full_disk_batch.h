@@ -1,5 +1,5 @@
 // A leader whose disk is full must still log the batches of ZooKeeper's clients, which also carry heartbeats and
-// deletions. This file makes such a batch harmless to the space that the log has in reserve.
+// deletions. This file strips the new data from such a batch, so that it does not use up the log's reserved space.
 #ifndef LOCKSTEP_SERVER_MEMBER_FULL_DISK_BATCH_H_
 #define LOCKSTEP_SERVER_MEMBER_FULL_DISK_BATCH_H_
 

@@ -24,8 +24,8 @@ namespace lockstep::runtime {
 
 class Introduction {
  public:
-  // It is called once, from a task of its own, and may destroy the Introduction. Errors: those of RecordOfJoining and
-  // CheckNotBootstrapped (join.h); Unavailable if the member is to join and nobody answers.
+  // This callback is called once, from a task of its own, and may destroy the Introduction. Errors: those of
+  // RecordOfJoining and CheckNotBootstrapped (join.h); Unavailable if the member is to join and nobody answers.
   using Done = std::function<void(const absl::StatusOr<MemberRecord>&)>;
 
   // The other arguments must outlive the result. Errors: FailedPrecondition for the files of an etcd member; those of

@@ -81,7 +81,8 @@ absl::StatusOr<std::unique_ptr<MemberData>> MemberData::Open(MemberEnvironment& 
 
 MemberData::~MemberData() {
   storage_.reset();
-  // The event loop has not run, so the log and the snapshot still hold everything that this `keys/` does.
+  // Removing the new `keys/` loses nothing: the event loop has not run, so the log and the snapshot still hold all its
+  // data.
   if (has_created_keys_) RemoveKeys(env_, settings_).IgnoreError();
 }
 
@@ -126,7 +127,8 @@ absl::Status MemberData::OpenEngine() {
   if (!existed.ok()) return existed.status();
   auto disk = OpenKeys(env_, settings_, log_);
   if (!disk.ok()) return disk.status();
-  // The database decides whether the folder was new. One wrong answer of the file system must not delete any data.
+  // The database must also report that it is new, so that one wrong answer from the file system cannot cause data to be
+  // deleted.
   has_created_keys_ = !*existed && (*disk)->is_new();
   storage_ = *std::move(disk);
   return absl::OkStatus();

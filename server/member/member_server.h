@@ -25,7 +25,7 @@ class MemberServer {
  public:
   // All three must be set, and none may destroy the server.
   struct Callbacks {
-    // It is called once, possibly within Start: with OK when the member listens, or with the reason why it cannot.
+    // Called once, possibly within Start: with OK when the member listens, or with the reason why it cannot.
     std::function<void(const absl::Status&)> started;
     // The member has caught up with a leader and serves clients.
     std::function<void()> ready;
@@ -54,7 +54,7 @@ class MemberServer {
 
   absl::Status OpenData();
   absl::Status StartDaemon();
-  // Reports the end of the start if a step has failed or the daemon runs.
+  // Calls `started` if a startup step has failed or the daemon is now running.
   void AfterStep(const absl::Status& status);
 
   MemberEnvironment& env_;

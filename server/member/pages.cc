@@ -30,8 +30,8 @@ MembersPage Pages::ListMembers() const {
   const ConfigurationEntry& entry = log.configuration();
   const MemberRecord& record = book_.record();
   const NodeSet members = entry.configuration.Members();
-  // Until a forced cluster's survivor has replayed its log, the table has the former members, whose ids nobody may
-  // take.
+  // After --force-new-cluster, the member table lists the former members until the survivor has replayed its log. They
+  // are hidden, so that no joining member takes one of their ids.
   if (members == NodeSet{record.self} && !HasReplayedAsLeader(node_.state())) {
     std::erase_if(page.members, [&record](const ListedMember& member) { return member.id != MemberOf(record.self); });
     page.last_number = 0;  // The change may be uncommitted, so the page must show no removal.

@@ -60,7 +60,8 @@ absl::StatusOr<std::unique_ptr<ZooKeeperPort>> ZooKeeperPort::Open(const Member&
 
 void ZooKeeperPort::StartServer(const zookeeper::Options& options) {
   const auto report = [&seldom = member_.seldom](std::string_view address, const absl::Status& why) {
-    // The port is left out, so that the lines about a client that keeps reconnecting are equal and get suppressed.
+    // The client's port is omitted, so that the log lines about a client that keeps reconnecting are equal and get
+    // suppressed.
     const std::string host(address.substr(0, address.rfind(':')));
     seldom.Warn("closed a ZooKeeper connection", {{"client", host}, {"why", std::string(why.message())}});
   };

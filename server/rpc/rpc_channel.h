@@ -20,7 +20,7 @@ struct RpcRequest {
   bool is_last = true;         // If false, the client may send more messages.
   std::string_view token;      // See RpcMetadata.
   bool has_leader = false;     // See RpcMetadata.
-  int64_t timeout_micros = 0;  // The server is told this unless it is zero. The channel does not enforce it.
+  int64_t timeout_micros = 0;  // If nonzero, this timeout is sent to the server. The channel does not enforce it.
 };
 
 class RpcHandler {

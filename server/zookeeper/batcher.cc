@@ -77,7 +77,8 @@ void Batcher::Suspect(int64_t sequence, int64_t delay_micros) {
 
 bool Batcher::has_lease() const { return lease_.sequence != 0 && IsWithinLease(lease_.time, Now()); }
 
-// The leader's clock measures the lease. An eighth of it is given up here, in case that clock runs faster.
+// The leader's clock measures the lease. This server counts only 7/8 of the lease period, in case that clock runs
+// faster.
 bool Batcher::IsWithinLease(const Instant& start, const Instant& now) const {
   const int64_t usable_millis = lease_millis_ - lease_millis_ / 8;
   return now.monotonic_micros - start.monotonic_micros < usable_millis * 1000 &&

@@ -72,7 +72,7 @@ class Channel final : private runtime::ConnectionHandler {
   runtime::BufferCharge charge_;
   std::string partial_frame_;
   std::string output_;
-  size_t flushed_bytes_ = 0;  // This was the connection's unsent_bytes() when it was last looked at.
+  size_t flushed_bytes_ = 0;  // The value of the connection's unsent_bytes() when it was last read.
   bool has_first_bytes_ = false;
   bool ignores_input_ = false;
 };

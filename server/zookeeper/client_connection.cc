@@ -17,7 +17,7 @@ namespace {
 using znodes::Error;
 using znodes::OpCode;
 
-// A connection has this long to get a session, and again to read its last output.
+// A connection has this long to open a session. When it is being closed, it has this long to read its remaining output.
 constexpr int64_t kDeadlineMicros = 10'000'000;
 
 // Returns a positive id, because ZooKeeper's clients take a negative ephemeral owner for a container or TTL node.
@@ -166,7 +166,7 @@ void ClientConnection::OnFresh(bool is_fresh) {
 void ClientConnection::Advance() {
   while (stage_ == Stage::kServing && !queue_.empty() && !queue_.front().is_write()) {
     const QueuedRequest& queued = queue_.front();
-    // If a later write is on its way, it could be the next that the state applies.
+    // If a later write has been submitted, the state may apply it next, so this read must run now and cannot wait.
     if (!queue_.has_submitted() && !CanExecute(queued)) break;
     znodes::Request request;
     if (queued.refusal == Error::kOk) znodes::DecodeRequest(queued.op, queued.body, request);
@@ -246,7 +246,8 @@ void ClientConnection::OnBatchesLost(int64_t last_lost_batch) {
   if (stage_ == Stage::kServing) {
     queue_.Resubmit(last_lost_batch, [this](const QueuedRequest& write) { return Submit(write); });
   } else if (stage_ == Stage::kOpening && open_batch_ <= last_lost_batch) {
-    // A late second copy of the record could revive a session that has ended, so the client must try again instead.
+    // The Open record is not resubmitted, because a late duplicate could revive a session that has ended. The client
+    // must retry instead.
     Close(absl::UnavailableError("the request to open a session was lost on its way to the leader"));
   }
 }

@@ -53,7 +53,7 @@ class ClientConnection final : private Channel::Handler {
   void CheckDeadline(int64_t now_micros);
   // Closes the connection once it has answered the requests that it has received.
   void Shutdown();
-  // Closes the connection at once, and drops its output. `why` is OK unless the operator should learn of it.
+  // Closes the connection at once, and drops its output. Pass an error as `why` only if the operator should see it.
   void Close(const absl::Status& why);
 
   // Returns true if a request has arrived or been answered since the last call.

@@ -35,7 +35,7 @@ class ConnectionOwner {
   virtual void ResumeAfterTransaction(ConnectionId connection) = 0;
   // Asks for a call of ClientConnection::OnFresh once the state includes everything that is committed now.
   virtual void AwaitFresh(ConnectionId connection) = 0;
-  // Asks the server to destroy a connection. `why` is OK unless the operator should learn of it.
+  // Asks the server to destroy a connection. Pass an error as `why` only if the operator should see it.
   virtual void Remove(ConnectionId connection, const absl::Status& why) = 0;
 };
 

@@ -17,7 +17,7 @@ namespace {
 using absl::StrAppend;
 using absl::StrAppendFormat;
 
-// Clients choose their features by the number, and monitoring tools expect the date.
+// Clients enable features according to the version number, and monitoring tools expect a build date.
 std::string Version() { return absl::StrCat("3.9.0-lockstep-", runtime::kVersion, ", built on 01/01/1970 00:00 UTC"); }
 
 const char* NameOf(Mode mode) {
@@ -190,7 +190,7 @@ class Report {
     if (listing.size() > context_.options.response_bytes_max) listing += "(truncated at the response size limit)\n";
   }
 
-  // A watched path is not validated, so it could otherwise forge lines.
+  // Watched paths are not validated, so a client could otherwise use one to forge lines of the output.
   void AppendPathLine(std::string& listing, const char* indent, std::string_view path) const {
     std::string text(path);
     std::ranges::replace_if(

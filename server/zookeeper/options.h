@@ -34,7 +34,7 @@ struct Options {
   // take more than the second.
   size_t connection_watch_bytes_max = 128 << 20;
   size_t watch_bytes_max = 1 << 30;
-  // Further connections are closed at once. A limit of 0 for each address means no limit.
+  // Connections beyond these limits are closed at once. A per-address limit of 0 means no limit.
   size_t connections_max = 1 << 16;
   size_t connections_per_address_max = 0;
 

@@ -11,8 +11,8 @@ using znodes::OpCode;
 
 size_t BytesOf(const QueuedRequest& request) { return sizeof(request) + request.body.size(); }
 
-// A login changes the identities of later writes. A sync must complete before the reads after it can run. The other two
-// close the connection.
+// Returns true if later writes must wait for `request`. A login changes the identities of later writes. A sync must
+// complete before the reads after it can run. SASL and unimplemented requests close the connection.
 bool BlocksLaterWrites(const QueuedRequest& request, int64_t last_fresh_sync) {
   return request.op == OpCode::kAuth || (request.op == OpCode::kSync && request.number > last_fresh_sync) ||
          request.op == OpCode::kSasl || request.refusal == znodes::Error::kUnimplemented;
@@ -40,7 +40,8 @@ void RequestQueue::SubmitWrites(int64_t last_fresh_sync, Submit submit) {
   for (size_t next = submitted_; next < requests_.size() && !is_closing_; ++next) {
     QueuedRequest& request = requests_[next];
     if (!request.is_write()) {
-      // A read with no write before it has no moment at which it is sure to run.
+      // A write may pass a read only if an earlier write is in flight, because applying that write is what triggers the
+      // read.
       const bool is_passable = submitted_ > 0 && !BlocksLaterWrites(request, last_fresh_sync);
       if (!is_passable || passed_reads_ + next - submitted_ >= kPassedReadsMax) return;
       continue;

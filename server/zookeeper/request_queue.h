@@ -46,7 +46,7 @@ class RequestQueue {
 
   // The visitor submits a write, and returns the sequence number of its batch.
   using Submit = absl::FunctionRef<int64_t(const QueuedRequest& write)>;
-  // Numbers and submits the writes that may go to the log now. The syncs up to `last_fresh_sync` have waited enough.
+  // Numbers and submits the writes that may go to the log now. The syncs numbered up to `last_fresh_sync` are complete.
   void SubmitWrites(int64_t last_fresh_sync, Submit submit);
   // Submits all unanswered writes again if the first of them was in a batch up to `last_lost_batch`.
   void Resubmit(int64_t last_lost_batch, Submit submit);
@@ -55,7 +55,7 @@ class RequestQueue {
   std::deque<QueuedRequest> requests_;
   size_t bytes_ = 0;
   size_t submitted_ = 0;     // This counts the requests up to and including the last submitted write.
-  size_t passed_reads_ = 0;  // This counts those among them that are not writes.
+  size_t passed_reads_ = 0;  // The number of non-writes among those `submitted_` requests.
   int64_t last_write_number_ = 0;
   bool is_closing_ = false;  // A closeSession has been submitted.
 };

@@ -101,9 +101,9 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   std::set<ConnectionId> awaiting_transaction_;
   std::vector<ConnectionId> removed_;
 
-  // If this is set, the server needs its lease and lacks it. It closes its connections at that time.
+  // Set while the server needs its lease but lacks it. The value is the time at which it closes its connections.
   std::optional<int64_t> cut_off_micros_;
-  bool needed_lease_ = false;  // This was the case at the previous tick.
+  bool needed_lease_ = false;  // True if the server needed its lease at the previous tick.
   bool is_shut_down_ = false;
   int64_t connections_dropped_ = 0;
   int64_t sessions_expired_ = 0;
@@ -227,7 +227,8 @@ void Server::Parts::OnOpen(znodes::OwnerId owner, const znodes::Open& open, int6
   if (!is_own) return;
   ClientConnection* const connection = Find(open.connection);
   if (epoch != 0) {
-    // If the client has given this attempt up, it may be using another member, which answers until its lease ends.
+    // If the client has abandoned this attempt, it may be using another member, which keeps answering until its own
+    // lease ends. The session's timeout then starts one lease period later.
     const bool is_abandoned = connection == nullptr || !connection->needs_session();
     const int64_t start = now_micros() + (is_abandoned ? ToMicros(context_.options.lease_millis) : 0);
     sessions_.Set(open.session, {.epoch = epoch,
@@ -307,7 +308,7 @@ void Server::Parts::Tick() {
     cut_off_micros_.reset();
   }
   needed_lease_ = needs_lease;
-  // Without the lease, the silence may be this member's fault. The leader then expires the sessions, if it has to.
+  // Without the lease, a client's silence may be this member's fault, so expiring sessions is left to the leader.
   if (needs_lease && !cut_off_micros_.has_value()) ExpireSilentSessions(now);
   if (needs_lease || !connections_.empty()) StartTicking();
 }
@@ -316,7 +317,7 @@ void Server::Parts::CheckLease(int64_t now) {
   if (context_.batcher.has_lease()) return;
   const Options& options = context_.options;
   if (!cut_off_micros_.has_value()) {
-    // A server that was idle has only just asked for its lease.
+    // A server that was idle has only just asked for its lease, so it gets one extra lease period to obtain it.
     cut_off_micros_ = now + ToMicros(options.cut_off_millis) + (needed_lease_ ? 0 : ToMicros(options.lease_millis));
   } else if (now >= *cut_off_micros_) {
     CloseSessionConnections(absl::UnavailableError(WhyUnavailable()));

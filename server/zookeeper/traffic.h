@@ -34,7 +34,7 @@ struct Traffic {
   // These describe the last response. Only a connection sets all of them.
   int64_t last_latency_millis = 0;
   std::optional<znodes::OpCode> last_op;
-  int32_t last_xid = 0;  // It ignores the fixed xids.
+  int32_t last_xid = 0;  // The reserved, negative xids are not recorded.
   znodes::Zxid last_zxid = kUnknownZxid;
   int64_t last_sent_wall_millis = 0;
 };

@@ -48,7 +48,7 @@ struct Node {
   int32_t next_sequence = 0;
   bool is_container = false;
   int64_t ttl_millis = 0;  // This is 0 unless the node has a TTL.
-  int64_t due_millis = 0;  // The server may remove a removable node after this log time.
+  int64_t due_millis = 0;  // A node for which IsRemovable is true may be removed after this log time.
 
   friend bool operator==(const Node&, const Node&) = default;
 };

@@ -1,4 +1,4 @@
-// These tests run State and the model on the same random commands, and compare all that either lets anyone see.
+// These tests run State and the model on the same random commands, and compare all observable behaviour.
 #include "kvsm/znodes/model/model.h"
 
 #include <gtest/gtest.h>
@@ -62,8 +62,8 @@ auto Collect(RowMap& rows) {
   };
 }
 
-// A Comparison has three replicas: the model, a State that works in small slices, is frozen and is reloaded, and a
-// State to which none of that happens.
+// A Comparison has three replicas: the model; a State that works in small slices and is repeatedly frozen and reloaded;
+// and a State that runs undisturbed.
 class Comparison {
  public:
   explicit Comparison(uint64_t seed, int damage_percent = 0) : damage_percent_(damage_percent) {
@@ -140,7 +140,8 @@ class Comparison {
                        .lease_millis = random.Chance(90) ? 2000 : 500,
                        .wall_millis = static_cast<int64_t>(random.Below(1'000'000))},
                       batch);
-    // The records are drawn against a copy that follows them, so that they build on each other.
+    // Each record is generated from a copy of the model that has applied the earlier records, so that they build on
+    // each other.
     LogModel ahead = model_;
     const std::string header = batch;
     for (uint64_t count = random.Below(8); count > 0; --count) {

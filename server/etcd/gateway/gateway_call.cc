@@ -104,7 +104,7 @@ void GatewayCall::ParseRequests(std::string text) {
         }
         const RpcStatus status{RpcCode::kInvalidArgument, std::string(parsed->status().message())};
         Abort(status);
-        // A malformed body gets this form even if the method streams.
+        // A malformed body is reported in the unary error format, even for a streaming method.
         if (!is_websocket_) Write(HttpStatusOf(status.code), ErrorJson(status), false);
       });
 }

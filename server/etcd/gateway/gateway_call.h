@@ -81,7 +81,7 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   mutable bool owes_progress_ = false;
 
   std::list<std::vector<std::string>> responses_;
-  size_t response_bytes_ = 0;  // Of responses_ and of the response that is being converted.
+  size_t response_bytes_ = 0;  // The size of `responses_` plus the response that is being converted.
   bool is_converting_ = false;
   std::string text_;  // The JSON of the current response.
   size_t text_written_ = 0;

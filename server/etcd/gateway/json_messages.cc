@@ -33,7 +33,7 @@ absl::StatusOr<std::string> FromJson(const Descriptor* type, std::string_view js
   return message->SerializeAsString();
 }
 
-// Returns about the size of the JSON for the serialized message in `input`, and more rather than less.
+// Estimates the size of the JSON for the serialized message in `input`, erring on the high side.
 size_t EstimateJsonBytes(const Descriptor* type, google::protobuf::io::CodedInputStream& input) {
   using google::protobuf::internal::WireFormatLite;
   constexpr size_t kPunctuationBytes = 8;

@@ -39,7 +39,7 @@ bool IsUsualPrefix(std::string_view key, size_t length) {
          (is_letter(key[length - 1]) && is_digit(key[length]));
 }
 
-// Returns the text whose hash names the range: the prefix, if the range is all keys that have one.
+// Returns the text that is hashed to identify the range. For a prefix range, this is the prefix.
 std::string RangeName(const RangeRequest& request) {
   const std::string zero(1, '\0');
   if (request.key() == zero && request.range_end() == zero) return "";

@@ -65,7 +65,7 @@ TEST(ToldTest, Reads) {
   EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_GET, request, RangeResponse(), 7), "7");
   Add(response, "b", 6);
   EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_GET, request, response, 7), "7 a=5v b=6v");
-  // Neither does a key that a filter excluded.
+  // A key that a filter has excluded yields no fact either.
   request.clear_range_end();
   request.set_min_mod_revision(6);
   EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_GET, request, RangeResponse(), 7), "7");

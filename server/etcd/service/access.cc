@@ -44,8 +44,9 @@ constexpr size_t kHeldMessageOverheadBytes = 64;
 const RpcStatus kTooMuchHeld = {RpcCode::kResourceExhausted,
                                 "lockstep: too many requests wait for this member to catch up; try another member"};
 
-// A token is stored with 1/20 more than its time to live, and a use is replicated if the last replicated one is 1/25 of
-// that ago. So a token outlives its last use by at least its time to live, and by at most 5 % more.
+// A token is stored with its time to live (TTL) plus TTL/20. A use of the token is replicated only if at least TTL/25
+// has passed since the last replicated use. So a token outlives its last use by at least its TTL, and by at most 5 %
+// more.
 constexpr int64_t kTtlMarginDivisor = 20;
 constexpr int64_t kKeepAliveDivisor = 25;
 
@@ -127,7 +128,8 @@ Error Access::Identify(const RpcCall& call, Asker& asker) {
   asker = {};
   const RpcMetadata& metadata = call.metadata();
   if (metadata.token.empty()) {
-    // Once users exist, authentication may be enabled by the time the command is applied.
+    // Identify the caller even while authentication is disabled: once users exist, it may be enabled by the time the
+    // command is applied.
     if (auth().was_used() && options_.certificates_name_users && !metadata.peer_name.empty()) {
       asker = {Asker::Kind::kUser, metadata.peer_name, std::numeric_limits<uint64_t>::max()};
     }
@@ -190,7 +192,7 @@ void Access::Flush() {
 // ---- Authorization.
 
 Error Access::Judge(const RpcCall& call, const Row& row) {
-  // The users of a corrupt member cannot be trusted either.
+  // On a corrupt member, the stored users and roles cannot be trusted.
   const uint64_t self = MemberOf(options_.self);
   if (row.reads_keys && machine_.state()->alarms().contains({self, etcdserverpb::CORRUPT})) return Error::kCorrupt;
   Asker asker;

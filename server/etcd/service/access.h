@@ -63,7 +63,9 @@ class Access {
 
   // Returns the hash under which a token is stored.
   static std::string HashOf(std::string_view token);
-  // Returns the time to live to store with a token. It has a margin, because not every use of a token is replicated.
+  // Returns `ttl_millis` plus 5 %, which is the lifetime to store with a token. Using a token extends its lifetime, but
+  // only some uses are written to the log. The extra 5 % keeps the token valid for `ttl_millis` after an unlogged use
+  // too.
   static int64_t StoredTtlMillis(int64_t ttl_millis);
   // Records that this member has just issued the token with this hash.
   void OnGiven(const std::string& hash);

@@ -48,8 +48,8 @@ void ClusterVersions::Register(RpcMethods& methods) {
 
 void ClusterVersions::Update() {
   if (ShouldRaise() && !raise_.is_set()) raise_.Set(0, [this] { TryToRaise(); });
-  // A member that still replays its log may pass through a version that was lowered again, and may need an older peer
-  // to learn that.
+  // A member that is still replaying its log may reach a version that a later entry lowers again. It must not refuse
+  // older peers yet, because it may need one of them to receive that entry.
   if (!context_.reads.caught_up()) return;
   const std::pair<uint32_t, bool> current(context_.keys().cluster_version(), context_.keys().is_downgraded());
   if (std::exchange(announced_, current) == current) return;
@@ -104,7 +104,7 @@ std::optional<NodeId> ClusterVersions::FindMemberBelow(uint32_t version) const {
   for (const NodeId member : context_.consensus->state().configuration().Members()) {
     if (is_below(member)) return member;
   }
-  // The table leads the configuration while a member is being added.
+  // A member that is being added appears in the member table before it appears in the configuration.
   for (const auto& [id, member] : context_.keys().members().all()) {
     if (is_below(NodeOf(id))) return NodeOf(id);
   }
@@ -144,7 +144,8 @@ void ClusterVersions::Downgrade(const kvsm::Asker& asker, std::string_view bytes
       return refuse(keys.is_downgraded() ? Error::kDowngradeInProcess : Error::kInvalidDowngradeTargetVersion);
     }
   }
-  // A member that missed the downgrade would keep refusing the older peers that could tell it.
+  // All members must be connected. One that missed the downgrade would keep refusing its downgraded peers, and so could
+  // never learn of it.
   if (const std::optional<NodeId> member = FindMemberBelow(std::max(target, kvsm::kClusterVersionChecks));
       member.has_value()) {
     return done({RpcCode::kFailedPrecondition,

@@ -14,9 +14,9 @@ namespace {
 // takes less than 2 % of any two minutes.
 constexpr int64_t kElapsedPerCredit = 64;
 constexpr int64_t kCreditMicrosMax = 500'000;
-// A slice that took longer than this was suspended, and is not charged for it.
+// A slice that took longer than this was probably suspended, so the excess time is not charged.
 constexpr int64_t kChargeMicrosMax = 100'000;
-// The first report waits this part of an election timeout for the hash.
+// The first report waits for the full hash for at most an election timeout divided by this number.
 constexpr int64_t kFirstReportDivisor = 10;
 
 }  // namespace
@@ -65,7 +65,7 @@ void CorruptionCheck::SchedulePeriodicCheck() {
 // ---- Hashing.
 
 void CorruptionCheck::OnCheckApplied(Index index) {
-  // The others have long passed a check that this member replays.
+  // Skip a check that is replayed from the log, because the other members finished it long ago.
   if (!context_.reads.caught_up() || !IsPossible()) return;
   hashed_ = context_.machine.state();
   hasher_.emplace(hashed_);

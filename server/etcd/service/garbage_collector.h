@@ -1,5 +1,4 @@
-// GarbageCollector is the garbage collector: it makes the state machine free compacted versions incrementally, between
-// other work.
+// GarbageCollector makes the state machine free compacted versions incrementally, between other work.
 //
 // It pauses between steps. While commands are being applied, each pause is several times as long as a step.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_GARBAGE_COLLECTOR_H_

@@ -86,7 +86,7 @@ class KvMachine final : public StateMachine, private DurableMachine {
   absl::StatusOr<LogPosition> Find(kvsm::Storage& storage, std::vector<Note>& notes);
   static absl::Status Keep(kvsm::Machine& machine, LogPosition last, std::span<const Note> notes);
 
-  // Returns true if `command` must not be applied, now or because of an earlier one.
+  // Returns true if `command` must not be applied, because it or an earlier command is unsupported.
   bool HaltsAt(const Command& command);
 
   void EnforceHistoryLimit();

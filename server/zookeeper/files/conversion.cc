@@ -31,7 +31,8 @@ struct Affected {
   std::string example;
 };
 
-// Each server updates the usage of a quota without transactions, and counts it again when it starts. So does this.
+// Recomputes the usage of each quota, as ZooKeeper does at startup. Servers update the usage without logging
+// transactions.
 Affected RecountQuotas(DataTree::Nodes& nodes) {
   Affected limited;
   const std::string root = absl::StrCat(kQuotaPath, "/");
@@ -54,7 +55,8 @@ Affected RecountQuotas(DataTree::Nodes& nodes) {
   return limited;
 }
 
-// The node lists ZooKeeper's servers, to which clients such as Curator would connect. The new cluster fills it again.
+// The config node lists the old ZooKeeper servers, to which clients such as Curator would connect. It is cleared here,
+// and the new cluster fills it again.
 void ClearConfig(Node& config) {
   config.data = "";
   config.stat = {.cversion = config.stat.cversion, .aversion = config.stat.aversion, .pzxid = config.stat.pzxid};

@@ -104,7 +104,8 @@ void DataTree::Create(const Change& change, const Transaction& transaction) {
                           .pzxid = zxid};
   const SharedAcl acl = Share(change.acl);
   if (!AddNode(change.path, {std::optional<std::string>(change.data), acl, stat})) {
-    // If the snapshot has the node already, it has counted it in the parent too, but it may lack the ACL.
+    // If the fuzzy snapshot already has the node, the parent's counters include it too, but the node's ACL may be
+    // missing.
     return Modify(change.path, [&acl](Node& node) { node.acl = acl; });
   }
   Modify(ParentOf(change.path), [&](Node& parent) {

@@ -30,7 +30,8 @@ using SharedAcl = std::shared_ptr<const std::string>;
 
 struct Node {
   std::optional<std::string> data;
-  // It is null if a snapshot refers to an ACL that it does not define, because the ACL came into use meanwhile.
+  // Null if a snapshot refers to an ACL that it does not define, because the ACL came into use while the snapshot was
+  // written.
   SharedAcl acl;
   // The cversion counts only creations. The ephemeral_owner also encodes containers and TTLs. The sizes are unused.
   znodes::Stat stat;

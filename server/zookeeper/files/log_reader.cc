@@ -38,8 +38,9 @@ bool EndsWithZeros(Stream& stream) {
   }
 }
 
-// Returns true if a record ends within `body`, which a frame with `checksum` claims as one incomplete transaction. The
-// frame is then damaged. The record is either the frame's own or a later one.
+// Distinguishes a damaged frame from a torn write. `body` follows a frame header with `checksum`, and seems to be one
+// incomplete transaction. Returns true if `body` contains the end of a complete record, either this frame's or a later
+// one, which means that the frame is damaged.
 bool ContainsRecord(std::string_view body, uint64_t checksum) {
   uint32_t prefix_checksum = 1;
   int candidates = 0;

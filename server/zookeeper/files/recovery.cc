@@ -24,7 +24,7 @@ constexpr const char* kEpochFile = "currentEpoch";
 constexpr const char* kSkipAdvice = " (--skip-hash-check accepts this)";
 constexpr const char* kUseAnotherServer = ". Import the files of another ZooKeeper server";
 
-// The name of a snapshot has the last zxid before it was begun, and that of a log has its first zxid.
+// A snapshot's file name holds the last zxid before the snapshot began. A log's file name holds the log's first zxid.
 struct NumberedFile {
   bool operator<(const NumberedFile& other) const { return std::tie(zxid, name) < std::tie(other.zxid, other.name); }
 
@@ -258,8 +258,9 @@ class Recovery {
     return CheckDigest(transaction);
   }
 
-  // A zxid does not reveal that the end of the previous epoch is missing, but a digest that stops matching there does.
-  // Other mismatches are no errors: they are normal while the tree is fuzzy, and ZooKeeper itself only logs the rest.
+  // Zxids do not reveal that the end of the previous epoch is missing, but a digest that stops matching at the start of
+  // an epoch does. Other mismatches are not errors: they are normal while the tree is fuzzy, and even later ZooKeeper
+  // only logs them.
   absl::Status CheckDigest(const Transaction& transaction) {
     if (!transaction.digest.has_value()) {
       if (!transaction.changes.empty() || transaction.closes_session) matches_digest_ = false;

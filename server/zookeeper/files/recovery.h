@@ -25,7 +25,8 @@ struct RecoveryOptions {
   // These are ZooKeeper's dataDir and dataLogDir, or their subdirectories version-2. The second may be empty.
   std::string data_dir;
   std::string data_log_dir;
-  // If this is set, the result of the digests causes only a warning at a new epoch, and at a gap within a log file.
+  // If true, two findings are warnings instead of errors: a digest that stops matching at the start of an epoch, and a
+  // gap within a log file that no later digest shows to be harmless.
   bool skip_digest_check = false;
 };
 

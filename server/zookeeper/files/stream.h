@@ -18,7 +18,7 @@ using FileInput = runtime::BboltInput;
 // A larger field or transaction is treated as damage. ZooKeeper's default limit, jute.maxbuffer, is 1 MiB.
 inline constexpr size_t kRecordBytesMax = 64 << 20;
 
-// Returns the Adler-32 checksum of the bytes that have `checksum`, followed by `bytes`. That of no bytes is 1.
+// Extends the Adler-32 `checksum` with `bytes`. The checksum of an empty input is 1.
 uint32_t ExtendAdler32(uint32_t checksum, std::string_view bytes);
 
 class Stream {
