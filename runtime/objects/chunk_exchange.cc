@@ -39,7 +39,8 @@ void ChunkExchange::Request(std::vector<DataReference> entries, Index snapshot, 
   Pending pending{.lacking = std::move(entries), .snapshot = snapshot, .done = std::move(done)};
   pending.peers = callbacks_.peers();
   std::erase_if(silent_, [&](NodeId peer) { return std::ranges::count(pending.peers, peer) == 0; });
-  std::ranges::stable_partition(pending.peers, [this](NodeId peer) { return !silent_.contains(peer); });
+  std::stable_partition(pending.peers.begin(), pending.peers.end(),
+                        [this](NodeId peer) { return !silent_.contains(peer); });
   AskNext(std::move(pending));
 }
 
