@@ -226,10 +226,10 @@ TEST_F(ManyGroups, ADestroyedGroupReturnsItsFilesAndNeverComesBack) {
   Put(7, "a", "b");
   Snapshot(1, 7);
   EXPECT_EQ(CountEntries(options(1).directory + "/groups"), 1);
-  EXPECT_EQ(CountEntries(directory_ + "/bulk/data"), 1);
+  EXPECT_TRUE(std::filesystem::exists(directory_ + "/bulk/data/7-0/chunk"));
   ASSERT_EQ(node(1).DestroyGroup(7, kPatienceMicros), absl::OkStatus());
   EXPECT_EQ(CountEntries(options(1).directory + "/groups"), 0);
-  EXPECT_EQ(CountEntries(directory_ + "/bulk/data"), 0);
+  EXPECT_FALSE(std::filesystem::exists(directory_ + "/bulk/data/7-0"));
   Stop(1);
   Start({1});
   EXPECT_TRUE(absl::IsFailedPrecondition(node(1).CreateGroup(7, "map", {{1, 0}})));

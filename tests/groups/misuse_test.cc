@@ -72,28 +72,23 @@ TEST_F(Misuse, ANodeAndAMultiNodeRefuseEachOthersDirectories) {
 TEST_F(Misuse, AProcessStartsOnlyWithItsOwnBulkData) {
   const std::string bulk = directory_ + "/bulk";
   options(1).data_directory = bulk;
-  Start({1, 2});
+  Start({1});
   Create(7, 7, {1}, "bulk");
   Stop(1);
-  Stop(2);
 
   options(1).data_directory = "";
-  EXPECT_THAT(TryStart(1), IsError(kPrecondition, "set `data_directory`"));
+  EXPECT_THAT(TryStart(1), IsError(kPrecondition, "bulk data"));
   options(1).data_directory = directory_ + "/not-mounted";
-  EXPECT_THAT(TryStart(1), IsError(kPrecondition, "mount its disk"));
-  options(2).data_directory = directory_ + "/added-later";
-  EXPECT_THAT(TryStart(2), IsError(kPrecondition, "leave `data_directory` empty"));
-  options(3).data_directory = bulk;
-  EXPECT_THAT(TryStart(3), IsError(kPrecondition, "another process"));
-  options(4).directory = bulk;
-  EXPECT_THAT(TryStart(4), IsError(kPrecondition, "give it as `data_directory`"));
+  EXPECT_THAT(TryStart(1), IsError(kPrecondition, "mount"));
+  options(2).data_directory = bulk;
+  EXPECT_THAT(TryStart(2), IsError(kPrecondition, "belong to"));
   options(1).data_directory = bulk;
   const std::string own = std::exchange(options(1).directory, directory_ + "/log-not-mounted");
-  EXPECT_THAT(TryStart(1), IsError(kPrecondition, "mount its disk"));
+  EXPECT_THAT(TryStart(1), IsError(absl::StatusCode::kDataLoss, "log is gone"));
 
   options(1).directory = own;
-  options(1).data_directory = directory_ + "/moved";
-  std::filesystem::rename(bulk, options(1).data_directory);
+  options(1).data_directory = "";
+  std::filesystem::rename(bulk + "/data", own + "/data");
   Start({1});
   Put(7, "a", "b");
 }

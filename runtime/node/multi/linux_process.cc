@@ -8,7 +8,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "runtime/node/addresses.h"
-#include "runtime/node/multi/bulk_directory.h"
 #include "runtime/node/multi/multi_metrics.h"
 #include "runtime/posix/pooled_files.h"
 #include "runtime/recording/shared_recorder.h"
@@ -45,7 +44,6 @@ absl::Status LinuxProcess::Open(MachineFactory make_machine) {
   pool_ = *std::move(pool);
   absl::Status status = OpenDirectories();
   if (status.ok()) status = OpenGroups(Guarded(std::move(make_machine)));
-  if (status.ok()) status = MarkBulkDirectory(*disk_.files, bulk_disk_.files.get(), options_);
   return status.ok() ? ServeMetrics() : status;
 }
 
@@ -63,7 +61,6 @@ absl::Status LinuxProcess::OpenDirectories() {
   absl::Status status = OpenDisk(options_.directory, disk_, cache_);
   if (status.ok() && !options_.data_directory.empty())
     status = OpenDisk(options_.data_directory, bulk_disk_, bulk_cache_);
-  if (status.ok()) status = CheckBulkDirectory(*disk_.files, bulk_disk_.files.get(), options_);
   if (!status.ok()) return status;
   // The log and the recording each have their own PosixFiles, so that no other work queues ahead of theirs.
   auto files = PosixFiles::Make(loop_, options_.directory, SyncMethod::kBest);

@@ -368,10 +368,12 @@ Answer MultiNode::RemoveMember(GroupId group, uint32_t process, int64_t timeout_
 }
 
 Answer MultiNode::TransferLeadership(GroupId group, uint32_t process, int64_t timeout_micros) {
-  return impl_->AwaitOnMember(group, process, Pick::kNewest, timeout_micros,
-                              [](Group& running, NodeId member, AnswerDone done) {
-                                return running.TransferLeadership(member, std::move(done));
-                              });
+  return impl_->AwaitOnMember(
+      group, process, Pick::kNewest, timeout_micros, [](Group& running, NodeId member, AnswerDone done) {
+        // A repeated call succeeds, once a quorum has confirmed that this replica leads.
+        const bool leads = running.state().role == Role::kLeader && member == running.options().id;
+        return leads ? running.AwaitCurrentState(std::move(done)) : running.TransferLeadership(member, std::move(done));
+      });
 }
 
 Answer MultiNode::MoveReplica(GroupId group, uint32_t from, const NewReplica& to, int64_t timeout_micros) {

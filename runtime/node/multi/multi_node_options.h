@@ -29,7 +29,8 @@ struct MultiNodeOptions : GroupSetOptions {
   }
 
   // If it is not empty, the replicas keep their bulk data (ReplicaContext::data_files) in this directory, which may be
-  // on another disk than `directory`. The two directories belong together from the first start on.
+  // on another disk than `directory`. A process does not start without its bulk data. To move that, move the
+  // subdirectory `data` while the process is stopped.
   std::string data_directory;
 
   // The threads that run state machines, snapshots and bulk data. The log and the recording have threads of their own.
