@@ -112,7 +112,8 @@ class ShardRun {
     return result;
   }
 
-  // Returns the smallest failure of `property` in the shard. Records `candidate` only if it is that one.
+  // Returns the shard's failure of `property` with the fewest steps: either `candidate` or one from before the shard
+  // was resumed. The trace of `candidate` is recorded only if `candidate` is the result.
   const RecordedFailure& Smallest(const std::string& property, const sim::CampaignFailure& candidate) {
     const FailureGroup* const earlier = start_.tally.FailuresOf(property);
     if (earlier != nullptr && earlier->smallest.violation.step <= candidate.result.violation->step) {

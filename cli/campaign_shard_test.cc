@@ -81,8 +81,8 @@ class CampaignShardTest : public testing::Test {
 
   std::string PathOf(uint32_t index) const { return absl::StrCat(directory_, "/", index, kResultExtension); }
 
-  // Runs one process of a shard. It is told to stop after `runs` runs, unless that is 0. If it `is_killed`, only its
-  // first checkpoint is saved.
+  // Simulates one process that works on a shard. The process is told to stop after `runs` runs, unless `runs` is 0.
+  // If `is_killed` is true, only its first checkpoint is saved.
   ShardResult RunProcess(uint32_t index, uint32_t jobs = 1, int runs = 0, bool is_killed = false) {
     stop_ = false;
     runs_until_stop_ = runs;

@@ -29,7 +29,7 @@ void Pace::Take(double seconds, uint64_t steps) {
   if (!samples_.empty() && seconds < samples_.back().seconds + interval_) return;
   samples_.push_back({seconds, steps});
   if (samples_.size() < kSamplesMax) return;
-  // Every other sample is enough from now on.
+  // The buffer is full, so drop every second sample and take samples less often from now on.
   for (size_t i = 0; 2 * i < samples_.size(); ++i) samples_[i] = samples_[2 * i];
   samples_.resize((samples_.size() + 1) / 2);
   interval_ = 1.5 * seconds / kSamplesMax;

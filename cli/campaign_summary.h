@@ -39,8 +39,8 @@ class Pace {
 // FailureGroup describes the runs that violated one property.
 struct FailureGroup {
   uint64_t count = 0;
-  std::vector<uint64_t> seeds;  // These are the first ones, at most sim::kFailingSeedsListedMax.
-  RecordedFailure smallest;     // This is the first of the runs that reach the violation in the fewest steps.
+  std::vector<uint64_t> seeds;  // The first failing seeds, at most sim::kFailingSeedsListedMax of them.
+  RecordedFailure smallest;     // The run that fails in the fewest steps; the earliest such run if several tie.
 
   const std::string& property() const { return smallest.violation.property; }
 };

@@ -104,7 +104,8 @@ ReportJson OptionsJson(const CampaignPlan& plan) {
   return json;
 }
 
-// Returns a test case. Its `details` are in an element with the name `element`, which has `message` if it is not empty.
+// Returns a JUnit <testcase> with one child element, whose tag is `element` and whose text is `details`. A
+// non-empty `message` becomes an attribute of the child.
 std::string JunitCase(const CampaignSummary& summary, const std::string& name, const char* element,
                       const std::string& message, const std::string& details) {
   return absl::StrFormat(

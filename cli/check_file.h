@@ -1,4 +1,5 @@
-// Checks one input of `lockstep check`. Selects the checker for the input and tries its other plausible readings.
+// Checks one input of `lockstep check`. Selects the checker for the input and, if the input is ambiguous, also
+// checks its other plausible interpretations.
 #ifndef LOCKSTEP_CLI_CHECK_FILE_H_
 #define LOCKSTEP_CLI_CHECK_FILE_H_
 

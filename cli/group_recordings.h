@@ -1,5 +1,5 @@
-// GroupRecordings holds one group's part of the shared recordings of processes, as temporary files that replay like
-// the recordings of single members.
+// A process that hosts many Raft groups writes one shared recording for all of them. GroupRecordings extracts one
+// group from such recordings into temporary files, which replay like the recordings of single members.
 #ifndef LOCKSTEP_CLI_GROUP_RECORDINGS_H_
 #define LOCKSTEP_CLI_GROUP_RECORDINGS_H_
 
@@ -20,8 +20,8 @@ class GroupRecordings {
   GroupRecordings& operator=(const GroupRecordings&) = delete;
 
   // Extracts `group` from each shared recording in `paths`, and keeps the other paths as they are. `group` is 0 if the
-  // user has named none. Damage, and processes without the group, are reported on standard error. Call it once.
-  // Errors: InvalidArgument or NotFound, with the groups that there are; those of the files.
+  // user has not named a group. Damage, and processes without the group, are reported on standard error. Call it once.
+  // Errors: InvalidArgument or NotFound, with a list of the available groups; any error from accessing the files.
   absl::Status Extract(const std::vector<std::string>& paths, uint64_t group);
 
   const std::vector<std::string>& paths() const { return paths_; }

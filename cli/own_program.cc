@@ -53,7 +53,8 @@ bool TakeIsolationFlags(std::vector<char*>& arguments, FuzzOptions& options) {
 
 Runner RunnerFor(std::string_view verb, const Runner& run, const FuzzOptions& options) {
   if (options.in_process) return run;
-  // Shrinking crashes thousands of times. A replay shows the machine's own output as it comes.
+  // Shrinking makes workers crash thousands of times, so their output is discarded. A replay shows the state
+  // machine's output as it is written.
   const cli::WorkerOutput output = verb == "shrink"   ? cli::WorkerOutput::kDiscard
                                    : verb == "replay" ? cli::WorkerOutput::kInherit
                                                       : cli::WorkerOutput::kCapture;

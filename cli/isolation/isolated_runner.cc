@@ -34,7 +34,8 @@ bool HasTestFailed() {
   return GoogleTestHasNonfatalFailure() || GoogleTestHasFatalFailure();
 }
 
-// LastCall is the state of a run when its latest call into user code began. It survives the worker in its note.
+// LastCall is the state of a run when its latest call into user code began. It is stored in shared memory
+// (WorkerChannel::note), so that it can be read after the worker has died.
 struct LastCall {
   bool is_running;
   NodeId node;
@@ -87,7 +88,7 @@ class WorkerRun final : private sim::Choices::Source, private sim::UserCallListe
     Note(world);
   }
 
-  // Calls nest if simulated time passes within one, so that other nodes run.
+  // Calls into user code can nest: if simulated time passes during one call, other nodes run and make their own.
   void OnLeave(const sim::World& world) override {
     calls_.pop_back();
     if (!calls_.empty()) return Note(world);

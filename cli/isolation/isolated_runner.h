@@ -12,8 +12,9 @@ namespace lockstep::cli {
 
 struct IsolationOptions {
   WorkerOptions worker;
-  // If true, the first run that hangs lowers the limit for all later ones to ten times its slowest call that returned,
-  // or 0.1 s. Shrinking needs this, because each of its successful attempts takes as long as the limit.
+  // If true, the first run that hangs lowers the stall timeout for all later runs, to ten times the duration of that
+  // run's slowest completed call, but not below 0.1 s. Shrinking needs this, because every attempt that reproduces
+  // the hang takes the whole timeout.
   bool lowers_limit_after_hang = false;
 };
 

@@ -28,7 +28,7 @@
 namespace lockstep::cli {
 
 // Both processes map this memory. The stream's bytes from `flushed` to `sent` are in `buffer`, and earlier ones have
-// been written to the pipe. So a dead worker loses none, and a live one rarely makes a system call.
+// been written to the pipe. So no bytes are lost if the worker dies, and sending rarely needs a system call.
 struct WorkerChannel::Shared {
   std::atomic<uint64_t> progress = 0;
   std::atomic<uint64_t> flushed = 0;

@@ -21,8 +21,9 @@ class DivergenceCheck {
  public:
   explicit DivergenceCheck(World& world);
 
-  // Returns the source that `node` yields instead of `source`. `must_be_true` is asked at the source's end, and returns
-  // true if the source may be that of a snapshot or a backup.
+  // Returns the source that `node` should use instead of `source`; on the seemingly diverged server, it may append a
+  // byte. `must_be_true` is called at the end of the data. It returns true if the data may be for a snapshot or a
+  // backup, and so must not be altered.
   std::unique_ptr<runtime::SnapshotSource> Wrap(NodeId node, std::unique_ptr<runtime::SnapshotSource> source,
                                                 std::function<bool()> must_be_true);
 

@@ -146,7 +146,7 @@ runtime::AnswerDone MemberOperator::Expect(Check check) {
     if (!answer.status.ok()) return check(answer, nullptr, nullptr);
     const Log& log = group_.state().log;
     if (answer.index <= log.base_index()) return;  // A snapshot has replaced the configuration before it.
-    // These are copies, because a check may make another request.
+    // The configurations are copied, because `check` may make another request, which can change the log.
     const Configuration before = log.ConfigurationAt(answer.index - 1).configuration;
     const Configuration after = log.ConfigurationAt(answer.index).configuration;
     check(answer, &before, &after);

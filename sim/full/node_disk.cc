@@ -25,8 +25,8 @@ void StackNode::LosePower() {
   if (lost != 0 && kept != 0) world_.Inject(Fault::kTornWrite, FaultPhase::kOnce, id_);
 }
 
-// A node must not lose a term while keeping entries of that term. Writes that hold both are small and rare, so half of
-// the crashes that interrupt one tear it exactly between the two.
+// A node must not lose its stored term while keeping log entries of that term. Writes that contain both the term
+// and entries are small and rare, so half of the crashes that interrupt such a write tear it exactly between the two.
 void StackNode::TearBesideVote() {
   const std::vector<Cut> cuts = CutsBesideVote(disk_, identity_);
   if (cuts.empty() || world_.choices.Below(2) == 0) return;

@@ -113,7 +113,7 @@ size_t StackNode::Machine::ApplyAndCheck(std::span<const runtime::Command> comma
   if (node_.muted()) return applied;
   if (applied == commands.size() && applied != 0) {
     CheckLogTime({commands.back().index, commands.back().term});
-    // States on disk and in backups are compared with these.
+    // The state after each batch is the reference with which states on disk and in backups are compared.
     if (world.scenario.durable_every != 0 || world.scenario.fault_ppm[Fault::kBackup] != 0)
       node_.CheckStateAfterBatch(commands.back().index);
   }

@@ -16,7 +16,7 @@ namespace {
 
 using runtime::MachineKind;
 
-// A procedure is interrupted after fewer changes of files than this.
+// The power loss that interrupts a procedure occurs within this many file-modifying operations.
 constexpr uint64_t kInterruptionsMax = 80;
 
 std::string Problem(std::string_view what, const absl::Status& status) {
@@ -63,7 +63,8 @@ absl::Status SaveStateAsSnapshot(runtime::MemoryDisk& disk, const runtime::LogId
   });
 }
 
-// Returns a hash of the state within the sessions, once the node has taken over the cluster of `identity`.
+// Makes the node take over the cluster of `identity`. Returns a hash of the resulting state of the machine that
+// SessionMachine wraps.
 absl::StatusOr<uint64_t> TakeOver(Application& application, runtime::MemoryDisk& disk,
                                   const runtime::LogIdentity& identity, bool is_durable, uint32_t version,
                                   Choices& choices) {
@@ -245,7 +246,7 @@ std::string CheckDurableTakeover(Application& application, const runtime::Memory
     return Problem("its state does not become a snapshot", status);
   }
   const absl::StatusOr<uint64_t> expected = TakeOver(application, in_memory, identity, false, version, choices);
-  // An application without a machine in memory has nothing to compare with.
+  // If the application has no in-memory machine, there is no reference state to compare with.
   if (absl::IsUnimplemented(expected.status())) return "";
   if (!expected.ok()) return Problem("its snapshot does not become a new cluster", expected.status());
   if (*state == *expected) return "";

@@ -21,7 +21,8 @@
 
 namespace lockstep::sim {
 
-// EndingFaults ends a process at one of its operations that change a file: from then on, they all fail.
+// EndingFaults simulates the death of a process: after a given number of file-modifying operations, all further
+// ones fail.
 class EndingFaults final : public runtime::DiskFaults {
  public:
   static constexpr uint64_t kNever = UINT64_MAX;

@@ -30,7 +30,7 @@ class VersionCheck {
 
   // The node with this state is about to propose `command`.
   void OnProposed(const State& state, std::string_view command);
-  // `command` has reached the machine within the sessions of `node`.
+  // Reports that `command` has reached the machine that the SessionMachine of `node` wraps.
   void OnCommand(NodeId node, const runtime::Command& command);
 
  private:

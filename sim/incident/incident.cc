@@ -9,7 +9,9 @@ namespace lockstep::sim {
 
 namespace {
 
-// A running leader has a heartbeat timer, and any other voter times out within two election timeouts.
+// Returns the time between `moment` and `next` if the member must have been paused in between, and otherwise 0.
+// Timers bound the silence of a running member: a leader has a heartbeat timer, and any other voter times out
+// within two election timeouts.
 int64_t PauseAfter(const Moment& moment, const State& state, const Moment& next) {
   const auto is_running = [](const Moment& m) { return m.kind == MomentKind::kStep || m.kind == MomentKind::kNote; };
   if (!is_running(moment) || !is_running(next) || state.halted ||

@@ -63,9 +63,9 @@ const Pause* Leadership::Take(const Happened& happened) {
   const View* leader_view = ViewOf(state.leader);
   const bool stands_in = follows && (leader_view == nullptr || !leader_view->is_recorded);
   if (stands_in && state.current_term == term_ && now_ - contact_micros_ > timeout_micros_) {
-    // After a pause or a partition, a follower receives old messages, also from a leader that has died since. They
-    // come in one burst, so only messages that keep coming show a living leader. A follower has no answers to track,
-    // and uses the leader's entry for the time of the first message.
+    // After a pause or a partition, a follower receives old messages, possibly from a leader that has since died.
+    // They arrive in one burst, so only messages that keep arriving prove that the leader is alive. A follower does
+    // not otherwise use `answered_micros`, so the leader's slot there stores the time of the first message.
     int64_t& first = view.answered_micros[state.leader];
     if (first <= contact_micros_ || now_ - first > timeout_micros_) first = now_;
     follows = now_ - first >= timeout_micros_ / 2;

@@ -16,8 +16,9 @@ namespace {
 // A larger jump means that the wall clock was set. Smaller ones come from rounding to milliseconds.
 constexpr int64_t kClockSetMicros = 5'000;
 
-// Returns true if the batch's wall time is that of its last step. A batch without a digest was closed by a later note,
-// so its wall time is used only if the steps have no clock of their own, as those of a simulated bare core.
+// Returns true if the batch's wall time can be taken as the time of its last step. A batch without a digest was
+// closed by a later note, and has that note's wall time. That time is used only if the steps have no timestamps of
+// their own, as is the case for a simulated bare core.
 bool HasWallTime(const traces::proto::Inputs& inputs) {
   if (inputs.inputs().empty() || inputs.wall_millis() == 0) return false;
   return inputs.digest_high() != 0 || inputs.digest_low() != 0 || inputs.inputs().rbegin()->now_micros() == 0;

@@ -169,7 +169,8 @@ void Schedule::Begin() {
 
 void Schedule::BeginServer(Server& server, const State& state) {
   server.has_begun = true;
-  // A server that appears late may have entries from after the beginning, so its state cannot be the initial one.
+  // A server whose recording begins late may already have entries from after the start of the interval. In that case
+  // its state cannot serve as its initial state.
   if (state.log.last_term() <= term_) server.state = state;
   transcriber_.OnStart({0, Named(state.id), DurableState(), state, EffectSink()});
   milestones_.Started(server.number);
@@ -195,7 +196,8 @@ void Schedule::OnMoment(const Happened& happened) {
   } else if (moment.kind == MomentKind::kStep) {
     TakeStep(happened);
   }
-  // A finding is reported before its moment, so this moment is the last one.
+  // OnFinding is called before OnMoment for the same step. So if there is a finding, this moment caused it, and the
+  // scenario ends here.
   is_over_ = finding_.has_value();
 }
 
@@ -264,7 +266,8 @@ std::vector<Directive> Schedule::SetupLines() const {
 std::vector<Directive> Schedule::LogLines() const {
   std::vector<Directive> lines;
   if (leader_ != 0) {
-    // The log gets one entry, so that the leader is elected in the term in which it led.
+    // Each founder's log gets one entry of the preceding term, so that the leader is elected in the same term as in
+    // the incident.
     for (uint32_t number = 1; number <= founders_ && term_ > 1; ++number) {
       lines.push_back(Line(Verb::kLog, number));
       lines.back().words = {absl::StrCat(term_ - 1)};
@@ -310,7 +313,9 @@ std::string Schedule::PlayedInstead(const Script& script) const {
   return ToString(milestones.all());
 }
 
-// The simulator checks more than a replay can, so it may report the same bug as another property.
+// Runs `script` in the simulator, and stores the name of the violated property in `broken_`. That name may differ
+// from the one that the incident's replay reported, because the simulator checks more properties and one of those
+// may detect the same bug first.
 void Schedule::FindBrokenProperty(const Script& script) {
   const auto result = Play(script, nullptr);
   if (result.ok() && result->violation.has_value()) broken_ = result->violation->property;

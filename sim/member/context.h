@@ -32,10 +32,10 @@ namespace lockstep::sim::member {
 struct ClusterRecord {
   uint32_t number = 0;  // Clusters are numbered from 0 in the order of their creation.
   uint64_t id = 0;      // Zero until a member has started.
-  // The cluster must hold all writes of `parent` up to this revision.
+  // The cluster must hold all writes of `parent` up to `inherited_revision`.
   const ClusterRecord* parent = nullptr;
   int64_t inherited_revision = 0;
-  // It must start with the znodes that `parent` had at this zxid or later, unless it must start with imported ones.
+  // The cluster must start with the znodes that `parent` had at this zxid or later, or with `imported_znodes` if set.
   int64_t inherited_zxid = 0;
   std::shared_ptr<const znodes::model::Model> imported_znodes;
 

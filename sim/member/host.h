@@ -105,11 +105,11 @@ class Host {
   std::shared_ptr<kvsm::Machine> store() const;
   bool is_listening() const { return state() != nullptr && !is_stopping_; }
   bool is_ready() const { return is_ready_; }
-  // Returns true if a process has been ready since the directory was installed or forced.
+  // Returns true if a process has become ready since the last Install or ForceNewCluster.
   bool was_ready() const { return was_ready_; }
   bool has_exited_as_expected() const { return has_exited_as_expected_; }
   Expectation expectation() const { return expectation_; }
-  // Returns true if the last successful start had --force-new-cluster, so that the flag would be ignored.
+  // Returns true if the last successful start had --force-new-cluster. The next start would then ignore that flag.
   bool was_started_with_force() const { return was_started_with_force_; }
   // Requires: was_ready().
   NodeId node_id() const { return node_id_; }

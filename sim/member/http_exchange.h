@@ -26,8 +26,8 @@ struct HttpCall {
   std::string body;                            // A WebSocket sends it as one message.
   // If this is not empty, it is sent in place of an HTTP/1 request, or of a WebSocket's frames.
   std::string raw;
-  // These two apply to HTTP/2. The first keeps the request stream open. The second repeats the request on more streams,
-  // and makes the client grant no flow-control window for any response.
+  // These two fields apply to HTTP/2. `keeps_sending` keeps the request stream open. `unread_copies` repeats the
+  // request on more streams, and makes the client grant no flow-control window for any response.
   bool keeps_sending = false;
   uint32_t unread_copies = 0;
 };

@@ -84,7 +84,8 @@ void Nemesis::StrikeNetwork() {
   }
 }
 
-// A guest could not keep its deadlines in a paused process. A pause may outlast the healing.
+// Hosts with an embedding program (Host::Guest) are never paused, because its calls would miss their deadlines. A
+// pause may continue after Heal has been called.
 void Nemesis::MaybePause(Fault fault) {
   if (!world_.Strikes(fault)) return;
   const Host* const host = fleet_.Pick(
@@ -96,7 +97,7 @@ void Nemesis::MaybePause(Fault fault) {
   fault == Fault::kPause ? tasks.PauseUntil(world_.now + duration) : tasks.SuspendUntil(world_.now + duration);
 }
 
-// Only the wall clock reveals a suspend to its process, so it never goes back in a run with suspends.
+// A process can detect a suspend only from its wall clock, so that clock is never set back in a run with suspends.
 void Nemesis::MaybeSetWallClock() {
   constexpr int64_t kOffsetMillisMax = 1000;
   Host* const host = Victim(Fault::kClockJump);

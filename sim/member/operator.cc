@@ -153,7 +153,8 @@ void Operator::Announce(const std::string& peer_url, bool as_learner) {
   add.add_peerurls(peer_url);
   add.set_islearner(as_learner);
   procedure_.RetryOnMember("the member is added", [this, add](const Host& asked, const Procedure::Done& done) {
-    // The cluster may need the new member for its quorum, so the list of members is the only way to learn of success.
+    // Once the addition takes effect, the cluster may have no quorum until the new member starts. The /members page is
+    // then the only way to learn that an earlier attempt succeeded.
     api_.Fetch({.address = StackWires::Address(asked.number()), .method = "GET", .target = "/members"},
                world_.scenario.request_timeout_micros, [this, &asked, add, done](const HttpResult& page) {
                  if (ListsUnstartedMember(page, add.peerurls(0))) return done(true);
@@ -171,7 +172,7 @@ void Operator::Remove(NodeId node) {
 
 void Operator::ReplaceMember() {
   const std::vector<Host*> members = fleet_.Members();
-  // The others must be a majority.
+  // The remaining members must form a majority without the one that is replaced.
   if (members.size() < 3) return;
   Host& host = *context_.Pick(members);
   const NodeId node = host.node_id();

@@ -35,10 +35,10 @@ class Process final : public runtime::MemberEnvironment, private runtime::DiskFa
 
   // ---- Faults.
 
-  // Draws whether the process finds its disk full, and whether it dies or fails to examine a path before EndStartup is
-  // called. A start that `rewrites_directory` is rare, so it dies more often.
+  // Draws whether the process finds its disk full, and whether it dies or has a stat call fail before EndStartup is
+  // called. Starts with `rewrites_directory` are rare, so they get a higher probability of dying.
   void DrawStartupFaults(bool rewrites_directory);
-  // Cancels the last two faults, and lets the process die at any later file operation.
+  // Cancels the death and the stat failure drawn for the startup. The process may die at any later file operation.
   void EndStartup();
   void SlowDiskUntil(int64_t micros) { slow_until_ = micros; }
   // The disk has almost no free space until that time. The next process finds it with space again.

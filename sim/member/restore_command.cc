@@ -44,7 +44,8 @@ Backup WithDamage(Backup backup, Choices& choices) {
 }  // namespace
 
 void RestoreCommand::DrawRepetition(const runtime::MemoryDisk& disk) {
-  // A start may finish or refuse an interrupted restore. A directory without any file would be that of a new member.
+  // A server that starts after an interrupted restore may either finish the restore or refuse to run. But it would take
+  // an empty directory for that of a new member, so in that case the restore is always repeated.
   if (is_interrupted() && (disk.Paths().empty() || context_.world.choices.Below(3) == 0)) Repeat();
 }
 
@@ -75,7 +76,7 @@ void RestoreCommand::Run(Process& process, const runtime::MemoryDisk& disk, cons
     stage_ = Stage::kInterrupted;
     context_.Reach(Goal::kRestoreInterrupted);
   } else if (status.ok() || (is_repeated && absl::IsFailedPrecondition(status))) {
-    // A refusal means that an earlier attempt had come far enough.
+    // If a repeated restore is refused, an earlier attempt had already written enough for the server to start.
     End();
   } else if (!process.has_failed_stat() && !process.has_had_io_error() &&
              !(process.has_had_full_disk() && absl::IsResourceExhausted(status))) {

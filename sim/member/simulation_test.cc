@@ -35,9 +35,9 @@ TEST(MemberSimulationTest, ARecordedRunReplaysExactly) {
   }
 }
 
-// A single member that adds a voter needs it at once. A restart of the first member, or a switch of the second one's
-// storage engine, must not leave the cluster without a quorum before that voter has caught up. Nor must a full
-// disk on which the first member cannot store the second one's address.
+// When a single-member cluster adds a voter, the quorum immediately requires that voter. Until the voter has caught
+// up, none of these may leave the cluster without a quorum: a restart of the first member, a switch of the second
+// member's storage engine, or a full disk on which the first member cannot store the second member's address.
 TEST(MemberSimulationTest, ASecondVoterJoinsDespiteRestarts) {
   const std::vector<Fault> faults = {Fault::kMembership, Fault::kCrash, Fault::kEngineSwitch, Fault::kDiskFull};
   uint64_t joins = 0;
@@ -51,8 +51,8 @@ TEST(MemberSimulationTest, ASecondVoterJoinsDespiteRestarts) {
   EXPECT_GT(joins, 0u);
 }
 
-// After a restart, a member that could not record these flags served the list of members without a login, or did not
-// notice that its log was gone.
+// This is a regression test. A member whose full disk kept it from recording `has_users` or `has_log` would, after a
+// restart, serve the list of members without a login, or fail to notice that its log was gone.
 TEST(MemberSimulationTest, FlagsAreRecordedOnAFullDisk) {
   const Scenario scenario = DrawScenario(1, {.stack = Stack::kMember});
   Choices zeros = Choices::Replay({});
@@ -70,8 +70,8 @@ TEST(MemberSimulationTest, FlagsAreRecordedOnAFullDisk) {
   }
 }
 
-// A process had died between the rename and its sync. The next one created a log, and a power loss then removed the
-// member file beside it.
+// This is a regression test. A process died after renaming the member file but before syncing the directory. The
+// next process created a log, and a power loss then removed the member file but kept the log.
 TEST(MemberSimulationTest, AStartMakesTheMemberFileDurable) {
   const Scenario scenario = DrawScenario(1, {.stack = Stack::kMember});
   Choices zeros = Choices::Replay({});

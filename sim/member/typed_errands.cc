@@ -100,7 +100,8 @@ void AskAboutMembers(const TypedContext& client, Fleet& fleet, int64_t deadline)
                     client.Track<Empty>("an update", deadline));
 }
 
-// AuthClients decides when authentication begins, so this repeats what an embedded member does at every start.
+// Only AuthClients may turn authentication on. So this function calls EnableAuth only if authentication is already
+// enabled, as an embedded member does at every start.
 void ConfirmAuth(const TypedContext& client, Fleet& fleet, int64_t deadline) {
   const Host* const host = fleet.PickListeningMember();
   if (host == nullptr || host->cluster() != &client.cluster || !host->store()->auth().enabled()) {

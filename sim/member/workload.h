@@ -34,7 +34,7 @@ uint64_t ValueOf(const std::string& text);
 
 class Workload {
  public:
-  // It receives true if the call has succeeded.
+  // The argument is true if the call has succeeded.
   using Done = std::function<void(bool)>;
 
   // The arguments outlive this object.

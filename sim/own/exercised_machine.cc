@@ -12,7 +12,7 @@
 namespace lockstep::sim {
 namespace {
 
-// A digit changes the value that atoi reads past the end of an argument.
+// The filler is a digit, so that a machine whose atoi reads past the end of an argument gets a wrong value.
 constexpr char kFiller = '7';
 constexpr std::string_view kEarlierReply = "the reply to an earlier command";
 constexpr uint64_t kSlicesPerCommandMax = 1 << 18;
@@ -74,7 +74,8 @@ void ExercisedMachine::ApplyBatch(std::span<const runtime::Command> commands, st
 }
 
 void ExercisedMachine::ApplyInSlices(std::span<const runtime::Command> commands, std::vector<std::string>& replies) {
-  // The answer before the batch is known to be right only until its first command is whole.
+  // The last query is looked up before the batch. Lookups between slices must give the same answer, but only until
+  // the batch's first command has been applied completely.
   std::optional<std::string> answer;
   if (last_query_.has_value()) answer = TextOf(inner_.Lookup(*last_query_));
   for (uint64_t slices = 0; !commands.empty(); ++slices) {
@@ -112,7 +113,8 @@ absl::StatusOr<std::string> ExercisedMachine::Lookup(std::string_view query) {
   return answer;
 }
 
-// Only the sources of a durable machine must survive a restore, and its restores do not come through here.
+// The frozen state can be dropped here. Only a durable machine's snapshot sources must stay readable across a
+// restore, and durable machines are not restored through this method.
 absl::Status ExercisedMachine::Restore(runtime::SnapshotSource& source) {
   held_.reset();
   return inner_.Restore(source);

@@ -120,7 +120,7 @@ class ModelJudge final : public Conversation, public SessionCodec {
   bool failed_ = false;
   uint32_t drawing_client_ = 0;
   StateImages images_;
-  // It is made for the first command. It is null if the application has no machine in memory.
+  // This replica is created at the first command. It is null if the application has no in-memory machine.
   std::optional<std::unique_ptr<BatchingReplica>> batching_;
 };
 

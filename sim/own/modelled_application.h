@@ -108,7 +108,7 @@ class ModelledApplication : public Application {
   // Within Draw, returns the client whose operation is drawn. Clients are numbered from 0, and each has one operation
   // open at a time.
   uint32_t drawing_client() const;
-  // The operation for people.
+  // Returns a human-readable description of the operation.
   virtual std::string Describe(const Operation& operation);
   // Checks an invariant of the machine's state. Returns a description of the violation, or an empty string.
   virtual std::string WrongWith(runtime::StateMachine& /*machine*/) { return ""; }

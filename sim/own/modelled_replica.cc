@@ -44,7 +44,7 @@ class UnjudgedMachine : public runtime::ForwardingMachine {
   const std::unique_ptr<runtime::StateMachine> owned_;
 };
 
-// NumberedMachine also keeps what the machine has made of each command, until the node reports that as executed.
+// NumberedMachine also keeps the result of each command, until the node reports the command as executed.
 class NumberedMachine final : public UnjudgedMachine {
  public:
   NumberedMachine(UserMachine& user, ModelJudge& judge, const ReplicaHost& host)
@@ -71,7 +71,7 @@ class NumberedMachine final : public UnjudgedMachine {
     judge_.CheckInvariant(user_);
   }
 
-  // Returns what the machine has made of the command at `index`, if that has reached it.
+  // Returns the result of the command at `index`, or nothing if that command has not reached the machine.
   std::optional<Carried> Take(Index index) {
     while (!carried_.empty() && carried_.front().command.index <= index) {
       Carried carried = std::move(carried_.front());

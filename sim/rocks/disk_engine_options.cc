@@ -16,7 +16,8 @@ kvsm::DiskOptions SimulatedDiskOptions(const ServerDisk& disk, uint64_t variant)
   options.thresholds.memtable_bytes = storage.memtable_bytes;
   options.thresholds.flush_bytes = storage.flush_bytes;
   options.thresholds.level0_files_max = storage.level0_files_max;
-  // The cache keeps either every block or none, because the allocator decides what a block is charged.
+  // The cache keeps either every block or none. A block's charge against the cache size depends on the memory
+  // allocator, so evictions at any size in between would not be deterministic.
   options.thresholds.block_cache_bytes = variant % 11 == 10 ? 1 : options.cache_bytes;
   return options;
 }

@@ -344,7 +344,8 @@ TEST(RecoveryTest, AMisreadCheckpointDoesNotReplaceTheState) {
   }
 }
 
-// A leader that cannot commit before a follower has its checkpoint applies nothing, so no write would report the error.
+// A failed flush cannot be left for the next write to report. A leader may be unable to commit until a follower has
+// received its checkpoint, so it applies nothing and there is no next write.
 TEST(RecoveryTest, AFailedFlushEndsTheProcess) {
   for (const bool copies : {false, true}) {
     Host host(1);

@@ -10,8 +10,8 @@
 
 namespace lockstep::sim {
 
-// Returns the files of the process's disk. A path is relative to the disk's root, or begins with the disk's place.
-// Every operation is subject to the disk's faults, and fails once the process has ended.
+// Returns the file system of the process's disk. A path is relative to the disk's root, or begins with the path given
+// to MemoryDisk::SetPlace. Every operation is subject to the disk's faults, and fails once the process has ended.
 std::shared_ptr<rocksdb::FileSystem> MakeSimulatedFileSystem(std::shared_ptr<SimulatedThreads> process);
 
 }  // namespace lockstep::sim

@@ -111,7 +111,8 @@ void Judge::OnConnectResponse(const Handshake& response) {
 }
 
 void Judge::Rely(int64_t sent_micros) {
-  // A member learns of its lease only by applying the log. Without the lease, the session may be about to expire.
+  // A member learns that its lease was renewed only by applying the log. If it has applied nothing for a whole lease
+  // period, it must not answer, because the session may be about to expire.
   const int64_t idle_micros = sent_micros - ledger_.applied_micros(server_);
   if (idle_micros > int64_t{context_.options.lease_millis} * 1000) {
     Fail("LeaseConfirmed", absl::StrCat("the member answers a request that was sent ", idle_micros,

@@ -90,7 +90,8 @@ void Ledger::Inherit(const std::shared_ptr<kvsm::Machine>& first, const Ledger* 
     if (session.password == parent->sessions_.at(id).password) continue;
     Fail("InheritedZnodes", absl::StrCat("session ", absl::Hex(id), " has another password in the new cluster"));
   }
-  // The log of a forced cluster has further writes of the parent's clients.
+  // A cluster made by --force-new-cluster replays a log that may hold further writes from the parent's clients, so
+  // it needs their write streams.
   streams_ = parent->streams_;
   for (auto& [address, stream] : streams_) {
     std::erase_if(stream.applied, [this](const WriteStream::Applied& write) { return write.zxid > parent_zxid_; });

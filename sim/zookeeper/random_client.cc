@@ -26,7 +26,8 @@ void RandomClient::Think() {
   });
 }
 
-// The first writes of two connections have the same numbers, so only the epoch tells them apart.
+// Sometimes sends a burst of requests and reconnects soon afterwards. Each connection numbers its writes from the
+// start, so the server can tell the first writes of the two connections apart only by their epoch.
 void RandomClient::OnConnected() {
   if (!session_.is_connected() || !context_.OneIn(4)) return;
   SendBurst();

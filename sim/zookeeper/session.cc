@@ -30,8 +30,9 @@ void Session::Forget() {
   handshake_.has_read_only_flag = !context_.OneIn(4);
   timeout_micros_ = int64_t{1000} * std::clamp(handshake_.timeout_millis, options.session_timeout_millis_min,
                                                options.session_timeout_millis_max);
-  // ZooKeeper's clients wait for two thirds of the timeout. Hasty ones leave connect requests behind, and patient
-  // ones stay with a member that has lost its lease.
+  // ZooKeeper's clients give up on a silent server after two thirds of the timeout. Some simulated clients give up
+  // sooner, which leaves abandoned connect requests behind. Others wait much longer, and so stay with a member that
+  // has lost its lease.
   silence_micros_ = timeout_micros_ * context_.Pick({8, 8, 8, 3, 36, 36}) / 12;
   ledger_ = nullptr;
   safe_until_micros_ = 0;

@@ -76,7 +76,8 @@ class QueueCheck {
     return true;
   }
 
-  // The earliest unanswered dequeue takes the lost element that was certainly enqueued first, and so on.
+  // An element is "lost" if no completed dequeue returned it. This function pairs the unanswered dequeues, earliest
+  // first, with the lost elements in the order in which their enqueues completed.
   void AssignUnansweredDequeues() {
     std::ranges::sort(elements_, {}, [](const Element& e) { return std::pair(e.enqueue_complete, e.enqueue); });
     size_t next = 0;
@@ -158,7 +159,8 @@ class QueueCheck {
     return Refute(std::move(ids));
   }
 
-  // A lost element stays in the queue only because older lost elements use up the unanswered dequeues.
+  // Returns the operations on `elements`, for a conflict. A lost element stays in the queue only because older lost
+  // elements use up the unanswered dequeues, so the operations on those older elements are included.
   std::vector<OperationId> OperationsOf(const std::vector<const Element*>& elements) const {
     std::vector<OperationId> ids;
     const Element* last_lost = nullptr;

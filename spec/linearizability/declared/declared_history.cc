@@ -30,7 +30,8 @@ class Matcher final : public format::CustomFunctions {
     if (!model_.Knows(function)) {
       return source.ErrorAt(event.offset, absl::StrCat("the model has no ", function, "; it has ", model_.functions()));
     }
-    // Leaving out an unused process makes equal requests of different processes interchangeable.
+    // If no rule mentions `process`, it is set to nil, so that equal requests of different processes are
+    // interchangeable.
     const Scalar process = !uses_process_               ? Scalar(Nil())
                            : event.process_name.empty() ? Scalar(int64_t{event.process})
                                                         : Scalar(std::string(event.process_name));

@@ -20,7 +20,8 @@ namespace lockstep::linearizability::declared {
 struct DeclaredVerdict {
   Verdict verdict = Verdict::kUnknown;
   size_t operations = 0;
-  // Describes the response that no order explains, or why the verdict is unknown if the budget is not the reason.
+  // This describes the response that no order explains. For an unknown verdict, it gives the reason instead, unless
+  // the budget simply ran out.
   std::string words;
   report::Basis basis;
   // These fields have the same meaning as in HistoryFile.

@@ -126,7 +126,8 @@ TEST(DeclaredTest, AnUnansweredOperationHasOneOfItsPossibleAnswers) {
     EXPECT_EQ(tickets(rule, "1", "4"), "not:") << rule;
   }
   EXPECT_EQ(tickets("  n > last\n  last = n\n", "5", "5"), "not:");
-  // No equation gives n, and arithmetic puts its value out of the candidates' reach. That must not be a verdict.
+  // No equation determines n, and because of the arithmetic the candidate values may miss it. The verdict must
+  // therefore be "unknown".
   EXPECT_EQ(tickets("  n * 2 > last * 2\n  last = n\n", "5", "5"), "unkn");
 
   const std::string weak = "state v = 0\nswap x -> ok false\nswap x -> ok true\n  v = x\nread -> ok x\n  v == x\n";

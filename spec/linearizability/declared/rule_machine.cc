@@ -91,7 +91,8 @@ void RuleMachine::ApplyAnswered(const RuleCall& call, StateId state, State& outc
 void RuleMachine::ApplyUnanswered(const RuleCall& call, size_t index, StateId state, State& outcomes) {
   const Rule& rule = model_.rules()[call.fitting[index].rule];
   if (!Writes(rule)) return;  // A rule without assignments is equivalent to no effect.
-  // Each entry is a run that waits at a guess, with the name to guess and the next candidate.
+  // Each entry is a partly executed rule that is suspended until a value is guessed for one of its names. The entry
+  // also holds that name and the next candidate value to try.
   struct Guess {
     Run run;
     size_t name;

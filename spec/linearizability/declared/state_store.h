@@ -34,7 +34,8 @@ class StateStore {
   size_t bytes() const { return bytes_; }
 
  private:
-  // Two children and a value. The bits of a slot's number, from the lowest to below the highest, are its path.
+  // A node holds two children and a value. A slot's number encodes the path to its node: each bit selects a child,
+  // starting with the lowest bit, and the highest set bit marks the end of the path.
   using Node = std::array<uint32_t, 3>;
 
   StateId Replace(StateId tree, uint32_t path, uint32_t value);

@@ -21,8 +21,9 @@ using Response = EtcdOperation::Response;
 // Splits each read of a past revision in two: a read of the current revision number, and a read of the keys that is
 // placed where the store had the past revision. The second one may take effect long before its request was sent.
 std::vector<EtcdOperation> WithoutPastReads(const std::vector<EtcdOperation>& operations) {
-  // For each revision: the latest call of a request that saw at most it, and the earliest return of one that saw at
-  // least it. The store had revision r only between the first bound of r - 1 and the second bound of r + 1.
+  // For each revision r, `first` is the latest call time of a request that saw revision r or lower, and `second` is
+  // the earliest return time of a request that saw r or higher. The store can have been at revision r only between
+  // `first` of r - 1 and `second` of r + 1.
   std::map<int64_t, std::pair<int64_t, int64_t>> bounds;
   for (const EtcdOperation& op : operations) {
     if (op.revision == 0) continue;

@@ -104,7 +104,8 @@ class EtcdModel final : public Model {
   bool Apply(OperationId id, State& state) override {
     const EtcdOperation& op = operations_[id];
     if (op.revision != 0 && op.revision != state[0] && op.revision != state[0] + int64_t{1}) return false;
-    // An unanswered transaction matters only if it makes a revision, so a taken revision rules it out cheaply.
+    // An unanswered transaction matters only if it creates the next revision. If IsFree rules that out, the
+    // transaction is rejected without the cost of decoding the state.
     const bool is_unanswered = op.response == Response::kUnknown;
     if (is_unanswered && op.kind == EtcdOperation::Kind::kTransaction && !IsFree(state[0] + int64_t{1})) return false;
     store_.Decode(state);

@@ -32,7 +32,8 @@ Times TimesOf(const HistoryFile& file) {
 }
 
 std::vector<uint32_t> TimeOrder(std::span<const TimedEvent> events) {
-  // Within one time, a process's leading invocation goes first and its trailing completion goes last.
+  // Rank orders the events that share a timestamp. If a process's first such event is an invocation, it is kFirst.
+  // If its last such event is a completion, it is kLast. All its other events are kMiddle.
   enum Rank : uint8_t { kFirst, kMiddle, kLast };
   struct Place {
     long double time;

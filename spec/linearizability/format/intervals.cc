@@ -33,7 +33,8 @@ struct Interval {
 template <typename T>
 using MinHeap = std::priority_queue<T, std::vector<T>, std::greater<>>;
 
-// Gives each operation the lowest lane of its client in which nothing else is open.
+// A lane is a sequence of one client's operations that do not overlap. Client assigns each operation to the
+// lowest-numbered lane that has no operation in progress.
 struct Client {
   bool is_sequential = true;  // The client has an id, and no two of its operations properly overlap.
   const Interval* previous = nullptr;
@@ -53,8 +54,8 @@ struct Client {
   }
 };
 
-// Assigns the lanes. Returns true if the times of some sequential client touch.
-// Requires: `intervals` are sorted by their begin.
+// Assigns the lanes. Returns true if a sequential client begins an operation exactly when its previous one ends.
+// Requires: `intervals` are sorted by their begin time.
 bool AssignLanes(Ties ties, std::vector<Interval>& intervals, std::vector<Client>& clients) {
   for (const Interval& interval : intervals) {
     Client& client = clients[interval.client];

@@ -34,7 +34,7 @@ constexpr Shape kWritesOnly = {
 constexpr Shape kNoAnti = {0, [](uint32_t state, EdgeKind kind) {
                              return state == 0 && !IsAnti(kind) && kind != EdgeKind::kForcedWrite ? 0 : kNone;
                            }};
-// State 1 follows an anti-dependency.
+// The automaton is in state 1 right after an anti-dependency, and rejects a second one there.
 constexpr Shape kNoAdjacentAnti = {
     0, [](uint32_t state, EdgeKind kind) { return state + IsAnti(kind) > 1 ? kNone : uint32_t{IsAnti(kind)}; }};
 constexpr Shape kOneAnti = {1, [](uint32_t state, EdgeKind kind) { return state + IsAnti(kind) == 1 ? 1 : kNone; }};
@@ -103,7 +103,8 @@ class ShapeSearch {
 
   // Returns an empty cycle if there is none. Sets *is_shortest unless the search was cut short.
   Cycle Run(bool* is_shortest) {
-    // A search is started only where its goal can be reached at all, and for closed shapes only on a cycle.
+    // A search starts only at a node whose goal state has an incoming arc. If the goal is the start state 0, that
+    // state must lie on a cycle of the product graph.
     std::vector<uint32_t> viable = goal_ == 0 ? Components(product_) : std::vector<uint32_t>(product_.size(), kNone);
     for (uint32_t point = 0; goal_ != 0 && point < product_.size(); ++point) {
       for (const Adjacency::Arc& arc : product_.ArcsOf(point)) viable[arc.to] = 0;
@@ -216,7 +217,8 @@ std::string NameOf(const Cycle& cycle) {
 }
 
 Anomaly AnomalyOf(const History& history, Cycle cycle) {
-  // A forced write order whose first writer had read the key is also an anti-dependency, which needs no assumption.
+  // If the source of a kForcedWrite edge also read the key, the edge is an anti-dependency too. Reporting it as one
+  // avoids an assumption about the order of the writes.
   for (Edge& edge : cycle) {
     if (std::ranges::any_of(cycle, IsAnti, &Edge::kind)) break;
     if (edge.kind == EdgeKind::kForcedWrite && !ValueText(history, edge.from, edge.key, true).empty()) {

@@ -32,8 +32,9 @@ std::vector<Anomaly> NameCycles(const History& history, Dependencies& dependenci
   return FindCycles(history, timed, level);
 }
 
-// Most databases order their writes as real time does, even at a weak level. Real time prunes the search strongly, and
-// an order that respects it is also an order without it.
+// Returns true if a valid version order is found that also respects real time. Most databases order their writes
+// that way, even at a weak consistency level. The real-time edges prune the search strongly, and a version order
+// that is valid with these edges is also valid without them.
 bool HasOrderInRealTime(const History& history, Dependencies& dependencies, bool snapshots, Meter& meter) {
   const Node node_count = dependencies.graph.node_count;
   const size_t edge_count = dependencies.graph.edges.size();
@@ -151,7 +152,8 @@ absl::StatusOr<TransactionResult> CheckTransactions(const History& history, cons
     for (const OperationId id : ids) result.check.conflict.push_back({id});
   } else if (result.check.verdict == Verdict::kLinearizable && level == Consistency::kStrictSerializable &&
              history.has_log_indices()) {
-    // Whether the system's own order holds is a separate finding, which Check makes before it searches.
+    // The result also reports whether the order of the system's log indices explains the history. Check determines
+    // that before it searches, so it needs no search budget here.
     rest.budget.steps = 0;
     rest.want_orders = rest.want_minimal_conflict = false;
     const absl::StatusOr<CheckResult> witness = Check(history, rest);

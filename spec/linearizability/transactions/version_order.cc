@@ -103,7 +103,8 @@ class Solver {
            });
   }
 
-  // Returns true if a path leads from `from` to one of `targets`. Paths only ascend in rank, which bounds the search.
+  // Returns true if a path leads from `from` to one of `targets`. The topological rank increases along every path,
+  // so the search skips the points that rank above all targets.
   bool Reaches(uint32_t from, const std::vector<uint32_t>& targets) {
     uint32_t limit = 0;
     for (const uint32_t target : targets) limit = std::max(limit, rank_[target]);

@@ -1,8 +1,13 @@
-// Searches for an order of each key's unordered writes under which the dependency graph has no forbidden cycle.
+// Searches for a version order (for each key, the sequence in which its writes took effect) under which the
+// dependency graph has no forbidden cycle.
 //
-// The search sorts the graph topologically and looks at the chains that this order interleaves. If one order of two
-// chains would close a cycle, the other is forced and its edges are added. If nothing is forced, the search chooses,
-// and backtracks when a cycle appears. The problem is NP-complete, so the search is bounded by a budget.
+// The reads reveal only parts of a version order. Each part is a chain: a run of consecutive versions of one key
+// (Chain in inference.h). The search must decide, for two chains of the same key, which one comes first.
+//
+// It sorts the graph topologically, and examines the chains that overlap in the sorted sequence. If putting chain A
+// before chain B would close a cycle, then B must precede A, and the search adds the edges that follow from that.
+// If no such decision is forced, the search guesses one, and backtracks when a cycle appears. The problem is
+// NP-complete, so the search is bounded by a budget.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_TRANSACTIONS_VERSION_ORDER_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_TRANSACTIONS_VERSION_ORDER_H_
 
