@@ -33,7 +33,7 @@ SEARCHES = {
 }
 # These folders hold test doubles and reference models, which no shipped program runs.
 NOT_SHIPPED = re.compile(r"(^|/)testing/|^kvsm/(znodes/)?model/|^runtime/memory/")
-# This code is below the seams: the simulator replaces it. docs/coverage.md says which tests cover it.
+# The simulator replaces this code, so simulated runs never execute it. docs/coverage.md says which tests cover it.
 BELOW_SEAMS = ["runtime/posix", "runtime/node", "server/embed", "server/lockstepd", "server/member/posix"]
 FILES_BELOW_SEAMS = ("client/client.", "server/telemetry/process_metrics.")
 # Bazel makes the compiler record paths below this directory.
@@ -56,8 +56,8 @@ def build(folders: list[str]) -> tuple[pathlib.Path, list[pathlib.Path]]:
     unwanted += "".join(f" + //{folder}/..." for folder in BELOW_SEAMS)
     libraries = bazel("query", f"kind(cc_library, {packages}) except ({unwanted})").split()
     instrumented = ",".join(f"^//{folder}[/:]" for folder in folders)
-    # Bazel's own coverage mode would recompile the whole simulator too. The notes are no declared outputs, so the
-    # compiler runs outside the sandbox, and the instrumented objects stay out of the disk cache.
+    # Bazel's own coverage mode would recompile the whole simulator too. The compiler's .gcno files are not declared
+    # outputs, so the compiler runs outside the sandbox, and the instrumented objects stay out of the disk cache.
     options = [f"--per_file_copt={instrumented},-\\.pb\\.cc$@--coverage", "--linkopt=--coverage", "--symlink_prefix=/",
                "--spawn_strategy=local", "--noremote_upload_local_results"]
     bazel("build", *options, SIMULATOR, *libraries)
@@ -95,7 +95,7 @@ def simulate(execution_root: pathlib.Path, stacks: list[str], minutes: float) ->
 
 def read_object(execution_root: pathlib.Path, notes: pathlib.Path) -> list[tuple[str, int, bool]]:
     """Returns the file, the number and the state of every line in one object file."""
-    # gcov expects the compiler's notes beside the counters.
+    # gcov expects the compiler's .gcno files next to the .gcda files that hold the counters.
     copy = OUTPUT / "counters" / notes.relative_to(execution_root)
     copy.parent.mkdir(parents=True, exist_ok=True)
     shutil.copyfile(notes, copy)

@@ -32,7 +32,7 @@ int main(int argc, char** argv) {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));  // There is no leader right after the start.
   }
 
-  std::mutex mutex;  // Of the history:
+  std::mutex mutex;  // Guards `history`.
   checker::HistoryBuilder history;
   const auto invoke = [&](uint32_t process, checker::OperationKind kind, int64_t colour) {
     const std::lock_guard lock(mutex);

@@ -21,7 +21,7 @@ from servers import Addresses, Cluster, Failure, Json, Server, encode, is_indefi
 from workload import ALL_KEYS, KEYS_MIN, PUTS_PER_TXN, Workload
 
 ATTEMPTS_MAX = 20
-# A request that was applied without a new revision fails in this way when it is repeated.
+# These requests take effect without creating a revision. If one has been applied, its retry fails with this error.
 ERRORS_OF_REPEATS = {
     "lease/grant": "etcdserver: lease already exists",
     "lease/revoke": "etcdserver: requested lease not found",
@@ -88,7 +88,8 @@ class Run:
                     self._expect_as_etcd(request, expected, comparable(path, actual), member)
                 return
             self.counts["writes with unknown outcome"] += 1
-            # A later write through the same member decides the outcome: the first one is applied before it, or never.
+            # A later write through the same member settles the unknown outcome: the original write is applied before
+            # that write, or never.
             member = member if member.is_started else self._cluster.running()[0]
             barrier = member.call_until_answered("kv/deleterange", {"key": encode(b"no such key")})
             revision = int(barrier.get("header", {}).get("revision", -1))

@@ -61,7 +61,7 @@ class MemoryCapTest(unittest.TestCase):
     def test_transactions_for_gigabytes(self) -> None:
         self.start(("memory", "disk", "memory"), {})
         nested = {"request_txn": {"success": [READ] * 60}}
-        # A follower that still loads the data would raise its peak by that.
+        # The followers must have caught up. Otherwise loading the data would add to their peak memory.
         self.assertEqual({member.revision() for member in self.cluster.members}, {self.leader.revision()})
         before = [member.peak_memory_bytes() for member in self.followers]
         cases: list[list[Json]] = [[READ] * 127, [nested] * 60, [SORTED_READ] * 127]

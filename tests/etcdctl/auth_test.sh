@@ -3,7 +3,7 @@
 # watches that lose their permission, signed tokens, and users named by certificates, on lockstepd alone.
 #
 #   auth_test.sh LOCKSTEPD [FOLDER]
-# shellcheck disable=SC1091,SC2034,SC2154  # Functions, and arrays by name, are cluster.sh's.
+# shellcheck disable=SC1091,SC2034,SC2154  # cluster.sh defines the functions and the arrays used here.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 lockstepd="$(readlink -f "$1")"

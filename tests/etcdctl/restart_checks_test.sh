@@ -34,7 +34,8 @@ await 'a raised alarm is logged' '"alarm raised","alarm":"NOSPACE","member":"2"'
 ctl alarm disarm >/dev/null
 await 'a cleared alarm is logged' '"alarm cleared"' cat "$folder/m3.log"
 
-# The clean stop leaves the key on disk, while the log entries that enable authentication are replayed after the kill.
+# The clean stop stores the key on disk. Authentication is enabled afterwards, so after the kill below the member
+# has the key at once, but learns of authentication only by replaying its log.
 stop_member 1
 start_member 1
 await_ready 1

@@ -3,7 +3,7 @@
 #
 #   stop_test.sh LOCKSTEPD [FOLDER]
 #
-# shellcheck disable=SC2034,SC2154  # What cluster.sh gives and takes.
+# shellcheck disable=SC2034,SC2154  # cluster.sh defines and reads these variables.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 lockstepd="$(readlink -f "$1")"

@@ -15,7 +15,7 @@ constexpr int kMutations = 3000;
 std::string Mutate(std::string input, std::mt19937& random) {
   for (size_t changes = 1 + random() % 3; changes > 0 && !input.empty(); --changes) {
     size_t at = random() % input.size();
-    // Files are mostly padding, so the mutation moves on to a byte that means something.
+    // Files consist mostly of zero padding, so the mutation skips ahead to the next non-zero byte.
     if (const size_t next = input.find_first_not_of('\0', at); next != std::string::npos) at = next;
     switch (random() % 4) {
       case 0:

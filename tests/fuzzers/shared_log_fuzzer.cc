@@ -58,7 +58,8 @@ void AppendCommand(runtime::LogStore& store, Index index, const std::string& com
                {runtime::MakePayload(runtime::SharedBytes(command))});
 }
 
-// Corrects the checksums and the chain as far as the sizes lead, so that mutations reach the code behind them.
+// Recomputes the checksums and the chain field of each frame, as long as the size fields are usable, so that
+// mutated input gets past the checksum verification.
 void CorrectChecksums(std::string& segment, uint32_t number, uint32_t& chain) {
   const std::string_view bytes = segment;
   StoreLittle(&segment[60], Crc32c(bytes.substr(0, 60)));

@@ -167,7 +167,7 @@ TEST_P(ApiTest, KeepsLeasesAndLocks) {
   second.OnLost([&](const absl::Status& why) { lock_lost.set_value(why); });
   Must(store().Delete(second.key()));
   EXPECT_TRUE(absl::IsNotFound(lock_lost.get_future().get()));
-  // The destructor of the first handle lets the second call through.
+  // The first handle is destroyed at once, which releases the lock, so the second call succeeds.
   Must(store().Lock("lock", {.ttl = seconds(600)}));
   Must(store().Lock("lock", {}, kTimeout));
 

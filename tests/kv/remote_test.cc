@@ -19,7 +19,7 @@ TEST_P(RemoteTest, AWatchMissesNothingWhileEachMemberFails) {
   const auto client = Must(Client::Connect({.endpoints = cluster.client_urls(), .default_timeout = kTimeout}));
   Must(client->WaitUntilReady());
   Watcher watcher = Must(client->Watch("counter"));
-  // The value of the key is its version, so the repetition of a write that took effect changes nothing.
+  // Each write is conditional on the key's version, so retrying a write that already took effect changes nothing.
   int64_t version = 0;
   const auto write = [&](int count) {
     const int64_t last = version + count;

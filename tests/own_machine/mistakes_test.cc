@@ -172,7 +172,8 @@ TEST(MistakesTest, AHalfAppliedCommandThatIsVisible) {
 
 // ---- States on disk ------------------------------------------------------------------------------------
 
-// It keeps the last id in a member, writes it to the table and loads it from snapshots, but not from the table.
+// This machine keeps the last id in a field and writes it to the table. It loads the id from snapshots, but forgets
+// to load it from the table at startup.
 class ForgetsToReload final : public lockstep::StateMachine {
  public:
   absl::Status Open(lockstep::runtime::DiskTablesOptions options) {

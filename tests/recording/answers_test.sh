@@ -4,7 +4,7 @@
 #
 #   answers_test.sh LOCKSTEPD LOCKSTEP MANUAL
 #
-# shellcheck disable=SC1091,SC2034,SC2154  # What cluster.sh gives and takes.
+# shellcheck disable=SC1091,SC2034,SC2154  # cluster.sh defines and reads these variables.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 lockstepd="$(readlink -f "$1")"

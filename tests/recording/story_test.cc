@@ -109,7 +109,8 @@ void ExpectOutages(const Truth& truth, const Story& story) {
 
 void ExpectCauses(const Truth& truth, const Story& story, std::map<OutageCause, int>& seen) {
   for (const Pause& outage : story.outages()) {
-    // What the simulator does to members when it heals a majority is not reported as faults.
+    // The simulator does not report what it does to members in order to heal a majority, so outages from then on
+    // cannot be compared with the reported faults.
     if (outage.heard_micros > truth.healed - kSlackMicros) continue;
     SCOPED_TRACE(std::to_string(outage.heard_micros) + ": " + CauseText(outage));
     ++seen[outage.cause];

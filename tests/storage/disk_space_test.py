@@ -99,7 +99,7 @@ class DiskSpaceTest(MemberTest):
             self.assertEqual(create(0), 0)
             self.fill_disk(disk)
             written = next(number for number in range(1, 1000) if create(number))
-            # Together these exceed the reserve of the log.
+            # Together, these 50 refused writes are larger than the disk space that is reserved for the log.
             self.assertEqual([create(written) for _ in range(50)], [QUOTA_EXCEEDED] * 50)
             self.assertEqual(session.call(Op.DELETE, '/large0').error, 0)
             connect(member).close()

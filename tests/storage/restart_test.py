@@ -38,7 +38,7 @@ class RestartTest(MemberTest):
         newcomer.stop()
         for member in members:
             member.kill()
-        # Two of four members elect nobody, so the newcomer asks each of the other three in turn, one every 2 s.
+        # Two of four members cannot elect a leader, so the newcomer asks the other three in turn, one every 2 s.
         stale.launch()
         newcomer.engine = 'memory'
         newcomer.launch()

@@ -45,7 +45,7 @@ constexpr auto kLayers = std::to_array<std::string_view>({
     "server/zookeeper/files",
     "server/member",
     "server/kv",
-    // The layers above use the operating system, so the simulator runs only the layers below.
+    // The layers from here on use the operating system, so the simulator runs only the ones listed earlier.
     "runtime/posix",
     "runtime/node",
     "runtime/node/multi",

@@ -46,7 +46,7 @@ def record_standalone(home, target, stack):
     clients = []
     for run, options in enumerate(runs):
         server.kill()
-        # The interpreter makes snapshots slow enough to overlap with writes.
+        # Without its JIT compiler (-Xint), the JVM takes snapshots slowly enough for them to overlap with writes.
         server.start("-Xint", *options)
         server.wait()
         wait_until("the clients are back", lambda: all(client.connected for client in clients))

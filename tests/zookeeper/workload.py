@@ -12,8 +12,8 @@ from wire import ANY_WATCH, CONTAINER, CREATES, OPEN_ACL, WITH_TTL, Acl, Op, Rep
 LOGINS = ["ann:1", "ann:1", "bob:2", "ann:wrong", SUPER_LOGIN]
 PRINCIPALS = [("world", "anyone"), ("auth", ""), ("digest", digest("ann:1")), ("digest", digest("bob:2")),
               ("ip", "127.0.0.1"), ("ip", "127.0.0.0/8"), ("ip", "10.0.0.0/8"), ("x509", "CN=ann")]
-# Only the edge cases have garbled names and null ids, for which ZooKeeper's result depends on its internals, and the
-# configuration node, which a standalone ZooKeeper never writes.
+# The random workload leaves three things to edge_cases.py: garbled names and null ids, for which ZooKeeper's
+# result depends on its internals, and the configuration node, which a standalone ZooKeeper never writes.
 RANDOM_PATHS = [path for path in ODD_PATHS if not GARBLED.search(path) and path != "/zookeeper/config"]
 RANDOM_ACLS = [acl for acl in ODD_ACLS if all(name is not None or scheme == "auth" for _, scheme, name in acl or ())]
 # The two servers would remove an emptied container at different times, so a container has this name and no children.

@@ -14,7 +14,8 @@ namespace {
 using znodes::OpCode;
 
 constexpr size_t kEphemeralsPerSession = 10;
-// A ping counts if it was in flight between the first and the last sign of the expiry, extended by this margin.
+// A ping's latency is measured if the ping was in flight while the silent sessions expired. That interval runs from
+// the first to the last observed sign of the expiry, and is extended by this margin.
 constexpr int64_t kExpiryMarginNanos = 100 * kNanosPerMilli;
 
 // The odd sessions fall silent, and the even ones survive. Session 0 also polls the number of ephemeral nodes.

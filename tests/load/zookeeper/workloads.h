@@ -48,7 +48,8 @@ znodes::Request CreateRequest(std::string_view path, std::string_view data,
                               znodes::CreateMode mode = znodes::CreateMode::kPersistent);
 // Returns a top-level path that no other run uses.
 std::string UniquePath(std::string_view prefix);
-// Returns the smallest of `nanos` that `fraction` of them do not exceed, in milliseconds, or 0 if there are none.
+// Returns the `fraction` quantile (0.99 for p99) of the durations in `nanos`, converted to milliseconds. Returns 0
+// if `nanos` is empty.
 double PercentileMillis(std::vector<int64_t>& nanos, double fraction);
 
 }  // namespace lockstep::zookeeper_load
