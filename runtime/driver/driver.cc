@@ -35,6 +35,12 @@ RequestLimits LimitsOf(const DriverOptions& options) {
   return limits;
 }
 
+bool IsHeartbeatOrReply(const Event& event) {
+  const auto* const receive = std::get_if<input::Receive>(&event);
+  return receive != nullptr && (std::holds_alternative<Heartbeat>(receive->message.body) ||
+                                std::holds_alternative<HeartbeatReply>(receive->message.body));
+}
+
 Host WithLog(const Host& host, DataLog* log) {
   if (log == nullptr) return host;
   return {host.clock,     host.scheduler, host.entropy, host.files, *log,
@@ -184,6 +190,14 @@ absl::Status Driver::Begin(const StoredLog& stored) {
 
 void Driver::Enqueue(Event event, std::vector<Payload> payloads) {
   if (!stopped_.ok()) return;
+  // Heartbeats are all that an idle group does, and a task for each would cost a process with many groups more than the
+  // step. Without open requests, no caller's callback can run within the transport's call.
+  if (host_.shared != nullptr && !turn_scheduled_ && requests_.size() == 0 && IsHeartbeatOrReply(event)) {
+    leadership_.Look();
+    TakeInput({std::move(event), std::move(payloads)});
+    if (!turn_scheduled_) Turn();
+    return;
+  }
   inputs_.push_back({std::move(event), std::move(payloads)});
   ScheduleTurn();
 }
@@ -227,6 +241,7 @@ void Driver::ShrinkCache(Index disposable) {
 
 void Driver::TimeOut(effect::Timer timer) {
   timed_out_[static_cast<size_t>(timer)] = true;
+  if (host_.shared != nullptr && !turn_scheduled_ && timer == effect::Timer::kHeartbeat) return Turn();
   ScheduleTurn();
 }
 

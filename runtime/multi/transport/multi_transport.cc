@@ -45,7 +45,7 @@ MultiTransport::MultiTransport(const Host& host, const MultiTransportOptions& op
           SendQueues::Options{{options.control_bytes_max, options.bulk_bytes_max}, options.peers.frames})),
       limiter_(std::make_unique<CatchUpLimiter>(
           host.clock, host.scheduler, options.catch_up,
-          [this](uint64_t group, bool has_slot) { replicas_.at(group)->OnSlotChanged(has_slot); })) {
+          [this](uint64_t group, bool has_slot) { PlaceOf(group)->second->OnSlotChanged(has_slot); })) {
   LOCKSTEP_CHECK(ValidateMultiTransportOptions(options).ok());
   peers_.SetMultiplexer(*this);
 }
@@ -116,6 +116,10 @@ absl::Status MultiTransport::OnFrame(NodeId process, const Frame& frame) {
   return absl::OkStatus();
 }
 
+MultiTransport::Replicas::iterator MultiTransport::PlaceOf(uint64_t group) {
+  return std::ranges::lower_bound(replicas_, group, {}, &Replicas::value_type::first);
+}
+
 absl::Status MultiTransport::Deliver(const TransportRecord& record) {
   if (record.kind == TransportRecordKind::kClientAddress && record.label.group == 0) {
     if (record.header.empty() || record.header.size() > kClientAddressBytesMax) {
@@ -131,8 +135,8 @@ absl::Status MultiTransport::Deliver(const TransportRecord& record) {
     if (receiver != note_receivers_.end()) receiver->second(ProcessOf(record.label.source), note->bytes);
     return absl::OkStatus();
   }
-  const auto at = replicas_.find(record.label.group);
-  if (at != replicas_.end()) return at->second->Deliver(record);
+  const auto at = PlaceOf(record.label.group);
+  if (at != replicas_.end() && at->first == record.label.group) return at->second->Deliver(record);
   ++statistics_.dropped_unknown_group;
   return absl::OkStatus();
 }

@@ -19,6 +19,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -122,6 +123,7 @@ class MultiTransport final : private Multiplexer {
 
  private:
   friend class ReplicaTransport;
+  using Replicas = std::vector<std::pair<uint64_t, ReplicaTransport*>>;
   struct ClientAddress {
     uint32_t incarnation = 0;
     std::string address;
@@ -133,6 +135,8 @@ class MultiTransport final : private Multiplexer {
   void OnWritable(NodeId process, Channel channel) override;
   void OnLost(NodeId process, Channel channel) override;
 
+  // Returns the place at which the replica of `group` is or would be.
+  Replicas::iterator PlaceOf(uint64_t group);
   absl::Status Deliver(const TransportRecord& record);
   void ReportTrouble(NodeId process, const absl::Status& why) const;
   void SendClientAddress(NodeId process);
@@ -145,8 +149,9 @@ class MultiTransport final : private Multiplexer {
   MultiTransportStatistics statistics_;
   const std::unique_ptr<SendQueues> queues_;
   const std::unique_ptr<CatchUpLimiter> limiter_;
-  std::map<uint64_t, ReplicaTransport*> replicas_;  // The key is the group.
-  std::map<NodeId, uint64_t> accepted_;             // It counts the control connections that each process has made.
+  // These are sorted by group. Every record needs a lookup, which in a tree would miss the cache at each level.
+  Replicas replicas_;
+  std::map<NodeId, uint64_t> accepted_;  // It counts the control connections that each process has made.
   std::map<Topic, GroupTransport::ReceiveNote> note_receivers_;
   std::string client_address_;
   std::map<uint32_t, ClientAddress> client_addresses_;  // The key is the number of the process.

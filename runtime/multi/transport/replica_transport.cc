@@ -27,13 +27,14 @@ ReplicaTransport::Route::Route(ReplicaTransport& owner, NodeId peer_id)
 
 ReplicaTransport::ReplicaTransport(MultiTransport& shared, uint64_t group, NodeId self, uint32_t application_version)
     : shared_(shared), group_(group), self_(self), application_version_(application_version) {
-  const bool is_only_replica = shared_.replicas_.emplace(group, this).second;
-  LOCKSTEP_CHECK(is_only_replica);
+  const auto place = shared_.PlaceOf(group);
+  LOCKSTEP_CHECK(place == shared_.replicas_.end() || place->first != group);
+  shared_.replicas_.emplace(place, group, this);
 }
 
 ReplicaTransport::~ReplicaTransport() {
   receiver_ = nullptr;
-  shared_.replicas_.erase(group_);
+  shared_.replicas_.erase(shared_.PlaceOf(group_));
   shared_.limiter_->Release(group_);
 }
 
