@@ -152,10 +152,11 @@ void ChunkFetcher::TryLogged(const DataReference& entry, int refusals) {
       return;
     }
     lost_ = entry;
-    Notify(
-        logged_repairs_, entry,
-        absl::DataLossError(absl::StrCat("the log needs a chunk that cannot be read, and ", result.status().message(),
-                                         ": remove this replica from its group and add a new one")));
+    Notify(logged_repairs_, entry,
+           absl::DataLossError(
+               absl::StrCat("the log needs a chunk that cannot be read, and ", result.status().message(),
+                            ": restore its pack file from a copy and restart. If the group still works and no object "
+                            "has that chunk any more, you can instead replace this replica with a new one")));
   });
 }
 
