@@ -36,7 +36,7 @@ struct ReplicaName {
   GroupId group = 0;
   uint32_t incarnation = 0;
 
-  friend auto operator<=>(const ReplicaName&, const ReplicaName&) = default;
+  friend auto operator<=>(const ReplicaName&, const ReplicaName&) = default;  // NOLINT(modernize-use-nullptr)
 };
 
 std::string ReplicaDirectory(DiskRole disk, const ReplicaName& name);
