@@ -1,0 +1,134 @@
+#include "examples/filestore/file_store.h"
+
+#include <chrono>
+#include <future>
+#include <optional>
+#include <thread>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+
+namespace filestore {
+namespace {
+
+absl::Status ToStatus(const lockstep::Answer& answer) {
+  if (answer.outcome != lockstep::Outcome::kMayHaveHappened) return answer.why;
+  return absl::UnknownError(absl::StrCat("the change may or may not have been made: ", answer.why.message()));
+}
+
+absl::Status NoSuchFile(const std::string& name) { return absl::NotFoundError("no such file: " + absl::CEscape(name)); }
+
+absl::Status Unexpected(const std::string& reply) {
+  return absl::InternalError("unexpected response from the names group: " + absl::CEscape(reply));
+}
+
+// Renews a reservation for as long as it exists. It has a thread because a source may block for any length of time.
+class Renewer {
+ public:
+  Renewer(lockstep::GroupClient names, uint64_t object, int64_t lease_millis)
+      : thread_([=, stopped = stop_.get_future()] {
+          while (stopped.wait_for(std::chrono::milliseconds(lease_millis / 4)) == std::future_status::timeout) {
+            // If the renewals fail, publishing the name reports it.
+            names.Propose(absl::StrCat("renew ", object, " ", lease_millis), [](const lockstep::Answer&) {});
+          }
+        }) {}
+  ~Renewer() { stop_.set_value(); }
+
+ private:
+  std::promise<void> stop_;
+  std::jthread thread_;
+};
+
+}  // namespace
+
+absl::Status FileStore::Put(const std::string& name, const lockstep::ObjectSource& source,
+                            const lockstep::ObjectProgress& progress, int64_t lease_millis) {
+  if (name.empty() || name.size() > kNameBytesMax) {
+    return absl::InvalidArgumentError(absl::StrCat("a name must have 1 to ", kNameBytesMax, " bytes"));
+  }
+  File file{.name = name};
+  const lockstep::Answer reserved = names_.Propose(absl::StrCat("reserve ", lease_millis));
+  if (!reserved.done()) return reserved.why;
+  if (!absl::SimpleAtoi(reserved.reply, &file.object)) return Unexpected(reserved.reply);
+  const Renewer renewer(names_, file.object, lease_millis);
+
+  file.group = kFirstDataGroup + file.object % kDataGroups;
+  const lockstep::ObjectWriteResult stored = objects_.Put(file.group, absl::StrCat(file.object), source, progress);
+  if (!stored.done()) return stored.status;
+  file.size = stored.object.length;
+
+  const lockstep::Answer published = names_.Propose("publish " + FormatFile(file));
+  if (!published.done()) return ToStatus(published);
+  if (published.reply == "expired") return absl::AbortedError("the reservation expired; put the file again");
+  return published.reply == "ok" ? absl::OkStatus() : Unexpected(published.reply);
+}
+
+absl::StatusOr<File> FileStore::Stat(const std::string& name) {
+  const lockstep::Answer answer = names_.Read("stat " + absl::CEscape(name));
+  if (!answer.done()) return answer.why;
+  if (answer.reply == "none") return NoSuchFile(name);
+  std::optional<File> file = ParseFile(answer.reply);
+  if (!file.has_value()) return Unexpected(answer.reply);
+  return *std::move(file);
+}
+
+absl::Status FileStore::Get(const File& file, const lockstep::ObjectRange& range, const lockstep::ObjectSink& sink,
+                            const lockstep::ObjectProgress& progress) {
+  absl::Status status = objects_.Get(file.group, absl::StrCat(file.object), range, sink, progress).status();
+  if (!absl::IsNotFound(status) && !absl::IsAborted(status)) return status;
+  const absl::StatusOr<File> current = Stat(file.name);
+  if (current.ok() ? current->object == file.object : !absl::IsNotFound(current.status())) return status;
+  return absl::AbortedError("the file was replaced or deleted during the download");
+}
+
+absl::Status FileStore::List(const std::string& prefix, const std::function<void(const File&)>& visit) {
+  for (std::string from = prefix;;) {
+    const lockstep::Answer page = names_.Read("list " + absl::CEscape(from));
+    if (!page.done() || page.reply.empty()) return page.why;
+    for (const auto line : absl::StrSplit(page.reply, '\n', absl::SkipEmpty())) {
+      const std::optional<File> file = ParseFile(std::string(line));
+      if (!file.has_value()) return Unexpected(std::string(line));
+      if (!file->name.starts_with(prefix)) return absl::OkStatus();
+      visit(*file);
+      from = file->name + '\0';  // This is the next possible name.
+    }
+  }
+}
+
+absl::Status FileStore::Delete(const std::string& name) {
+  const lockstep::Answer answer = names_.Propose("delete " + absl::CEscape(name));
+  if (!answer.done()) return ToStatus(answer);
+  if (answer.reply == "none") return NoSuchFile(name);
+  return answer.reply == "ok" ? absl::OkStatus() : Unexpected(answer.reply);
+}
+
+absl::Status FileStore::ListObjects(uint64_t group,
+                                    const std::function<absl::Status(const lockstep::ObjectPage&)>& visit) {
+  for (std::string after;;) {
+    const absl::StatusOr<lockstep::ObjectPage> page = objects_.List(group, "", after);
+    if (!page.ok()) return page.status();
+    if (absl::Status status = visit(*page); !status.ok() || !page->has_more) return status;
+    after = page->objects.back().key;
+  }
+}
+
+absl::Status FileStore::CollectGarbage(uint64_t group, const std::function<bool()>& cancelled) {
+  return ListObjects(group, [&](const lockstep::ObjectPage& page) {
+    std::string command = "dead";
+    for (const lockstep::ObjectInfo& object : page.objects) absl::StrAppend(&command, " ", object.key);
+    const lockstep::Answer dead = names_.Propose(command);
+    if (!dead.done()) return dead.why;
+    if (dead.reply == "invalid") return absl::FailedPreconditionError("the group has a key that is not an object id");
+    for (const auto key : absl::StrSplit(dead.reply, ' ', absl::SkipEmpty())) {
+      if (cancelled()) break;
+      absl::Status status = objects_.Delete(group, std::string(key)).status;
+      if (!status.ok() && !absl::IsNotFound(status)) return status;
+    }
+    return cancelled() ? absl::CancelledError("the collection was cancelled") : absl::OkStatus();
+  });
+}
+
+}  // namespace filestore

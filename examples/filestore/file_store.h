@@ -1,0 +1,51 @@
+// FileStore is the client of the file store. It combines the group that holds the names with those that hold the data.
+//
+// A put reserves an object id, uploads the object, and then publishes the name, so a name never lacks its data. Only
+// CollectGarbage deletes objects, so a client may crash at any point without leaking space.
+#ifndef LOCKSTEP_EXAMPLES_FILESTORE_FILE_STORE_H_
+#define LOCKSTEP_EXAMPLES_FILESTORE_FILE_STORE_H_
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "examples/filestore/names.h"
+#include "lockstep/client.h"
+#include "lockstep/objects.h"
+
+namespace filestore {
+
+class FileStore {
+ public:
+  // `client` must outlive this object.
+  explicit FileStore(lockstep::Client& client) : names_(client.group(kNamesGroup)), objects_(client) {}
+
+  // Creates or replaces a file. The put fails if this process cannot renew its reservation for `lease_millis`.
+  absl::Status Put(const std::string& name, const lockstep::ObjectSource& source,
+                   const lockstep::ObjectProgress& progress, int64_t lease_millis);
+  // Errors: NotFound.
+  absl::StatusOr<File> Stat(const std::string& name);
+  // Reads a range of a file that Stat returned. Errors: Aborted if the file has since been replaced and collected.
+  absl::Status Get(const File& file, const lockstep::ObjectRange& range, const lockstep::ObjectSink& sink,
+                   const lockstep::ObjectProgress& progress);
+  // Visits the files whose names begin with `prefix`, in the order of their names' bytes.
+  absl::Status List(const std::string& prefix, const std::function<void(const File&)>& visit);
+  // Errors: NotFound.
+  absl::Status Delete(const std::string& name);
+
+  // Visits the objects of a data group a page at a time, including those that have no name.
+  absl::Status ListObjects(uint64_t group, const std::function<absl::Status(const lockstep::ObjectPage&)>& visit);
+  // Deletes the dead objects of a data group, and ends early once `cancelled` returns true. It is safe to run at any
+  // time and in any number of processes.
+  absl::Status CollectGarbage(uint64_t group, const std::function<bool()>& cancelled);
+
+ private:
+  const lockstep::GroupClient names_;
+  const lockstep::ObjectClient objects_;
+};
+
+}  // namespace filestore
+
+#endif  // LOCKSTEP_EXAMPLES_FILESTORE_FILE_STORE_H_

@@ -1,0 +1,133 @@
+#include "examples/filestore/name_machine.h"
+
+#include <algorithm>
+#include <optional>
+#include <sstream>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+
+namespace filestore {
+namespace {
+
+constexpr size_t kListPageBytes = 64 << 10;
+constexpr uint64_t kReservationMillisMax = 24 * 3'600'000;
+
+std::pair<std::string, std::string> SplitVerb(std::string_view request) {
+  return absl::StrSplit(std::string(request), absl::MaxSplits(' ', 1));
+}
+
+std::optional<std::vector<uint64_t>> ParseNumbers(const std::string& text) {
+  std::vector<uint64_t> numbers;
+  for (const auto word : absl::StrSplit(text, ' ', absl::SkipEmpty())) {
+    if (!absl::SimpleAtoi(word, &numbers.emplace_back())) return std::nullopt;
+  }
+  return numbers;
+}
+
+int64_t Deadline(int64_t now_millis, uint64_t millis) {
+  return now_millis + static_cast<int64_t>(std::min(millis, kReservationMillisMax));
+}
+
+}  // namespace
+
+void NameMachine::Apply(std::span<const lockstep::Command> commands, std::vector<std::string>& replies) {
+  for (const lockstep::Command& command : commands) replies.push_back(ApplyOne(command));
+}
+
+std::string NameMachine::ApplyOne(const lockstep::Command& command) {
+  const auto [verb, arguments] = SplitVerb(command.bytes);
+  if (verb == "publish") {
+    const std::optional<File> file = ParseFile(arguments);
+    return file.has_value() ? Publish(*file) : "invalid";
+  }
+  if (std::string name; verb == "delete" && absl::CUnescape(arguments, &name)) return Remove(name);
+  const auto numbers = ParseNumbers(arguments);
+  if (!numbers.has_value()) return "invalid";
+  if (verb == "reserve" && numbers->size() == 1) {
+    reserved_[++last_object_] = Deadline(command.log_millis, numbers->back());
+    return absl::StrCat(last_object_);
+  }
+  if (verb == "renew" && numbers->size() == 2) {
+    const auto reservation = reserved_.find(numbers->front());
+    if (reservation == reserved_.end()) return "expired";
+    reservation->second = Deadline(command.log_millis, numbers->back());
+    return "ok";
+  }
+  return verb == "dead" ? SelectDead(*numbers, command.log_millis) : "invalid";
+}
+
+std::string NameMachine::Publish(const File& file) {
+  // Without its reservation the object is dead, and the garbage collector may already have deleted it.
+  if (reserved_.erase(file.object) == 0) return "expired";
+  Remove(file.name);
+  files_[file.name] = file;
+  named_.insert(file.object);
+  return "ok";
+}
+
+std::string NameMachine::Remove(const std::string& name) {
+  const auto entry = files_.extract(name);
+  if (entry.empty()) return "none";
+  named_.erase(entry.mapped().object);
+  return "ok";
+}
+
+// This is a command and not a query, because it cancels the reservations that have expired.
+std::string NameMachine::SelectDead(const std::vector<uint64_t>& objects, int64_t now_millis) {
+  std::erase_if(reserved_, [now_millis](const auto& reservation) { return reservation.second <= now_millis; });
+  std::vector<uint64_t> dead;
+  for (const uint64_t object : objects) {
+    if (object <= last_object_ && !reserved_.contains(object) && !named_.contains(object)) dead.push_back(object);
+  }
+  return absl::StrJoin(dead, " ");
+}
+
+absl::StatusOr<std::string> NameMachine::Lookup(std::string_view query) {
+  const auto [verb, argument] = SplitVerb(query);
+  std::string name;
+  if ((verb != "stat" && verb != "list") || !absl::CUnescape(argument, &name)) {
+    return absl::InvalidArgumentError("expected 'stat NAME' or 'list NAME'");
+  }
+  auto entry = files_.lower_bound(name);
+  if (verb == "stat") return entry != files_.end() && entry->first == name ? FormatFile(entry->second) : "none";
+  std::string page;
+  for (; entry != files_.end() && page.size() < kListPageBytes; ++entry) page += FormatFile(entry->second) + "\n";
+  return page;
+}
+
+// A snapshot has a line with the last object id and the reservations, and then a line for each file.
+std::unique_ptr<lockstep::SnapshotSource> NameMachine::Freeze() {
+  std::string text = absl::StrCat(last_object_);
+  for (const auto& [object, deadline] : reserved_) absl::StrAppend(&text, " ", object, " ", deadline);
+  for (const auto& [name, file] : files_) absl::StrAppend(&text, "\n", FormatFile(file));
+  return std::make_unique<lockstep::TextSource>(std::move(text));
+}
+
+absl::Status NameMachine::Restore(lockstep::SnapshotSource& source) {
+  const absl::StatusOr<std::string> text = lockstep::ReadToEnd(source);
+  if (!text.ok()) return text.status();
+  std::istringstream lines(*text);
+  std::string line;
+  std::getline(lines, line);
+  const auto numbers = ParseNumbers(line);
+  if (!numbers.has_value() || numbers->size() % 2 != 1) return absl::DataLossError("the snapshot is not a name table");
+  last_object_ = numbers->front();
+  reserved_.clear();
+  files_.clear();
+  named_.clear();
+  for (size_t i = 1; i < numbers->size(); i += 2) reserved_[(*numbers)[i]] = static_cast<int64_t>((*numbers)[i + 1]);
+  while (std::getline(lines, line)) {
+    const std::optional<File> file = ParseFile(line);
+    if (!file.has_value()) return absl::DataLossError("the snapshot has a malformed file entry");
+    files_[file->name] = *file;
+    named_.insert(file->object);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace filestore

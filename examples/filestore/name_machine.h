@@ -1,0 +1,44 @@
+// NameMachine is the state machine of the group that holds the names. names.h lists its commands and queries.
+//
+// An object id is first reserved, then possibly named, and finally dead. It never goes back and is never reused, so a
+// garbage collector may delete a dead object at any later time without further coordination.
+#ifndef LOCKSTEP_EXAMPLES_FILESTORE_NAME_MACHINE_H_
+#define LOCKSTEP_EXAMPLES_FILESTORE_NAME_MACHINE_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "examples/filestore/names.h"
+#include "lockstep/node.h"
+
+namespace filestore {
+
+// The machine must be wrapped in a SessionMachine, which provides log time.
+class NameMachine final : public lockstep::StateMachine {
+ public:
+  void Apply(std::span<const lockstep::Command> commands, std::vector<std::string>& replies) override;
+  absl::StatusOr<std::string> Lookup(std::string_view query) override;
+  std::unique_ptr<lockstep::SnapshotSource> Freeze() override;
+  absl::Status Restore(lockstep::SnapshotSource& source) override;
+
+ private:
+  std::string ApplyOne(const lockstep::Command& command);
+  std::string Publish(const File& file);
+  std::string Remove(const std::string& name);
+  std::string SelectDead(const std::vector<uint64_t>& objects, int64_t now_millis);
+
+  uint64_t last_object_ = 0;
+  std::map<uint64_t, int64_t> reserved_;  // The value is the log time at which the reservation may be cancelled.
+  std::map<std::string, File> files_;
+  std::set<uint64_t> named_;  // The objects of `files_`.
+};
+
+}  // namespace filestore
+
+#endif  // LOCKSTEP_EXAMPLES_FILESTORE_NAME_MACHINE_H_

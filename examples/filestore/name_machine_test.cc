@@ -1,0 +1,116 @@
+#include "examples/filestore/name_machine.h"
+
+#include <random>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "gtest/gtest.h"
+
+namespace filestore {
+namespace {
+
+std::string Apply(NameMachine& machine, const std::string& bytes, int64_t millis = 0) {
+  const lockstep::Command command{.bytes = bytes, .log_millis = millis};
+  std::vector<std::string> replies;
+  machine.Apply({&command, 1}, replies);
+  return replies.at(0);
+}
+
+std::vector<File> ListPage(NameMachine& machine, const std::string& from) {
+  std::vector<File> files;
+  const std::string page = machine.Lookup("list " + absl::CEscape(from)).value();
+  for (const auto line : absl::StrSplit(page, '\n', absl::SkipEmpty())) {
+    files.push_back(ParseFile(std::string(line)).value());
+  }
+  return files;
+}
+
+TEST(NameMachineTest, AnObjectIsDeadOnceItsReservationHasExpired) {
+  NameMachine machine;
+  EXPECT_EQ(Apply(machine, "reserve 100"), "1");
+  EXPECT_EQ(Apply(machine, "renew 1 100", 50), "ok");
+  EXPECT_EQ(Apply(machine, "dead 1 2", 149), "");
+  EXPECT_EQ(Apply(machine, "dead 1 2", 150), "1");
+  EXPECT_EQ(Apply(machine, "renew 1 100", 150), "expired");
+  EXPECT_EQ(Apply(machine, "publish 1 2 5 late", 150), "expired");
+  EXPECT_EQ(machine.Lookup("stat late").value(), "none");
+}
+
+TEST(NameMachineTest, NamesMayContainAnyBytes) {
+  std::string name = " ";
+  for (int byte = 0; byte < 256; ++byte) name += static_cast<char>(byte);
+  const std::string entry = FormatFile({1, 2, 3, name});
+  NameMachine machine;
+  Apply(machine, "reserve 100");
+  EXPECT_EQ(Apply(machine, "publish " + entry), "ok");
+  NameMachine restored;
+  ASSERT_TRUE(restored.Restore(*machine.Freeze()).ok());
+  EXPECT_EQ(ListPage(restored, "").at(0).name, name);
+  EXPECT_EQ(Apply(restored, "delete " + absl::CEscape(name)), "ok");
+}
+
+TEST(NameMachineTest, RefusesMalformedInput) {
+  NameMachine machine;
+  Apply(machine, "reserve 100");
+  for (const char* command : {"", "reserve", "reserve -1", "renew 1", "publish 1 2 3 ", "delete \\", "dead x"}) {
+    EXPECT_EQ(Apply(machine, command), "invalid") << command;
+  }
+  EXPECT_EQ(Apply(machine, "publish 1 2 3 " + std::string(kNameBytesMax + 1, 'x')), "invalid");
+  EXPECT_FALSE(machine.Lookup("size x").ok());
+  for (const char* text : {"", "1 2", "1\nnot a file"}) {
+    lockstep::TextSource source(text);
+    EXPECT_FALSE(machine.Restore(source).ok()) << text;
+  }
+}
+
+TEST(NameMachineTest, ListsInPages) {
+  NameMachine machine;
+  for (uint64_t i = 1; i <= 200; ++i) {
+    Apply(machine, "reserve 100");
+    Apply(machine, "publish " + FormatFile({i, 2, 0, absl::StrCat(1000 + i, std::string(1000, 'x'))}));
+  }
+  uint64_t listed = 0;
+  int pages = 0;
+  for (auto page = ListPage(machine, ""); !page.empty(); page = ListPage(machine, page.back().name + '\0'), ++pages) {
+    for (const File& file : page) EXPECT_EQ(file.object, ++listed);
+  }
+  EXPECT_EQ(listed, 200U);
+  EXPECT_GT(pages, 1);
+}
+
+// An object that was reported dead never has a name afterwards, and in the end every object without a name is dead.
+TEST(NameMachineTest, CollectsAllGarbageAndNothingElse) {
+  for (uint64_t seed = 0; seed < 50; ++seed) {
+    std::mt19937_64 random(seed);
+    auto machine = std::make_unique<NameMachine>();
+    std::set<std::string> dead;
+    std::string all = "dead";
+    uint64_t last = 0;
+    const auto collect = [&](int64_t now) {
+      const std::set<std::string> found = absl::StrSplit(Apply(*machine, all, now), ' ', absl::SkipEmpty());
+      dead.insert(found.begin(), found.end());
+    };
+    for (int64_t now = 0; now < 300; ++now) {
+      const uint64_t object = last - random() % std::min<uint64_t>(last + 1, 6);
+      const std::string name = absl::StrCat(random() % 4);
+      const uint64_t action = random() % 6;
+      if (action == 0) absl::StrAppend(&all, " ", Apply(*machine, "reserve 10", now)), ++last;
+      if (action == 1) Apply(*machine, absl::StrCat("renew ", object, " 10"), now);
+      if (action == 2) Apply(*machine, "publish " + FormatFile({object, 2, 0, name}), now);
+      if (action == 3) Apply(*machine, "delete " + name, now);
+      if (action == 4) collect(now);
+      if (action == 5) {
+        auto restored = std::make_unique<NameMachine>();
+        ASSERT_TRUE(restored->Restore(*machine->Freeze()).ok());
+        machine = std::move(restored);
+      }
+      for (const File& file : ListPage(*machine, "")) ASSERT_FALSE(dead.contains(absl::StrCat(file.object))) << seed;
+    }
+    collect(1000);
+    EXPECT_EQ(dead.size() + ListPage(*machine, "").size(), last) << seed;
+  }
+}
+
+}  // namespace
+}  // namespace filestore

@@ -1,0 +1,48 @@
+// The layout of the file store's groups, and the messages of the group that holds the names.
+//
+// A request is one line: a verb and its arguments. Names are C-escaped, so they may contain any bytes.
+//
+//     command               response
+//     reserve MILLIS        a new object id, reserved for MILLIS of log time
+//     renew OBJECT MILLIS   "ok", or "expired"
+//     publish FILE          "ok", or "expired"; replaces a file of the same name
+//     delete NAME           "ok", or "none"
+//     dead OBJECT...        those of the objects that no name refers to, or ever will
+//
+//     query                 response
+//     stat NAME             the FILE, or "none"
+//     list NAME             the next FILEs, one on each line, from the first name that is not less than NAME
+//
+// A FILE is "OBJECT GROUP SIZE NAME". The response to a malformed command is "invalid".
+#ifndef LOCKSTEP_EXAMPLES_FILESTORE_NAMES_H_
+#define LOCKSTEP_EXAMPLES_FILESTORE_NAMES_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace filestore {
+
+inline constexpr uint64_t kCluster = 0x66696c6573;
+inline constexpr uint64_t kNamesGroup = 1;
+inline constexpr uint64_t kFirstDataGroup = 2;
+inline constexpr uint64_t kDataGroups = 4;
+inline constexpr size_t kNameBytesMax = 1024;
+
+// An entry of the name table. The file's bytes are the object `object` in the data group `group`.
+struct File {
+  uint64_t object = 0;
+  uint64_t group = 0;
+  uint64_t size = 0;
+  std::string name;
+};
+
+std::string FormatFile(const File& file);
+// Returns nullopt unless `line` is a FILE whose name has 1 to kNameBytesMax bytes.
+std::optional<File> ParseFile(std::string_view line);
+
+}  // namespace filestore
+
+#endif  // LOCKSTEP_EXAMPLES_FILESTORE_NAMES_H_

@@ -1,0 +1,130 @@
+// One of the three to five processes of the file store. It hosts replicas of some groups, and collects garbage while it
+// leads the group that holds the names.
+#include <algorithm>
+#include <csignal>
+#include <cstdint>
+#include <iostream>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "examples/filestore/arguments.h"
+#include "examples/filestore/file_store.h"
+#include "examples/filestore/name_machine.h"
+#include "lockstep/client.h"
+#include "lockstep/groups.h"
+#include "lockstep/objects.h"
+
+namespace filestore {
+namespace {
+
+constexpr char kUsage[] = R"(usage: server [FLAG...] NUMBER DIRECTORY CLIENTS PEER1 PEER2 PEER3 [PEER4 [PEER5]]
+
+Runs server NUMBER, which listens for clients at CLIENTS and for the other servers at its PEER. Addresses are HOST:PORT.
+
+  --bulk=DIRECTORY      keeps the files' data there, for example on another disk than the log
+  --metrics=HOST:PORT   serves /metrics and /health
+  --gc-seconds=N        the interval of garbage collection (default: 10)
+  --upload-seconds=N    discards an upload that has been idle for this long (default: 600)
+  --scrub-seconds=N     the pause between verifications of all data on the disk (default: 86400)
+  --min-free-mib=N      refuses new data while the disk has less free space (default: 256)
+)";
+constexpr int64_t kSecond = 1'000'000;
+constexpr uint64_t kSecondsMax = 1'000'000'000;
+
+int Fail(const absl::Status& status) {
+  std::cerr << "server: " << status.message() << "\n";
+  return 1;
+}
+
+lockstep::MachineFactory MakeFactory(const lockstep::ObjectOptions& options) {
+  return [options](const lockstep::ReplicaContext& context) -> absl::StatusOr<std::unique_ptr<lockstep::ReplicaMachine>> {
+    if (context.kind == "names") return std::make_unique<lockstep::ReplicaWithSessions<NameMachine>>();
+    if (context.kind == "objects") return lockstep::MakeObjectReplica(context, options);
+    return absl::InvalidArgumentError("unknown kind of group: " + context.kind);
+  };
+}
+
+// Creates this server's replicas unless they exist. Group N is on server N and the next two, wrapping around.
+absl::Status CreateGroups(lockstep::MultiNode& node, uint32_t number, size_t servers) {
+  for (uint64_t group = kNamesGroup; group < kFirstDataGroup + kDataGroups; ++group) {
+    std::vector<lockstep::NodeId> founders;
+    for (uint64_t i = 0; i < 3; ++i) founders.push_back({static_cast<uint32_t>((group - 1 + i) % servers + 1), 0});
+    if (std::ranges::count(founders, lockstep::NodeId{number, 0}) == 0) continue;
+    absl::Status status = node.CreateGroup(group, group == kNamesGroup ? "names" : "objects", founders, 60 * kSecond);
+    if (!status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+// Returns when one of `signals`, which are blocked, has arrived.
+void CollectGarbageUntil(const sigset_t& signals, lockstep::MultiNode& node, time_t interval_seconds) {
+  bool stopping = false;
+  const auto wait = [&](time_t seconds) {
+    const timespec timeout{seconds, 0};
+    return stopping = stopping || sigtimedwait(&signals, nullptr, &timeout) > 0;
+  };
+  lockstep::Client client({node.client_address()}, {.cluster = kCluster, .patience_micros = 5 * kSecond});
+  FileStore store(client);
+  while (!wait(interval_seconds)) {
+    const absl::StatusOr<lockstep::ReplicaStatus> names = node.status(kNamesGroup);
+    if (!names.ok() || names->node.role != lockstep::Role::kLeader) continue;
+    for (uint64_t group = kFirstDataGroup; group < kFirstDataGroup + kDataGroups && !wait(0); ++group) {
+      const absl::Status status = store.CollectGarbage(group, [&] { return wait(0); });
+      if (!status.ok() && !wait(0)) std::cerr << "garbage collection in group " << group << ": " << status << "\n";
+    }
+  }
+}
+
+int Main(Arguments arguments) {
+  const auto micros = [&](const std::string& flag, uint64_t seconds) {
+    return static_cast<int64_t>(arguments.Number(flag, seconds, 1, kSecondsMax)) * kSecond;
+  };
+  const int64_t gc_micros = micros("--gc-seconds", 10);
+  lockstep::ObjectOptions objects;
+  objects.upload_timeout_micros = micros("--upload-seconds", 600);
+  objects.scrub_interval_micros = micros("--scrub-seconds", 86'400);
+  objects.free_bytes_min = arguments.Number("--min-free-mib", 256, 0, UINT32_MAX) << 20;
+  lockstep::MultiNodeOptions options;
+  options.data_directory = arguments.Text("--bulk").value_or("");
+  options.metrics_address = arguments.Text("--metrics").value_or("");
+
+  const std::vector<std::string>& words = arguments.positional();
+  const absl::Status flags = arguments.Check();
+  uint32_t number = 0;
+  if (!flags.ok() || words.size() < 6 || words.size() > 8 || !absl::SimpleAtoi(words[0], &number) || number == 0 ||
+      number > words.size() - 3) {
+    if (!flags.ok()) Fail(flags);
+    std::cerr << kUsage;
+    return 2;
+  }
+  options.cluster = kCluster;
+  options.id = {number, 0};
+  options.directory = words[1];
+  for (uint32_t i = 1; i + 2 < words.size(); ++i) options.addresses[{i, 0}] = words[i + 2];
+  options.listen_address = options.addresses[options.id];
+
+  // The signals are blocked before any thread starts, so that only this one receives them.
+  sigset_t signals;
+  sigemptyset(&signals);
+  sigaddset(&signals, SIGINT);
+  sigaddset(&signals, SIGTERM);
+  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+
+  const auto node = lockstep::MultiNode::Start(options, MakeFactory(objects));
+  if (!node.ok()) return Fail(node.status());
+  absl::Status status = CreateGroups(**node, number, options.addresses.size());
+  if (status.ok()) status = (*node)->ServeClients(words[2]);
+  if (!status.ok()) return Fail(status);
+  std::cout << "listening for clients at " << (*node)->client_address() << std::endl;
+  CollectGarbageUntil(signals, **node, gc_micros / kSecond);
+  // The handover fails if the other servers are stopping too, which is harmless.
+  (*node)->HandOver(kSecond).IgnoreError();
+  return 0;
+}
+
+}  // namespace
+}  // namespace filestore
+
+int main(int argc, char** argv) { return filestore::Main({argc, argv}); }
