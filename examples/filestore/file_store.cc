@@ -55,7 +55,7 @@ absl::Status FileStore::Put(const std::string& name, const lockstep::ObjectSourc
   if (!absl::SimpleAtoi(reserved.reply, &file.object)) return Unexpected(reserved.reply);
   const Renewer renewer(names_, file.object, lease_millis);
 
-  file.group = kFirstDataGroup + file.object % kDataGroups;
+  file.group = kFirstDataGroup + file.object % (kLastDataGroup - kFirstDataGroup + 1);
   const lockstep::ObjectWriteResult stored = objects_.Put(file.group, absl::StrCat(file.object), source, progress);
   if (!stored.done()) return stored.status;
   file.size = stored.object.length;

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "examples/filestore/arguments.h"
 #include "examples/filestore/file_store.h"
@@ -30,7 +31,7 @@ constexpr char kUsage[] = R"(usage: filestore [FLAG...] COMMAND
   get NAME FILE    writes FILE, or the standard output if FILE is -; --offset=N and --length=N select a range of bytes
   list [PREFIX]    prints sizes and escaped names; with --null, prints only the exact names, each followed by a NUL
   delete NAME      deletes a file
-  status           prints the contents of each data group, including garbage that is not collected yet
+  status [GROUP]   counts the objects of the data groups, including garbage that is not collected yet
 
   --servers=HOST:PORT,...   the client addresses of some servers (default: $FILESTORE_SERVERS, or 127.0.0.1:7401-7403)
   --timeout=SECONDS         how long one request may take (default: 30)
@@ -75,8 +76,8 @@ absl::Status List(FileStore& store, const std::string& prefix, bool exact) {
   });
 }
 
-absl::Status PrintStatus(FileStore& store) {
-  for (uint64_t group = kFirstDataGroup; group < kFirstDataGroup + kDataGroups; ++group) {
+absl::Status PrintStatus(FileStore& store, uint64_t first_group, uint64_t last_group) {
+  for (uint64_t group = first_group; group <= last_group; ++group) {
     uint64_t objects = 0;
     uint64_t bytes = 0;
     absl::Status status = store.ListObjects(group, [&](const lockstep::ObjectPage& page) {
@@ -108,7 +109,12 @@ std::function<absl::Status(FileStore&)> ParseCommand(Arguments& arguments) {
     return [=](FileStore& store) { return List(store, words.size() == 2 ? words[1] : "", exact); };
   }
   if (verb == "delete" && words.size() == 2) return [=](FileStore& store) { return store.Delete(words[1]); };
-  if (verb == "status" && words.size() == 1) return PrintStatus;
+  if (verb == "status" && words.size() == 1) {
+    return [](FileStore& store) { return PrintStatus(store, kFirstDataGroup, kLastDataGroup); };
+  }
+  if (uint64_t group = 0; verb == "status" && words.size() == 2 && absl::SimpleAtoi(words[1], &group)) {
+    return [=](FileStore& store) { return PrintStatus(store, group, group); };
+  }
   return nullptr;
 }
 

@@ -28,7 +28,7 @@ namespace filestore {
 inline constexpr uint64_t kCluster = 0x66696c6573;
 inline constexpr uint64_t kNamesGroup = 1;
 inline constexpr uint64_t kFirstDataGroup = 2;
-inline constexpr uint64_t kDataGroups = 4;
+inline constexpr uint64_t kLastDataGroup = 5;
 inline constexpr size_t kNameBytesMax = 1024;
 
 // An entry of the name table. The file's bytes are the object `object` in the data group `group`.

@@ -48,7 +48,7 @@ lockstep::MachineFactory MakeFactory(const lockstep::ObjectOptions& options) {
 
 // Creates this server's replicas unless they exist. Group N is on server N and the next two, wrapping around.
 absl::Status CreateGroups(lockstep::MultiNode& node, uint32_t number, size_t servers) {
-  for (uint64_t group = kNamesGroup; group < kFirstDataGroup + kDataGroups; ++group) {
+  for (uint64_t group = kNamesGroup; group <= kLastDataGroup; ++group) {
     std::vector<lockstep::NodeId> founders;
     for (uint64_t i = 0; i < 3; ++i) founders.push_back({static_cast<uint32_t>((group - 1 + i) % servers + 1), 0});
     if (std::ranges::count(founders, lockstep::NodeId{number, 0}) == 0) continue;
@@ -70,7 +70,7 @@ void CollectGarbageUntil(const sigset_t& signals, lockstep::MultiNode& node, tim
   while (!wait(interval_seconds)) {
     const absl::StatusOr<lockstep::ReplicaStatus> names = node.status(kNamesGroup);
     if (!names.ok() || names->node.role != lockstep::Role::kLeader) continue;
-    for (uint64_t group = kFirstDataGroup; group < kFirstDataGroup + kDataGroups && !wait(0); ++group) {
+    for (uint64_t group = kFirstDataGroup; group <= kLastDataGroup && !wait(0); ++group) {
       const absl::Status status = store.CollectGarbage(group, [&] { return wait(0); });
       if (!status.ok() && !wait(0)) std::cerr << "garbage collection in group " << group << ": " << status << "\n";
     }

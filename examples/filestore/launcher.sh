@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Runs the servers of a file store on this machine until Ctrl-C. FILESTORE_SERVER and FILESTORE name the two programs.
+# ./run filestore: runs the servers of a file store on this machine until Ctrl-C, or else the client if it is given a
+# command. FILESTORE_SERVER and FILESTORE name the two programs.
 set -euo pipefail
 
 usage() {
@@ -21,6 +22,11 @@ fail() {
   echo "filestore: $2" >&2
   exit "$1"
 }
+
+for argument in "$@"; do
+  [[ $argument == -- ]] && break
+  [[ $argument == -* ]] || exec "$FILESTORE" "$@"
+done
 
 count='' data=filestore-data bulk='' port=7400
 while [[ $# -gt 0 ]]; do
@@ -75,9 +81,9 @@ for ((i = 1; i <= count; i++)); do
     sleep 0.1
   done
 done
-for command in status 'list --null /'; do
-  # shellcheck disable=SC2086  # The command has several words.
-  "$FILESTORE" "--servers=$clients" --timeout=120 $command >/dev/null || fail 1 "see the servers' output in $data"
+# These two commands succeed once every group has a leader.
+for command in status list; do
+  "$FILESTORE" "--servers=$clients" --timeout=120 "$command" >/dev/null || fail 1 "see the servers' output in $data"
 done
 
 echo "The file store is ready, in $data. Its servers are the processes ${pids[*]}. Ctrl-C stops them."
