@@ -124,8 +124,9 @@ int Main(Arguments arguments) {
     return 0;
   }
   const char* const configured = std::getenv("FILESTORE_SERVERS");
-  const std::string servers = arguments.Text("--servers")
-                                  .value_or(configured != nullptr ? configured : "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403");
+  const std::string servers =
+      arguments.Text("--servers")
+          .value_or(configured != nullptr ? configured : "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403");
   lockstep::ClientOptions options{.cluster = kCluster};
   options.patience_micros = static_cast<int64_t>(arguments.Number("--timeout", 30, 1, 600)) * 1'000'000;
   const auto command = ParseCommand(arguments);

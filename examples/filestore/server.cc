@@ -39,11 +39,12 @@ int Fail(const absl::Status& status) {
 }
 
 lockstep::MachineFactory MakeFactory(const lockstep::ObjectOptions& options) {
-  return [options](const lockstep::ReplicaContext& context) -> absl::StatusOr<std::unique_ptr<lockstep::ReplicaMachine>> {
-    if (context.kind == "names") return std::make_unique<lockstep::ReplicaWithSessions<NameMachine>>();
-    if (context.kind == "objects") return lockstep::MakeObjectReplica(context, options);
-    return absl::InvalidArgumentError("unknown kind of group: " + context.kind);
-  };
+  return
+      [options](const lockstep::ReplicaContext& context) -> absl::StatusOr<std::unique_ptr<lockstep::ReplicaMachine>> {
+        if (context.kind == "names") return std::make_unique<lockstep::ReplicaWithSessions<NameMachine>>();
+        if (context.kind == "objects") return lockstep::MakeObjectReplica(context, options);
+        return absl::InvalidArgumentError("unknown kind of group: " + context.kind);
+      };
 }
 
 // Creates this server's replicas unless they exist. Group N is on server N and the next two, wrapping around.

@@ -201,8 +201,8 @@ class Run {
     const double seconds = Seconds([&] { work(), servers_.WaitForAllReplicas(); });
     const std::vector<ProcessUsage> after = MeasureAll();
     const auto bytes = static_cast<double>(bytes_);
-    std::printf("%s %zu objects, %.0f MB: %.2f s, %.0f MB/s, %.0f objects/s\n", name, sizes_.size(), bytes / 1e6, seconds,
-                bytes / seconds / 1e6, static_cast<double>(sizes_.size()) / seconds);
+    std::printf("%s %zu objects, %.0f MB: %.2f s, %.0f MB/s, %.0f objects/s\n", name, sizes_.size(), bytes / 1e6,
+                seconds, bytes / seconds / 1e6, static_cast<double>(sizes_.size()) / seconds);
     for (size_t i = 0; i < after.size(); ++i) {
       std::printf("  %-8s  CPU %5.2f s  peak memory %4.0f MB  %.3f bytes written per byte\n",
                   i < kServers ? absl::StrCat("server ", i + 1).c_str() : "client",
@@ -236,7 +236,8 @@ void MeasureLargeObjects(const Settings& settings) {
   double best_plain = 0;
   for (const uint64_t mib : {1, 8}) {
     const double rate = MeasurePlainWriters(settings, mib * kMiB);
-    std::printf("three plain appending writers, a sync every %d MiB: %.0f MB/s each\n", static_cast<int>(mib), rate / 1e6);
+    std::printf("three plain appending writers, a sync every %d MiB: %.0f MB/s each\n", static_cast<int>(mib),
+                rate / 1e6);
     best_plain = std::max(best_plain, rate);
   }
   std::vector<uint64_t> sizes;  // They are 1, 2, 4, ... 128 MiB, repeatedly.
@@ -244,11 +245,11 @@ void MeasureLargeObjects(const Settings& settings) {
     sizes.push_back(std::min(left, kMiB << (sizes.size() % 8)));
   }
   Run run(settings, sizes);
-  const double rate = run.Measure("put", [&] {
-    InParallel(settings.streams, sizes.size(), [&](uint64_t number) { run.PutStream(number); });
-  });
+  const double rate = run.Measure(
+      "put", [&] { InParallel(settings.streams, sizes.size(), [&](uint64_t number) { run.PutStream(number); }); });
   std::printf("  this is %.0f %% of the faster plain writers\n", 100 * rate / best_plain);
-  run.Measure("get", [&] { InParallel(settings.streams, sizes.size(), [&](uint64_t number) { run.GetStream(number); }); });
+  run.Measure("get",
+              [&] { InParallel(settings.streams, sizes.size(), [&](uint64_t number) { run.GetStream(number); }); });
 }
 
 void MeasureSmallObjects(const Settings& settings) {
