@@ -52,8 +52,8 @@ void Serve(const std::vector<std::string>& arguments) {
   options.cluster = 0x62656e6368;
   options.id = {static_cast<uint32_t>(std::stoul(arguments.at(1))), 0};
   options.directory = arguments.at(2);
-  options.log = [](LogSeverity severity, auto line) {
-    if (severity != LogSeverity::kInfo) LogToStandardError(severity, line);
+  options.log = [](LogSeverity severity, const std::string& line) {
+    if (severity == LogSeverity::kError) LogToStandardError(severity, line);
   };
   const uint64_t groups = std::stoull(arguments.at(3));
   std::vector<NodeId> founders;

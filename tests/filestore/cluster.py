@@ -3,6 +3,7 @@ import os
 import pathlib
 import random
 import re
+import select
 import shutil
 import signal
 import subprocess
@@ -14,6 +15,8 @@ SERVER = os.path.abspath(os.environ['FILESTORE_SERVER'])
 CLIENT = os.path.abspath(os.environ['FILESTORE'])
 HOST = '127.%d.%d.%d' % tuple(random.SystemRandom().randrange(1, 255) for _ in range(3))
 MIB = 1 << 20
+# A put reports progress at the latest when it has filled its window of eight chunks.
+PREFIX_BYTES = 9 * MIB
 # This only keeps a failing test from hanging. It is long enough for an overloaded machine.
 TIMEOUT_SECONDS = 240
 
@@ -104,6 +107,7 @@ class Cluster:
         client = self.spawn('put', '--progress', *flags, name, '-')
         client.stdin.write(prefix)
         client.stdin.flush()
+        assert select.select([client.stderr], [], [], TIMEOUT_SECONDS)[0], 'the put reports no progress'
         line = client.stderr.readline()
         assert b'MB/s' in line, line
         return client

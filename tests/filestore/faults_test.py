@@ -4,7 +4,7 @@ import os
 import signal
 import unittest
 
-from cluster import MIB, TIMEOUT_SECONDS, ClusterTest, contents, wait_for
+from cluster import MIB, PREFIX_BYTES, TIMEOUT_SECONDS, ClusterTest, contents, wait_for
 
 
 def find(directory, piece):
@@ -70,7 +70,7 @@ class FaultsTest(ClusterTest):
         cluster = self.start_cluster(3, '--upload-seconds=15')
         cluster.must('put', 'replaced', '-', data=contents(1, 3 * MIB))
         cluster.must('put', 'deleted', '-', data=contents(2, 3 * MIB))
-        cluster.begin_put('abandoned', contents(3, 6 * MIB)).kill()
+        cluster.begin_put('abandoned', contents(3, PREFIX_BYTES)).kill()
         self.assertGreater(cluster.bulk_bytes(), 12 * MIB)
         cluster.must('put', 'replaced', '-', data=b'small')
         cluster.must('delete', 'deleted')
@@ -80,7 +80,7 @@ class FaultsTest(ClusterTest):
 
     def test_a_crash_between_the_data_and_the_name_leaks_nothing(self):
         cluster = self.start_cluster(5)
-        client = cluster.begin_put('file', contents(1, 2 * MIB + 1), '--lease=2')
+        client = cluster.begin_put('file', contents(1, PREFIX_BYTES), '--lease=2')
         # The names are on servers 1 to 3. The first object is in group 3, which keeps servers 4 and 5.
         cluster.stop(1, 2, 3)
         client.stdin.close()
@@ -94,7 +94,7 @@ class FaultsTest(ClusterTest):
     def test_a_client_that_was_paused_too_long_publishes_nothing(self):
         cluster = self.start_cluster(3)
         cluster.must('put', 'file', '-', data=b'old')
-        paused = cluster.begin_put('file', contents(1, 2 * MIB + 1), '--lease=1')
+        paused = cluster.begin_put('file', contents(1, PREFIX_BYTES), '--lease=1')
         paused.send_signal(signal.SIGSTOP)
         # A renewal may be in flight. Each round waits for a garbage collection, and those are a second apart.
         for _ in range(5):

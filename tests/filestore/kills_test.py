@@ -9,7 +9,7 @@ import random
 import threading
 import unittest
 
-from cluster import MIB, TIMEOUT_SECONDS, ClusterTest, contents, wait_for
+from cluster import MIB, PREFIX_BYTES, TIMEOUT_SECONDS, ClusterTest, contents, wait_for
 
 KILLS = int(os.environ.get('KILLS', 4))
 SEED = int(os.environ.get('SEED', 1))
@@ -78,11 +78,11 @@ class KillsTest(ClusterTest):
             with concurrent.futures.ThreadPoolExecutor(WRITERS) as pool:
                 running = [pool.submit(writer.change_until, stop) for writer in others]
                 # This upload spans the kill for certain, because it has not received all of its input.
-                name, version = f'{own.prefix}/{kill}', own.new_version(12 * MIB)
+                name, version = f'{own.prefix}/{kill}', own.new_version(16 * MIB)
                 data = contents(*version)
-                client = cluster.begin_put(name, data[:2 * MIB + 1])
-                cut = own.random.randrange(3 * MIB, 11 * MIB)
-                client.stdin.write(data[2 * MIB + 1:cut])
+                client = cluster.begin_put(name, data[:PREFIX_BYTES])
+                cut = own.random.randrange(PREFIX_BYTES, len(data))
+                client.stdin.write(data[PREFIX_BYTES:cut])
                 victims = own.random.sample(cluster.numbers, [1, 1, 2, 5][kill % 4])
                 cluster.stop(*victims)
                 # The other servers must finish the upload without a single victim.
