@@ -1,4 +1,6 @@
 """Runs the servers and the client of examples/filestore as processes on a private loopback address."""
+import contextlib
+import http.client
 import os
 import pathlib
 import random
@@ -52,6 +54,7 @@ class Cluster:
         self.directory, self.flags = directory, flags
         self.numbers = range(1, count + 1)
         self.servers = {}
+        self.output_starts = {}
         self.clients = []
 
     def bulk(self, number):
@@ -66,10 +69,17 @@ class Cluster:
     def start(self, *numbers):
         for number in numbers:
             with open(self.output(number), 'ab') as output:
+                self.output_starts[number] = output.tell()
                 self.servers[number] = subprocess.Popen(
-                    [SERVER, f'--bulk={self.bulk(number)}', '--gc-seconds=1', *self.flags, str(number),
-                     self.state(number), f'{HOST}:{7400 + number}', *(f'{HOST}:{7410 + n}' for n in self.numbers)],
+                    [SERVER, f'--bulk={self.bulk(number)}', f'--metrics={HOST}:{7420 + number}', '--gc-seconds=1',
+                     *self.flags, str(number), self.state(number), f'{HOST}:{7400 + number}',
+                     *(f'{HOST}:{7410 + n}' for n in self.numbers)],
                     stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+        wait_for(lambda: all(map(self.is_listening, numbers)), f'servers {numbers} to start')
+
+    def is_listening(self, number):
+        assert self.servers[number].poll() is None, f'server {number} has exited'
+        return b'listening for clients' in self.output(number).read_bytes()[self.output_starts[number]:]
 
     def stop(self, *numbers, how=signal.SIGKILL):
         """Stops servers, and fails if one had exited by itself or does not shut down cleanly."""
@@ -119,6 +129,12 @@ class Cluster:
         counts = re.findall(rb'(\d+) objects', self.must('status'))
         assert len(counts) == 4
         return sum(map(int, counts))
+
+    def metric(self, number, name, group):
+        with contextlib.closing(http.client.HTTPConnection(HOST, 7420 + number, timeout=TIMEOUT_SECONDS)) as connection:
+            connection.request('GET', '/metrics')
+            page = connection.getresponse().read().decode()
+        return int(re.search(rf'^lockstep_{name}{{group="{group}"}} (\d+)$', page, re.MULTILINE)[1])
 
     def bulk_bytes(self):
         return sum(size_of(self.bulk(number)) for number in self.numbers)

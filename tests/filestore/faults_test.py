@@ -25,6 +25,13 @@ def piece_of(data, chunk):
 
 
 class FaultsTest(ClusterTest):
+    def wait_for_snapshots(self):
+        """Waits until no server would replay the first file, which is in group 3, from its log after a restart."""
+        cluster = self.cluster
+        last = max(cluster.metric(number, 'commit_index', 3) for number in cluster.numbers)
+        for number in cluster.numbers:
+            wait_for(lambda: cluster.metric(number, 'snapshot_index', 3) >= last, 'a snapshot')
+
     def damage(self, pieces):
         """Changes a byte of one piece on each server, while all are stopped."""
         cluster = self.cluster
@@ -43,6 +50,7 @@ class FaultsTest(ClusterTest):
         cluster = self.start_cluster(3, '--scrub-seconds=1')
         data = contents(1, 4 * MIB)
         cluster.must('put', 'file', '-', data=data)
+        self.wait_for_snapshots()
         pieces = [piece_of(data, chunk) for chunk in range(3)]
         self.damage(pieces)
         for number, piece in zip(cluster.numbers, pieces):
@@ -56,6 +64,7 @@ class FaultsTest(ClusterTest):
         self.damage([piece_of(data, chunk) for chunk in range(3)])
         self.assertTrue(cluster.must('get', 'file', '-') == data)
 
+        self.wait_for_snapshots()
         self.damage([piece_of(data, 3)] * 3)
         directory = self.scratch / 'local'
         directory.mkdir()
