@@ -115,7 +115,10 @@ Http1Session::~Http1Session() {
 // ---- Requests.
 
 void Http1Session::Receive(std::string_view bytes) {
-  if (closing_) return;
+  if (closing_) {
+    discarded_bytes_ += bytes.size();
+    return;
+  }
   // An error response cannot interrupt another response. Input that waits for one is bounded by wants_read.
   const bool may_refuse = reply_ == nullptr || websocket_ != nullptr;
   if (may_refuse && !charge_.Admits(bytes.size())) Refuse(absl::UnavailableError(kRequestRefused));

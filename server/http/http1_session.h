@@ -36,8 +36,8 @@ class Http1Session {
   void Receive(std::string_view bytes);
   // Appends about `bytes_max` of what is to be sent.
   void Produce(size_t bytes_max, std::string& out);
-  // Returns false while enough input is waiting for an earlier response to finish.
-  bool wants_read() const { return unread().size() <= service_.options.head_bytes_max; }
+  // Returns false while enough input is waiting for an earlier response to finish, or has followed the last request.
+  bool wants_read() const { return unread().size() + discarded_bytes_ <= service_.options.head_bytes_max; }
   // Whether a request is being answered.
   bool answers() const { return reply_ != nullptr; }
   // Whether nothing more is to be read or written.
@@ -91,6 +91,7 @@ class Http1Session {
   bool chunked_ = false;
   bool last_request_ = false;  // The connection ends with the answer under way.
   bool closing_ = false;
+  size_t discarded_bytes_ = 0;  // This much input has arrived while the last response was being sent.
 };
 
 }  // namespace lockstep::runtime

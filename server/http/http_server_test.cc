@@ -639,6 +639,21 @@ TEST_F(HttpServerTest, WhatIsNoHttpIsRefusedAndClosed) {
 }
 
 // What a client sends, with bytes changed, left out and put in: nothing but an end may come of it.
+TEST_F(HttpServerTest, InputAfterTheLastRequestIsNotReadWithoutLimit) {
+  TestPipe pipe(server);
+  pipe.SetTaking(false);
+  pipe.Write("hello\r\n\r\n");
+  clock.Advance(1000);
+  pipe.Write("a little more");
+  EXPECT_FALSE(pipe.is_read_paused());
+  pipe.Write(std::string(20'000, 'x'));
+  EXPECT_TRUE(pipe.is_read_paused());
+  pipe.SetTaking(true);
+  clock.Advance(1000);
+  EXPECT_EQ(pipe.Read().find("HTTP/1.1 400"), 0u);
+  EXPECT_TRUE(pipe.closed());
+}
+
 TEST_F(HttpServerTest, DamagedBytesDoNoHarm) {
   uint64_t state = 12345;
   const auto draw = [&state](uint64_t below) {

@@ -16,6 +16,7 @@ struct TestPipe::State {
   std::string waiting;
   bool taking = true;
   bool closed = false;
+  bool is_read_paused = false;
 };
 
 class TestPipe::End final : public Connection {
@@ -30,6 +31,7 @@ class TestPipe::End final : public Connection {
     for (const SharedBytes& part : parts) (state_->taking ? state_->to_client : state_->waiting).append(part.view());
   }
   size_t unsent_bytes() const override { return state_->waiting.size(); }
+  void SetReadPaused(bool paused) override { state_->is_read_paused = paused; }
   std::string peer_name() const override { return "tester"; }
 
  private:
@@ -55,6 +57,8 @@ void TestPipe::Write(std::string_view bytes) {
 std::string TestPipe::Read() { return std::exchange(state_->to_client, {}); }
 
 bool TestPipe::closed() const { return state_->closed; }
+
+bool TestPipe::is_read_paused() const { return state_->is_read_paused; }
 
 void TestPipe::Close() {
   if (state_->handler != nullptr) state_->handler->OnClosed(absl::UnavailableError("closed by the test"));

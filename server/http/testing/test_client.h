@@ -27,6 +27,8 @@ class TestPipe {
   std::string Read();
   // Whether the server has closed the connection.
   bool closed() const;
+  // Returns true if the server has asked the network to deliver no more input.
+  bool is_read_paused() const;
   // Closes it from here.
   void Close();
   // The network takes no bytes from the server until this is called with true again.
