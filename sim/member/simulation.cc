@@ -1,7 +1,6 @@
 #include "sim/member/simulation.h"
 
 #include <algorithm>
-#include <exception>
 #include <memory>
 #include <string>
 #include <utility>
@@ -12,12 +11,12 @@
 #include "kvsm/cluster_version.h"
 #include "kvsm/image.h"
 #include "kvsm/machine.h"
-#include "sim/invariant.h"
 #include "sim/member/nemesis.h"
 #include "sim/member/typed_clients.h"
 #include "sim/member/visitors.h"
 #include "sim/member/workload.h"
 #include "sim/member/zookeeper_clients.h"
+#include "sim/process/run_result.h"
 
 namespace lockstep::sim::member {
 namespace {
@@ -223,26 +222,7 @@ class Simulation {
 RunResult Simulate(const Scenario& scenario, Choices& choices, Observer* observer, const Checks& checks) {
   World world(scenario, choices, observer, checks);
   Simulation simulation(world);
-  RunResult result;
-  try {
-    const InvariantScope scope;
-    result.history = simulation.Run();
-  } catch (const InvariantError& error) {
-    world.Fail("InternalInvariant", kNoNode, error.what());
-  } catch (const std::exception& error) {
-    world.Fail("UncaughtException", kNoNode, error.what());
-  }
-  result.violation = world.violation;
-  result.counters = world.counters;
-  result.steps = world.step;
-  result.events = world.events;
-  result.simulated_micros = world.now;
-  result.digest = world.digest.Finish();
-  result.draws = choices.draws();
-  // The teardown must neither draw from the run's choices nor add to its trace.
-  world.over = true;
-  world.faults_on = false;
-  return result;
+  return RunToResult(world, [&simulation] { return simulation.Run(); });
 }
 
 }  // namespace lockstep::sim::member

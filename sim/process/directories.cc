@@ -28,6 +28,7 @@ class Subdirectory final : public runtime::Files {
   absl::Status MakeDirectory(const std::string& directory) override { return files_.MakeDirectory(Full(directory)); }
   absl::Status SyncDirectory(const std::string& directory) override { return files_.SyncDirectory(Full(directory)); }
   std::string PlaceOf(const std::string& path) const override { return files_.PlaceOf(Full(path)); }
+  uint64_t FreeBytes() override { return files_.FreeBytes(); }
   void RunInBackground(std::function<absl::Status()> work, runtime::Completion done) override {
     files_.RunInBackground(std::move(work), std::move(done));
   }

@@ -1,0 +1,70 @@
+// ClientProcess is a program that uses the shipped client's logic, and Operation is one of its requests.
+#ifndef LOCKSTEP_SIM_MULTI_CLIENT_PROCESS_H_
+#define LOCKSTEP_SIM_MULTI_CLIENT_PROCESS_H_
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "client/multi_caller.h"
+#include "client/objects/object_caller.h"
+#include "runtime/entropy.h"
+#include "runtime/memory/memory_network.h"
+#include "sim/command.h"
+#include "sim/multi/context.h"
+
+namespace lockstep::sim::multi {
+
+// An Operation is a part of its group's history from its construction until End.
+class Operation {
+ public:
+  // `done` receives true if the operation has succeeded.
+  Operation(Context& context, GroupRecord& group, const Command& command, std::function<void(bool)> done);
+
+  // Only the first call has an effect.
+  void End(Answer answer, uint64_t result, const absl::Status& status);
+
+  GroupRecord& group() const { return group_; }
+  const Command& command() const { return command_; }
+  bool has_ended() const { return done_ == nullptr; }
+  // An operation whose source or sink is slow waits on this timer.
+  runtime::Timer& timer() { return timer_; }
+
+ private:
+  Context& context_;
+  GroupRecord& group_;
+  const Command command_;
+  std::function<void(bool)> done_;
+  runtime::Timer timer_;
+};
+
+class ClientProcess final : private runtime::Entropy {
+ public:
+  // `context` outlives this object.
+  explicit ClientProcess(Context& context);
+  // Ends the program without closing its sessions. The outcome of its pending operations is unknown.
+  ~ClientProcess() override;
+
+  client::MultiCaller& caller() { return *caller_; }
+  const client::ObjectCaller& objects() const { return *objects_; }
+  // Keeps `operation` until the same client begins another.
+  void Track(std::shared_ptr<Operation> operation);
+
+ private:
+  uint64_t Draw() override { return random_.Bits(); }
+
+  Choices random_;
+  std::map<uint32_t, std::shared_ptr<Operation>> operations_;  // The key is the client.
+  runtime::MemoryHost network_;
+  std::optional<client::MultiCaller> caller_;
+  std::optional<client::ObjectCaller> objects_;
+};
+
+// Returns how a write with this outcome counts in a history.
+Answer AnswerOf(Outcome outcome);
+
+}  // namespace lockstep::sim::multi
+
+#endif  // LOCKSTEP_SIM_MULTI_CLIENT_PROCESS_H_

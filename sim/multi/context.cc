@@ -1,0 +1,30 @@
+#include "sim/multi/context.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+
+namespace lockstep::sim::multi {
+
+Context::Context(World& run) : world(run), tuning(DrawTuning(run.choices, run.scenario)), tasks(run.now), wires(run) {
+  world.counters.service.resize(kGoalNames.size());
+  for (uint32_t server = 1; server <= world.scenario.servers; ++server) processes.push_back({server, 0});
+}
+
+void Context::Log(uint32_t server, std::string_view text) const {
+  if (world.observer != nullptr && !world.over) world.observer->OnLog(world.now, {server, 0}, text);
+}
+
+void Context::Fail(std::string property, const GroupRecord& group, NodeId node, std::string_view evidence) {
+  world.Fail(std::move(property), node, absl::StrCat("group ", group.id, ": ", std::string(evidence)));
+}
+
+std::vector<GroupRecord*> Context::OpenGroups() {
+  std::vector<GroupRecord*> open;
+  for (auto& [id, group] : groups) {
+    if (group.is_open && !group.is_destroyed) open.push_back(&group);
+  }
+  return open;
+}
+
+}  // namespace lockstep::sim::multi

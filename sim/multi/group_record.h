@@ -1,0 +1,60 @@
+// GroupRecord holds what the simulator knows about one group, independently of the processes that host it.
+#ifndef LOCKSTEP_SIM_MULTI_GROUP_RECORD_H_
+#define LOCKSTEP_SIM_MULTI_GROUP_RECORD_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "absl/container/flat_hash_set.h"
+#include "core/configuration.h"
+#include "runtime/multi/group_id.h"
+#include "sim/history.h"
+#include "spec/properties/monitor.h"
+#include "spec/refinement/refinement.h"
+
+namespace lockstep::sim::multi {
+
+using runtime::GroupId;
+
+// These are the kinds that the machine factory knows.
+inline constexpr char kRegistersKind[] = "registers";
+inline constexpr char kThreadedRegistersKind[] = "registers on a worker";
+inline constexpr char kObjectsKind[] = "objects";
+
+// Returns the name of a register or of an object.
+inline std::string KeyName(uint32_t key) { return "key" + std::to_string(key); }
+
+struct ReplicaRecord {
+  bool has_started = false;  // The replica has run, so its creation is durable.
+  bool may_go = false;       // An operator has begun to remove the replica from its group or its process.
+  bool is_removed = false;   // Its process has reported a durable tombstone.
+  bool is_lost = false;      // Its data is gone or unusable, and an operator must replace it.
+  bool is_damaged = false;   // A bit of one of its packs has been flipped.
+  bool has_thrown = false;   // Its state machine has thrown an injected exception.
+};
+
+struct GroupRecord {
+  bool stores_objects() const { return kind == kObjectsKind; }
+
+  GroupId id = 0;
+  std::string kind;
+  bool is_idle = false;  // Clients write to an idle group once, and then leave it alone until the faults end.
+  bool is_written = false;
+  bool is_restored = false;
+  bool is_open = false;       // Clients may use the group.
+  bool is_destroyed = false;  // An operator has begun to destroy it.
+  Configuration founders;
+  NodeSet voters;  // These are the voters as of the operator's last completed procedure.
+  std::map<NodeId, ReplicaRecord> replicas;
+
+  spec::Monitor monitor;
+  spec::RefinementChecker refinement;
+  absl::flat_hash_set<uint64_t> sent;  // It has the fingerprints of the messages that the replicas have sent.
+  History history{0};
+  std::map<Index, std::string> executed;  // It has the commands that the registers have executed.
+};
+
+}  // namespace lockstep::sim::multi
+
+#endif  // LOCKSTEP_SIM_MULTI_GROUP_RECORD_H_

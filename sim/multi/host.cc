@@ -1,0 +1,293 @@
+#include "sim/multi/host.h"
+
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "sim/multi/machines.h"
+#include "sim/multi/process_checker.h"
+#include "sim/multi/replica_checker.h"
+
+namespace lockstep::sim::multi {
+namespace {
+
+// PendingCall passes the result of a call out of the process, also if the process drops the call's completion.
+class PendingCall {
+ public:
+  PendingCall(Context& context, runtime::Completion done) : context_(context), done_(std::move(done)) {}
+  ~PendingCall() { Finish(absl::UnavailableError("the process is not running")); }
+
+  void Finish(const absl::Status& status) {
+    if (done_ == nullptr || context_.world.over) return;
+    context_.tasks.RunAfter(0, [done = std::exchange(done_, nullptr), status] { done(status); });
+  }
+
+ private:
+  Context& context_;
+  runtime::Completion done_;
+};
+
+}  // namespace
+
+// What runs in a process. Each member may use those before it.
+struct Host::Program {
+  struct Mounted {
+    std::shared_ptr<runtime::MemoryDisk> disk;
+    std::unique_ptr<runtime::Files> files;
+  };
+
+  Program(Context& context, Process& process, const bool& was_full) : checker(context, process, was_full) {}
+
+  ProcessChecker checker;
+  std::set<GroupId> removing;
+  std::set<GroupId> thrown;  // The machines of these groups have thrown an exception.
+  bool is_shutting_down = false;
+  runtime::DiskFaults no_faults;
+  std::vector<Mounted> mounted;
+  ReplicaChecker* newest_checker = nullptr;
+  std::unique_ptr<runtime::GroupSet> groups;
+  std::unique_ptr<runtime::Placement> placement;
+};
+
+Host::Host(Context& context, uint32_t number)
+    : context_(context),
+      world_(context.world),
+      number_(number),
+      disk_(std::make_shared<runtime::MemoryDisk>()),
+      start_timer_(context.tasks),
+      restart_timer_(context.tasks) {
+  StartSoon(world_.NetworkDelay());
+}
+
+Host::~Host() { Retire(); }
+
+runtime::GroupSet* Host::groups() { return placement() != nullptr ? program_->groups.get() : nullptr; }
+
+runtime::Placement* Host::placement() { return program_ != nullptr ? program_->placement.get() : nullptr; }
+
+runtime::Group* Host::FindWorking(GroupId group) {
+  runtime::Group* const replica = groups() != nullptr ? groups()->Find(group) : nullptr;
+  return replica != nullptr && replica->has_driver() && replica->status().stopped.ok() ? replica : nullptr;
+}
+
+std::vector<Host*> FindLeaders(Hosts& hosts, GroupId group) {
+  std::vector<Host*> leaders;
+  for (Host& host : hosts) {
+    const runtime::Group* const replica = host.FindWorking(group);
+    if (replica != nullptr && replica->state().role == Role::kLeader) leaders.push_back(&host);
+  }
+  return leaders;
+}
+
+// ---- The operator's actions.
+
+void Host::Call(std::function<void(runtime::Completion)> action, runtime::Completion done) {
+  auto call = std::make_shared<PendingCall>(context_, std::move(done));
+  if (groups() == nullptr) return;
+  process_->tasks().RunAfter(0, [&process = *process_, action = std::move(action), call] {
+    action([&process, call](const absl::Status& status) {
+      if (!process.is_dead()) call->Finish(status);
+    });
+  });
+}
+
+runtime::Files& Host::Mount(std::shared_ptr<runtime::MemoryDisk> disk) {
+  auto files = std::make_unique<runtime::MemoryFiles>(*disk, process_->tasks(), program_->no_faults);
+  program_->mounted.push_back({std::move(disk), std::move(files)});
+  return *program_->mounted.back().files;
+}
+
+void Host::Crash() {
+  process_->Kill();
+  EndProcess();
+}
+
+void Host::Shutdown() {
+  if (groups() == nullptr) return Crash();
+  if (std::exchange(program_->is_shutting_down, true)) return;
+  const auto exit = [this] {
+    program_->groups->Flush();
+    is_exiting_ = true;
+    context_.Reach(Goal::kCleanShutdown);
+  };
+  TaskList& tasks = process_->tasks();
+  tasks.RunAfter(context_.election_micros(), exit);
+  tasks.RunAfter(0, [this, &tasks, exit] {
+    program_->groups->PrepareShutdown([&tasks, exit](const absl::Status&) { tasks.RunAfter(0, exit); });
+  });
+}
+
+void Host::ReplaceDisk(std::shared_ptr<runtime::MemoryDisk> disk) {
+  if (process_ != nullptr) Crash();
+  disk_ = std::move(disk);
+}
+
+void Host::Retire() {
+  if (process_ != nullptr) Crash();
+  start_timer_.Stop();
+}
+
+// ---- The life of a process.
+
+void Host::StartSoon(int64_t delay_micros) {
+  start_timer_.Set(delay_micros, [this] {
+    process_ = std::make_unique<Process>(context_, number_, disk_);
+    program_ = std::make_unique<Program>(context_, *process_, was_full_);
+    if (world_.Strikes(Fault::kDiskFull)) {
+      world_.Inject(Fault::kDiskFull, FaultPhase::kOnce, id());
+      process_->FillDiskUntil(world_.now + context_.DrawDuration());
+    }
+    process_->tasks().RunAfter(0, [this] { Open(); });
+  });
+}
+
+// A process is told the ids that the others have at its start. It learns of later ones from them.
+runtime::GroupSetOptions Host::MakeOptions() const {
+  runtime::GroupSetOptions options = context_.tuning.process;
+  options.id = id();
+  options.listen_address = StackWires::Address(number_);
+  for (const NodeId other : context_.processes) {
+    if (other != id()) options.addresses[other] = StackWires::Address(other.number);
+  }
+  return options;
+}
+
+runtime::GroupSetHooks Host::MakeHooks() {
+  Program& program = *program_;
+  runtime::GroupSetHooks hooks;
+  hooks.make_observer = [this, &program](GroupId id, const runtime::GroupOptions& options) {
+    GroupRecord& group = context_.groups.at(id);
+    const NodeId replica = options.id;
+    ReplicaChecker::Events events;
+    events.stepped = [this, &program, &group, replica](const Input& input, const EffectSink& effects) {
+      program.checker.OnStep(group, replica, input, effects);
+      const bool serves_beside_failure = !program.thrown.empty() && !program.thrown.contains(group.id) &&
+                                         std::holds_alternative<input::WriteDone>(input.event);
+      if (serves_beside_failure) context_.Reach(Goal::kMachineFailedAlone);
+    };
+    events.stopped = [this, &group, replica](const absl::Status& why) { OnReplicaStopped(group, replica, why, false); };
+    auto checker = std::make_unique<ReplicaChecker>(context_, *process_, group, replica, std::move(events));
+    program.newest_checker = checker.get();
+    return checker;
+  };
+  hooks.make_group_hooks = [&program](GroupId, NodeId) { return program.newest_checker->MakeHooks(); };
+  hooks.replica_failed = [this](GroupId id, NodeId replica, const absl::Status& why) {
+    if (!process_->is_dead()) OnReplicaStopped(context_.groups.at(id), replica, why, true);
+  };
+  hooks.replica_removing = [this](GroupId id, NodeId replica) {
+    if (!process_->is_dead()) OnRemoving(context_.groups.at(id), replica);
+  };
+  hooks.replica_removed = [this](GroupId id, NodeId replica) {
+    if (!process_->is_dead()) OnRemoved(context_.groups.at(id), replica);
+  };
+  return hooks;
+}
+
+void Host::Open() {
+  Process& process = *process_;
+  context_.Log(number_, "starts as process " + ToString(id()));
+  const auto make_machine = [this, &process](const runtime::ReplicaContext& replica) {
+    return absl::StatusOr<std::unique_ptr<runtime::ReplicaMachine>>(MakeCheckedMachine(context_, process, replica));
+  };
+  auto opened = runtime::GroupSet::Open({process.tasks(), process.tasks(), process, process.network(), process.files(),
+                                         process, make_machine, nullptr, MakeHooks()},
+                                        MakeOptions());
+  absl::Status status = opened.status();
+  if (opened.ok()) {
+    program_->groups = *std::move(opened);
+    status = program_->groups->ServeClients(process.network(), StackWires::ClientAddress(number_));
+  }
+  if (process.is_dead()) return context_.Reach(Goal::kStartInterrupted);
+  if (!status.ok()) {
+    is_exiting_ = true;
+    context_.Log(number_, "exits: " + status.ToString());
+    const bool is_full = process.has_had_full_disk() && absl::IsResourceExhausted(status);
+    if (!is_full && !process.has_had_io_error()) world_.Fail("UnexpectedExit", id(), status.ToString());
+    return;
+  }
+  program_->placement =
+      std::make_unique<runtime::Placement>(process.tasks(), process, *program_->groups, context_.tuning.placement);
+  process.EndStartup();
+  program_->checker.CheckStart(*program_->groups);
+}
+
+void Host::OnRemoving(GroupRecord& group, NodeId replica) {
+  context_.Log(number_, absl::StrCat("group ", group.id, ": removes ", ToString(replica)));
+  program_->removing.insert(group.id);
+  process_->cleanups().removes_replica = true;
+  if (group.is_destroyed || group.replicas[replica].may_go || !context_.checks_steps) return;
+  context_.Fail("MembersKept", group, replica, "the process deletes a replica that nobody has removed");
+}
+
+void Host::OnRemoved(GroupRecord& group, NodeId replica) {
+  context_.Log(number_, absl::StrCat("group ", group.id, ": has removed ", ToString(replica)));
+  program_->removing.erase(group.id);
+  process_->cleanups().removes_replica = !program_->removing.empty();
+  if (replica != kNoNode) group.replicas[replica].is_removed = true;
+}
+
+void Host::OnReplicaStopped(GroupRecord& group, NodeId replica, const absl::Status& why, bool is_starting) {
+  context_.Log(number_, absl::StrCat("group ", group.id, ": ", ToString(replica), " fails: ", why.ToString()));
+  if (!context_.checks_steps) return;
+  ReplicaRecord& record = group.replicas[replica];
+  // A restore that was interrupted is repeated by its operator.
+  if (group.is_restored && !record.has_started && absl::IsFailedPrecondition(why)) return;
+  const bool has_thrown = absl::StrContains(why.message(), kInjectedException);
+  const bool is_full = is_starting && process_->has_had_full_disk() && absl::IsResourceExhausted(why);
+  if (has_thrown && !record.has_thrown) {
+    return context_.Fail("FailureIsolated", group, replica, "stops for another machine: " + why.ToString());
+  }
+  if (has_thrown) program_->thrown.insert(group.id);
+  if (has_thrown || is_full || process_->has_had_io_error()) {
+    if (!restart_timer_.is_set()) restart_timer_.Set(2 * context_.DrawDuration(), [this] { Shutdown(); });
+  } else if (record.is_damaged && absl::IsDataLoss(why)) {
+    record.is_lost = true;
+  } else {
+    context_.Fail("UnexpectedStop", group, replica, why.ToString());
+  }
+}
+
+std::optional<int64_t> Host::next_due() const {
+  return process_ == nullptr ? std::nullopt : process_->tasks().next_due();
+}
+
+void Host::RunNextTask() {
+  was_full_ = was_full_ || process_->has_had_full_disk();
+  const uint64_t given = placement() != nullptr ? placement()->stats().leaders_given : 0;
+  process_->tasks().RunNext();
+  if (process_->is_dead() || is_exiting_) return EndProcess();
+  if (groups() == nullptr) return;
+  program_->checker.AfterTask(*groups());
+  if (placement()->stats().leaders_given > given) context_.Reach(Goal::kLeaderBalanced);
+}
+
+void Host::EndProcess() {
+  const bool has_crashed = process_->is_dead();
+  const bool has_started = !process_->is_starting();
+  process_->BeginTeardown();
+  program_->placement.reset();
+  program_->groups.reset();
+  disk_ = process_->EndTeardown();
+  program_.reset();
+  process_.reset();
+  restart_timer_.Stop();
+  is_exiting_ = false;
+  if (world_.over) return;
+  if (has_crashed) LosePower();
+  const bool is_prompt = !world_.faults_on || !has_started || world_.choices.Below(2) == 0;
+  StartSoon(is_prompt ? context_.election_micros() / 10 : context_.DrawDuration());
+}
+
+void Host::LosePower() {
+  if (world_.observer != nullptr) world_.observer->OnCrash({world_.now, {number_, 0}});
+  if (!world_.Strikes(Fault::kLoseUnsynced)) return;
+  world_.Inject(Fault::kLoseUnsynced, FaultPhase::kOnce, {number_, 0});
+  // Each unsynced sector and name survives with this probability, in eighths.
+  const uint64_t odds = world_.Strikes(Fault::kTornWrite) ? 1 + world_.choices.Below(7) : 0;
+  if (odds != 0) world_.Inject(Fault::kTornWrite, FaultPhase::kOnce, {number_, 0});
+  disk_->Crash([this, odds] { return odds != 0 && world_.choices.Below(8) < odds; });
+}
+
+}  // namespace lockstep::sim::multi

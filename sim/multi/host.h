@@ -1,0 +1,89 @@
+// Host is one simulated machine, with its disk and a supervisor that restarts its process.
+#ifndef LOCKSTEP_SIM_MULTI_HOST_H_
+#define LOCKSTEP_SIM_MULTI_HOST_H_
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "runtime/memory/memory_files.h"
+#include "runtime/multi/group_set.h"
+#include "runtime/multi/placement/placement.h"
+#include "sim/multi/context.h"
+#include "sim/multi/process.h"
+
+namespace lockstep::sim::multi {
+
+class Host {
+ public:
+  // `context` outlives the host. The process starts soon.
+  Host(Context& context, uint32_t number);
+  ~Host();
+
+  uint32_t number() const { return number_; }
+  NodeId id() const { return context_.processes[number_ - 1]; }
+  runtime::MemoryDisk& disk() { return *disk_; }
+  // This is null while the machine has no process.
+  Process* process() { return process_.get(); }
+  // These two are null unless the process is running.
+  runtime::GroupSet* groups();
+  runtime::Placement* placement();
+  // Returns the replica of `group` if it has a driver that has not stopped, and null otherwise.
+  runtime::Group* FindWorking(GroupId group);
+
+  // ---- The operator's actions.
+
+  // Runs `action` in a task of the process. `done` runs later, outside the process, with the status that the action has
+  // passed to its completion, or with Unavailable if the process is not running or ends before that.
+  void Call(std::function<void(runtime::Completion)> action, runtime::Completion done);
+  // Returns the running process's view of a disk for backups, which has no faults.
+  runtime::Files& Mount(std::shared_ptr<runtime::MemoryDisk> disk);
+  // These two require a process.
+  void Crash();
+  void Shutdown();
+  // Ends the process, and starts the next one on `disk`.
+  void ReplaceDisk(std::shared_ptr<runtime::MemoryDisk> disk);
+  // Ends the process for good.
+  void Retire();
+
+  // ---- The run loop.
+
+  std::optional<int64_t> next_due() const;
+  void RunNextTask();
+
+ private:
+  struct Program;
+
+  void StartSoon(int64_t delay_micros);
+  void Open();
+  runtime::GroupSetOptions MakeOptions() const;
+  runtime::GroupSetHooks MakeHooks();
+  void OnRemoving(GroupRecord& group, NodeId replica);
+  void OnRemoved(GroupRecord& group, NodeId replica);
+  void OnReplicaStopped(GroupRecord& group, NodeId replica, const absl::Status& why, bool is_starting);
+  void EndProcess();
+  void LosePower();
+
+  Context& context_;
+  World& world_;
+  const uint32_t number_;
+  std::shared_ptr<runtime::MemoryDisk> disk_;
+  bool was_full_ = false;
+  bool is_exiting_ = false;
+  std::unique_ptr<Process> process_;
+  std::unique_ptr<Program> program_;
+  runtime::Timer start_timer_;
+  runtime::Timer restart_timer_;  // The operator restarts a process in which a replica has stopped.
+};
+
+// Server n is at index n - 1.
+using Hosts = std::deque<Host>;
+
+// Returns the hosts whose replica of `group` believes that it leads.
+std::vector<Host*> FindLeaders(Hosts& hosts, GroupId group);
+
+}  // namespace lockstep::sim::multi
+
+#endif  // LOCKSTEP_SIM_MULTI_HOST_H_

@@ -1,0 +1,40 @@
+// The state machines of the simulated groups, with the checks of what they apply.
+#ifndef LOCKSTEP_SIM_MULTI_MACHINES_H_
+#define LOCKSTEP_SIM_MULTI_MACHINES_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "runtime/multi/replica_machine.h"
+#include "runtime/objects/object_replica.h"
+#include "sim/multi/context.h"
+#include "sim/multi/process.h"
+
+namespace lockstep::sim::multi {
+
+// This is the message of the exceptions that the fault `machine-exception` injects.
+inline constexpr char kInjectedException[] = "an injected exception";
+
+// A register group is a MapMachine. Each value has a number that is unique in the run, and names the group that it was
+// written to. The value 0 is the empty string, which a register has at first.
+std::string EncodeRegisterValue(uint64_t value, GroupId group, size_t padding_bytes);
+// Returns nullopt if `text` is not such a value.
+std::optional<uint64_t> DecodeRegisterValue(std::string_view text);
+
+class CheckedMachine : public runtime::ReplicaMachine {
+ public:
+  // Returns null for a register group.
+  virtual runtime::objects::ObjectReplica* objects() = 0;
+};
+
+// Creates the machine for `replica.kind`. The arguments outlive it.
+absl::StatusOr<std::unique_ptr<CheckedMachine>> MakeCheckedMachine(Context& context, const Process& process,
+                                                                   const runtime::ReplicaContext& replica);
+
+}  // namespace lockstep::sim::multi
+
+#endif  // LOCKSTEP_SIM_MULTI_MACHINES_H_

@@ -1,0 +1,140 @@
+#include "sim/multi/object_requests.h"
+
+#include <algorithm>
+#include <span>
+
+#include "absl/strings/str_cat.h"
+#include "runtime/crc32c.h"
+
+namespace lockstep::sim::multi {
+
+// A content begins with its value, so that no two have the same length and checksum.
+const ObjectRequests::Content& ObjectRequests::MakeContent(const Operation& operation) {
+  const Command& command = operation.command();
+  std::string bytes;
+  if (command.argument != kEmptyObject) {
+    bytes = absl::StrCat(command.argument, ":");
+    const uint64_t length = world_.choices.Below(context_.Pick<uint32_t>({100, kObjectBytesMax, kObjectBytesMax}));
+    for (Choices random = Choices::Seeded(command.argument); bytes.size() < length;) {
+      bytes.push_back(static_cast<char>(random.Below(256)));
+    }
+  }
+  Content& content = contents_[{bytes.size(), runtime::Crc32c(bytes)}];
+  content = {operation.group().id, KeyName(command.key), command.argument, std::move(bytes)};
+  return content;
+}
+
+const ObjectRequests::Content* ObjectRequests::Identify(const GroupRecord& group, const ObjectInfo& info) {
+  const auto at = contents_.find({info.length, info.crc32c});
+  if (at == contents_.end()) {
+    context_.Fail("ObjectIntact", group, kNoNode,
+                  absl::StrCat(info.key, " has ", info.length, " bytes that no client has written"));
+    return nullptr;
+  }
+  const Content& content = at->second;
+  if (content.value == kEmptyObject || (content.group == group.id && content.key == info.key)) return &content;
+  context_.Fail("GroupIsolation", group, kNoNode,
+                absl::StrCat(info.key, " has the content of ", content.key, " of group ", content.group));
+  return nullptr;
+}
+
+// A source may be slow enough for its upload to expire, and may fail halfway.
+client::ObjectCaller::Source ObjectRequests::MakeSource(const std::shared_ptr<Operation>& operation,
+                                                        const std::string& bytes) {
+  const auto offset = std::make_shared<size_t>(0);
+  return [this, operation, &bytes, offset](std::span<char> buffer, std::function<void(absl::StatusOr<size_t>)> filled) {
+    const uint64_t behaviour = world_.faults_on && !world_.over && *offset > 0 ? world_.choices.Below(32) : 0;
+    if (behaviour == 31) return filled(absl::InternalError("the source has failed"));
+    const size_t count = bytes.copy(buffer.data(), buffer.size(), *offset);
+    *offset += count;
+    if (behaviour < 24) return filled(count);
+    const int64_t delay = behaviour == 30 ? context_.tuning.objects.upload_timeout_micros * 3 / 2 : 100;
+    operation->timer().Set(delay, [filled = std::move(filled), count] { filled(count); });
+  };
+}
+
+void ObjectRequests::Write(ClientProcess& process, const std::shared_ptr<Operation>& operation) {
+  const GroupId group = operation->group().id;
+  const std::string key = KeyName(operation->command().key);
+  const auto done = [this, operation](const ObjectWriteResult& result) { OnWritten(*operation, result); };
+  if (operation->command().argument == 0) return process.objects().Delete(group, key, done);
+  const std::string& bytes = MakeContent(*operation).bytes;
+  if (world_.choices.Below(2) == 0) return process.objects().Put(group, key, bytes, nullptr, done);
+  process.objects().Put(group, key, MakeSource(operation, bytes), nullptr, done);
+}
+
+void ObjectRequests::OnWritten(Operation& operation, const ObjectWriteResult& result) {
+  if (world_.over) return;
+  const GroupRecord& group = operation.group();
+  const bool deletes = operation.command().argument == 0;
+  if (result.done() && !deletes) {
+    const Content* const content = Identify(group, result.object);
+    if (content != nullptr && content->value != operation.command().argument) {
+      context_.Fail("ObjectIntact", group, kNoNode, "a put has reported another object than the one that it wrote");
+    }
+    if (result.object.length > context_.tuning.object_client.chunk_bytes) context_.Reach(Goal::kUploadCommitted);
+  }
+  if (absl::IsDataLoss(result.status)) context_.Fail("ObjectIntact", group, kNoNode, result.status.ToString());
+  if (absl::IsAborted(result.status)) context_.Reach(Goal::kUploadExpired);
+  if (absl::IsCancelled(result.status) && !deletes) context_.Reach(Goal::kUploadAbandoned);
+  if (absl::IsResourceExhausted(result.status) && context_.has_fault(Fault::kDiskFull)) {
+    context_.Reach(Goal::kFullDiskReported);
+  }
+  // The deletion of an object that does not exist leaves the value 0, too.
+  const bool was_absent = deletes && absl::IsNotFound(result.status) && result.outcome == Outcome::kRefused;
+  operation.End(was_absent ? Answer::kOk : AnswerOf(result.outcome), 0, result.status);
+}
+
+const ObjectRequests::Content* ObjectRequests::EndRead(Operation& operation, const absl::StatusOr<ObjectInfo>& info) {
+  if (world_.over) return nullptr;
+  const bool may_be_damaged = context_.has_fault(Fault::kDamagedRead) || context_.has_fault(Fault::kDamagedBlock);
+  if (absl::IsDataLoss(info.status()) && !may_be_damaged) {
+    context_.Fail("ObjectIntact", operation.group(), kNoNode, info.status().ToString());
+  }
+  const Content* const content = info.ok() ? Identify(operation.group(), *info) : nullptr;
+  const bool is_answered = content != nullptr || absl::IsNotFound(info.status());
+  operation.End(is_answered ? Answer::kOk : Answer::kFailed, content != nullptr ? content->value : 0, info.status());
+  return content;
+}
+
+void ObjectRequests::Get(ClientProcess& process, const std::shared_ptr<Operation>& operation,
+                         const ObjectRange& range) {
+  const auto received = std::make_shared<std::string>();
+  const auto sink = [this, operation, received](std::string_view bytes, std::function<void(absl::Status)> consumed) {
+    received->append(bytes);
+    if (world_.over || world_.choices.Below(4) != 3) return consumed(absl::OkStatus());
+    operation->timer().Set(world_.NetworkDelay(), [consumed = std::move(consumed)] { consumed(absl::OkStatus()); });
+  };
+  const auto done = [this, operation, received, range](const absl::StatusOr<ObjectInfo>& info) {
+    const Content* const content = EndRead(*operation, info);
+    if (content == nullptr) return;
+    if (range.offset > 0) context_.Reach(Goal::kRangeRead);
+    if (range.offset <= content->bytes.size() && *received == content->bytes.substr(range.offset, range.length)) return;
+    context_.Fail("ObjectIntact", operation->group(), kNoNode,
+                  absl::StrCat("a get of ", info->key, " from offset ", range.offset, " has returned ", received->size(),
+                               " bytes that differ from the object's"));
+  };
+  process.objects().Get(operation->group().id, KeyName(operation->command().key), range, sink, nullptr, done);
+}
+
+void ObjectRequests::Read(ClientProcess& process, const std::shared_ptr<Operation>& operation) {
+  const GroupId group = operation->group().id;
+  const std::string key = KeyName(operation->command().key);
+  const uint64_t way = world_.faults_on ? world_.choices.Below(8) : 0;
+  if (way == 7) return process.objects().Stat(group, key, [=, this](const auto& info) { EndRead(*operation, info); });
+  if (way == 6) {
+    return process.objects().List(group, key, "", 1, [=, this](const absl::StatusOr<ObjectPage>& page) {
+      if (!page.ok()) return operation->End(Answer::kFailed, 0, page.status());
+      const bool exists = !page->objects.empty() && page->objects.front().key == key;
+      EndRead(*operation, exists ? absl::StatusOr<ObjectInfo>(page->objects.front()) : absl::NotFoundError(key));
+    });
+  }
+  ObjectRange range;
+  if (way >= 4) {
+    range.offset = world_.choices.Below(kObjectBytesMax / 3);
+    range.length = world_.choices.Below(kObjectBytesMax);
+  }
+  Get(process, operation, range);
+}
+
+}  // namespace lockstep::sim::multi

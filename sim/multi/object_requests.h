@@ -1,0 +1,57 @@
+// ObjectRequests carries out operations on object groups, and checks every byte that a client reads.
+//
+// An object is a register whose value is the number of its content. A deleted object has the value 0.
+#ifndef LOCKSTEP_SIM_MULTI_OBJECT_REQUESTS_H_
+#define LOCKSTEP_SIM_MULTI_OBJECT_REQUESTS_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "sim/multi/client_process.h"
+#include "sim/multi/context.h"
+
+namespace lockstep::sim::multi {
+
+class ObjectRequests {
+ public:
+  // `context` outlives this object.
+  explicit ObjectRequests(Context& context) : context_(context), world_(context.world) {}
+
+  // Puts or deletes an object.
+  void Write(ClientProcess& process, const std::shared_ptr<Operation>& operation);
+  // Reads an object in one of several ways. Once the faults have ended, it always reads all of it.
+  void Read(ClientProcess& process, const std::shared_ptr<Operation>& operation);
+
+  // Returns the content of the object that `info` describes. Reports a violation and returns null if no client has
+  // written such an object under that key to `group`.
+  struct Content {
+    GroupId group = 0;
+    std::string key;
+    uint64_t value = 0;
+    std::string bytes;
+  };
+  const Content* Identify(const GroupRecord& group, const ObjectInfo& info);
+
+ private:
+  const Content& MakeContent(const Operation& operation);
+  client::ObjectCaller::Source MakeSource(const std::shared_ptr<Operation>& operation, const std::string& bytes);
+  void OnWritten(Operation& operation, const ObjectWriteResult& result);
+  void Get(ClientProcess& process, const std::shared_ptr<Operation>& operation, const ObjectRange& range);
+  // Ends a read, and returns the content that it has found, if any.
+  const Content* EndRead(Operation& operation, const absl::StatusOr<ObjectInfo>& info);
+
+  Context& context_;
+  World& world_;
+  std::map<std::pair<uint64_t, uint32_t>, Content> contents_;  // The key is the length and the checksum.
+};
+
+// All empty objects have this value. Those of other objects are higher.
+inline constexpr uint64_t kEmptyObject = 1;
+
+}  // namespace lockstep::sim::multi
+
+#endif  // LOCKSTEP_SIM_MULTI_OBJECT_REQUESTS_H_

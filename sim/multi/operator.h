@@ -1,0 +1,63 @@
+// Operator creates, moves, backs up, restores and destroys groups, replaces lost replicas, and makes mistakes.
+//
+// It never takes away what a group needs for a quorum or for an intact copy of its data.
+#ifndef LOCKSTEP_SIM_MULTI_OPERATOR_H_
+#define LOCKSTEP_SIM_MULTI_OPERATOR_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "sim/multi/context.h"
+#include "sim/multi/host.h"
+#include "sim/multi/procedure.h"
+
+namespace lockstep::sim::multi {
+
+class Operator {
+ public:
+  // The arguments outlive this object.
+  Operator(Context& context, Hosts& hosts) : context_(context), world_(context.world), hosts_(hosts) {}
+
+  // Each of the following begins a procedure on a random group, and returns false if no group is suitable.
+  bool CreateGroup();
+  bool DestroyGroup();
+  bool MoveReplica();
+  bool BackUpAndRestore();
+  bool MakeMistake();
+  // Gives a random server an empty disk and its process the next incarnation.
+  bool WipeServer();
+  // Begins to replace the lost replicas of the groups that have no procedure under way.
+  void ReplaceLostReplicas();
+
+  // Returns true if `group` could do without the data of `replica`, and no procedure is about to change that.
+  bool CanLose(const GroupRecord& group, NodeId replica) const;
+  // Describes a step that has not been completed, or returns nullopt if no work is left.
+  std::optional<std::string> DescribePending() const;
+
+ private:
+  Procedure& AddGroup(const std::string& kind);
+  // Returns a random procedure that is idle and whose group satisfies `condition`, or null.
+  Procedure* PickIdle(const std::function<bool(const GroupRecord&)>& condition);
+  // Returns the servers without a voter of `group`.
+  std::vector<uint32_t> FindFreeServers(const GroupRecord& group) const;
+  void Replace(Procedure& procedure, NodeId replica, uint32_t server);
+  void SeedRestoredHistory(const GroupRecord& origin, Index index, GroupRecord& restored);
+  void ReuseDestroyedId(Procedure& procedure);
+  void ReuseRemovedId(Procedure& procedure, NodeId founder);
+  void RemoveVoter(Procedure& procedure);
+
+  Context& context_;
+  World& world_;
+  Hosts& hosts_;
+  std::map<GroupId, Procedure> procedures_;
+  std::map<GroupId, ServerSet> tombstones_;  // These servers must refuse the id of a destroyed group.
+};
+
+}  // namespace lockstep::sim::multi
+
+#endif  // LOCKSTEP_SIM_MULTI_OPERATOR_H_

@@ -1,0 +1,158 @@
+#include "sim/multi/procedure.h"
+
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "runtime/multi/transport/replica_id.h"
+
+namespace lockstep::sim::multi {
+
+runtime::AnswerDone StatusOfAnswer(runtime::Completion done) {
+  return [done = std::move(done)](const runtime::Answer& answer) { done(answer.status); };
+}
+
+runtime::GroupSet::ReplicaDone StatusOfReplica(runtime::Completion done) {
+  return [done = std::move(done)](const absl::StatusOr<NodeId>& replica) { done(replica.status()); };
+}
+
+Procedure::Procedure(Context& context, Hosts& hosts, GroupRecord& group)
+    : StepQueue(context.tasks, context.election_micros() / 4,
+                [&context, &group](const std::string& line) {
+                  context.Log(0, absl::StrCat("group ", group.id, ": ", line));
+                }),
+      context_(context),
+      hosts_(hosts),
+      group_(group) {}
+
+void Procedure::Involve(uint32_t server) { servers_ = servers() | Only(server); }
+
+void Procedure::AttemptOn(Host& host, const Action& action, Done done) {
+  host.Call([&host, action](runtime::Completion reply) { action(host, std::move(reply)); },
+            [this, done = std::move(done)](const absl::Status& status) {
+              if (!status.ok()) SetError(status.ToString());
+              done(status.ok());
+            });
+}
+
+void Procedure::RetryOn(uint32_t server, const std::string& what, Action action) {
+  Involve(server);
+  Retry(absl::StrCat(what, " on server ", server), [this, server, action = std::move(action)](Done done) {
+    AttemptOn(hosts_[server - 1], action, std::move(done));
+  });
+}
+
+void Procedure::RetryOnLeader(const std::string& what, Action action) {
+  const Action if_working = [this, action = std::move(action)](Host& host, runtime::Completion done) {
+    if (host.FindWorking(group_.id) == nullptr) return done(absl::UnavailableError("the leader has stopped"));
+    action(host, std::move(done));
+  };
+  Retry(what, [this, if_working](Done done) {
+    const std::vector<Host*> leaders = FindLeaders(hosts_, group_.id);
+    if (!leaders.empty()) return AttemptOn(*context_.Pick(leaders), if_working, std::move(done));
+    SetError("there is no leader");
+    done(false);
+  });
+}
+
+void Procedure::TryOn(uint32_t server, const std::string& what, Action action, runtime::Completion check) {
+  Involve(server);
+  Retry(absl::StrCat("try to ", what, " on server ", server), [&host = hosts_[server - 1], action, check](Done done) {
+    host.Call([&host, action](runtime::Completion reply) { action(host, std::move(reply)); },
+              [check, done = std::move(done)](const absl::Status& status) {
+                check(status);
+                done(true);
+              });
+  });
+}
+
+Procedure::FutureId Procedure::AddReplica(uint32_t server) {
+  auto id = std::make_shared<NodeId>();
+  RetryOn(server, "add a replica", [this, id](Host& host, const runtime::Completion& done) {
+    host.groups()->AddReplica(group_.id, group_.kind, [id, done](const absl::StatusOr<NodeId>& added) {
+      if (added.ok()) *id = *added;
+      done(added.status());
+    });
+  });
+  Do([this, id] {
+    if (group_.replicas[*id].may_go) {
+      context_.Fail("RemovedStaysRemoved", group_, *id, "a new replica has the id of one that was removed");
+    }
+    if (runtime::GenerationOf(*id) > 0) context_.Reach(Goal::kReplicaAddedAgain);
+  });
+  return id;
+}
+
+// A deposed leader may not know the newest configuration, and the monitor does.
+bool Procedure::IsSettled(const State& leader) const {
+  const ConfigurationEntry& newest = leader.log.configuration();
+  return newest.index <= leader.commit_index && newest.index >= group_.monitor.committed_configuration_index() &&
+         !newest.configuration.joint();
+}
+
+void Procedure::Reconfigure(const std::string& what, Condition condition,
+                            std::function<void(runtime::Group&, runtime::AnswerDone)> request) {
+  RetryOnLeader(what, [this, condition, request](Host& host, const runtime::Completion& done) {
+    runtime::Group& leader = *host.FindWorking(group_.id);
+    const Configuration& configuration = leader.state().configuration();
+    if (!IsSettled(leader.state())) return done(absl::UnavailableError("a change is under way"));
+    if (condition(configuration)) {
+      group_.voters = configuration.voters;
+      return done(absl::OkStatus());
+    }
+    request(leader, [done](const runtime::Answer& answer) {
+      done(answer.status.ok() ? absl::UnavailableError("the change has been requested") : answer.status);
+    });
+  });
+}
+
+void Procedure::Join(const FutureId& replica) {
+  Reconfigure(
+      "add a learner", [replica](const Configuration& now) { return now.IsMember(*replica); },
+      [replica](runtime::Group& leader, runtime::AnswerDone done) {
+        leader.AddMember(*replica, StackWires::Address(replica->number), std::move(done));
+      });
+  Reconfigure(
+      "promote the learner", [replica](const Configuration& now) { return now.IsVoter(*replica); },
+      [replica](runtime::Group& leader, runtime::AnswerDone done) { leader.Promote(*replica, std::move(done)); });
+}
+
+void Procedure::Leave(NodeId replica) {
+  Involve(replica.number);
+  Do([this, replica] { group_.replicas[replica].may_go = true; });
+  Reconfigure(
+      "remove the member " + ToString(replica), [replica](const Configuration& now) { return !now.IsMember(replica); },
+      [replica](runtime::Group& leader, runtime::AnswerDone done) { leader.Remove(replica, std::move(done)); });
+}
+
+void Procedure::Move(NodeId from, const FutureId& to) {
+  Involve(from.number);
+  Do([this, from] { group_.replicas[from].may_go = true; });
+  RetryOnLeader("move the replica " + ToString(from), [this, from, to](Host& host, runtime::Completion done) {
+    if (host.FindWorking(group_.id)->state().id == from) context_.Reach(Goal::kLeaderMoved);
+    host.placement()->MoveReplica({group_.id, from, *to, StackWires::Address(to->number)},
+                                  StatusOfAnswer(std::move(done)));
+  });
+  const auto is_moved = [from, to](const Configuration& now) { return now.IsVoter(*to) && !now.IsMember(from); };
+  Reconfigure("verify the move", is_moved, [this, from](runtime::Group& leader, const runtime::AnswerDone&) {
+    context_.Fail("MoveCompletes", group_, from,
+                  "the move has succeeded, but the members are " + ToString(leader.state().configuration()));
+  });
+  Do([this] { context_.Reach(Goal::kReplicaMoved); });
+}
+
+void Procedure::Delete(NodeId replica, runtime::Removal removal) {
+  if (runtime::ProcessOf(replica) != context_.processes[replica.number - 1]) return;
+  RetryOn(replica.number, "delete the replica", [this, replica, removal](Host& host, runtime::Completion done) {
+    ReplicaRecord& record = group_.replicas[replica];
+    record.may_go = true;
+    if (record.is_removed) context_.Reach(Goal::kReplicaDeletedItself);
+    // A replica that has missed its removal still believes that it is a voter.
+    const runtime::Group* const running = host.groups()->Find(group_.id);
+    const bool believes = running == nullptr || running->state().configuration().IsVoter(replica);
+    host.groups()->RemoveReplica(group_.id, believes ? runtime::Removal::kForced : removal, std::move(done));
+  });
+  Do([this, replica] { group_.replicas[replica].is_removed = true; });
+}
+
+}  // namespace lockstep::sim::multi

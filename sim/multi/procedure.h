@@ -1,0 +1,74 @@
+// Procedure is the queue of an operator's steps on one group. Procedures of different groups run side by side.
+#ifndef LOCKSTEP_SIM_MULTI_PROCEDURE_H_
+#define LOCKSTEP_SIM_MULTI_PROCEDURE_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "runtime/group/group.h"
+#include "sim/links.h"
+#include "sim/multi/context.h"
+#include "sim/multi/host.h"
+#include "sim/process/step_queue.h"
+
+namespace lockstep::sim::multi {
+
+// These return callbacks that pass only the status on.
+runtime::AnswerDone StatusOfAnswer(runtime::Completion done);
+runtime::GroupSet::ReplicaDone StatusOfReplica(runtime::Completion done);
+
+class Procedure : public StepQueue {
+ public:
+  // An action runs in a task of the host's process, and calls the completion once.
+  using Action = std::function<void(Host&, runtime::Completion)>;
+  // A replica's id is known only once the step that creates it has run.
+  using FutureId = std::shared_ptr<NodeId>;
+
+  // The arguments outlive this object.
+  Procedure(Context& context, Hosts& hosts, GroupRecord& group);
+
+  GroupRecord& group() { return group_; }
+  // Returns the servers on which the steps that were added since the queue was last idle make calls.
+  ServerSet servers() const { return is_idle() ? 0 : servers_; }
+
+  // ---- Each of the following appends steps.
+
+  // Repeats `action` on `server` until it succeeds.
+  void RetryOn(uint32_t server, const std::string& what, Action action);
+  // Repeats `action` on a process that believes that it leads the group, until it succeeds.
+  void RetryOnLeader(const std::string& what, Action action);
+  // Runs `action` on `server` once, and passes its result to `check`.
+  void TryOn(uint32_t server, const std::string& what, Action action, runtime::Completion check);
+
+  // Creates an empty replica.
+  FutureId AddReplica(uint32_t server);
+  // Adds a replica to the group as a learner, and promotes it.
+  void Join(const FutureId& replica);
+  // Removes a replica from the group.
+  void Leave(NodeId replica);
+  // Lets Placement replace one member by another.
+  void Move(NodeId from, const FutureId& to);
+  // Deletes a replica from its process, unless that process's disk has been lost.
+  void Delete(NodeId replica, runtime::Removal removal);
+
+ private:
+  using Condition = std::function<bool(const Configuration&)>;
+
+  void Involve(uint32_t server);
+  void AttemptOn(Host& host, const Action& action, Done done);
+  // Repeats `request` until the group has committed a configuration for which `condition` holds.
+  void Reconfigure(const std::string& what, Condition condition,
+                   std::function<void(runtime::Group&, runtime::AnswerDone)> request);
+  bool IsSettled(const State& leader) const;
+
+  Context& context_;
+  Hosts& hosts_;
+  GroupRecord& group_;
+  ServerSet servers_ = 0;
+};
+
+}  // namespace lockstep::sim::multi
+
+#endif  // LOCKSTEP_SIM_MULTI_PROCEDURE_H_

@@ -1,0 +1,115 @@
+// Process provides the seams of one simulated process that hosts many groups, and injects the faults of its disks.
+//
+// A process can die at any file operation. At that moment its disk is cloned, and the clone is what the next process
+// finds. The dead process finishes its current task on the original disk with a muted network, and is then destroyed.
+#ifndef LOCKSTEP_SIM_MULTI_PROCESS_H_
+#define LOCKSTEP_SIM_MULTI_PROCESS_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "runtime/entropy.h"
+#include "runtime/memory/memory_files.h"
+#include "runtime/multi/environment.h"
+#include "sim/multi/context.h"
+#include "sim/process/process_network.h"
+#include "sim/process/task_list.h"
+
+namespace lockstep::sim::multi {
+
+// Returns the path on a server's MemoryDisk of `directory`, which may be empty, on one of the process's disks.
+std::string PathOn(const Tuning& tuning, runtime::DiskRole disk, const std::string& directory);
+
+class Process final : public runtime::ReplicaDisks, public runtime::Entropy {
+ public:
+  // These say which kinds of cleanup are under way. The fault `crash-at-cleanup` aims at their file operations.
+  struct Cleanups {
+    bool rewrites_log = false;
+    bool removes_replica = false;
+    bool collects_packs = false;
+  };
+
+  // `context` outlives the process.
+  Process(Context& context, uint32_t server, std::shared_ptr<runtime::MemoryDisk> disk);
+  ~Process() override;
+
+  TaskList& tasks() { return tasks_; }
+  runtime::Network& network() { return *handle_; }
+  runtime::Files& files() { return *files_; }
+  Cleanups& cleanups() { return cleanups_; }
+
+  // ---- Faults. Each time is a time of the run, and 0 ends the fault.
+
+  // Ends the faults that only a start has, and lets reads be damaged.
+  void EndStartup();
+  void SlowDiskUntil(int64_t micros) { slow_until_ = micros; }
+  // No write or background work that begins before that time ends before it.
+  void StallDiskUntil(int64_t micros) { stalled_until_ = micros; }
+  // This does the same to the workers of one replica: its machine, its snapshots and its data.
+  void StallReplicaUntil(GroupId group, int64_t micros) { replicas_stalled_until_[group] = micros; }
+  // One disk, or both, has almost no free space until that time. The next process finds space again.
+  void FillDiskUntil(int64_t micros);
+  void FailSyncsUntil(int64_t micros) { syncs_fail_until_ = micros; }
+  void Kill();
+  bool is_dead() const { return is_dead_; }
+  bool is_starting() const { return is_starting_; }
+  bool has_had_io_error() const { return has_had_io_error_; }
+  bool has_had_full_disk() const { return has_had_full_disk_; }
+
+  // Kills the process and breaks its connections. Call this before destroying what runs in it.
+  void BeginTeardown();
+  // Call this afterwards. It returns the disk as the process has left it, with its unsynced writes.
+  std::shared_ptr<runtime::MemoryDisk> EndTeardown();
+
+  // ---- ReplicaDisks and Entropy.
+
+  std::unique_ptr<runtime::Files> OpenView(runtime::DiskRole disk, const std::string& directory) override;
+  absl::StatusOr<std::vector<std::string>> ListDirectories(runtime::DiskRole disk,
+                                                           const std::string& directory) override;
+  absl::Status RemoveTree(runtime::DiskRole disk, const std::string& directory) override;
+  uint64_t Draw() override { return random_.Bits(); }
+
+ private:
+  class ViewFaults;
+
+  runtime::DiskFaults& FaultsOfView(runtime::DiskRole disk, GroupId group);
+  std::optional<Goal> FindCleanup(const std::string& path) const;
+  // Draws whether the process dies before a file operation.
+  void MaybeDie(const std::string& path, uint32_t weight);
+  bool StrikesIoError(Fault fault);
+
+  Context& context_;
+  World& world_;
+  const uint32_t server_;
+  const std::shared_ptr<runtime::MemoryDisk> disk_;
+  std::shared_ptr<runtime::MemoryDisk> disk_at_death_;
+  // This generator is seeded by one draw of the run, so that disk ids stay unique when a trace is shrunk.
+  Choices random_;
+  Cleanups cleanups_;
+  bool is_dead_ = false;
+  bool is_starting_ = true;
+  bool has_had_io_error_ = false;
+  bool has_had_full_disk_ = false;
+  uint64_t operations_until_death_ = 0;  // Zero disables this countdown.
+  int64_t slow_until_ = 0;
+  int64_t stalled_until_ = 0;
+  std::map<GroupId, int64_t> replicas_stalled_until_;
+  int64_t syncs_fail_until_ = 0;
+  int64_t full_until_ = 0;
+  uint64_t full_bytes_ = 0;
+  std::optional<runtime::DiskRole> full_disk_;  // It is empty if both are full.
+  std::map<std::pair<runtime::DiskRole, GroupId>, std::unique_ptr<ViewFaults>> view_faults_;
+  TaskList tasks_;
+  ProcessNetwork network_;
+  const std::unique_ptr<runtime::Network> handle_;
+  const std::unique_ptr<runtime::Files> files_;
+};
+
+}  // namespace lockstep::sim::multi
+
+#endif  // LOCKSTEP_SIM_MULTI_PROCESS_H_

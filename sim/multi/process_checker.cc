@@ -1,0 +1,143 @@
+#include "sim/multi/process_checker.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "runtime/storage/shared_log/shared_log.h"
+#include "sim/multi/machines.h"
+
+namespace lockstep::sim::multi {
+namespace {
+
+// A group that has lost its turn may still receive what was on its way, but not this many chunks.
+constexpr int kChunksOfATurn = 4;
+
+}  // namespace
+
+runtime::objects::ObjectReplica* FindObjects(runtime::GroupSet& groups, GroupId group) {
+  runtime::ReplicaMachine* const machine = groups.FindMachine(group);
+  return machine == nullptr ? nullptr : static_cast<CheckedMachine*>(machine)->objects();
+}
+
+void ProcessChecker::CheckStart(runtime::GroupSet& groups) {
+  log_ = groups.log().stats();
+  if (log_.torn_bytes > 0) context_.Reach(Goal::kTornLogRecovered);
+  if (!context_.checks_steps) return;
+  for (const auto& [id, group] : context_.groups) {
+    const std::optional<runtime::ReplicaStatus> status = groups.status(id);
+    for (const auto& [replica, record] : group.replicas) {
+      const bool must_exist = record.has_started && !record.may_go && !group.is_destroyed;
+      if (!must_exist || runtime::ProcessOf(replica) != groups.options().id) continue;
+      if (status.has_value() && status->id == replica) continue;
+      context_.Fail("Durability", group, replica, "the process has started without this replica");
+    }
+  }
+}
+
+void ProcessChecker::OnStep(GroupRecord& group, NodeId replica, const Input& input, const EffectSink& effects) {
+  stepped_.insert(group.id);
+  for (const Effect& effect : effects) {
+    if (std::holds_alternative<effect::StoreSnapshotChunk>(effect)) OnSnapshotChunk(group, replica);
+  }
+  if (const auto* installed = std::get_if<input::SnapshotInstalled>(&input.event)) {
+    transfers_.erase(group.id);
+    if (installed->ok) context_.Reach(Goal::kSnapshotInstalled);
+  }
+}
+
+// This check does not rely on the transport's own count.
+void ProcessChecker::OnSnapshotChunk(GroupRecord& group, NodeId replica) {
+  const runtime::CatchUpOptions& limits = context_.tuning.process.catch_up;
+  const int64_t now = context_.world.now;
+  std::erase_if(transfers_, [&](const auto& each) { return now - each.second.chunk_micros > limits.stall_micros / 2; });
+  Transfer& transfer = transfers_[group.id];
+  transfer.chunk_micros = now;
+  ++transfer.chunks_beyond_limit;
+  size_t served = 0;
+  for (auto& [id, each] : transfers_) {
+    if (transfers_.size() <= limits.groups_max) each.chunks_beyond_limit = 0;
+    if (each.chunks_beyond_limit >= kChunksOfATurn) ++served;
+  }
+  if (served <= limits.groups_max) return;
+  context_.Fail("CatchUpsBounded", group, replica,
+                absl::StrCat(served, " groups receive snapshots at once, and the limit is ", limits.groups_max));
+}
+
+void ProcessChecker::AfterTask(runtime::GroupSet& groups) {
+  ObserveLog(groups);
+  ObserveTransport(groups);
+  ObserveObjects(groups);
+  stepped_.clear();
+}
+
+// A rewrite lasts from its first copy until the next segment has been released and no more copies follow.
+void ProcessChecker::ObserveLog(runtime::GroupSet& groups) {
+  const runtime::SharedLogStats before = std::exchange(log_, groups.log().stats());
+  if (log_.syncs == before.syncs) return;
+  if (log_.commits > before.commits + 1) context_.Reach(Goal::kGroupsShareSync);
+  bool& rewrites = process_.cleanups().rewrites_log;
+  if (log_.rewritten_bytes > before.rewritten_bytes) {
+    rewrites = true;
+  } else if (rewrites && log_.released_segments > before.released_segments) {
+    rewrites = false;
+    context_.Reach(Goal::kLogRewritten);
+    const auto is_idle = [this](GroupId id) { return context_.groups.at(id).is_idle; };
+    if (std::ranges::any_of(groups.groups(), is_idle)) context_.Reach(Goal::kIdleGroupRewritten);
+  }
+}
+
+void ProcessChecker::ObserveTransport(runtime::GroupSet& groups) {
+  const runtime::MultiTransportStatistics before = std::exchange(transport_, groups.transport().statistics());
+  if (transport_.dropped_other_incarnation > before.dropped_other_incarnation) {
+    context_.Reach(Goal::kMessageForOldReplica);
+  }
+  if (transport_.dropped_unknown_group > before.dropped_unknown_group && process_.cleanups().removes_replica) {
+    context_.Reach(Goal::kMessageForNoReplica);
+  }
+  if (transport_.dropped_over_budget > before.dropped_over_budget) context_.Reach(Goal::kQueueDropped);
+  if (transport_.waiting_to_catch_up > before.waiting_to_catch_up) context_.Reach(Goal::kCatchUpWaited);
+}
+
+void ProcessChecker::ObserveObjects(runtime::GroupSet& groups) {
+  bool collects = false;
+  for (const auto& [id, group] : context_.groups) {
+    const runtime::objects::ObjectReplica* const objects = group.stores_objects() ? FindObjects(groups, id) : nullptr;
+    if (objects == nullptr || objects->packs() == nullptr) continue;
+    collects = collects || objects->packs()->NeedsCollection();
+    const State& state = groups.Find(id)->state();
+    const runtime::objects::ObjectStatus before = std::exchange(objects_[id], objects->status());
+    const runtime::objects::ObjectStatus& now = objects_[id];
+    if (now.packs.removed_packs > before.packs.removed_packs) context_.Reach(Goal::kPackRemoved);
+    if (now.packs.rewritten_bytes > before.packs.rewritten_bytes) context_.Reach(Goal::kPackRewritten);
+    if (now.fetched_chunks > before.fetched_chunks) {
+      context_.Reach(state.incoming.has_value() ? Goal::kChunksFetched : Goal::kChunkRepaired);
+    }
+    if (stepped_.contains(id)) CheckChunks(group, state, *objects);
+  }
+  process_.cleanups().collects_packs = collects;
+}
+
+// A repair from a peer would hide a lost chunk, so no chunk may be missing unless a fault explains it.
+void ProcessChecker::CheckChunks(const GroupRecord& group, const State& state,
+                                 const runtime::objects::ObjectReplica& objects) {
+  const bool may_lack = group.replicas.at(state.id).is_damaged || process_.has_had_io_error() || was_full_;
+  if (may_lack || state.halted) return;
+  const runtime::PackStore& packs = *objects.packs();
+  const auto fail = [&](const runtime::DataReference& entry, const std::string& user) {
+    context_.Fail("ChunksHeld", group, state.id,
+                  absl::StrCat("the packs lack the data of entry ", entry.position.index, ", which ", user, " needs"));
+  };
+  // While a snapshot is being installed, the chunks that are still to be fetched count as missing.
+  if (!state.incoming.has_value()) {
+    for (const runtime::DataReference& entry : packs.ListMissing(1)) fail(entry, "the log or a snapshot");
+  }
+  for (uint32_t key = 0; key < context_.world.scenario.keys; ++key) {
+    for (const auto& entry : objects.EntriesOf(KeyName(key)).value_or(std::vector<runtime::DataReference>())) {
+      if (!packs.Contains(entry)) fail(entry, "the object " + KeyName(key));
+    }
+  }
+}
+
+}  // namespace lockstep::sim::multi

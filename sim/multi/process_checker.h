@@ -1,0 +1,58 @@
+// ProcessChecker checks what concerns a whole process, and counts the goals that show only in its statistics.
+#ifndef LOCKSTEP_SIM_MULTI_PROCESS_CHECKER_H_
+#define LOCKSTEP_SIM_MULTI_PROCESS_CHECKER_H_
+
+#include <cstdint>
+#include <map>
+#include <set>
+
+#include "runtime/multi/group_set.h"
+#include "runtime/multi/transport/multi_transport.h"
+#include "runtime/objects/object_replica.h"
+#include "runtime/storage/shared_log/options.h"
+#include "sim/multi/context.h"
+#include "sim/multi/process.h"
+
+namespace lockstep::sim::multi {
+
+// Returns the replica of an object group if it is running, and null otherwise.
+runtime::objects::ObjectReplica* FindObjects(runtime::GroupSet& groups, GroupId group);
+
+class ProcessChecker {
+ public:
+  // The references outlive this object. `was_full` says whether the server's disk has ever been full.
+  ProcessChecker(Context& context, Process& process, const bool& was_full)
+      : context_(context), process_(process), was_full_(was_full) {}
+
+  // Checks that a process that has just started has every replica that it had.
+  void CheckStart(runtime::GroupSet& groups);
+  void OnStep(GroupRecord& group, NodeId replica, const Input& input, const EffectSink& effects);
+  // Call this after each task of the process. It also tells the process which cleanups are under way.
+  void AfterTask(runtime::GroupSet& groups);
+
+ private:
+  struct Transfer {
+    int64_t chunk_micros = 0;
+    int chunks_beyond_limit = 0;
+  };
+
+  void OnSnapshotChunk(GroupRecord& group, NodeId replica);
+  void ObserveLog(runtime::GroupSet& groups);
+  void ObserveTransport(runtime::GroupSet& groups);
+  void ObserveObjects(runtime::GroupSet& groups);
+  void CheckChunks(const GroupRecord& group, const State& state, const runtime::objects::ObjectReplica& objects);
+
+  Context& context_;
+  Process& process_;
+  const bool& was_full_;
+  std::map<GroupId, Transfer> transfers_;  // It has the groups that are receiving a snapshot.
+  std::set<GroupId> stepped_;              // These groups have taken a step in the current task.
+  // The following are the statistics after the previous task.
+  runtime::SharedLogStats log_;
+  runtime::MultiTransportStatistics transport_;
+  std::map<GroupId, runtime::objects::ObjectStatus> objects_;
+};
+
+}  // namespace lockstep::sim::multi
+
+#endif  // LOCKSTEP_SIM_MULTI_PROCESS_CHECKER_H_

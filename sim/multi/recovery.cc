@@ -1,0 +1,258 @@
+#include "sim/multi/recovery.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "runtime/objects/object_format.h"
+#include "sim/multi/machines.h"
+#include "sim/multi/process_checker.h"
+#include "sim/multi/space_checks.h"
+
+namespace lockstep::sim::multi {
+namespace {
+
+// Other groups must serve within this many election timeouts while one group is stalled.
+constexpr int64_t kStallTimeouts = 60;
+// A leader notes what its followers have acknowledged about once a second.
+constexpr int64_t kAcknowledgementsNotedMicros = 1'200'000;
+
+}  // namespace
+
+Recovery::Recovery(Context& context, Hosts& hosts, Operator& person, Workload& workload,
+                   std::function<void()> run_next_task)
+    : context_(context),
+      world_(context.world),
+      hosts_(hosts),
+      operator_(person),
+      workload_(workload),
+      run_next_task_(std::move(run_next_task)),
+      steps_(context.tasks, context.election_micros() / 2,
+             [&context](const std::string& line) { context.Log(0, line); }) {}
+
+void Recovery::Run(const std::optional<OlderCopy>& older_copy) {
+  workload_.Stop();
+  if (!Settle() || !Serve() || !ReadObjectsOnAllReplicas() || !ReturnSpace()) return;
+  const bool has_copy = older_copy.has_value() && hosts_[older_copy->process.number - 1].id() == older_copy->process;
+  if (has_copy ? RefuseOlderCopy(*older_copy) : ServeBesideStalledGroup()) context_.Reach(Goal::kRecovered);
+}
+
+bool Recovery::Finish(const char* property, int64_t bound_micros) {
+  const int64_t deadline = world_.now + bound_micros;
+  while (!world_.failed() && !steps_.is_idle() && world_.now < deadline) run_next_task_();
+  if (!steps_.is_idle() && world_.checks.liveness) {
+    world_.Fail(property, kNoNode, "after the healing, this never happened: " + steps_.Describe());
+  }
+  return !world_.failed() && steps_.is_idle();
+}
+
+void Recovery::Await(const std::string& what, Condition condition) {
+  steps_.Await(what, [this, condition = std::move(condition)] {
+    const std::string wrong = condition();
+    steps_.SetError(wrong);
+    return wrong.empty();
+  });
+}
+
+void Recovery::AwaitOnAllHosts(const std::string& what, std::string (*find)(const Context&, Host&)) {
+  for (Host& host : hosts_) {
+    Await(absl::StrCat("server ", host.number(), " ", what),
+          [this, &host, find] { return host.groups() == nullptr ? "it is not running" : find(context_, host); });
+  }
+}
+
+void Recovery::PlanWriteAndRead(GroupRecord& group) {
+  steps_.Retry(absl::StrCat("group ", group.id, " serves a write"),
+               [this, &group](StepQueue::Done done) { workload_.Write(group, 0, std::move(done)); });
+  steps_.Retry(absl::StrCat("group ", group.id, " serves a read"),
+               [this, &group](StepQueue::Done done) { workload_.Read(group, 0, std::move(done)); });
+}
+
+// ---- Liveness.
+
+std::string Recovery::FindUnsettled() {
+  if (!workload_.is_quiet()) return "an operation of a client has not ended";
+  return operator_.DescribePending().value_or(FindLaggard());
+}
+
+std::string Recovery::FindLaggard() {
+  for (const GroupRecord* group : context_.OpenGroups()) {
+    const std::vector<Host*> leaders = FindLeaders(hosts_, group->id);
+    if (leaders.size() != 1) return absl::StrCat("group ", group->id, " has ", leaders.size(), " leaders");
+    const Index last = leaders.front()->FindWorking(group->id)->state().log.last_index();
+    for (const NodeId voter : group->voters) {
+      const runtime::Group* const replica = hosts_[voter.number - 1].FindWorking(group->id);
+      if (replica != nullptr && replica->state().applied_index == last && replica->ready().ok()) continue;
+      return absl::StrCat("group ", group->id, ": ", ToString(voter), " has not applied entry ", last, ": ",
+                          replica == nullptr ? "it does not work" : replica->ready().ToString());
+    }
+  }
+  return "";
+}
+
+// The leaders are balanced if no single transfer would make their numbers more even.
+std::string Recovery::FindImbalance() {
+  std::map<uint32_t, int> led;
+  std::map<const GroupRecord*, uint32_t> leader_of;
+  for (const GroupRecord* group : context_.OpenGroups()) {
+    const std::vector<Host*> leaders = FindLeaders(hosts_, group->id);
+    if (leaders.size() != 1) return absl::StrCat("group ", group->id, " has ", leaders.size(), " leaders");
+    ++led[leader_of[group] = leaders.front()->number()];
+  }
+  for (const GroupRecord* group : context_.OpenGroups()) {
+    const uint32_t leader = leader_of[group];
+    for (const NodeId voter : group->voters) {
+      if (led[leader] <= led[voter.number] + 1) continue;
+      return absl::StrCat("server ", leader, " leads ", led[leader], " groups, among them ", group->id, ", and server ",
+                          voter.number, " leads ", led[voter.number]);
+    }
+  }
+  return "";
+}
+
+bool Recovery::Settle() {
+  Await("all procedures end, and all replicas catch up", [this] { return FindUnsettled(); });
+  if (!Finish("Liveness")) return false;
+  if (context_.tuning.placement.balances_leaders) Await("the leaders are balanced", [this] { return FindImbalance(); });
+  return Finish("LeadersBalanced");
+}
+
+// Every key is read before anything overwrites it, so that a lost write shows.
+bool Recovery::Serve() {
+  for (GroupRecord* group : context_.OpenGroups()) {
+    for (uint32_t key = 0; key < world_.scenario.keys; ++key) {
+      steps_.Retry(absl::StrCat("group ", group->id, " returns ", KeyName(key)),
+                   [this, group, key](StepQueue::Done done) { workload_.Read(*group, key, std::move(done)); });
+    }
+    if (!Finish(group->stores_objects() ? "ObjectIntact" : "Liveness")) return false;
+    PlanWriteAndRead(*group);
+    if (!Finish("Liveness")) return false;
+  }
+  Await("all replicas apply the last entry", [this] { return FindUnsettled(); });
+  return Finish("Liveness");
+}
+
+// ---- Objects and space.
+
+// A stale read makes this replica use its own copy, and repair it if need be.
+void Recovery::ReadLocally(Host& host, const GroupRecord& group, uint32_t key, runtime::Completion done) {
+  runtime::Group* const replica = host.FindWorking(group.id);
+  // The operator may have replaced a damaged replica meanwhile.
+  if (replica == nullptr || !group.voters.contains(replica->state().id)) return done(absl::OkStatus());
+  const auto check = [this, &group, done](const runtime::Answer& answer) {
+    if (!answer.status.ok()) return done(answer.status);
+    const auto reply = runtime::objects::DecodeReadReply(answer.reply);
+    if (!reply.ok()) return done(absl::IsNotFound(reply.status()) ? absl::OkStatus() : reply.status());
+    const ObjectRequests::Content* const content = workload_.objects().Identify(group, reply->object);
+    done(content != nullptr && content->bytes == reply->bytes ? absl::OkStatus() : absl::DataLossError("wrong bytes"));
+  };
+  const std::string query = runtime::objects::EncodeRead(KeyName(key), 0, 0, kObjectBytesMax);
+  if (const auto asked = replica->Read(query, ReadLevel::kStale, check); !asked.ok()) done(asked.status());
+}
+
+bool Recovery::ReadObjectsOnAllReplicas() {
+  for (const GroupRecord* group : context_.OpenGroups()) {
+    if (!group->stores_objects()) continue;
+    for (const NodeId voter : group->voters) {
+      Host& host = hosts_[voter.number - 1];
+      for (uint32_t key = 0; key < world_.scenario.keys; ++key) {
+        const auto read = [=, this, &host](runtime::Completion done) { ReadLocally(host, *group, key, done); };
+        steps_.Retry(absl::StrCat("group ", group->id, ": ", ToString(voter), " reads ", KeyName(key)),
+                     [this, &host, read](const StepQueue::Done& done) {
+                       host.Call(read, [this, done](const absl::Status& status) {
+                         steps_.SetError(status.ToString());
+                         done(status.ok());
+                       });
+                     });
+      }
+    }
+  }
+  return Finish("ObjectIntact");
+}
+
+bool Recovery::ReturnSpace() {
+  AwaitOnAllHosts("bounds its log", FindOversizedLog);
+  if (!Finish("LogBounded")) return false;
+  for (GroupRecord* group : context_.OpenGroups()) {
+    for (uint32_t key = 0; group->stores_objects() && key < world_.scenario.keys; ++key) {
+      steps_.Retry(absl::StrCat("group ", group->id, " deletes ", KeyName(key)),
+                   [this, group, key](StepQueue::Done done) { workload_.DeleteObject(*group, key, std::move(done)); });
+    }
+  }
+  if (!Finish("Liveness")) return false;
+  AwaitOnAllHosts("deletes its removed replicas", FindLeftovers);
+  AwaitOnAllHosts("returns the space of deleted objects", FindUnreturnedPacks);
+  if (!Finish("SpaceReturns")) return false;
+  Await("all replicas apply the last entry", [this] { return FindUnsettled(); });
+  return Finish("Liveness");
+}
+
+// ---- A stalled group.
+
+// Proposes to a group until it refuses.
+void Recovery::Flood(Host& host, const GroupRecord& group) {
+  const std::string command = "flood=" + EncodeRegisterValue(1, group.id, 0);
+  runtime::Group* const replica = host.FindWorking(group.id);
+  for (uint64_t sent = 0; replica != nullptr && sent <= context_.tuning.process.requests_max; ++sent) {
+    if (replica->Propose(runtime::SharedBytes(std::string(command)), [](const runtime::Answer&) {}).ok()) continue;
+    return context_.Reach(Goal::kStalledGroupAtBudget);
+  }
+}
+
+bool Recovery::ServeBesideStalledGroup() {
+  std::vector<GroupRecord*> others = context_.OpenGroups();
+  const auto threaded = std::ranges::find(others, kThreadedRegistersKind, &GroupRecord::kind);
+  if (threaded == others.end() || others.size() < 2) return true;
+  const GroupRecord& stalled = **threaded;
+  others.erase(threaded);
+  const int64_t stall_micros = kStallTimeouts * context_.election_micros();
+  context_.Log(0, absl::StrCat("group ", stalled.id, ": all state machines hang"));
+  for (Host& host : hosts_) {
+    if (host.process() != nullptr) host.process()->StallReplicaUntil(stalled.id, world_.now + stall_micros);
+  }
+  for (Host* leader : FindLeaders(hosts_, stalled.id)) {
+    leader->Call([this, leader, &stalled](const runtime::Completion&) { Flood(*leader, stalled); },
+                 [](const absl::Status&) {});
+  }
+  steps_.Sleep(context_.election_micros());
+  for (GroupRecord* group : others) PlanWriteAndRead(*group);
+  steps_.Do([this] { context_.Reach(Goal::kServedBesideStalledGroup); });
+  return Finish("FailureIsolated", stall_micros);
+}
+
+// ---- An older copy.
+
+// Only a leader knows what a replica has acknowledged, so the replicas that lead before the swap are not checked.
+bool Recovery::RefuseOlderCopy(const OlderCopy& copy) {
+  Host& host = hosts_[copy.process.number - 1];
+  steps_.Sleep(kAcknowledgementsNotedMicros);
+  Await("all replicas apply the last entry", [this] { return FindUnsettled(); });
+  if (!Finish("Liveness")) return false;
+  std::map<GroupId, std::pair<NodeId, Index>> acknowledged;
+  for (const GroupRecord* group : context_.OpenGroups()) {
+    const runtime::Group* const replica = host.FindWorking(group->id);
+    if (replica == nullptr || replica->state().role == Role::kLeader || group->voters.size() < 3) continue;
+    acknowledged[group->id] = {replica->state().id, replica->state().applied_index};
+  }
+  context_.Log(host.number(), "gets an older copy of its disk");
+  context_.checks_steps = false;
+  host.ReplaceDisk(copy.disk);
+  while (!world_.failed() && host.groups() == nullptr) run_next_task_();
+  if (world_.failed()) return false;
+  for (const auto& [id, before] : acknowledged) {
+    const runtime::Group* const replica = host.FindWorking(id);
+    if (replica != nullptr && replica->state().id == before.first && replica->state().log.last_index() < before.second) {
+      steps_.Await(absl::StrCat("group ", id, ": the older copy stops"),
+                   [&host, group = id] { return host.FindWorking(group) == nullptr; });
+      steps_.Do([this] { context_.Reach(Goal::kOlderCopyRefused); });
+    }
+  }
+  if (!Finish("OlderCopyRefused")) return false;
+  for (GroupRecord* group : context_.OpenGroups()) {
+    if (group->voters.size() >= 3) PlanWriteAndRead(*group);
+  }
+  return Finish("Liveness");
+}
+
+}  // namespace lockstep::sim::multi

@@ -1,0 +1,63 @@
+// Recovery checks what must happen once the faults have ended, in phases that run one after the other.
+#ifndef LOCKSTEP_SIM_MULTI_RECOVERY_H_
+#define LOCKSTEP_SIM_MULTI_RECOVERY_H_
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "sim/multi/context.h"
+#include "sim/multi/host.h"
+#include "sim/multi/nemesis.h"
+#include "sim/multi/operator.h"
+#include "sim/multi/workload.h"
+#include "sim/process/step_queue.h"
+
+namespace lockstep::sim::multi {
+
+class Recovery {
+ public:
+  // `run_next_task` runs one task of the simulation. All arguments outlive this object.
+  Recovery(Context& context, Hosts& hosts, Operator& person, Workload& workload, std::function<void()> run_next_task);
+
+  // Runs all phases, or those up to the first violation.
+  void Run(const std::optional<OlderCopy>& older_copy);
+
+ private:
+  // Returns an empty string if it holds, and otherwise what is wrong.
+  using Condition = std::function<std::string()>;
+
+  // Runs the steps in the queue. If they take longer than `bound_micros`, `property` is violated.
+  bool Finish(const char* property, int64_t bound_micros);
+  bool Finish(const char* property) { return Finish(property, world_.scenario.liveness_bound_micros); }
+  void Await(const std::string& what, Condition condition);
+  void AwaitOnAllHosts(const std::string& what, std::string (*find)(const Context&, Host&));
+  void PlanWriteAndRead(GroupRecord& group);
+
+  bool Settle();
+  bool Serve();
+  bool ReadObjectsOnAllReplicas();
+  bool ReturnSpace();
+  bool ServeBesideStalledGroup();
+  bool RefuseOlderCopy(const OlderCopy& copy);
+
+  std::string FindUnsettled();
+  std::string FindLaggard();
+  std::string FindImbalance();
+  void ReadLocally(Host& host, const GroupRecord& group, uint32_t key, runtime::Completion done);
+  void Flood(Host& host, const GroupRecord& group);
+
+  Context& context_;
+  World& world_;
+  Hosts& hosts_;
+  Operator& operator_;
+  Workload& workload_;
+  const std::function<void()> run_next_task_;
+  StepQueue steps_;
+};
+
+}  // namespace lockstep::sim::multi
+
+#endif  // LOCKSTEP_SIM_MULTI_RECOVERY_H_

@@ -1,0 +1,14 @@
+// The run loop of the multi stack: processes that host many groups, with their operator and clients.
+#ifndef LOCKSTEP_SIM_MULTI_SIMULATION_H_
+#define LOCKSTEP_SIM_MULTI_SIMULATION_H_
+
+#include "sim/run.h"
+
+namespace lockstep::sim::multi {
+
+// Requires: scenario.stack() is Stack::kMulti.
+RunResult Simulate(const Scenario& scenario, Choices& choices, Observer* observer = nullptr, const Checks& checks = {});
+
+}  // namespace lockstep::sim::multi
+
+#endif  // LOCKSTEP_SIM_MULTI_SIMULATION_H_

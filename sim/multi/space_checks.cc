@@ -1,0 +1,84 @@
+#include "sim/multi/space_checks.h"
+
+#include <algorithm>
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "sim/multi/process_checker.h"
+#include "sim/process/directories.h"
+
+namespace lockstep::sim::multi {
+namespace {
+
+using runtime::DiskRole;
+
+// These are generous bounds on the size of an entry's record without its command, and of a group's other records.
+constexpr uint64_t kEntryRecordBytes = 64;
+constexpr uint64_t kGroupRecordBytes = 512;
+// The log tolerates two segments of garbage, and has a current and a next one.
+constexpr uint64_t kExtraSegments = 4;
+
+uint64_t BytesAt(Host& host, const std::string& directory) {
+  uint64_t bytes = 0;
+  for (const std::string& path : FilesAt(host.disk(), directory)) bytes += host.disk().Content(path).size();
+  return bytes;
+}
+
+std::string DirectoryOfReplica(const Context& context, DiskRole disk, GroupId group, NodeId replica) {
+  const char* const parent = disk == DiskRole::kLog ? "groups/" : "data/";
+  return PathOn(context.tuning, disk, absl::StrCat(parent, group, "-", replica.incarnation));
+}
+
+}  // namespace
+
+std::string FindOversizedLog(const Context& context, Host& host) {
+  uint64_t live_bytes = 0;
+  for (const auto& [id, group] : context.groups) {
+    live_bytes += kGroupRecordBytes;
+    const runtime::Group* const replica = host.FindWorking(id);
+    if (replica == nullptr) continue;
+    const Log& log = replica->state().log;
+    for (Index index = log.first_index(); index <= log.last_index(); ++index) {
+      live_bytes += kEntryRecordBytes + (group.stores_objects() ? 0 : log.At(index).bytes);
+    }
+  }
+  // Segments grow for large commits, so the largest one is the unit.
+  const std::string directory = PathOn(context.tuning, DiskRole::kLog, "shared-log");
+  uint64_t segment_bytes = 0;
+  for (const std::string& path : FilesAt(host.disk(), directory)) {
+    segment_bytes = std::max(segment_bytes, BytesAt(host, path));
+  }
+  const uint64_t bound = 4 * live_bytes + kExtraSegments * segment_bytes + context.tuning.process.spare_bytes_max;
+  const uint64_t bytes = BytesAt(host, directory);
+  if (bytes <= bound) return "";
+  return absl::StrCat("the shared log takes ", bytes, " bytes for at most ", live_bytes, " live ones");
+}
+
+std::string FindLeftovers(const Context& context, Host& host) {
+  for (const auto& [id, group] : context.groups) {
+    for (const auto& [replica, record] : group.replicas) {
+      if (replica.number != host.number() || !record.is_removed) continue;
+      for (const DiskRole disk : {DiskRole::kLog, DiskRole::kData}) {
+        const std::string directory = DirectoryOfReplica(context, disk, id, replica);
+        if (host.disk().IsDirectory(directory)) return absl::StrCat("the directory ", directory, " is still there");
+      }
+    }
+  }
+  return "";
+}
+
+std::string FindUnreturnedPacks(const Context& context, Host& host) {
+  for (const auto& [id, group] : context.groups) {
+    const runtime::objects::ObjectReplica* const objects = FindObjects(*host.groups(), id);
+    if (objects == nullptr) continue;
+    const NodeId replica = host.groups()->Find(id)->state().id;
+    const uint64_t bytes = BytesAt(host, DirectoryOfReplica(context, DiskRole::kData, id, replica));
+    const runtime::objects::ObjectStatus status = objects->status();
+    if (bytes < context.tuning.objects.packs.pack_bytes / 4 && status.uploads == 0) continue;
+    return absl::StrCat("group ", id, " has no objects and ", status.uploads, " uploads, but takes ", bytes,
+                        " bytes, with ", status.packs.live_entries, " live entries");
+  }
+  return "";
+}
+
+}  // namespace lockstep::sim::multi

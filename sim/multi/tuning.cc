@@ -1,0 +1,112 @@
+#include "sim/multi/tuning.h"
+
+#include <algorithm>
+#include <initializer_list>
+
+namespace lockstep::sim::multi {
+namespace {
+
+template <typename T>
+T DrawOneOf(Choices& choices, std::initializer_list<T> values) {
+  return values.begin()[choices.Below(values.size())];
+}
+
+runtime::ReplicaOptions DrawReplicaOptions(Choices& choices, const Scenario& scenario) {
+  const int64_t election = scenario.election_timeout_micros;
+  runtime::ReplicaOptions replica;
+  runtime::DriverOptions& driver = replica.driver;
+  driver.core = scenario.options;
+  // A message must fit into the smallest send budget, and most snapshots should take several chunks.
+  driver.core.append_bytes_max = std::min<uint64_t>(driver.core.append_bytes_max, 1024);
+  driver.core.append_entries_max = std::min<uint32_t>(driver.core.append_entries_max, 32);
+  driver.core.snapshot_chunk_bytes = std::clamp<uint32_t>(driver.core.snapshot_chunk_bytes / 4, 1, 1024);
+  driver.election_timeout_micros = election;
+  driver.heartbeat_micros = std::max(scenario.heartbeat_micros, election / 5);
+  driver.payload_cache_bytes = scenario.payload_cache_bytes;
+  driver.inputs_per_turn_max = scenario.inputs_per_turn_max;
+  driver.apply_commands_max = scenario.apply_commands_max;
+  driver.apply_timeout_micros = DrawOneOf<int64_t>(choices, {0, 4 * election});
+  replica.member_poll_micros = election;
+  replica.state_check_micros = DrawOneOf<int64_t>(choices, {0, 0, 10 * election});
+  return replica;
+}
+
+runtime::GroupSetOptions DrawProcessOptions(Choices& choices, const Scenario& scenario) {
+  const int64_t election = scenario.election_timeout_micros;
+  runtime::GroupSetOptions options;
+  options.cluster = 0x5eed;
+  options.replica = DrawReplicaOptions(choices, scenario);
+  options.deletes_removed_replicas = choices.Below(3) != 2;
+  options.requests_max = DrawOneOf<uint64_t>(choices, {256, 64});
+  options.payload_cache_bytes = DrawOneOf<uint64_t>(choices, {32 << 20, 2000});
+  options.log_live_bytes_max = DrawOneOf<uint64_t>(choices, {0, 2000, 8000});
+  options.segment_bytes = DrawOneOf<uint64_t>(choices, {4096, 4096, 4096, 8192, 16384});
+  options.spare_bytes_max = DrawOneOf<uint64_t>(choices, {0, 8192, 32768});
+  options.rewrite_step_bytes = DrawOneOf<uint64_t>(choices, {1, 200, 4096});
+  options.log_mark_micros = election / 4;
+  options.log_retry_micros = election;
+  options.catch_up.groups_max = DrawOneOf<size_t>(choices, {1, 1, 2});
+  options.catch_up.lag_bytes = DrawOneOf<uint64_t>(choices, {300, 4 << 20});
+  options.catch_up.stall_micros = 4 * election;
+  options.catch_up.turn_micros = DrawOneOf<int64_t>(choices, {4 * election, 60 * election});
+  options.send_bytes_max = DrawOneOf<uint64_t>(choices, {256 << 20, 256 << 20, 8192});
+  options.reconnect_min_micros = election / 10;
+  options.reconnect_max_micros = election;
+  options.hello_timeout_micros = 2 * election;
+  return options;
+}
+
+runtime::objects::ObjectOptions DrawObjectOptions(Choices& choices, int64_t election) {
+  runtime::objects::ObjectOptions options;
+  options.packs.pack_bytes = DrawOneOf<uint64_t>(choices, {1024, 2048, 8192});
+  options.packs.step_bytes = DrawOneOf<uint64_t>(choices, {300, 4096});
+  options.free_bytes_min = DrawOneOf<uint64_t>(choices, {0, 4096});
+  options.upload_timeout_micros = DrawOneOf<int64_t>(choices, {4 * election, 12 * election});
+  options.maintenance_micros = election / 2;
+  options.reclaim_micros = DrawOneOf<int64_t>(choices, {election, 5 * election});
+  options.compaction_delay_micros = DrawOneOf<int64_t>(choices, {0, election});
+  options.scrub_interval_micros = DrawOneOf<int64_t>(choices, {0, 4 * election});
+  options.scrub_bytes_per_second = 100'000'000'000 / static_cast<uint64_t>(election);
+  options.fetch_batch_bytes = DrawOneOf<uint64_t>(choices, {1, 600});
+  options.fetch_timeout_micros = election;
+  return options;
+}
+
+client::MultiCallerOptions MakeCallerOptions(const Scenario& scenario) {
+  const int64_t election = scenario.election_timeout_micros;
+  client::MultiCallerOptions options;
+  options.caller.connection.reconnect_min_micros = election / 10;
+  options.caller.connection.reconnect_max_micros = election;
+  options.caller.connection.connect_timeout_micros = 2 * election;
+  options.caller.connection.ping_micros = election / 2;
+  options.caller.connection.silence_micros = 2 * election;
+  options.caller.default_timeout_micros = std::max(scenario.request_timeout_micros, 2 * election);
+  options.caller.retry_micros = std::max<int64_t>(election / 10, 2);
+  options.unknown_group_micros = election;
+  return options;
+}
+
+}  // namespace
+
+Tuning DrawTuning(Choices& choices, const Scenario& scenario) {
+  const int64_t election = scenario.election_timeout_micros;
+  Tuning tuning;
+  tuning.process = DrawProcessOptions(choices, scenario);
+  tuning.placement.balances_leaders = choices.Below(4) != 3;
+  tuning.placement.balance_micros = 2 * election;
+  tuning.placement.transfers_max = DrawOneOf<uint32_t>(choices, {1, 8});
+  tuning.placement.move_poll_micros = election / 4;
+  tuning.placement.move_stall_micros = 10 * election;
+  tuning.objects = DrawObjectOptions(choices, election);
+  tuning.caller = MakeCallerOptions(scenario);
+  tuning.caller.groups_max = DrawOneOf<size_t>(choices, {100, 100, 2});
+  tuning.object_client.chunk_bytes = DrawOneOf<size_t>(choices, {200, 500});
+  tuning.object_client.window_chunks = DrawOneOf<size_t>(choices, {1, 2, 8});
+  tuning.first_groups = DrawOneOf<uint32_t>(choices, {2, 3, 3, 4, 6});
+  tuning.object_group_ppm = DrawOneOf<uint32_t>(choices, {0, 400'000, 400'000, 800'000});
+  tuning.has_data_disk = choices.Below(2) != 0;
+  tuning.rotting_server = 1 + static_cast<uint32_t>(choices.Below(scenario.servers));
+  return tuning;
+}
+
+}  // namespace lockstep::sim::multi

@@ -1,0 +1,37 @@
+// The options of the production code in one run. All sizes are tiny, so that a short run reaches every limit.
+#ifndef LOCKSTEP_SIM_MULTI_TUNING_H_
+#define LOCKSTEP_SIM_MULTI_TUNING_H_
+
+#include <cstdint>
+
+#include "client/multi_caller.h"
+#include "client/objects/object_types.h"
+#include "runtime/multi/group_set_options.h"
+#include "runtime/multi/placement/placement.h"
+#include "runtime/objects/object_options.h"
+#include "sim/choices.h"
+#include "sim/scenario.h"
+
+namespace lockstep::sim::multi {
+
+inline constexpr uint32_t kObjectBytesMax = 1500;
+
+// A run draws these parameters at its start, in addition to its Scenario.
+struct Tuning {
+  runtime::GroupSetOptions process;  // It lacks the identity and the addresses.
+  runtime::PlacementOptions placement;
+  runtime::objects::ObjectOptions objects;
+  client::MultiCallerOptions caller;
+  ObjectClientOptions object_client;
+
+  uint32_t first_groups = 1;      // The operator creates this many groups at the start.
+  uint32_t object_group_ppm = 0;  // This is the probability that a new group stores objects.
+  bool has_data_disk = false;     // If true, bulk data has its own disk, which can be full by itself.
+  uint32_t rotting_server = 1;    // Only this server's packs are damaged, so that every chunk keeps an intact copy.
+};
+
+Tuning DrawTuning(Choices& choices, const Scenario& scenario);
+
+}  // namespace lockstep::sim::multi
+
+#endif  // LOCKSTEP_SIM_MULTI_TUNING_H_

@@ -1,0 +1,134 @@
+#include "sim/multi/workload.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "sim/multi/machines.h"
+
+namespace lockstep::sim::multi {
+namespace {
+
+constexpr uint32_t kClientsPerProcess = 4;
+
+}  // namespace
+
+// The scenario's number of clients is meant for one group.
+Workload::Workload(Context& context)
+    : context_(context), world_(context.world), objects_(context), next_client_(world_.scenario.clients + 2) {
+  for (uint32_t client = 0; client < next_client_; client += kClientsPerProcess) {
+    processes_.push_back(std::make_unique<ClientProcess>(context));
+  }
+}
+
+void Workload::Start() {
+  busy_clients_ = next_client_;
+  for (uint32_t client = 0; client < busy_clients_; ++client) Think(client);
+}
+
+void Workload::RestartProcess() {
+  std::unique_ptr<ClientProcess>& process = processes_[world_.choices.Below(processes_.size())];
+  process.reset();
+  process = std::make_unique<ClientProcess>(context_);
+}
+
+void Workload::Think(uint32_t client) {
+  context_.tasks.RunAfter(1 + world_.choices.Between(0, world_.scenario.think_time_max_micros), [this, client] {
+    if (is_stopped_) {
+      --busy_clients_;
+      return;
+    }
+    GroupRecord* const group = DrawGroup();
+    if (group == nullptr) return Think(client);
+    Begin(*group, DrawCommand(client, *group), [this, client](bool) { Think(client); });
+  });
+}
+
+// Clients seldom use a group that has been destroyed.
+GroupRecord* Workload::DrawGroup() {
+  const bool includes_destroyed = world_.choices.Below(16) == 15;
+  std::vector<GroupRecord*> groups;
+  for (auto& [id, group] : context_.groups) {
+    const bool rests = group.is_idle && group.is_written;
+    if (group.is_open && !rests && (includes_destroyed || !group.is_destroyed)) groups.push_back(&group);
+  }
+  return groups.empty() ? nullptr : context_.Pick(groups);
+}
+
+Command Workload::DrawCommand(uint32_t client, const GroupRecord& group) {
+  const Scenario& scenario = world_.scenario;
+  Choices& choices = world_.choices;
+  Command command{.client = client, .key = static_cast<uint32_t>(choices.Below(scenario.keys))};
+  if (choices.Chance(scenario.read_ppm * 2 / 3)) {
+    command.kind = OperationKind::kRead;
+    return command;
+  }
+  command.argument = ++last_value_;
+  if (group.stores_objects()) {
+    const uint64_t draw = choices.Below(16);
+    if (draw >= 13) command.argument = draw == 15 ? kEmptyObject : 0;
+  } else if (choices.Chance(scenario.compare_and_set_ppm)) {
+    command.kind = OperationKind::kCompareAndSet;
+    command.expected = seen_[{group.id, command.key}];
+  }
+  return command;
+}
+
+void Workload::Read(GroupRecord& group, uint32_t key, Done done) {
+  Begin(group, {.client = next_client_++, .kind = OperationKind::kRead, .key = key}, std::move(done));
+}
+
+void Workload::Write(GroupRecord& group, uint32_t key, Done done) {
+  Begin(group, {.client = next_client_++, .key = key, .argument = ++last_value_}, std::move(done));
+}
+
+void Workload::DeleteObject(GroupRecord& group, uint32_t key, Done done) {
+  Begin(group, {.client = next_client_++, .key = key}, std::move(done));
+}
+
+void Workload::Begin(GroupRecord& group, const Command& command, Done done) {
+  ClientProcess& process = *processes_[command.client / kClientsPerProcess % processes_.size()];
+  const auto operation = std::make_shared<Operation>(context_, group, command, std::move(done));
+  process.Track(operation);
+  if (!group.stores_objects()) return BeginOnRegister(process, operation);
+  command.kind == OperationKind::kRead ? objects_.Read(process, operation) : objects_.Write(process, operation);
+}
+
+void Workload::BeginOnRegister(ClientProcess& process, const std::shared_ptr<Operation>& operation) {
+  using CallKind = client::MultiCaller::CallKind;
+  const Command& command = operation->command();
+  const GroupRecord& group = operation->group();
+  const bool reads = command.kind == OperationKind::kRead;
+  std::string request = KeyName(command.key);
+  if (command.kind == OperationKind::kCompareAndSet) absl::StrAppend(&request, ":", register_values_[command.expected]);
+  if (!reads) {
+    const size_t padding_bytes = world_.choices.Below(world_.scenario.command_bytes_max + 1);
+    register_values_[command.argument] = EncodeRegisterValue(command.argument, group.id, padding_bytes);
+    absl::StrAppend(&request, "=", register_values_[command.argument]);
+  }
+  const bool by_lease = reads && world_.choices.Chance(world_.scenario.lease_read_ppm);
+  const CallKind kind = !reads ? CallKind::kPropose : by_lease ? CallKind::kReadLease : CallKind::kReadLinearizable;
+  process.caller().Call(group.id, kind, std::move(request), [this, operation, reads](const lockstep::Answer& answer) {
+    if (!answer.done()) return operation->End(reads ? Answer::kFailed : AnswerOf(answer.outcome), 0, answer.why);
+    // Every reply is the value that the register had before.
+    const Command& asked = operation->command();
+    const std::optional<uint64_t> value = DecodeRegisterValue(answer.reply);
+    if (!value.has_value() || register_values_[*value] != answer.reply) {
+      return context_.Fail("Linearizability", operation->group(), kNoNode, "no client has written " + answer.reply);
+    }
+    if (reads) seen_[{operation->group().id, asked.key}] = *value;
+    operation->End(Answer::kOk, reads ? *value : uint64_t{*value == asked.expected}, answer.why);
+  });
+}
+
+HistoryVerdict Workload::Finish() {
+  for (auto& [id, group] : context_.groups) {
+    group.history.Finish();
+    if (group.history.verdict() == History::Verdict::kLinearizable) continue;
+    context_.Fail("Linearizability", group, kNoNode, group.history.Evidence());
+    const bool is_wrong = group.history.verdict() == History::Verdict::kNotLinearizable;
+    return is_wrong ? HistoryVerdict::kNotLinearizable : HistoryVerdict::kUndecided;
+  }
+  return HistoryVerdict::kLinearizable;
+}
+
+}  // namespace lockstep::sim::multi

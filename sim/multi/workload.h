@@ -1,0 +1,62 @@
+// Workload runs the clients, which read and write the registers and objects of all groups.
+#ifndef LOCKSTEP_SIM_MULTI_WORKLOAD_H_
+#define LOCKSTEP_SIM_MULTI_WORKLOAD_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "sim/multi/client_process.h"
+#include "sim/multi/context.h"
+#include "sim/multi/object_requests.h"
+
+namespace lockstep::sim::multi {
+
+class Workload {
+ public:
+  using Done = std::function<void(bool)>;
+
+  // `context` outlives this object.
+  explicit Workload(Context& context);
+
+  void Start();
+  // Lets each client finish its operation, and begin no other.
+  void Stop() { is_stopped_ = true; }
+  bool is_quiet() const { return busy_clients_ == 0; }
+  // Kills a client's program, and starts it again.
+  void RestartProcess();
+
+  // These carry out one operation beside the clients, and pass true to `done` if it succeeds.
+  void Read(GroupRecord& group, uint32_t key, Done done);
+  void Write(GroupRecord& group, uint32_t key, Done done);
+  void DeleteObject(GroupRecord& group, uint32_t key, Done done);
+
+  ObjectRequests& objects() { return objects_; }
+  // Checks the history of each group as a whole.
+  HistoryVerdict Finish();
+
+ private:
+  void Think(uint32_t client);
+  GroupRecord* DrawGroup();
+  Command DrawCommand(uint32_t client, const GroupRecord& group);
+  void Begin(GroupRecord& group, const Command& command, Done done);
+  void BeginOnRegister(ClientProcess& process, const std::shared_ptr<Operation>& operation);
+
+  Context& context_;
+  World& world_;
+  ObjectRequests objects_;
+  uint64_t last_value_ = kEmptyObject;
+  std::map<uint64_t, std::string> register_values_;
+  std::map<std::pair<GroupId, uint32_t>, uint64_t> seen_;  // It has the value of each register that was read last.
+  uint32_t next_client_;                                   // Each single operation counts as a client of its own.
+  uint32_t busy_clients_ = 0;
+  bool is_stopped_ = false;
+  std::vector<std::unique_ptr<ClientProcess>> processes_;
+};
+
+}  // namespace lockstep::sim::multi
+
+#endif  // LOCKSTEP_SIM_MULTI_WORKLOAD_H_

@@ -1,0 +1,17 @@
+// Turns a run of a stack that has its own run loop into a RunResult.
+#ifndef LOCKSTEP_SIM_PROCESS_RUN_RESULT_H_
+#define LOCKSTEP_SIM_PROCESS_RUN_RESULT_H_
+
+#include <functional>
+
+#include "sim/run.h"
+#include "sim/world.h"
+
+namespace lockstep::sim {
+
+// Calls `run`, and reports a failed assertion or an exception in it as a violation. The world is over afterwards.
+RunResult RunToResult(World& world, const std::function<HistoryVerdict()>& run);
+
+}  // namespace lockstep::sim
+
+#endif  // LOCKSTEP_SIM_PROCESS_RUN_RESULT_H_
