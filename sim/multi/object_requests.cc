@@ -111,8 +111,8 @@ void ObjectRequests::Get(ClientProcess& process, const std::shared_ptr<Operation
     if (range.offset > 0) context_.Reach(Goal::kRangeRead);
     if (range.offset <= content->bytes.size() && *received == content->bytes.substr(range.offset, range.length)) return;
     context_.Fail("ObjectIntact", operation->group(), kNoNode,
-                  absl::StrCat("a get of ", info->key, " from offset ", range.offset, " has returned ", received->size(),
-                               " bytes that differ from the object's"));
+                  absl::StrCat("a get of ", info->key, " from offset ", range.offset, " has returned ",
+                               received->size(), " bytes that differ from the object's"));
   };
   process.objects().Get(operation->group().id, KeyName(operation->command().key), range, sink, nullptr, done);
 }

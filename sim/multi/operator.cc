@@ -171,9 +171,8 @@ void Operator::ReplaceLostReplicas() {
     servers.push_back(replica.number);
     Replace(*procedure, replica, context_.Pick(servers));
     const bool was_wiped = runtime::ProcessOf(replica) != context_.processes[replica.number - 1];
-    procedure->Do([this, was_wiped] {
-      context_.Reach(was_wiped ? Goal::kLostReplicaReplaced : Goal::kDamagedReplicaReplaced);
-    });
+    procedure->Do(
+        [this, was_wiped] { context_.Reach(was_wiped ? Goal::kLostReplicaReplaced : Goal::kDamagedReplicaReplaced); });
   }
 }
 

@@ -242,7 +242,8 @@ bool Recovery::RefuseOlderCopy(const OlderCopy& copy) {
   if (world_.failed()) return false;
   for (const auto& [id, before] : acknowledged) {
     const runtime::Group* const replica = host.FindWorking(id);
-    if (replica != nullptr && replica->state().id == before.first && replica->state().log.last_index() < before.second) {
+    if (replica != nullptr && replica->state().id == before.first &&
+        replica->state().log.last_index() < before.second) {
       steps_.Await(absl::StrCat("group ", id, ": the older copy stops"),
                    [&host, group = id] { return host.FindWorking(group) == nullptr; });
       steps_.Do([this] { context_.Reach(Goal::kOlderCopyRefused); });

@@ -43,8 +43,6 @@ runtime::GroupSetOptions DrawProcessOptions(Choices& choices, const Scenario& sc
   options.segment_bytes = DrawOneOf<uint64_t>(choices, {4096, 4096, 4096, 8192, 16384});
   options.spare_bytes_max = DrawOneOf<uint64_t>(choices, {0, 8192, 32768});
   options.rewrite_step_bytes = DrawOneOf<uint64_t>(choices, {1, 200, 4096});
-  options.log_mark_micros = election / 4;
-  options.log_retry_micros = election;
   options.catch_up.groups_max = DrawOneOf<size_t>(choices, {1, 1, 2});
   options.catch_up.lag_bytes = DrawOneOf<uint64_t>(choices, {300, 4 << 20});
   options.catch_up.stall_micros = 4 * election;
@@ -102,6 +100,7 @@ Tuning DrawTuning(Choices& choices, const Scenario& scenario) {
   tuning.caller.groups_max = DrawOneOf<size_t>(choices, {100, 100, 2});
   tuning.object_client.chunk_bytes = DrawOneOf<size_t>(choices, {200, 500});
   tuning.object_client.window_chunks = DrawOneOf<size_t>(choices, {1, 2, 8});
+  tuning.object_client.read_attempts = 6;
   tuning.first_groups = DrawOneOf<uint32_t>(choices, {2, 3, 3, 4, 6});
   tuning.object_group_ppm = DrawOneOf<uint32_t>(choices, {0, 400'000, 400'000, 800'000});
   tuning.has_data_disk = choices.Below(2) != 0;
