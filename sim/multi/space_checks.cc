@@ -15,8 +15,8 @@ using runtime::DiskRole;
 // These are generous bounds on the size of an entry's record without its command, and of a group's other records.
 constexpr uint64_t kEntryRecordBytes = 64;
 constexpr uint64_t kGroupRecordBytes = 512;
-// The log tolerates two segments of garbage, and has a current and a next one.
-constexpr uint64_t kExtraSegments = 4;
+// The log tolerates two segments of garbage, counts an almost empty segment by half, and has a current and a next one.
+constexpr uint64_t kExtraSegments = 6;
 
 uint64_t BytesAt(Host& host, const std::string& directory) {
   uint64_t bytes = 0;

@@ -20,6 +20,7 @@ runtime::ReplicaOptions DrawReplicaOptions(Choices& choices, const Scenario& sce
   driver.core.append_bytes_max = std::min<uint64_t>(driver.core.append_bytes_max, 1024);
   driver.core.append_entries_max = std::min<uint32_t>(driver.core.append_entries_max, 32);
   driver.core.snapshot_chunk_bytes = std::clamp<uint32_t>(driver.core.snapshot_chunk_bytes / 4, 1, 1024);
+  driver.requests.command_bytes_max = 4096;
   driver.election_timeout_micros = election;
   driver.heartbeat_micros = std::max(scenario.heartbeat_micros, election / 5);
   driver.payload_cache_bytes = scenario.payload_cache_bytes;
