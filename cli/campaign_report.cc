@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <span>
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
@@ -10,6 +11,7 @@
 #include "core/types.h"
 #include "sim/full/goals.h"
 #include "sim/member/goals.h"
+#include "sim/multi/goals.h"
 #include "sim/service/goals.h"
 #include "spec/properties/goals.h"
 
@@ -41,16 +43,16 @@ bool IsNeverAsked(sim::Stack stack, std::string_view row) {
   return stack == sim::Stack::kService && (row == "Cancel" || row == "LeaseReadServed" || row == "LeaseReadRefused");
 }
 
-// The member stack observes its servers from outside, so it has no rows for the core.
-std::vector<CoverageSection> MemberCoverage(const sim::Counters& times, const sim::Counters& seeds,
-                                            const std::vector<sim::Fault>& faults) {
+// The member and multi stacks have goals of their own, and leave the coverage of the core to the other stacks.
+std::vector<CoverageSection> FaultsAndGoals(const sim::Counters& times, const sim::Counters& seeds,
+                                            const std::vector<sim::Fault>& faults, std::span<const char* const> goals) {
   std::vector<CoverageSection> sections = {{"faults", {}}, {"goals", {}}};
   for (const sim::Fault fault : faults) {
     sections[0].rows.push_back({ToString(fault), times.faults[fault], seeds.faults[fault]});
   }
-  for (size_t i = 0; i < sim::member::kGoalNames.size(); ++i) {
+  for (size_t i = 0; i < goals.size(); ++i) {
     const auto at = [i](const std::vector<uint64_t>& counts) { return i < counts.size() ? counts[i] : 0; };
-    sections[1].rows.push_back({sim::member::kGoalNames[i], at(times.service), at(seeds.service)});
+    sections[1].rows.push_back({goals[i], at(times.service), at(seeds.service)});
   }
   return sections;
 }
@@ -59,7 +61,8 @@ std::vector<CoverageSection> MemberCoverage(const sim::Counters& times, const si
 
 std::vector<CoverageSection> CoverageOf(const sim::Counters& times, const sim::Counters& seeds,
                                         const std::vector<sim::Fault>& faults, sim::Stack stack) {
-  if (stack == sim::Stack::kMember) return MemberCoverage(times, seeds, faults);
+  if (stack == sim::Stack::kMember) return FaultsAndGoals(times, seeds, faults, sim::member::kGoalNames);
+  if (stack == sim::Stack::kMulti) return FaultsAndGoals(times, seeds, faults, sim::multi::kGoalNames);
   std::vector<CoverageSection> sections = {
       {"actions", {}}, {"effects", {}}, {"faults", {}}, {"transitions", {}}, {"goals", {}}};
   for (size_t i = 0; i < sim::kActionCount; ++i) {

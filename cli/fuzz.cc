@@ -147,11 +147,13 @@ std::string Heading(const Arguments& arguments, const CampaignPlan& plan, const 
                                                  : absl::StrCat(arguments.minutes, " minutes of seeds");
   const std::string shard =
       arguments.shard ? absl::StrCat("shard ", arguments.shard_index, "/", plan.shards, ": ") : "";
+  const std::string drawn_nodes = arguments.stack == sim::Stack::kMulti ? "3 to 5" : "1 to 7";
   return absl::StrCat("Running ", shard, amount, " from ", range.first, ", ", arguments.jobs, " at a time, ",
-                      arguments.nodes > 0 ? absl::StrCat(arguments.nodes) : std::string("1 to 7"),
+                      arguments.nodes > 0 ? absl::StrCat(arguments.nodes) : drawn_nodes,
                       arguments.stack == sim::Stack::kCore     ? " bare cores, "
                       : arguments.stack == sim::Stack::kFull   ? " whole nodes, "
                       : arguments.stack == sim::Stack::kMember ? " whole servers with operators, "
+                      : arguments.stack == sim::Stack::kMulti  ? " processes with many groups, "
                                                                : " whole nodes with services, ",
                       faults.size() == sim::FaultsOf(arguments.stack).size() ? "all" : absl::StrCat(faults.size()),
                       " kinds of faults");
@@ -214,7 +216,7 @@ int RunFuzz(const Program& program, int argc, char** argv) {
       program.command + " fuzz");
   const std::string of_core = program.is_own ? ""
                                              : absl::StrCat("; with --stack=core ", kCoreSeedsByDefault,
-                                                            ", with --stack=member ", kMemberSeedsByDefault);
+                                                            ", with member or multi ", kMemberSeedsByDefault);
   auto* seeds =
       app.add_option("--seeds", arguments.seeds,
                      absl::StrCat("Run this many seeds (", kSeedsByDefault, " without --minutes", of_core, ")"))
@@ -231,9 +233,9 @@ int RunFuzz(const Program& program, int argc, char** argv) {
     app.add_option(
            "--stack", arguments.stack_name,
            "What runs in each server: full, a whole node with its files and connections; service, the same with the "
-           "key-value store on it and clients of its own; member, all of lockstepd with HTTP clients and operators; or "
-           "core, the bare core (without it, full)")
-        ->check(CLI::IsMember({"full", "service", "member", "core"}));
+           "key-value store on it and clients of its own; member, all of lockstepd with HTTP clients and operators; "
+           "multi, a process with many groups and objects; or core, the bare core (without it, full)")
+        ->check(CLI::IsMember({"full", "service", "member", "multi", "core"}));
     app.add_flag(
         "--disk-engine", arguments.disk_engine,
         "With --stack=service: some servers use the disk engine in every run (without it, in a third of the runs)");
@@ -270,7 +272,9 @@ int RunFuzz(const Program& program, int argc, char** argv) {
   if (!status.ok()) return FailUsage(std::string(status.message()));
   if (arguments.seeds == 0 && arguments.minutes == 0) {
     arguments.seeds = arguments.stack == sim::Stack::kCore ? kCoreSeedsByDefault : kSeedsByDefault;
-    if (arguments.stack == sim::Stack::kMember) arguments.seeds = kMemberSeedsByDefault;
+    if (arguments.stack == sim::Stack::kMember || arguments.stack == sim::Stack::kMulti) {
+      arguments.seeds = kMemberSeedsByDefault;
+    }
   }
   if (arguments.jobs == 0) arguments.jobs = std::max(1u, std::thread::hardware_concurrency());
   return Fuzz(program, arguments, *faults);

@@ -24,8 +24,8 @@ SIMULATOR = "//cli:lockstep"
 SHIPPED = ["client", "core", "kvsm", "runtime", "server"]
 # The linker keeps one copy of an inline function. For the inline code of shipped headers, that copy may come from these
 # parts of the simulator, so they are instrumented too. They add executions, but no lines, to the count.
-INLINE_CALLERS = ["sim/explore", "sim/member"]
-STACKS = ["core", "full", "service", "member"]
+INLINE_CALLERS = ["sim/explore", "sim/member", "sim/multi"]
+STACKS = ["core", "full", "service", "member", "multi"]
 REPLAYS = ["traces/scenarios/*.scenario", "tests/scenarios/*.scenario", "traces/golden/*.trace"]
 SEARCHES = {
     "explore-elections": "--terms=3 --elections=3 --entries=1",
@@ -35,7 +35,7 @@ SEARCHES = {
 NOT_SHIPPED = re.compile(r"(^|/)testing/|^kvsm/(znodes/)?model/|^runtime/memory/")
 # The simulator replaces this code, so simulated runs never execute it. docs/coverage.md says which tests cover it.
 BELOW_SEAMS = ["runtime/posix", "runtime/node", "server/embed", "server/lockstepd", "server/member/posix"]
-FILES_BELOW_SEAMS = ("client/client.", "server/telemetry/process_metrics.")
+FILES_BELOW_SEAMS = ("client/client.", "client/objects/object_client.", "server/telemetry/process_metrics.")
 # Bazel makes the compiler record paths below this directory.
 SANDBOX_PREFIX = pathlib.PurePath("/proc/self/cwd")
 

@@ -8,7 +8,7 @@
 
 namespace lockstep::sim {
 
-// Runs a scenario of any stack. Those of the other stacks go to RunWithDiskEngine.
+// Runs a scenario of any stack. Those without a run loop of their own go to RunWithDiskEngine.
 RunResult RunAnyStack(const Scenario& scenario, Choices& choices, Observer* observer = nullptr,
                       const Checks& checks = {});
 

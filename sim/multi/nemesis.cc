@@ -25,7 +25,7 @@ void Nemesis::Start() {
 
 void Nemesis::Tick() {
   tick_timer_.Set(world_.scenario.fault_interval_micros, [this] { Tick(); });
-  if (context_.checks_steps) operator_.ReplaceLostReplicas();
+  operator_.ReplaceLostReplicas();
   StartProcedures();
   StrikeNetwork();
   StrikeDisks();

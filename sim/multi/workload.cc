@@ -9,6 +9,8 @@ namespace lockstep::sim::multi {
 namespace {
 
 constexpr uint32_t kClientsPerProcess = 4;
+// Values are larger than in other stacks, so that commits span sectors and the log goes through many segments.
+constexpr uint32_t kPaddingFactor = 3;
 
 }  // namespace
 
@@ -101,7 +103,7 @@ void Workload::BeginOnRegister(ClientProcess& process, const std::shared_ptr<Ope
   std::string request = KeyName(command.key);
   if (command.kind == OperationKind::kCompareAndSet) absl::StrAppend(&request, ":", register_values_[command.expected]);
   if (!reads) {
-    const size_t padding_bytes = world_.choices.Below(world_.scenario.command_bytes_max + 1);
+    const size_t padding_bytes = world_.choices.Below(kPaddingFactor * world_.scenario.command_bytes_max + 1);
     register_values_[command.argument] = EncodeRegisterValue(command.argument, group.id, padding_bytes);
     absl::StrAppend(&request, "=", register_values_[command.argument]);
   }

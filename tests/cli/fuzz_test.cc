@@ -147,7 +147,7 @@ TEST(Fuzz, CtrlCEndsWithTheSummary) {
 }
 
 TEST(Fuzz, TheMergedShardsOfEveryStackEqualTheSingleRun) {
-  for (const std::string stack : {"core", "full", "service", "member"}) {
+  for (const std::string stack : {"core", "full", "service", "member", "multi"}) {
     SCOPED_TRACE(stack);
     const std::string folder = FreshFolder("shards_" + stack);
     const auto fuzz = [&](const std::string& option) {

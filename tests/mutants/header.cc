@@ -68,8 +68,7 @@ absl::StatusOr<Header> ParseHeader(const std::string& patch) {
     return absl::InvalidArgumentError("a patch says what catches it, or why nothing does");
   }
   for (const Expectation& expectation : header.expectations) {
-    const bool needs_store = expectation.layer == Layer::kService || expectation.layer == Layer::kMember;
-    if (needs_store && header.runs != Layer::kSimulation) header.runs = expectation.layer;
+    if (HasOwnMachines(expectation.layer) && header.runs != Layer::kSimulation) header.runs = expectation.layer;
   }
   return header;
 }

@@ -35,7 +35,7 @@ struct Header {
   std::string missed;                  // Why no layer catches it; empty if one does.
   std::vector<std::string> scenarios;  // That must fail.
   // The layer that runs all of what it changes: kSimulation if core/ is among that, kService for the services and
-  // their state machine, else kFullStack. A patch that expects kService or kMember to catch it runs there.
+  // their state machine, else kFullStack. A patch that expects another stack to catch it runs there.
   Layer runs = Layer::kFullStack;
   bool disk_engine = false;  // It changes the engine on disk, which the services run on then.
 };

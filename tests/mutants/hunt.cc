@@ -40,7 +40,7 @@ struct Allowance {
 Allowance AllowanceOf(Layer layer, const Header& header) {
   const bool core = header.runs == Layer::kSimulation;
   // Of the bare core there is nothing to see for who changes only what is around it.
-  const bool applies = core ? layer != Layer::kService && layer != Layer::kMember : layer == header.runs;
+  const bool applies = core ? !HasOwnMachines(layer) : layer == header.runs;
   if (!applies) return {};
   switch (layer) {
     case Layer::kInvariant:  // Rides with the others.
@@ -55,6 +55,7 @@ Allowance AllowanceOf(Layer layer, const Header& header) {
       return core ? Allowance{500, 12, 6} : Allowance{2500, kOtherSecondsMax, 0};
     case Layer::kService:
     case Layer::kMember:
+    case Layer::kMulti:
       return {1500, kOtherSecondsMax, 0};
     case Layer::kExplorer:
       return {3'000'000, 20, 8};

@@ -32,7 +32,7 @@ using WallClock = std::chrono::steady_clock;
 namespace explore = sim::explore;
 
 constexpr const char* kNames[] = {"invariant",  "simulation", "refinement", "history", "liveness",
-                                  "full stack", "service",    "member",     "explorer"};
+                                  "full stack", "service",    "member",     "multi",   "explorer"};
 static_assert(std::size(kNames) == kLayers.size());
 
 // What the child tells, in memory that both processes see: it is there whatever way the child ends.
@@ -81,6 +81,7 @@ bool IsOf(Layer layer, const std::string& property) {
     case Layer::kFullStack:
     case Layer::kService:
     case Layer::kMember:
+    case Layer::kMulti:
     case Layer::kExplorer:
       return true;
   }
@@ -96,6 +97,7 @@ bool Counts(const Hunt& hunt, const std::string& property) {
 sim::Stack StackOf(Layer layer) {
   if (layer == Layer::kService) return sim::Stack::kService;
   if (layer == Layer::kMember) return sim::Stack::kMember;
+  if (layer == Layer::kMulti) return sim::Stack::kMulti;
   return layer == Layer::kFullStack ? sim::Stack::kFull : sim::Stack::kCore;
 }
 

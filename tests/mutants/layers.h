@@ -23,11 +23,17 @@ enum class Layer : uint8_t {
   kFullStack,   // Swarm seeds of whole nodes; everything but the refinement.
   kService,     // Swarm seeds of whole nodes with the services on them; everything but the refinement.
   kMember,      // Swarm seeds of whole key-value servers with their operator; every check of that stack.
+  kMulti,       // Swarm seeds of processes with many groups and objects; everything but the refinement.
   kExplorer,    // Every schedule of the core within small bounds; properties, no refinement.
 };
-inline constexpr std::array<Layer, 9> kLayers = {Layer::kInvariant, Layer::kSimulation, Layer::kRefinement,
-                                                 Layer::kHistory,   Layer::kLiveness,   Layer::kFullStack,
-                                                 Layer::kService,   Layer::kMember,     Layer::kExplorer};
+inline constexpr std::array<Layer, 10> kLayers = {
+    Layer::kInvariant, Layer::kSimulation, Layer::kRefinement, Layer::kHistory, Layer::kLiveness,
+    Layer::kFullStack, Layer::kService,    Layer::kMember,     Layer::kMulti,   Layer::kExplorer};
+
+// Returns true if `layer` runs the key-value store or the object store, and so hunts only the bugs that name it.
+constexpr bool HasOwnMachines(Layer layer) {
+  return layer == Layer::kService || layer == Layer::kMember || layer == Layer::kMulti;
+}
 
 const char* ToString(Layer layer);
 std::optional<Layer> LayerNamed(std::string_view name);

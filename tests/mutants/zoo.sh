@@ -62,8 +62,8 @@ end_line
 
 # A cell: the property, after how many seeds or states, in what time; a dash if nothing was found.
 table() {
-  echo '| id | plants | invariant | simulation | refinement | history | liveness | full stack | service | member | explorer |'
-  echo '|---|---|---|---|---|---|---|---|---|---|---|'
+  echo '| id | plants | invariant | simulation | refinement | history | liveness | full stack | service | member | multi | explorer |'
+  echo '|---|---|---|---|---|---|---|---|---|---|---|---|'
   sort -V "$rows" | awk -F'\t' '
     function count(n) { return n < 10000 ? n : n < 1e6 ? int(n / 1000) " k" : sprintf("%.1f M", n / 1e6) }
     {
@@ -82,8 +82,8 @@ missed() { awk -F'\t' '{ for (i = 4; i <= NF; i += 4) if ($i != "" && $i != "n/a
 changed() { awk -F'\t' '$3 == "no" { print $1 }' "$rows" | sort -V; }
 totals() {
   awk -F'\t' '{ for (i = 4; i <= NF; i += 4) if ($i != "" && $i != "n/a") { n[i]++; s[i] += $(i + 2) } }
-    END { printf "Found by each alone:"; split("invariant simulation refinement history liveness full_stack service member explorer", name, " ")
-          for (i = 1; i <= 9; i++) { sub("_", " ", name[i]); printf("%s %s %d", (i == 1 ? "" : ","), name[i], n[4 * i]) }; print "." }' "$rows"
+    END { printf "Found by each alone:"; split("invariant simulation refinement history liveness full_stack service member multi explorer", name, " ")
+          for (i = 1; i <= 10; i++) { sub("_", " ", name[i]); printf("%s %s %d", (i == 1 ? "" : ","), name[i], n[4 * i]) }; print "." }' "$rows"
 }
 
 mapfile -t lost < <(missed)

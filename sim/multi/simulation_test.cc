@@ -1,0 +1,91 @@
+#include "sim/multi/simulation.h"
+
+#include <string>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "sim/multi/goals.h"
+#include "sim/swarm.h"
+
+namespace lockstep::sim::multi {
+namespace {
+
+std::string Text(const RunResult& result) {
+  return result.violation.has_value() ? result.violation->property + ": " + result.violation->evidence : "";
+}
+
+// An observer makes the run format its log, which must not change the run.
+TEST(MultiSimulationTest, ARecordedRunReplaysExactly) {
+  for (uint64_t seed = 1; seed <= 10; ++seed) {
+    const Scenario scenario = DrawScenario(seed, {.stack = Stack::kMulti});
+    Choices choices = Choices::Seeded(seed);
+    choices.Record();
+    const RunResult first = Simulate(scenario, choices);
+    EXPECT_EQ(Text(first), "") << seed;
+    EXPECT_GT(first.counters.operations_ok, 0u) << seed;
+    EXPECT_EQ(first.history, HistoryVerdict::kLinearizable) << seed;
+    Choices recorded = Choices::Replay(choices.recorded());
+    Observer observer;
+    const RunResult second = Simulate(scenario, recorded, &observer);
+    EXPECT_EQ(second.digest, first.digest) << seed;
+    EXPECT_EQ(second.draws, first.draws) << seed;
+  }
+}
+
+// The shrinker replaces draws by zeros.
+TEST(MultiSimulationTest, ARunEndsIfEveryDrawIsZero) {
+  Choices zeros = Choices::Replay({});
+  EXPECT_EQ(Text(Simulate(DrawScenario(1, {.stack = Stack::kMulti}), zeros)), "");
+}
+
+// The shrinker and --nodes choose sizes that no seed draws.
+TEST(MultiSimulationTest, RunsOnEveryNumberOfServers) {
+  for (const uint32_t servers : {1, 2, 7}) {
+    for (uint64_t seed = 1; seed <= 4; ++seed) {
+      Choices choices = Choices::Seeded(seed);
+      const Scenario scenario = DrawScenario(seed, {.stack = Stack::kMulti, .servers = servers});
+      EXPECT_EQ(Text(Simulate(scenario, choices)), "") << servers << " servers, seed " << seed;
+    }
+  }
+}
+
+TEST(MultiSimulationTest, EachFaultReachesItsGoals) {
+  using enum Goal;
+  struct Case {
+    std::vector<Fault> faults;
+    std::vector<Goal> goals;
+  };
+  const Case cases[] = {
+      {{Fault::kShutdown},
+       {kRecovered, kCleanShutdown, kGroupsShareSync, kLogRewritten, kIdleGroupRewritten, kSnapshotInstalled,
+        kCatchUpWaited, kLeaderBalanced, kServedBesideStalledGroup, kStalledGroupAtBudget, kUploadCommitted, kRangeRead,
+        kUploadExpired, kChunksFetched, kPackRemoved, kPackRewritten}},
+      {{Fault::kCrashAtCleanup, Fault::kMembership},
+       {kCrashWhileRewriting, kCrashWhileRemoving, kCrashWhileCollecting}},
+      {{Fault::kCrashAtFile, Fault::kCrashAtStartup, Fault::kLoseUnsynced, Fault::kTornWrite},
+       {kStartInterrupted, kTornLogRecovered}},
+      {{Fault::kGroupChange, Fault::kMembership, Fault::kReusedId},
+       {kGroupCreated, kGroupDestroyed, kReplicaMoved, kLeaderMoved, kReplicaDeletedItself, kReplicaAddedAgain,
+        kMessageForNoReplica, kMessageForOldReplica, kDestroyedIdRefused, kRemovedIdRefused, kVoterRemovalRefused}},
+      {{Fault::kWipe}, {kLostReplicaReplaced}},
+      {{Fault::kBackup, Fault::kOlderCopy}, {kGroupRestored, kOlderCopyRefused}},
+      {{Fault::kMachineException, Fault::kClientRestart}, {kMachineFailedAlone, kUploadAbandoned}},
+      {{Fault::kDiskFull}, {kFullDiskReported}},
+      {{Fault::kDamagedBlock}, {kChunkRepaired}},
+  };
+  for (const Case& each : cases) {
+    std::vector<Goal> missing = each.goals;
+    for (uint64_t seed = 1; seed <= 200 && !missing.empty(); ++seed) {
+      Scenario scenario = DrawScenario(seed, {.stack = Stack::kMulti, .faults = each.faults});
+      for (const Fault fault : each.faults) scenario.fault_ppm[fault] = RowOf(fault).rate_max;
+      Choices choices = Choices::Seeded(seed);
+      const RunResult result = Simulate(scenario, choices);
+      ASSERT_EQ(Text(result), "") << ToString(each.faults.front()) << ", seed " << seed;
+      std::erase_if(missing, [&result](Goal goal) { return result.counters.service[static_cast<size_t>(goal)] > 0; });
+    }
+    for (const Goal goal : missing) ADD_FAILURE() << "never reached: " << kGoalNames[static_cast<size_t>(goal)];
+  }
+}
+
+}  // namespace
+}  // namespace lockstep::sim::multi
