@@ -30,7 +30,7 @@ struct ReplicaRecord {
   bool may_go = false;       // An operator has begun to remove the replica from its group or its process.
   bool is_removed = false;   // Its process has reported a durable tombstone.
   bool is_lost = false;      // Its data is gone or unusable, and an operator must replace it.
-  bool is_damaged = false;   // A bit of one of its packs has been flipped.
+  bool is_damaged = false;   // A bit of one of its files has been flipped.
   bool has_thrown = false;   // Its state machine has thrown an injected exception.
 };
 

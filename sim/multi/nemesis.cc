@@ -98,7 +98,7 @@ void Nemesis::StrikeDisks() {
   }
   // Bit rot has little to aim at in a short run, so each interval has several chances.
   for (int chance = 0; chance < 4; ++chance) {
-    if (world_.Strikes(Fault::kDamagedBlock)) DamagePack();
+    if (world_.Strikes(Fault::kDamagedBlock)) DamageFile();
   }
   if (Host* host = older_copy_.has_value() ? nullptr : Victim(Fault::kOlderCopy)) {
     older_copy_ = {host->id(), std::make_shared<runtime::MemoryDisk>(host->disk().Clone())};
@@ -106,16 +106,18 @@ void Nemesis::StrikeDisks() {
   }
 }
 
-// Only a replica whose whole log is committed is damaged, so that another replica has had each of its chunks.
-void Nemesis::DamagePack() {
+// This flips a bit of a pack or of a snapshot. Only a replica whose whole log is committed is damaged, so that another
+// replica has had each of its chunks.
+void Nemesis::DamageFile() {
   Host& host = hosts_[context_.tuning.rotting_server - 1];
   GroupRecord* const group = PickGroup();
   const runtime::Group* const replica = group != nullptr ? host.FindWorking(group->id) : nullptr;
-  if (replica == nullptr || !group->stores_objects()) return;
+  if (replica == nullptr) return;
   const State& state = replica->state();
   if (!operator_.CanLose(*group, state.id) || state.commit_index < state.log.last_index()) return;
-  const std::string directory = absl::StrCat("data/", group->id, "-", state.id.incarnation);
-  const auto paths = FilesAt(host.disk(), PathOn(context_.tuning, runtime::DiskRole::kData, directory));
+  const bool of_snapshots = world_.choices.Below(8) == 7;
+  const runtime::DiskRole disk = of_snapshots ? runtime::DiskRole::kLog : runtime::DiskRole::kData;
+  const auto paths = FilesAt(host.disk(), DirectoryOfReplica(context_.tuning, disk, group->id, state.id));
   if (paths.empty()) return;
   const std::string path = context_.Pick(paths);
   const size_t size = host.disk().Content(path).size();

@@ -41,7 +41,7 @@ class Nemesis {
   void Cut(Fault fault, LinkSet links);
   void StrikeNetwork();
   void StrikeDisks();
-  void DamagePack();
+  void DamageFile();
   void StrikeProcesses();
   void StrikeReplicas();
   void StartProcedures();

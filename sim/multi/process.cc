@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "sim/process/directories.h"
 
 namespace lockstep::sim::multi {
@@ -26,6 +27,11 @@ bool IsOfSharedLog(const std::string& path) { return absl::StrContains(path, "/s
 std::string PathOn(const Tuning& tuning, DiskRole disk, const std::string& directory) {
   const std::string root = disk == DiskRole::kData && tuning.has_data_disk ? "bulk" : "main";
   return directory.empty() ? root : root + "/" + directory;
+}
+
+std::string DirectoryOfReplica(const Tuning& tuning, DiskRole disk, GroupId group, NodeId replica) {
+  const char* const parent = disk == DiskRole::kLog ? "groups/" : "data/";
+  return PathOn(tuning, disk, absl::StrCat(parent, group, "-", replica.incarnation));
 }
 
 // ViewFaults injects the faults of the views that one replica, or the process itself, has of one disk.
@@ -175,7 +181,7 @@ runtime::DiskFaults& Process::FaultsOfView(DiskRole disk, GroupId group) {
 
 std::unique_ptr<runtime::Files> Process::OpenView(DiskRole disk, const std::string& directory) {
   return OpenSubdirectory(*disk_, tasks_, FaultsOfView(disk, GroupOfDirectory(directory)),
-                          PathOn(context_.tuning, disk, directory));
+                          PathOn(context_.tuning, disk, directory), context_.tuning.completions);
 }
 
 absl::StatusOr<std::vector<std::string>> Process::ListDirectories(DiskRole disk, const std::string& directory) {

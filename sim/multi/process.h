@@ -24,6 +24,7 @@ namespace lockstep::sim::multi {
 
 // Returns the path on a server's MemoryDisk of `directory`, which may be empty, on one of the process's disks.
 std::string PathOn(const Tuning& tuning, runtime::DiskRole disk, const std::string& directory);
+std::string DirectoryOfReplica(const Tuning& tuning, runtime::DiskRole disk, GroupId group, NodeId replica);
 
 class Process final : public runtime::ReplicaDisks, public runtime::Entropy {
  public:

@@ -11,8 +11,8 @@
 namespace lockstep::sim::multi {
 namespace {
 
-// A group that has lost its turn may still receive what was on its way, but not this many chunks.
-constexpr int kChunksOfATurn = 4;
+// A group that has lost its turn may still receive a chunk that was on its way, but not in this many rounds.
+constexpr size_t kRoundsMax = 4;
 
 }  // namespace
 
@@ -42,27 +42,26 @@ void ProcessChecker::OnStep(GroupRecord& group, NodeId replica, const Input& inp
     if (std::holds_alternative<effect::StoreSnapshotChunk>(effect)) OnSnapshotChunk(group, replica);
   }
   if (const auto* installed = std::get_if<input::SnapshotInstalled>(&input.event)) {
-    transfers_.erase(group.id);
+    // The group that gets this one's slot may complete a round without any overlap.
+    if (!round_ends_.empty()) round_ends_.pop_back();
     if (installed->ok) context_.Reach(Goal::kSnapshotInstalled);
   }
 }
 
-// This check does not rely on the transport's own count.
+// This check does not rely on the transport's own count. A round ends when more groups than the limit have each stored
+// a chunk. Groups that take turns complete few rounds within one turn, and groups that are served at once complete
+// many.
 void ProcessChecker::OnSnapshotChunk(GroupRecord& group, NodeId replica) {
   const runtime::CatchUpOptions& limits = context_.tuning.process.catch_up;
   const int64_t now = context_.world.now;
-  std::erase_if(transfers_, [&](const auto& each) { return now - each.second.chunk_micros > limits.stall_micros / 2; });
-  Transfer& transfer = transfers_[group.id];
-  transfer.chunk_micros = now;
-  ++transfer.chunks_beyond_limit;
-  size_t served = 0;
-  for (auto& [id, each] : transfers_) {
-    if (transfers_.size() <= limits.groups_max) each.chunks_beyond_limit = 0;
-    if (each.chunks_beyond_limit >= kChunksOfATurn) ++served;
-  }
-  if (served <= limits.groups_max) return;
+  round_.insert(group.id);
+  if (round_.size() <= limits.groups_max) return;
+  round_.clear();
+  round_ends_.push_back(now);
+  std::erase_if(round_ends_, [&](int64_t end) { return now - end > limits.stall_micros / 2; });
+  if (round_ends_.size() < kRoundsMax) return;
   context_.Fail("CatchUpsBounded", group, replica,
-                absl::StrCat(served, " groups receive snapshots at once, and the limit is ", limits.groups_max));
+                absl::StrCat("more groups than the limit of ", limits.groups_max, " receive snapshots at once"));
 }
 
 void ProcessChecker::AfterTask(runtime::GroupSet& groups) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <set>
+#include <vector>
 
 #include "runtime/multi/group_set.h"
 #include "runtime/multi/transport/multi_transport.h"
@@ -31,11 +32,6 @@ class ProcessChecker {
   void AfterTask(runtime::GroupSet& groups);
 
  private:
-  struct Transfer {
-    int64_t chunk_micros = 0;
-    int chunks_beyond_limit = 0;
-  };
-
   void OnSnapshotChunk(GroupRecord& group, NodeId replica);
   void ObserveLog(runtime::GroupSet& groups);
   void ObserveTransport(runtime::GroupSet& groups);
@@ -45,8 +41,9 @@ class ProcessChecker {
   Context& context_;
   Process& process_;
   const bool& was_full_;
-  std::map<GroupId, Transfer> transfers_;  // It has the groups that are receiving a snapshot.
-  std::set<GroupId> stepped_;              // These groups have taken a step in the current task.
+  std::set<GroupId> round_;  // These groups have stored a chunk of a snapshot in the current round.
+  std::vector<int64_t> round_ends_;
+  std::set<GroupId> stepped_;  // These groups have taken a step in the current task.
   // The following are the statistics after the previous task.
   runtime::SharedLogStats log_;
   runtime::MultiTransportStatistics transport_;

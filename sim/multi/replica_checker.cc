@@ -64,7 +64,8 @@ void ReplicaChecker::OnStep(const Input& input, const State& state, const Effect
   }
   for (const Effect& effect : effects) {
     const auto* chunk = std::get_if<effect::StoreSnapshotChunk>(&effect);
-    if (chunk != nullptr) Log(absl::StrCat("stores the snapshot up to ", chunk->last_included.index, " at ", chunk->offset));
+    if (chunk != nullptr)
+      Log(absl::StrCat("stores the snapshot up to ", chunk->last_included.index, " at ", chunk->offset));
   }
   if (!is_checking()) return;
   if (const auto* receive = std::get_if<input::Receive>(&input.event)) {

@@ -24,11 +24,6 @@ uint64_t BytesAt(Host& host, const std::string& directory) {
   return bytes;
 }
 
-std::string DirectoryOfReplica(const Context& context, DiskRole disk, GroupId group, NodeId replica) {
-  const char* const parent = disk == DiskRole::kLog ? "groups/" : "data/";
-  return PathOn(context.tuning, disk, absl::StrCat(parent, group, "-", replica.incarnation));
-}
-
 }  // namespace
 
 std::string FindOversizedLog(const Context& context, Host& host) {
@@ -59,7 +54,7 @@ std::string FindLeftovers(const Context& context, Host& host) {
     for (const auto& [replica, record] : group.replicas) {
       if (replica.number != host.number() || !record.is_removed) continue;
       for (const DiskRole disk : {DiskRole::kLog, DiskRole::kData}) {
-        const std::string directory = DirectoryOfReplica(context, disk, id, replica);
+        const std::string directory = DirectoryOfReplica(context.tuning, disk, id, replica);
         if (host.disk().IsDirectory(directory)) return absl::StrCat("the directory ", directory, " is still there");
       }
     }
@@ -72,7 +67,7 @@ std::string FindUnreturnedPacks(const Context& context, Host& host) {
     const runtime::objects::ObjectReplica* const objects = FindObjects(*host.groups(), id);
     if (objects == nullptr) continue;
     const NodeId replica = host.groups()->Find(id)->state().id;
-    const uint64_t bytes = BytesAt(host, DirectoryOfReplica(context, DiskRole::kData, id, replica));
+    const uint64_t bytes = BytesAt(host, DirectoryOfReplica(context.tuning, DiskRole::kData, id, replica));
     const runtime::objects::ObjectStatus status = objects->status();
     if (bytes < context.tuning.objects.packs.pack_bytes / 4 && status.uploads == 0) continue;
     return absl::StrCat("group ", id, " has no objects and ", status.uploads, " uploads, but takes ", bytes,

@@ -106,6 +106,7 @@ Tuning DrawTuning(Choices& choices, const Scenario& scenario) {
   tuning.object_group_ppm = DrawOneOf<uint32_t>(choices, {0, 400'000, 400'000, 800'000});
   tuning.has_data_disk = choices.Below(2) != 0;
   tuning.rotting_server = 1 + static_cast<uint32_t>(choices.Below(scenario.servers));
+  if (choices.Below(3) != 0) tuning.completions = Completions::kDelayed;
   return tuning;
 }
 

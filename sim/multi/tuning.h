@@ -10,6 +10,7 @@
 #include "runtime/multi/placement/placement.h"
 #include "runtime/objects/object_options.h"
 #include "sim/choices.h"
+#include "sim/process/directories.h"
 #include "sim/scenario.h"
 
 namespace lockstep::sim::multi {
@@ -27,7 +28,8 @@ struct Tuning {
   uint32_t first_groups = 1;      // The operator creates this many groups at the start.
   uint32_t object_group_ppm = 0;  // This is the probability that a new group stores objects.
   bool has_data_disk = false;     // If true, bulk data has its own disk, which can be full by itself.
-  uint32_t rotting_server = 1;    // Only this server's packs are damaged, so that every chunk keeps an intact copy.
+  uint32_t rotting_server = 1;    // Only this server's files are damaged, so that every chunk keeps an intact copy.
+  Completions completions = Completions::kImmediate;
 };
 
 Tuning DrawTuning(Choices& choices, const Scenario& scenario);

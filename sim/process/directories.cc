@@ -1,5 +1,6 @@
 #include "sim/process/directories.h"
 
+#include <optional>
 #include <utility>
 
 #include "core/check.h"
@@ -12,8 +13,11 @@ using runtime::MemoryDisk;
 
 class Subdirectory final : public runtime::Files {
  public:
-  Subdirectory(MemoryDisk& disk, runtime::Scheduler& scheduler, runtime::DiskFaults& faults, std::string root)
-      : files_(disk, scheduler, faults), root_(std::move(root)) {}
+  Subdirectory(MemoryDisk& disk, runtime::Scheduler& scheduler, runtime::DiskFaults& faults, std::string root,
+               Completions completions)
+      : files_(disk, scheduler, faults), root_(std::move(root)) {
+    if (completions == Completions::kDelayed) completions_.emplace(disk, scheduler, faults);
+  }
 
   absl::StatusOr<std::unique_ptr<runtime::File>> Open(const std::string& path, runtime::OpenMode mode) override {
     return files_.Open(Full(path), mode);
@@ -30,7 +34,10 @@ class Subdirectory final : public runtime::Files {
   std::string PlaceOf(const std::string& path) const override { return files_.PlaceOf(Full(path)); }
   uint64_t FreeBytes() override { return files_.FreeBytes(); }
   void RunInBackground(std::function<absl::Status()> work, runtime::Completion done) override {
-    files_.RunInBackground(std::move(work), std::move(done));
+    if (!completions_.has_value()) return files_.RunInBackground(std::move(work), std::move(done));
+    files_.RunInBackground(std::move(work), [this, done = std::move(done)](const absl::Status& status) {
+      completions_->RunInBackground([status] { return status; }, done);
+    });
   }
 
  private:
@@ -38,6 +45,7 @@ class Subdirectory final : public runtime::Files {
 
   runtime::MemoryFiles files_;
   const std::string root_;
+  std::optional<runtime::MemoryFiles> completions_;  // Its queue delays completions, and keeps their order.
 };
 
 // A view of a disk that never fails.
@@ -52,8 +60,9 @@ struct OperatorView {
 }  // namespace
 
 std::unique_ptr<runtime::Files> OpenSubdirectory(MemoryDisk& disk, runtime::Scheduler& scheduler,
-                                                 runtime::DiskFaults& faults, std::string root) {
-  return std::make_unique<Subdirectory>(disk, scheduler, faults, std::move(root));
+                                                 runtime::DiskFaults& faults, std::string root,
+                                                 Completions completions) {
+  return std::make_unique<Subdirectory>(disk, scheduler, faults, std::move(root), completions);
 }
 
 std::vector<std::string> FilesAt(const MemoryDisk& disk, const std::string& path) {

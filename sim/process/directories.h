@@ -2,6 +2,7 @@
 #ifndef LOCKSTEP_SIM_PROCESS_DIRECTORIES_H_
 #define LOCKSTEP_SIM_PROCESS_DIRECTORIES_H_
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
@@ -13,9 +14,13 @@
 
 namespace lockstep::sim {
 
+// Says whether other tasks, and the next background work, can run between background work and its completion.
+enum class Completions : uint8_t { kImmediate, kDelayed };
+
 // Returns a process's view of the existing directory `root`, with background queues of its own.
 std::unique_ptr<runtime::Files> OpenSubdirectory(runtime::MemoryDisk& disk, runtime::Scheduler& scheduler,
-                                                 runtime::DiskFaults& faults, std::string root);
+                                                 runtime::DiskFaults& faults, std::string root,
+                                                 Completions completions = Completions::kImmediate);
 
 // Returns `path` if it is a file, and otherwise all files below it.
 std::vector<std::string> FilesAt(const runtime::MemoryDisk& disk, const std::string& path);
