@@ -16,17 +16,23 @@ constexpr std::string_view kRequestMagic = "ob\x01";
 constexpr uint32_t MultiplyPolynomials(uint32_t a, uint32_t b) {
   constexpr uint32_t kPolynomial = 0x82F63B78;
   uint32_t product = 0;
+  // Masks replace branches, which would be unpredictable.
   for (; a != 0; a <<= 1) {
-    if ((a >> 31) != 0) product ^= b;
-    b = (b >> 1) ^ ((b & 1) != 0 ? kPolynomial : 0);
+    product ^= b & (0 - (a >> 31));
+    b = (b >> 1) ^ (kPolynomial & (0 - (b & 1)));
   }
   return product;
 }
 
-// Element i is x^(8 * 2^i), which shifts a checksum by 2^i bytes.
-constexpr std::array<uint32_t, 64> kByteShifts = [] {
-  std::array<uint32_t, 64> shifts{uint32_t{1} << (31 - 8)};
-  for (size_t i = 1; i < shifts.size(); ++i) shifts[i] = MultiplyPolynomials(shifts[i - 1], shifts[i - 1]);
+// Element [i][n] is x^(8 * n * 128^i), which shifts a checksum by n * 128^i bytes.
+constexpr std::array<std::array<uint32_t, 128>, 10> kByteShifts = [] {
+  std::array<std::array<uint32_t, 128>, 10> shifts{};
+  uint32_t unit = uint32_t{1} << (31 - 8);
+  for (auto& row : shifts) {
+    row[0] = uint32_t{1} << 31;
+    for (size_t n = 1; n < row.size(); ++n) row[n] = MultiplyPolynomials(row[n - 1], unit);
+    unit = MultiplyPolynomials(row.back(), unit);
+  }
   return shifts;
 }();
 
@@ -115,8 +121,8 @@ absl::Status TakeStatus(FieldReader& reader) {
 }  // namespace
 
 uint32_t CombineCrc32c(uint32_t first, uint32_t second, uint64_t second_bytes) {
-  for (size_t i = 0; second_bytes != 0 && first != 0; ++i, second_bytes >>= 1) {
-    if ((second_bytes & 1) != 0) first = MultiplyPolynomials(kByteShifts[i], first);
+  for (size_t i = 0; second_bytes != 0 && first != 0; ++i, second_bytes /= 128) {
+    first = MultiplyPolynomials(kByteShifts[i][second_bytes % 128], first);
   }
   return first ^ second;
 }

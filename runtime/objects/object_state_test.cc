@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <random>
 #include <set>
 #include <string>
 
@@ -57,6 +58,46 @@ TEST(ObjectFormatTest, CombinedChecksumsEqualThoseOfTheConcatenation) {
   for (const size_t cut : {size_t{0}, size_t{1}, size_t{4096}, size_t{65'537}, text.size()}) {
     EXPECT_EQ(CombineCrc32c(Crc32c(text.substr(0, cut)), Crc32c(text.substr(cut)), text.size() - cut), Crc32c(text));
   }
+}
+
+TEST(ObjectFormatTest, ShiftingAChecksumTwiceEqualsShiftingItByTheSum) {
+  for (uint64_t bytes = 1; bytes < uint64_t{1} << 62; bytes = bytes * 3 + 1) {
+    EXPECT_EQ(CombineCrc32c(CombineCrc32c(12345, 0, bytes), 0, 2 * bytes), CombineCrc32c(12345, 0, 3 * bytes)) << bytes;
+  }
+}
+
+// The keys share prefixes of many lengths, and have the extreme bytes. Erasing runs of keys removes whole pages.
+TEST(ObjectTableTest, BehavesLikeAnOrderedSet) {
+  std::mt19937_64 random(1);
+  const auto draw_key = [&random] {
+    std::string key(random() % 4 * 7, 'p');
+    for (uint64_t left = 1 + random() % 12; left > 0; --left) key += "\0p\xff"[random() % 3];
+    return key;
+  };
+  ObjectTable table;
+  std::set<std::string> model;
+  for (int step = 1; step <= 60'000; ++step) {
+    const std::string key = draw_key();
+    ASSERT_EQ(table.Find(key) != nullptr, model.contains(key));
+    std::string next;
+    table.Scan(key, [&next](const Object& object) { return next = object.info.key, false; });
+    auto expected = model.lower_bound(key);
+    ASSERT_EQ(next, expected != model.end() ? *expected : "");
+    if (step % 1500 == 0) {
+      if (step % 6000 == 0) expected = model.begin();
+      for (int i = 0; i < 500 && expected != model.end(); ++i, expected = model.erase(expected)) {
+        ASSERT_NE(table.Erase(*expected), nullptr);
+      }
+      table.Freeze();
+    } else if (step % 8 == 0) {
+      ASSERT_EQ(table.Erase(key) != nullptr, model.erase(key) == 1);
+    } else {
+      ASSERT_EQ(table.Put(std::make_shared<const Object>(Object{{key}, {}})) == nullptr, model.insert(key).second);
+    }
+  }
+  EXPECT_GT(model.size(), 2000U);
+  EXPECT_EQ(table.size(), model.size());
+  for (const std::string& key : model) ASSERT_NE(table.Find(key), nullptr);
 }
 
 TEST(ObjectFormatTest, TheEncodingIsStable) {

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -59,11 +60,23 @@ class ObjectTable {
   struct Page {
     std::shared_ptr<Rows> rows;
     bool is_shared = false;
+    std::string lower;  // The page holds the keys from this one up to the next page's. It is empty for the first page.
+    // All keys in that range begin with the same `prefix_bytes`. `heads` has the next eight bytes of each row's key, so
+    // that a search rarely has to load a row, which would miss the processor's cache.
+    size_t prefix_bytes = 0;
+    std::vector<uint64_t> heads;
+
+    uint64_t HeadOf(std::string_view key) const;
+    // Returns the position of the first row whose key is at least `key`. Requires: `key` is in the page's range.
+    ptrdiff_t LowerBound(std::string_view key) const;
+    bool HasKeyAt(ptrdiff_t position, std::string_view key) const;
   };
 
   // Returns the page in which `key` belongs. Requires: there is a page.
   size_t FindPage(std::string_view key) const;
   Rows& MutableRows(size_t page);
+  // Recomputes the heads of a page whose range has changed.
+  void Reindex(size_t page);
 
   std::vector<Page> pages_;
   size_t size_ = 0;

@@ -144,6 +144,8 @@ double MeasurePlainWriters(const Settings& settings, uint64_t sync_bytes) {
       if (write(fd, Contents(writer, written, kMiB).data(), kMiB) != kMiB || (syncs && fdatasync(fd) != 0)) {
         throw std::system_error(errno, std::generic_category(), directory.path());
       }
+      // The servers drop what they have synced too. Without this, the writers would also pay for a growing page cache.
+      if (syncs) posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
     }
     close(fd);
   };

@@ -9,7 +9,8 @@ namespace lockstep::runtime::packs {
 
 template <typename Change>
 void Catalog::Update(const DataReference& reference, const Change& change) {
-  const auto at = entries_.try_emplace(reference).first;
+  // A new entry is usually the last one, and then needs no search.
+  const auto at = entries_.try_emplace(entries_.end(), reference);
   Entry& entry = at->second;
   const uint64_t bytes = RecordBytes(reference);
   if (entry.live()) {
