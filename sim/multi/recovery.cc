@@ -5,10 +5,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "runtime/crc32c.h"
 #include "runtime/objects/object_format.h"
 #include "sim/multi/machines.h"
 #include "sim/multi/process_checker.h"
 #include "sim/multi/space_checks.h"
+#include "sim/process/directories.h"
 
 namespace lockstep::sim::multi {
 namespace {
@@ -17,6 +19,15 @@ namespace {
 constexpr int64_t kStallTimeouts = 60;
 // A leader notes what its followers have acknowledged about once a second.
 constexpr int64_t kAcknowledgementsNotedMicros = 1'200'000;
+// The packs of a rotting replica get a flipped bit at this distance.
+constexpr size_t kRotStride = 37;
+
+bool ContainsEntry(std::string_view bytes, const runtime::DataReference& entry) {
+  for (size_t at = 0; at + entry.bytes <= bytes.size(); ++at) {
+    if (runtime::Crc32c(bytes.substr(at, entry.bytes)) == entry.crc32c) return true;
+  }
+  return false;
+}
 
 }  // namespace
 
@@ -33,7 +44,7 @@ Recovery::Recovery(Context& context, Hosts& hosts, Operator& person, Workload& w
 
 void Recovery::Run(const std::optional<OlderCopy>& older_copy) {
   workload_.Stop();
-  if (!Settle() || !Serve() || !ReadObjectsOnAllReplicas() || !ReturnSpace()) return;
+  if (!Settle() || !Serve() || !RepairRottenPacks() || !ReadObjectsOnAllReplicas() || !ReturnSpace()) return;
   const bool has_copy = older_copy.has_value() && hosts_[older_copy->process.number - 1].id() == older_copy->process;
   if (has_copy ? RefuseOlderCopy(*older_copy) : ServeBesideStalledGroup()) context_.Reach(Goal::kRecovered);
 }
@@ -60,6 +71,13 @@ void Recovery::AwaitOnAllHosts(const std::string& what, std::string (*find)(cons
     Await(absl::StrCat("server ", host.number(), " ", what),
           [this, &host, find] { return host.groups() == nullptr ? "it is not running" : find(context_, host); });
   }
+}
+
+runtime::Completion Recovery::Conclude(StepQueue::Done done) {
+  return [this, done = std::move(done)](const absl::Status& status) {
+    steps_.SetError(status.ToString());
+    done(status.ok());
+  };
 }
 
 void Recovery::PlanWriteAndRead(GroupRecord& group) {
@@ -135,6 +153,58 @@ bool Recovery::Serve() {
 
 // ---- Objects and space.
 
+// Objects are replaced so often that random bit rot seldom hits one that lasts. This phase damages all of a replica's
+// chunks, and leaves their repair either to a scrub or to the reads that follow.
+bool Recovery::RepairRottenPacks() {
+  if (!context_.has_fault(Fault::kDamagedBlock)) return true;
+  Host& host = hosts_[context_.tuning.rotting_server - 1];
+  for (GroupRecord* group : context_.OpenGroups()) {
+    const runtime::Group* const replica = group->stores_objects() ? host.FindWorking(group->id) : nullptr;
+    if (replica == nullptr || !operator_.CanLose(*group, replica->state().id)) continue;
+    const NodeId id = replica->state().id;
+    context_.Log(host.number(), absl::StrCat("group ", group->id, ": all packs rot"));
+    group->replicas[id].is_damaged = true;
+    const std::string directory = DirectoryOfReplica(context_.tuning, runtime::DiskRole::kData, group->id, id);
+    for (const std::string& path : FilesAt(host.disk(), directory)) {
+      for (size_t at = 0; at < host.disk().Content(path).size(); at += kRotStride) host.disk().Damage(path, at, 1);
+    }
+    if (world_.choices.Below(2) == 0) continue;
+    // A pass that is under way may have passed some chunks already.
+    const uint64_t passes = FindObjects(*host.groups(), group->id)->status().scrub_passes + 2;
+    steps_.Retry(absl::StrCat("group ", group->id, ": a scrub repairs all chunks"),
+                 [=, this, &host](StepQueue::Done done) {
+                   host.Call([=, this, &host](const runtime::Completion& reply) { reply(Scrub(host, *group, passes)); },
+                             Conclude(std::move(done)));
+                 });
+  }
+  return Finish("ScrubRepairs");
+}
+
+// Returns OK once the scrub has completed `passes` passes, and the disk has the chunks of all objects intact.
+absl::Status Recovery::Scrub(Host& host, const GroupRecord& group, uint64_t passes) {
+  runtime::objects::ObjectReplica* const objects = FindObjects(*host.groups(), group.id);
+  // The operator replaces a replica that has lost a chunk of its log.
+  if (host.FindWorking(group.id) == nullptr || !group.replicas.at(host.FindWorking(group.id)->state().id).is_damaged) {
+    return absl::OkStatus();
+  }
+  if (objects->status().scrub_passes < passes) {
+    objects->StartScrub();
+    return absl::UnavailableError("the scrub is running");
+  }
+  const std::string directory =
+      DirectoryOfReplica(context_.tuning, runtime::DiskRole::kData, group.id, host.FindWorking(group.id)->state().id);
+  std::string stored;
+  for (const std::string& path : FilesAt(host.disk(), directory)) stored += host.disk().Content(path);
+  for (uint32_t key = 0; key < world_.scenario.keys; ++key) {
+    for (const auto& entry : objects->EntriesOf(KeyName(key)).value_or(std::vector<runtime::DataReference>())) {
+      if (ContainsEntry(stored, entry)) continue;
+      return absl::DataLossError(absl::StrCat("no pack has an intact copy of entry ", entry.position.index));
+    }
+  }
+  context_.Reach(Goal::kScrubRepaired);
+  return absl::OkStatus();
+}
+
 // A stale read makes this replica use its own copy, and repair it if need be.
 void Recovery::ReadLocally(Host& host, const GroupRecord& group, uint32_t key, runtime::Completion done) {
   runtime::Group* const replica = host.FindWorking(group.id);
@@ -159,12 +229,7 @@ bool Recovery::ReadObjectsOnAllReplicas() {
       for (uint32_t key = 0; key < world_.scenario.keys; ++key) {
         const auto read = [=, this, &host](runtime::Completion done) { ReadLocally(host, *group, key, done); };
         steps_.Retry(absl::StrCat("group ", group->id, ": ", ToString(voter), " reads ", KeyName(key)),
-                     [this, &host, read](const StepQueue::Done& done) {
-                       host.Call(read, [this, done](const absl::Status& status) {
-                         steps_.SetError(status.ToString());
-                         done(status.ok());
-                       });
-                     });
+                     [this, &host, read](StepQueue::Done done) { host.Call(read, Conclude(std::move(done))); });
       }
     }
   }
@@ -240,6 +305,12 @@ bool Recovery::RefuseOlderCopy(const OlderCopy& copy) {
   host.ReplaceDisk(copy.disk);
   while (!world_.failed() && host.groups() == nullptr) run_next_task_();
   if (world_.failed()) return false;
+  // A copy from a time when the replica was the only voter elects itself, and cannot learn in time that it is old.
+  std::vector<GroupRecord*> unaffected = context_.OpenGroups();
+  std::erase_if(unaffected, [&host](const GroupRecord* group) {
+    const runtime::Group* const replica = host.FindWorking(group->id);
+    return group->voters.size() < 3 || (replica != nullptr && replica->state().configuration().voters.size() == 1);
+  });
   for (const auto& [id, before] : acknowledged) {
     const runtime::Group* const replica = host.FindWorking(id);
     if (replica != nullptr && replica->state().id == before.first &&
@@ -250,9 +321,7 @@ bool Recovery::RefuseOlderCopy(const OlderCopy& copy) {
     }
   }
   if (!Finish("OlderCopyRefused")) return false;
-  for (GroupRecord* group : context_.OpenGroups()) {
-    if (group->voters.size() >= 3) PlanWriteAndRead(*group);
-  }
+  for (GroupRecord* group : unaffected) PlanWriteAndRead(*group);
   return Finish("Liveness");
 }
 

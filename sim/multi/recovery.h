@@ -34,10 +34,13 @@ class Recovery {
   bool Finish(const char* property) { return Finish(property, world_.scenario.liveness_bound_micros); }
   void Await(const std::string& what, Condition condition);
   void AwaitOnAllHosts(const std::string& what, std::string (*find)(const Context&, Host&));
+  // Returns a completion that ends the current attempt, and keeps its error.
+  runtime::Completion Conclude(StepQueue::Done done);
   void PlanWriteAndRead(GroupRecord& group);
 
   bool Settle();
   bool Serve();
+  bool RepairRottenPacks();
   bool ReadObjectsOnAllReplicas();
   bool ReturnSpace();
   bool ServeBesideStalledGroup();
@@ -46,6 +49,7 @@ class Recovery {
   std::string FindUnsettled();
   std::string FindLaggard();
   std::string FindImbalance();
+  absl::Status Scrub(Host& host, const GroupRecord& group, uint64_t passes);
   void ReadLocally(Host& host, const GroupRecord& group, uint32_t key, runtime::Completion done);
   void Flood(Host& host, const GroupRecord& group);
 

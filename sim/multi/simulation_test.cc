@@ -71,7 +71,7 @@ TEST(MultiSimulationTest, EachFaultReachesItsGoals) {
       {{Fault::kBackup, Fault::kOlderCopy}, {kGroupRestored, kOlderCopyRefused}},
       {{Fault::kMachineException, Fault::kClientRestart}, {kMachineFailedAlone, kUploadAbandoned}},
       {{Fault::kDiskFull}, {kFullDiskReported}},
-      {{Fault::kDamagedBlock}, {kChunkRepaired}},
+      {{Fault::kDamagedBlock}, {kChunkRepaired, kScrubRepaired}},
   };
   for (const Case& each : cases) {
     std::vector<Goal> missing = each.goals;
