@@ -42,6 +42,35 @@ std::optional<uint64_t> FindRingFile(std::ifstream& in, uint64_t offset) {
   }
 }
 
+bool ParseInput(SharedEntryKind kind, std::string_view bytes, proto::Input& input) {
+  if (kind == SharedEntryKind::kStep) return input.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
+  bool is_valid = true;
+  const auto take = [&] {
+    uint64_t number = 0;
+    is_valid = TakeVarint(bytes, number) && is_valid;
+    return number;
+  };
+  input.set_now_micros(static_cast<int64_t>(take()));
+  input.set_now_error_micros(static_cast<int64_t>(take()));
+  if (kind == SharedEntryKind::kHeartbeatTimeout) {
+    input.mutable_heartbeat_timeout();
+    return is_valid && bytes.empty();
+  }
+  proto::Message& message = *input.mutable_receive()->mutable_message();
+  for (proto::NodeId* const id : {message.mutable_source(), message.mutable_dest()}) {
+    id->set_number(static_cast<uint32_t>(take()));
+    id->set_incarnation(static_cast<uint32_t>(take()));
+  }
+  message.set_term(take());
+  if (kind == SharedEntryKind::kHeartbeat) {
+    message.mutable_heartbeat()->set_commit_index(take());
+    message.mutable_heartbeat()->set_round(take());
+  } else {
+    message.mutable_heartbeat_reply()->set_round(take());
+  }
+  return is_valid && bytes.empty();
+}
+
 class Extractor {
  public:
   Extractor(uint64_t group, std::ostream& out) : group_(group), out_(out) {}
@@ -111,7 +140,10 @@ class Extractor {
   bool ReadEntry(SharedEntryKind kind, uint64_t group, uint64_t step, std::string_view bytes) {
     switch (kind) {
       case SharedEntryKind::kStep:
-        return group != group_ || ReadStep(step, bytes);
+      case SharedEntryKind::kHeartbeatTimeout:
+      case SharedEntryKind::kHeartbeat:
+      case SharedEntryKind::kHeartbeatReply:
+        return group != group_ || ReadStep(kind, step, bytes);
       case SharedEntryKind::kRecord:
         return ReadRecord(group, bytes);
       case SharedEntryKind::kDigest:
@@ -120,13 +152,13 @@ class Extractor {
     return false;
   }
 
-  bool ReadStep(uint64_t step, std::string_view bytes) {
+  bool ReadStep(SharedEntryKind kind, uint64_t step, std::string_view bytes) {
     if (bytes.empty()) return false;
     // After a gap, the replay resumes at the next complete state.
     if (step != step_ + 1) is_replayable_ = false;
     if (!is_replayable_) return true;
     proto::Input input;
-    if (!input.ParseFromArray(bytes.data() + 1, static_cast<int>(bytes.size() - 1))) return false;
+    if (!ParseInput(kind, bytes.substr(1), input)) return false;
     if (inputs_.inputs().inputs_size() >= kInputsPerRecord) EndInputs();
     if (!inputs_.has_inputs()) inputs_.mutable_inputs()->set_first_step(step);
     *inputs_.mutable_inputs()->add_inputs() = std::move(input);

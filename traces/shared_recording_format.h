@@ -24,6 +24,12 @@ enum class SharedEntryKind : uint8_t {
   kStep = 1,    // The step's check byte (recording_digest.h), and its Input (core.proto).
   kRecord = 2,  // A Record (trace.proto) with a header, a state or a note. A note of group 0 concerns all groups.
   kDigest = 3,  // The Unix time in milliseconds, and the high and low words of the state's digest: three uint64 LE.
+  // These are short forms of kStep for what idle groups do. The check byte is followed by varints: the input's time and
+  // its error; for a message, the number and incarnation of its source and of its destination, and its term; and the
+  // fields of its body in the order of core/message.h.
+  kHeartbeatTimeout = 4,
+  kHeartbeat = 5,
+  kHeartbeatReply = 6,
 };
 
 }  // namespace lockstep::traces

@@ -11,6 +11,7 @@
 #include "runtime/machine/durable_machine.h"
 #include "runtime/machine/exceptions.h"
 #include "runtime/machine/sessions.h"
+#include "runtime/prefetch.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -39,6 +40,17 @@ bool IsHeartbeatOrReply(const Event& event) {
   const auto* const receive = std::get_if<input::Receive>(&event);
   return receive != nullptr && (std::holds_alternative<Heartbeat>(receive->message.body) ||
                                 std::holds_alternative<HeartbeatReply>(receive->message.body));
+}
+
+// Loads the memory outside the driver that every step uses.
+void PrefetchStep(const Host& host, const State& state, const EffectSink& effects, const DriverObserver* observer) {
+  PrefetchLine(observer);
+  PrefetchLine(&host.log);
+  PrefetchLine(&host.sender);
+  PrefetchObjects(state.leading.peers.data(), state.leading.peers.size());
+  PrefetchObjects(&state.log.configuration());
+  if (state.log.last_index() > state.log.base_index()) PrefetchLine(&state.log.At(state.log.last_index()));
+  if (!effects.empty()) PrefetchObjects(&effects[0], std::min<size_t>(effects.size(), 3));
 }
 
 Host WithLog(const Host& host, DataLog* log) {
@@ -240,6 +252,7 @@ void Driver::ShrinkCache(Index disposable) {
 }
 
 void Driver::TimeOut(effect::Timer timer) {
+  PrefetchStep(host_, state_, effects_, observer_);
   timed_out_[static_cast<size_t>(timer)] = true;
   if (host_.shared != nullptr && !turn_scheduled_ && timer == effect::Timer::kHeartbeat) return Turn();
   ScheduleTurn();
@@ -371,6 +384,11 @@ void Driver::Stop(absl::Status why) {
 // ---- From the network ----------------------------------------------------------------------------------
 
 void Driver::Receive(Envelope envelope) {
+  if (!turn_scheduled_) {
+    PrefetchObjects(this);
+    PrefetchStep(host_, state_, effects_, observer_);
+    if (!checkpoint_forms_.empty()) PrefetchLine(&*checkpoint_forms_.begin());
+  }
   if (envelope.group != options_.group) return;
   const Message& message = envelope.message;
   if (std::holds_alternative<HeartbeatReply>(message.body) ||

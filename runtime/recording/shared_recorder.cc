@@ -1,9 +1,12 @@
 #include "runtime/recording/shared_recorder.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
+#include <variant>
 
 #include "core/varint.h"
+#include "google/protobuf/arena.h"
 #include "runtime/crc32c.h"
 #include "runtime/little_endian.h"
 #include "runtime/recording/core_build.h"
@@ -30,6 +33,13 @@ constexpr int64_t kBackoffMaxMicros = 60'000'000;
 // byte.
 constexpr uint64_t kStepsPerDigest = 256;
 constexpr size_t kNoteBytesMax = 1000;
+
+// Lets AppendVarint write to memory that is known to be large enough.
+struct Cursor {
+  using value_type = char;                     // NOLINT(readability-identifier-naming)
+  void push_back(char byte) { *at++ = byte; }  // NOLINT(readability-identifier-naming)
+  char* at;
+};
 
 absl::Status WriteFrame(Ring& ring, std::string& frame, bool begins_file, bool syncs) {
   const std::string_view entries = std::string_view(frame).substr(traces::kFrameHeaderBytes);
@@ -124,20 +134,55 @@ char* SharedRecorder::AddEntry(SharedEntryKind kind, uint64_t group, uint64_t st
     batch_.resize(traces::kFrameHeaderBytes);
     timer_.Set(kBatchMicros, [this] { Write(); });
   }
-  batch_.push_back(static_cast<char>(kind));
-  AppendVarint(batch_, group);
-  AppendVarint(batch_, step);
-  AppendVarint(batch_, size);
-  batch_.append(size, '\0');
-  return batch_.data() + batch_.size() - size;
+  const size_t begin = batch_.size();
+  batch_.append(1 + VarintBytes(group) + VarintBytes(step) + VarintBytes(size) + size, '\0');
+  Cursor cursor{batch_.data() + begin};
+  cursor.push_back(static_cast<char>(kind));
+  for (const uint64_t number : {group, step, uint64_t{size}}) AppendVarint(cursor, number);
+  return cursor.at;
+}
+
+void SharedRecorder::AddShortStep(SharedEntryKind kind, uint64_t group, uint64_t step, uint8_t check,
+                                  std::initializer_list<uint64_t> numbers) {
+  size_t size = 1;
+  for (const uint64_t number : numbers) size += VarintBytes(number);
+  Cursor cursor{AddEntry(kind, group, step, size)};
+  cursor.push_back(static_cast<char>(check));
+  for (const uint64_t number : numbers) AppendVarint(cursor, number);
 }
 
 void SharedRecorder::AddStep(uint64_t group, uint64_t step, const Input& input, uint8_t check) {
-  input_.Clear();
-  traces::ToProto(input, &input_);
-  char* const bytes = AddEntry(SharedEntryKind::kStep, group, step, 1 + input_.ByteSizeLong());
+  const auto now = static_cast<uint64_t>(input.now.micros);
+  const auto error = static_cast<uint64_t>(input.now.error_micros);
+  if (std::holds_alternative<input::HeartbeatTimeout>(input.event)) {
+    return AddShortStep(SharedEntryKind::kHeartbeatTimeout, group, step, check, {now, error});
+  }
+  // The structured bindings stop compiling if a message gets a field that the short forms lack.
+  if (const auto* const receive = std::get_if<input::Receive>(&input.event)) {
+    const auto& [from, to, term, body] = receive->message;
+    if (const auto* const heartbeat = std::get_if<Heartbeat>(&body)) {
+      const auto& [commit_index, round] = *heartbeat;
+      return AddShortStep(
+          SharedEntryKind::kHeartbeat, group, step, check,
+          {now, error, from.number, from.incarnation, to.number, to.incarnation, term, commit_index, round});
+    }
+    if (const auto* const reply = std::get_if<HeartbeatReply>(&body)) {
+      const auto& [round] = *reply;
+      return AddShortStep(SharedEntryKind::kHeartbeatReply, group, step, check,
+                          {now, error, from.number, from.incarnation, to.number, to.incarnation, term, round});
+    }
+  }
+  // Nearly all inputs fit into this block, and so allocate nothing.
+  alignas(uint64_t) std::array<char, 8192> block;
+  google::protobuf::ArenaOptions arena_options;
+  arena_options.initial_block = block.data();
+  arena_options.initial_block_size = block.size();
+  google::protobuf::Arena arena(arena_options);
+  proto::Input& encoded = *google::protobuf::Arena::CreateMessage<proto::Input>(&arena);
+  traces::ToProto(input, &encoded);
+  char* const bytes = AddEntry(SharedEntryKind::kStep, group, step, 1 + encoded.ByteSizeLong());
   bytes[0] = static_cast<char>(check);
-  input_.SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(bytes + 1));
+  encoded.SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(bytes + 1));
 }
 
 void SharedRecorder::AddRecord(uint64_t group, const proto::Record& record) {

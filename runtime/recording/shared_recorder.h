@@ -11,6 +11,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -76,6 +77,8 @@ class SharedRecorder {
   // Appends an entry of `size` bytes to the batch, and returns the place for those bytes.
   char* AddEntry(traces::SharedEntryKind kind, uint64_t group, uint64_t step, size_t size);
   void AddStep(uint64_t group, uint64_t step, const Input& input, uint8_t check);
+  void AddShortStep(traces::SharedEntryKind kind, uint64_t group, uint64_t step, uint8_t check,
+                    std::initializer_list<uint64_t> numbers);
   void AddRecord(uint64_t group, const traces::proto::Record& record);
   void AddNote(uint64_t group, traces::proto::NoteKind kind, NodeId peer, std::string_view words);
   void WriteIfFull();
@@ -87,7 +90,6 @@ class SharedRecorder {
   const Clock& clock_;
   const RecorderOptions options_;
   const std::shared_ptr<Ring> ring_;  // Only background work uses it.
-  traces::proto::Input input_;        // It is reused, so that most steps allocate nothing.
   std::string batch_;                 // A frame whose header is not filled in yet.
   bool batch_begins_file_ = true;
   uint64_t file_ = 1;  // The current file's sequence number, counted from this object's construction.

@@ -1,6 +1,7 @@
 #include "runtime/multi/transport/multi_transport.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -9,6 +10,7 @@
 #include "runtime/multi/transport/records.h"
 #include "runtime/multi/transport/replica_transport.h"
 #include "runtime/multi/transport/send_queues.h"
+#include "runtime/prefetch.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -108,12 +110,31 @@ absl::Status MultiTransport::OnFrame(NodeId process, const Frame& frame) {
   if (process.incarnation > kProcessIncarnationMax) {
     return absl::InvalidArgumentError("the incarnation of the process is out of range");
   }
-  for (TransportRecordReader reader(frame, process, options_.peers.self); !reader.at_end();) {
-    const absl::StatusOr<TransportRecord> record = reader.Next();
-    if (!record.ok()) return record.status();
-    if (absl::Status status = Deliver(*record); !status.ok()) return status;
+  // Records are read in batches, so that the memory of their groups is loaded in parallel.
+  constexpr size_t kBatchRecords = 8;
+  std::array<TransportRecord, kBatchRecords> batch;
+  absl::Status malformed;
+  for (TransportRecordReader reader(frame, process, options_.peers.self); !reader.at_end() && malformed.ok();) {
+    std::array<const ReplicaTransport*, kBatchRecords> replicas{};
+    size_t count = 0;
+    for (; count < kBatchRecords && !reader.at_end(); ++count) {
+      const absl::StatusOr<TransportRecord> record = reader.Next();
+      malformed = record.status();
+      if (!record.ok()) break;
+      batch[count] = *record;
+      const auto at = PlaceOf(record->label.group);
+      if (at == replicas_.end() || at->first != record->label.group) continue;
+      replicas[count] = at->second;
+      PrefetchObjects(at->second);
+    }
+    for (size_t i = 0; i < count; ++i) {
+      if (replicas[i] != nullptr) replicas[i]->Prefetch(batch[i].label.source);
+    }
+    for (size_t i = 0; i < count; ++i) {
+      if (absl::Status status = Deliver(batch[i]); !status.ok()) return status;
+    }
   }
-  return absl::OkStatus();
+  return malformed;
 }
 
 MultiTransport::Replicas::iterator MultiTransport::PlaceOf(uint64_t group) {

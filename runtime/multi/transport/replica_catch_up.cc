@@ -46,9 +46,9 @@ bool ReplicaTransport::AdmitCatchUp(Route& route, const Message& message) {
 }
 
 bool ReplicaTransport::DefersCatchUp(NodeId peer) {
-  const auto at = routes_.find(peer);
-  if (at == routes_.end()) return false;
-  Route& route = at->second;
+  Route* const found = FindRoute(peer);
+  if (found == nullptr) return false;
+  Route& route = *found;
   if (route.permission == Permission::kDeferred &&
       now_micros() - route.requested_micros > shared_.options_.catch_up.stall_micros) {
     // The request has expired, so the peer may need no catch-up any more.

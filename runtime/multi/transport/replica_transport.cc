@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
 #include "runtime/multi/transport/catch_up_limiter.h"
+#include "runtime/prefetch.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -40,8 +41,21 @@ ReplicaTransport::~ReplicaTransport() {
 
 // ---- Sending -------------------------------------------------------------------------------------------
 
+ReplicaTransport::Route* ReplicaTransport::FindRoute(NodeId peer) const {
+  for (const auto& [id, route] : routes_) {
+    if (id == peer) return route.get();
+  }
+  return nullptr;
+}
+
 ReplicaTransport::Route& ReplicaTransport::RouteTo(NodeId peer) {
-  return routes_.try_emplace(peer, *this, peer).first->second;
+  if (Route* const route = FindRoute(peer); route != nullptr) return *route;
+  return *routes_.emplace_back(peer, std::make_unique<Route>(*this, peer)).second;
+}
+
+void ReplicaTransport::Forget(NodeId peer) {
+  const auto at = std::ranges::find_if(routes_, [peer](const auto& each) { return each.first == peer; });
+  if (at != routes_.end()) routes_.erase(at);
 }
 
 // Returns the route for a record that is about to be sent. The retries of a route need no timer, because they happen
@@ -103,6 +117,11 @@ void ReplicaTransport::SetNoteReceiver(uint64_t group, Topic topic, ReceiveNote 
   } else {
     note_receivers_[topic] = std::move(receive);
   }
+}
+
+void ReplicaTransport::Prefetch(NodeId peer) const {
+  PrefetchLine(receiver_);
+  if (const Route* const route = FindRoute(peer); route != nullptr) PrefetchObjects(route);
 }
 
 absl::Status ReplicaTransport::Deliver(const TransportRecord& record) {
@@ -179,14 +198,14 @@ void ReplicaTransport::OfferAddress(const Route& route) {
 
 absl::Status ReplicaTransport::trouble(NodeId peer) const {
   absl::Status status = shared_.peers_.trouble(ProcessOf(peer));
-  if (const auto at = routes_.find(peer); at != routes_.end()) status.Update(CheckVersion(at->second));
+  if (const Route* const route = FindRoute(peer); route != nullptr) status.Update(CheckVersion(*route));
   return status;
 }
 
 std::map<NodeId, PeerTraffic> ReplicaTransport::traffic() const {
   std::map<NodeId, PeerTraffic> all;
   for (const auto& [peer, route] : routes_) {
-    all[peer] = {route.control.sent_bytes() + route.bulk.sent_bytes(), route.received_bytes};
+    all[peer] = {route->control.sent_bytes() + route->bulk.sent_bytes(), route->received_bytes};
   }
   return all;
 }
@@ -204,12 +223,12 @@ void ReplicaTransport::RecordVersion(Route& route, uint32_t version) {
 
 // A version that was stated on an earlier connection does not count, because the process may have been downgraded.
 std::optional<uint32_t> ReplicaTransport::ApplicationVersionOf(NodeId peer) const {
-  const auto route = routes_.find(peer);
+  const Route* const route = FindRoute(peer);
   const auto connection = shared_.accepted_.find(ProcessOf(peer));
-  if (route == routes_.end() || connection == shared_.accepted_.end()) return std::nullopt;
+  if (route == nullptr || connection == shared_.accepted_.end()) return std::nullopt;
   const bool is_connected = shared_.peers_.ApplicationVersionOf(ProcessOf(peer)).has_value();
-  if (!is_connected || route->second.version_connection != connection->second) return std::nullopt;
-  return route->second.application_version;
+  if (!is_connected || route->version_connection != connection->second) return std::nullopt;
+  return route->application_version;
 }
 
 void ReplicaTransport::RequireApplicationVersion(uint32_t minimum) { application_version_min_ = minimum; }

@@ -15,11 +15,13 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/status/status.h"
 #include "runtime/multi/transport/multi_transport.h"
 #include "runtime/multi/transport/records.h"
@@ -44,7 +46,7 @@ class ReplicaTransport final : public GroupTransport {
   void SetAddress(NodeId peer, const std::string& address) override { SuggestAddress(peer, address); }
   void SuggestAddress(NodeId peer, const std::string& address) override;
   void UnsetAddress(NodeId peer) override { RouteTo(peer).address.clear(); }
-  void Forget(NodeId peer) override { routes_.erase(peer); }
+  void Forget(NodeId peer) override;
   std::string AddressOf(NodeId node) const override { return shared_.peers_.AddressOf(ProcessOf(node)); }
   bool IsAddressSet(NodeId) const override { return false; }
 
@@ -55,6 +57,8 @@ class ReplicaTransport final : public GroupTransport {
 
   // Handles a record of this group. Errors: InvalidArgument if it is malformed.
   absl::Status Deliver(const TransportRecord& record);
+  // Loads the memory that a record from `peer` is going to use.
+  void Prefetch(NodeId peer) const;
   // Call this for the events of CatchUpLimiter.
   void OnSlotChanged(bool has_slot);
 
@@ -86,6 +90,7 @@ class ReplicaTransport final : public GroupTransport {
     std::optional<uint64_t> snapshot_offset;
   };
 
+  Route* FindRoute(NodeId peer) const;
   Route& RouteTo(NodeId peer);
   Route& PrepareRoute(NodeId peer);
   void OfferAddress(const Route& route);
@@ -115,7 +120,8 @@ class ReplicaTransport final : public GroupTransport {
   uint32_t application_version_min_ = 0;
   MessageReceiver* receiver_ = nullptr;
   std::map<Topic, ReceiveNote> note_receivers_;
-  std::map<NodeId, Route> routes_;
+  // A group has few members, and an inline array finds one without a cache miss.
+  absl::InlinedVector<std::pair<NodeId, std::unique_ptr<Route>>, 4> routes_;
   std::optional<Slot> slot_;
   NodeId slot_requester_;  // This is the leader that asked last.
 };

@@ -13,6 +13,12 @@ constexpr uint64_t kSharedFrameBytesMax = 256 << 10;
 // A queued record takes about this much memory in addition to its bytes.
 constexpr uint64_t kRecordOverheadBytes = 128;
 
+constexpr size_t kSpareItemsMax = 8192;
+
+bool IsSmall(const OutgoingRecord& record) {
+  return record.payload.empty() && record.head.capacity() <= kRecordOverheadBytes;
+}
+
 uint64_t ChargeOf(const OutgoingRecord& record) { return record.bytes() + kRecordOverheadBytes; }
 
 size_t IndexOf(Channel channel) { return static_cast<size_t>(channel); }
@@ -42,7 +48,13 @@ void SendQueues::Queue::Push(OutgoingRecord record, Purpose purpose) {
   }
   charged_bytes_ += ChargeOf(record);
   queues_.charged_bytes_[IndexOf(lane_.channel)] += ChargeOf(record);
-  items_.push_back({std::move(record), purpose});
+  if (IsSmall(record) && !queues_.spare_items_.empty()) {
+    items_.splice(items_.end(), queues_.spare_items_, queues_.spare_items_.begin());
+    items_.back().record.head.assign(record.head);
+    items_.back().purpose = purpose;
+  } else {
+    items_.push_back({std::move(record), purpose});
+  }
   is_used_ = true;
   Activate();
   queues_.EnforceBudget(lane_.channel);
@@ -169,10 +181,17 @@ std::vector<SharedBytes> SendQueues::NextFrame(Lane& lane) {
     queue.sent_bytes_ += next.bytes();
     queue.Uncharge(next);
     ++counters_.sent_records;
-    OutgoingRecord record = std::move(next);
-    queue.items_.pop_front();
-    if (needs_own_frame) return EncodeRecordFrame(std::move(record));
-    heads += record.head;
+    if (needs_own_frame) {
+      std::vector<SharedBytes> frame = EncodeRecordFrame(std::move(next));
+      queue.items_.pop_front();
+      return frame;
+    }
+    heads += next.head;
+    if (IsSmall(next) && spare_items_.size() < kSpareItemsMax) {
+      spare_items_.splice(spare_items_.begin(), queue.items_, queue.items_.begin());
+    } else {
+      queue.items_.pop_front();
+    }
   }
   if (heads.empty()) return {};
   return {EncodeFrameHead(FrameKind::kMessage, heads, 0)};

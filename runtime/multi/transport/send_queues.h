@@ -113,6 +113,8 @@ class SendQueues {
   const Options options_;
   std::map<std::pair<NodeId, Channel>, Lane> lanes_;
   std::array<uint64_t, 2> charged_bytes_{};
+  // Sent items are reused, because a burst of heartbeats would otherwise scatter small allocations over the heap.
+  std::list<Queue::Item> spare_items_;
   Counters counters_;
   Timer flush_timer_;
   std::map<NodeId, Queue> process_queues_;

@@ -1,7 +1,6 @@
 #include "runtime/node/multi/linux_process.h"
 
 #include <algorithm>
-#include <exception>
 #include <filesystem>
 #include <system_error>
 #include <utility>
@@ -18,19 +17,6 @@ namespace {
 // Clients and scrapers leave this many more descriptors than peers do, so that they cannot keep peers out.
 constexpr uint32_t kFilesReservedForPeers = 150;
 
-// Returns a factory whose exceptions and null results are errors, which affect only their replica.
-MachineFactory Guarded(MachineFactory make) {
-  return [make = std::move(make)](const ReplicaContext& context) -> absl::StatusOr<std::unique_ptr<ReplicaMachine>> {
-    try {
-      auto machine = make(context);
-      if (machine.ok() && *machine == nullptr) return absl::InvalidArgumentError("the machine factory returned null");
-      return machine;
-    } catch (const std::exception& error) {
-      return absl::InternalError(absl::StrCat("the machine factory threw an exception: ", error.what()));
-    }
-  };
-}
-
 }  // namespace
 
 LinuxProcess::LinuxProcess(MultiNodeOptions options) : options_(std::move(options)), entropy_(loop_.calls()) {}
@@ -43,7 +29,7 @@ absl::Status LinuxProcess::Open(MachineFactory make_machine) {
   if (!pool.ok()) return pool.status();
   pool_ = *std::move(pool);
   absl::Status status = OpenDirectories();
-  if (status.ok()) status = OpenGroups(Guarded(std::move(make_machine)));
+  if (status.ok()) status = OpenGroups(std::move(make_machine));
   return status.ok() ? ServeMetrics() : status;
 }
 
