@@ -10,7 +10,11 @@
 namespace lockstep::runtime {
 
 // Loads the cache line that `address` points into.
-inline void PrefetchLine(const void* address) { __builtin_prefetch(address); }
+inline void PrefetchLine(const void* address) {
+  __builtin_prefetch(address);
+  // Without a side effect, GCC removes the calls of functions that only prefetch.
+  __asm__ __volatile__("");
+}
 
 // Loads `count` objects.
 template <typename Object>

@@ -178,7 +178,7 @@ void SharedRecorder::AddStep(uint64_t group, uint64_t step, const Input& input, 
   arena_options.initial_block = block.data();
   arena_options.initial_block_size = block.size();
   google::protobuf::Arena arena(arena_options);
-  proto::Input& encoded = *google::protobuf::Arena::CreateMessage<proto::Input>(&arena);
+  proto::Input& encoded = *proto::Input::default_instance().New(&arena);
   traces::ToProto(input, &encoded);
   char* const bytes = AddEntry(SharedEntryKind::kStep, group, step, 1 + encoded.ByteSizeLong());
   bytes[0] = static_cast<char>(check);

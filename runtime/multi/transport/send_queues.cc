@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include "runtime/prefetch.h"
+
 namespace lockstep::runtime {
 namespace {
 
@@ -52,6 +54,7 @@ void SendQueues::Queue::Push(OutgoingRecord record, Purpose purpose) {
     items_.splice(items_.end(), queues_.spare_items_, queues_.spare_items_.begin());
     items_.back().record.head.assign(record.head);
     items_.back().purpose = purpose;
+    if (!queues_.spare_items_.empty()) PrefetchObjects(&queues_.spare_items_.front());
   } else {
     items_.push_back({std::move(record), purpose});
   }
