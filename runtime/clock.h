@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <utility>
 
 #include "core/types.h"
 
@@ -45,20 +46,24 @@ class Timer {
   // Runs `task` after `delay_micros`, in place of what was set before.
   void Set(int64_t delay_micros, Task task) {
     Stop();
-    id_ = scheduler_.RunAfter(delay_micros, [this, task = std::move(task)] {
+    // The task is kept here, so that the scheduler's closure is small enough to need no allocation.
+    task_ = std::move(task);
+    id_ = scheduler_.RunAfter(delay_micros, [this] {
       id_ = 0;
-      task();
+      std::exchange(task_, nullptr)();
     });
   }
   void Stop() {
-    if (id_ != 0) scheduler_.Cancel(id_);
-    id_ = 0;
+    if (id_ == 0) return;
+    scheduler_.Cancel(std::exchange(id_, 0));
+    const Task cancelled = std::exchange(task_, nullptr);
   }
   bool is_set() const { return id_ != 0; }
 
  private:
   Scheduler& scheduler_;
   TaskId id_ = 0;
+  Task task_;
 };
 
 }  // namespace lockstep::runtime

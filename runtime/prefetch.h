@@ -16,14 +16,18 @@ inline void PrefetchLine(const void* address) {
   __asm__ __volatile__("");
 }
 
-// Loads `count` objects.
+// Loads the memory from `begin` up to `end`.
+inline void PrefetchRange(const void* begin, const void* end) {
+  constexpr ptrdiff_t kLineBytes = 64;
+  const auto* const bytes = static_cast<const char*>(begin);
+  const ptrdiff_t size = static_cast<const char*>(end) - bytes;
+  for (ptrdiff_t offset = 0; offset < size; offset += kLineBytes) PrefetchLine(bytes + offset);
+  if (size > 0) PrefetchLine(bytes + size - 1);
+}
+
 template <typename Object>
 void PrefetchObjects(const Object* first, size_t count = 1) {
-  constexpr size_t kLineBytes = 64;
-  const auto* const bytes = reinterpret_cast<const char*>(first);
-  const size_t size = count * sizeof(Object);
-  for (size_t offset = 0; offset < size; offset += kLineBytes) PrefetchLine(bytes + offset);
-  if (size > 0) PrefetchLine(bytes + size - 1);
+  PrefetchRange(first, first + count);
 }
 
 }  // namespace lockstep::runtime

@@ -42,17 +42,6 @@ bool IsHeartbeatOrReply(const Event& event) {
                                 std::holds_alternative<HeartbeatReply>(receive->message.body));
 }
 
-// Loads the memory outside the driver that every step uses.
-void PrefetchStep(const Host& host, const State& state, const EffectSink& effects, const DriverObserver* observer) {
-  PrefetchLine(observer);
-  PrefetchLine(&host.log);
-  PrefetchLine(&host.sender);
-  PrefetchObjects(state.leading.peers.data(), state.leading.peers.size());
-  PrefetchObjects(&state.log.configuration());
-  if (state.log.last_index() > state.log.base_index()) PrefetchLine(&state.log.At(state.log.last_index()));
-  if (!effects.empty()) PrefetchObjects(&effects[0], std::min<size_t>(effects.size(), 3));
-}
-
 Host WithLog(const Host& host, DataLog* log) {
   if (log == nullptr) return host;
   return {host.clock,     host.scheduler, host.entropy, host.files, *log,
@@ -74,6 +63,7 @@ Driver::Driver(const Host& host, const DriverOptions& options, const StoredLog& 
       host_(WithLog(host, data_log_.get())),
       options_(options),
       observer_(observer),
+      step_observer_(observer != nullptr ? &observer->step_observer() : nullptr),
       cache_(options.payload_cache_bytes),
       cache_share_(host.shared != nullptr ? &host.shared->payload_cache_bytes : nullptr),
       requests_(LimitsOf(options), host.shared),
@@ -220,6 +210,23 @@ void Driver::ScheduleTurn() {
   host_.scheduler.RunAfter(0, lifetime_.Guard([this] { Turn(); }));
 }
 
+// The lines with pointers come first, so that what they point to loads together with the rest of this object.
+void Driver::Prefetch() const {
+  PrefetchObjects(&host_);
+  PrefetchLine(&step_observer_);
+  PrefetchObjects(&state_);
+  PrefetchObjects(&effects_);
+  PrefetchLine(step_observer_);
+  PrefetchLine(&host_.log);
+  PrefetchLine(&host_.sender);
+  PrefetchObjects(state_.leading.peers.data(), state_.leading.peers.size());
+  PrefetchObjects(&state_.log.configuration().configuration.voters);
+  if (state_.log.last_index() > state_.log.base_index()) PrefetchLine(&state_.log.At(state_.log.last_index()));
+  if (!effects_.empty()) PrefetchObjects(&effects_[0], std::min<size_t>(effects_.size(), 3));
+  PrefetchRange(&input_, &applier_ + 1);
+  PrefetchRange(&backlog_, this + 1);
+}
+
 void Driver::Turn() {
   turn_scheduled_ = false;
   leadership_.Look();
@@ -252,7 +259,6 @@ void Driver::ShrinkCache(Index disposable) {
 }
 
 void Driver::TimeOut(effect::Timer timer) {
-  PrefetchStep(host_, state_, effects_, observer_);
   timed_out_[static_cast<size_t>(timer)] = true;
   if (host_.shared != nullptr && !turn_scheduled_ && timer == effect::Timer::kHeartbeat) return Turn();
   ScheduleTurn();
@@ -306,7 +312,7 @@ void Driver::TakeInput(Queued queued) {
   backlog_.Update(state_);
   if (catch_up_index_ == 0) FindCatchUpIndex();
   leadership_.Look(state_);
-  if (observer_ != nullptr) observer_->OnStep(input_, state_, effects_);
+  if (step_observer_ != nullptr) step_observer_->OnStep(input_, state_, effects_);
   CarryOutAll();
   if (std::holds_alternative<input::SnapshotTaken>(input_.event)) {
     if (host_.machine.durable() != nullptr) host_.snapshots.DropBefore(state_.snapshot.last_included.index);
@@ -384,11 +390,7 @@ void Driver::Stop(absl::Status why) {
 // ---- From the network ----------------------------------------------------------------------------------
 
 void Driver::Receive(Envelope envelope) {
-  if (!turn_scheduled_) {
-    PrefetchObjects(this);
-    PrefetchStep(host_, state_, effects_, observer_);
-    if (!checkpoint_forms_.empty()) PrefetchLine(&*checkpoint_forms_.begin());
-  }
+  if (!turn_scheduled_) Prefetch();
   if (envelope.group != options_.group) return;
   const Message& message = envelope.message;
   if (std::holds_alternative<HeartbeatReply>(message.body) ||
@@ -398,7 +400,14 @@ void Driver::Receive(Envelope envelope) {
   // This is backpressure: the leader takes the message for lost, and sends the entries again after later heartbeats.
   const auto* const append = std::get_if<AppendEntries>(&message.body);
   if (append != nullptr && !append->entries.empty() && backlog_.is_full()) return;
-  if (TellsForm(message.body)) checkpoint_forms_[message.source] = std::move(envelope.checkpoint_form);
+  if (TellsForm(message.body)) {
+    // A node without checkpoints need not remember that a peer has none either.
+    if (checkpoint_form_.empty() && envelope.checkpoint_form.empty()) {
+      checkpoint_forms_.erase(message.source);
+    } else {
+      checkpoint_forms_[message.source] = std::move(envelope.checkpoint_form);
+    }
+  }
   Enqueue(input::Receive{std::move(envelope.message)}, std::move(envelope.payloads));
 }
 

@@ -114,6 +114,8 @@ class Driver final : public Consensus, public MessageReceiver {
   // driver.cc: turns.
   void Enqueue(Event event, std::vector<Payload> payloads = {});
   void ScheduleTurn();
+  // Loads the memory that the step of a heartbeat uses.
+  void Prefetch() const;
   void Turn();
   void TimeOut(effect::Timer timer);
   void TakeTimeouts();
@@ -178,6 +180,7 @@ class Driver final : public Consensus, public MessageReceiver {
   const Host host_;                          // Its log is that one, if there is one.
   const DriverOptions options_;
   DriverObserver* const observer_;
+  DriverObserver* const step_observer_;
   Lifetime lifetime_;
 
   State state_;

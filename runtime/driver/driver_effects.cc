@@ -4,7 +4,6 @@
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
 #include "runtime/driver/driver.h"
-#include "runtime/prefetch.h"
 #include "runtime/storage/snapshots/checkpoint_image.h"
 
 namespace lockstep::runtime {
@@ -191,8 +190,7 @@ void Driver::Do(effect::SetTimer& timer) {
       return;
     case effect::Timer::kHeartbeat:
       heartbeat_timer_.Set(options_.heartbeat_micros, [this] {
-        PrefetchObjects(this);
-        PrefetchLine(&host_.snapshots);
+        Prefetch();
         std::vector<LogPosition> in_use;
         for (const Peer& peer : state_.leading.peers) {
           if (peer.progress.mode != ProgressMode::kSnapshot) continue;

@@ -81,6 +81,9 @@ class DriverObserver {
   virtual void OnStarted(const DurableState&, const State&, const EffectSink&) {}
   // After each step of the core, before its effects are carried out.
   virtual void OnStep(const Input&, const State&, const EffectSink&) {}
+  // Returns the object whose OnStep the driver calls. An observer that would only forward steps returns the next one's
+  // result, which saves a cache miss in each step of an idle group. The driver asks once, at its start.
+  virtual DriverObserver& step_observer() { return *this; }
   virtual void OnRoleChanged(const effect::RoleChanged&) {}
   virtual void OnConfigurationChanged(const ConfigurationEntry&) {}
   // From when until when this node may act as the leader of `term` outside the log, too (driver/leadership.h): no other

@@ -5,10 +5,11 @@
 #ifndef LOCKSTEP_RUNTIME_DRIVER_PEER_ACTIVITY_H_
 #define LOCKSTEP_RUNTIME_DRIVER_PEER_ACTIVITY_H_
 
+#include <algorithm>
 #include <cstdint>
-#include <map>
 #include <utility>
 
+#include "absl/container/inlined_vector.h"
 #include "core/state.h"
 #include "runtime/clock.h"
 
@@ -19,12 +20,23 @@ class PeerActivity {
   // A peer counts as responsive for `window_micros` after its last response.
   PeerActivity(const Clock& clock, int64_t window_micros) : clock_(clock), window_micros_(window_micros) {}
 
-  void OnResponse(NodeId peer) { responded_micros_[peer] = clock_.ReadMonotonic().micros; }
-  void OnContactLost(NodeId peer) { responded_micros_.erase(peer); }
+  void OnResponse(NodeId peer) {
+    const int64_t now = clock_.ReadMonotonic().micros;
+    for (Response& response : responses_) {
+      if (response.peer != peer) continue;
+      response.micros = now;
+      return;
+    }
+    responses_.push_back({peer, now});
+  }
+  void OnContactLost(NodeId peer) {
+    const auto at = std::ranges::find(responses_, peer, &Response::peer);
+    if (at != responses_.end()) responses_.erase(at);
+  }
 
   bool IsResponsive(NodeId peer) const {
-    const auto at = responded_micros_.find(peer);
-    return at != responded_micros_.end() && clock_.ReadMonotonic().micros - at->second <= window_micros_;
+    const auto at = std::ranges::find(responses_, peer, &Response::peer);
+    return at != responses_.end() && clock_.ReadMonotonic().micros - at->micros <= window_micros_;
   }
 
   // Returns the responsive voter with the longest log, or kNoNode. It returns `avoided` only if there is no other.
@@ -42,9 +54,14 @@ class PeerActivity {
   }
 
  private:
+  struct Response {
+    NodeId peer;
+    int64_t micros = 0;
+  };
+
   const Clock& clock_;
   const int64_t window_micros_;
-  std::map<NodeId, int64_t> responded_micros_;
+  absl::InlinedVector<Response, 4> responses_;  // The last one of each peer.
 };
 
 }  // namespace lockstep::runtime

@@ -39,6 +39,9 @@ class ForwardingObserver : public NodeObserver {
   void OnRemoved(const absl::Status& why) override { next_.OnRemoved(why); }
   void OnDiverged(NodeId node, const absl::Status& why) override { next_.OnDiverged(node, why); }
 
+ protected:
+  NodeObserver& next_observer() const { return next_; }
+
  private:
   NodeObserver nobody_;
   NodeObserver& next_;

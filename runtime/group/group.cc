@@ -56,6 +56,7 @@ class Group::Relay final : public ForwardingObserver {
  public:
   Relay(Group& group, NodeObserver* next) : ForwardingObserver(next), group_(group) {}
 
+  DriverObserver& step_observer() override { return next_observer().step_observer(); }
   void OnRoleChanged(const effect::RoleChanged& changed) override {
     if (group_.client_port_ != nullptr) group_.client_port_->OnRoleChanged();
     if (changed.leader != kNoNode && std::exchange(leader_term_, changed.term) != changed.term)

@@ -46,6 +46,7 @@ class Replica::Relay final : public ForwardingObserver {
   Relay(const ReplicaHost& host, GroupId group, NodeObserver* next)
       : ForwardingObserver(next), host_(host), group_(group) {}
 
+  DriverObserver& step_observer() override { return next_observer().step_observer(); }
   void OnRoleChanged(const effect::RoleChanged& changed) override {
     host_.role_changed(group_);
     ForwardingObserver::OnRoleChanged(changed);

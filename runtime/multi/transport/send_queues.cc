@@ -54,7 +54,7 @@ void SendQueues::Queue::Push(OutgoingRecord record, Purpose purpose) {
     items_.splice(items_.end(), queues_.spare_items_, queues_.spare_items_.begin());
     items_.back().record.head.assign(record.head);
     items_.back().purpose = purpose;
-    if (!queues_.spare_items_.empty()) PrefetchObjects(&queues_.spare_items_.front());
+    queues_.PrefetchSpareItems();
   } else {
     items_.push_back({std::move(record), purpose});
   }
@@ -115,6 +115,15 @@ SendQueues::Lane& SendQueues::LaneTo(NodeId process, Channel channel) {
 
 SendQueues::Queue& SendQueues::ProcessQueue(NodeId process) {
   return process_queues_.try_emplace(process, *this, process, Channel::kMessages, [] {}).first->second;
+}
+
+// Taking an item touches the one after it. Earlier calls have loaded the first two.
+void SendQueues::PrefetchSpareItems() const {
+  if (spare_items_.size() < 3) return;
+  PrefetchLine(spare_items_.front().record.head.data());
+  const auto second = std::next(spare_items_.begin());
+  PrefetchLine(second->record.head.data());
+  PrefetchObjects(&*std::next(second));
 }
 
 void SendQueues::EnforceBudget(Channel channel) {

@@ -105,6 +105,7 @@ class SendQueues {
   };
 
   Lane& LaneTo(NodeId process, Channel channel);
+  void PrefetchSpareItems() const;
   void EnforceBudget(Channel channel);
   void Flush(Lane& lane);
   std::vector<SharedBytes> NextFrame(Lane& lane);

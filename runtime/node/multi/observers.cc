@@ -28,6 +28,10 @@ class ReplicaObserver final : public ForwardingObserver {
     if (track_.has_value()) track_->OnStarted(durable, state, effects);
     ForwardingObserver::OnStarted(durable, state, effects);
   }
+  DriverObserver& step_observer() override {
+    if (program_ == nullptr && track_.has_value()) return *track_;
+    return *this;
+  }
   // Steps bypass the logger, which ignores them.
   void OnStep(const Input& input, const State& state, const EffectSink& effects) override {
     if (track_.has_value()) track_->OnStep(input, state, effects);
