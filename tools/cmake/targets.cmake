@@ -116,11 +116,11 @@ lockstep_library(lockstep.runtime.driver.main.group
     restore_machine.cc snapshotter.cc state_exporter.cc log_clock.cc driver.cc driver_effects.cc driver_handover.cc
     driver_requests.cc
   PARTS 2
-  LINKS absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.configuration lockstep.core.effect
-    lockstep.core.input lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.start
-    lockstep.core.step lockstep.core.types lockstep.runtime.codec.main.group lockstep.runtime.crc32c
-    lockstep.runtime.files lockstep.runtime.machine.sessions lockstep.runtime.storage.blobs.data_log
-    lockstep.runtime.storage.snapshots.main.group)
+  LINKS absl::inlined_vector absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.configuration
+    lockstep.core.effect lockstep.core.input lockstep.core.log lockstep.core.message lockstep.core.options
+    lockstep.core.start lockstep.core.step lockstep.core.types lockstep.runtime.codec.main.group
+    lockstep.runtime.crc32c lockstep.runtime.files lockstep.runtime.machine.sessions
+    lockstep.runtime.storage.blobs.data_log lockstep.runtime.storage.snapshots.main.group)
 lockstep_library(lockstep.runtime.peers.outgoing
   DIRECTORY runtime/peers
   SOURCES outgoing.cc
@@ -244,7 +244,7 @@ lockstep_library(lockstep.runtime.posix.main.group
     lockstep.runtime.files pkg:libcrypto pkg:libssl pkg:liburing)
 lockstep_library(lockstep.runtime.node.node
   DIRECTORY runtime/node
-  SOURCES event_logger.cc node.cc node_metrics.cc
+  SOURCES addresses.cc event_logger.cc node.cc node_metrics.cc
   LINKS absl::status absl::statusor absl::strings lockstep.core.configuration lockstep.core.effect lockstep.core.log
     lockstep.core.message lockstep.core.options lockstep.core.types lockstep.runtime.codec.main.group
     lockstep.runtime.crc32c lockstep.runtime.driver.main.group lockstep.runtime.files
@@ -261,6 +261,61 @@ lockstep_component(node
   LINKS Lockstep::core absl::status absl::statusor lockstep.core.effect lockstep.core.log lockstep.core.message
     lockstep.core.options lockstep.core.types lockstep.runtime.crc32c lockstep.runtime.files
     lockstep.runtime.machine.sessions lockstep.runtime.node.node_thread lockstep.runtime.posix.main.group)
+lockstep_library(lockstep.runtime.multi.transport.main.group
+  DIRECTORY runtime/multi/transport
+  SOURCES catch_up_limiter.cc multi_transport.cc records.cc replica_catch_up.cc replica_transport.cc send_queues.cc
+  PARTS 1
+  LINKS absl::inlined_vector absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.message
+    lockstep.core.types lockstep.runtime.codec.main.group lockstep.runtime.crc32c lockstep.runtime.peers.peers)
+lockstep_library(lockstep.runtime.storage.shared_log.main.group
+  DIRECTORY runtime/storage/shared_log
+  SOURCES committer.cc format.cc frame_writer.cc live_index.cc payload_reader.cc recovery.cc replica_log.cc
+    rewriter.cc segment_pool.cc shared_log.cc
+  PARTS 1
+  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.check lockstep.core.effect
+    lockstep.core.log lockstep.core.message lockstep.core.types lockstep.runtime.codec.main.group
+    lockstep.runtime.crc32c lockstep.runtime.files lockstep.runtime.storage.wal.record)
+lockstep_library(lockstep.runtime.multi.main.group
+  DIRECTORY runtime/multi
+  SOURCES group_set_options.cc tick_scheduler.cc log_budget.cc group_set.cc process_directory.cc replica.cc
+    replica_files.cc replica_records.cc replica_removal.cc replica_table.cc
+  PARTS 1
+  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.configuration lockstep.core.effect
+    lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types
+    lockstep.runtime.codec.main.group lockstep.runtime.crc32c lockstep.runtime.driver.main.group
+    lockstep.runtime.files lockstep.runtime.group.bootstrap.main.group lockstep.runtime.group.clients.main.group
+    lockstep.runtime.group.main.group lockstep.runtime.machine.sessions lockstep.runtime.multi.transport.main.group
+    lockstep.runtime.peers.peers lockstep.runtime.storage.shared_log.main.group
+    lockstep.runtime.storage.snapshots.main.group)
+lockstep_library(lockstep.runtime.multi.placement.main.group
+  DIRECTORY runtime/multi/placement
+  SOURCES leader_balancer.cc placement.cc replica_mover.cc
+  PARTS 1
+  LINKS absl::status absl::strings lockstep.core.check lockstep.core.types lockstep.runtime.driver.main.group
+    lockstep.runtime.multi.main.group lockstep.runtime.multi.transport.main.group
+    lockstep.runtime.storage.shared_log.main.group)
+lockstep_library(lockstep.runtime.posix.pooled.group
+  DIRECTORY runtime/posix
+  SOURCES worker_pool.cc file_cache.cc pooled_files.cc
+  PARTS 1
+  LINKS -pthread absl::statusor absl::strings lockstep.runtime.files lockstep.runtime.posix.main.group)
+lockstep_library(lockstep.runtime.recording.shared_recorder
+  DIRECTORY runtime/recording
+  SOURCES shared_recorder.cc
+  LINKS absl::status lockstep.core.types lockstep.runtime.crc32c lockstep.runtime.driver.main.group
+    lockstep.runtime.files lockstep.runtime.recording.make_core_build lockstep.runtime.recording.recorder
+    lockstep.runtime.recording.ring lockstep.traces.main.group lockstep.traces.trace_proto pkg:protobuf)
+lockstep_library(lockstep.runtime.node.multi.main.group
+  DIRECTORY runtime/node/multi
+  SOURCES linux_process.cc multi_metrics.cc multi_node.cc multi_node_options.cc observers.cc request_queue.cc
+  PARTS 1
+  LINKS -pthread absl::status absl::statusor absl::strings lockstep.core.check lockstep.runtime.driver.main.group
+    lockstep.runtime.files lockstep.runtime.multi.main.group lockstep.runtime.multi.placement.main.group
+    lockstep.runtime.multi.transport.main.group lockstep.runtime.node.node lockstep.runtime.node.node_thread
+    lockstep.runtime.posix.main.group lockstep.runtime.posix.pooled.group lockstep.runtime.prometheus_text
+    lockstep.runtime.recording.shared_recorder lockstep.runtime.storage.shared_log.main.group)
+lockstep_component(groups
+  LINKS Lockstep::node lockstep.runtime.node.multi.main.group)
 lockstep_library(lockstep.runtime.rocks.main.group
   DIRECTORY runtime/rocks
   SOURCES storage_environment.cc state_copy.cc state_folders.cc deferring_file_system.cc ingestion_file_system.cc
@@ -525,7 +580,7 @@ lockstep_component(kv_server
   LINKS Lockstep::disk Lockstep::kv_client lockstep.server.embed.main.group)
 lockstep_library(lockstep.client.caller
   DIRECTORY client
-  SOURCES caller.cc member_connection.cc
+  SOURCES caller.cc multi_caller.cc port_connection.cc
   LINKS absl::status absl::statusor absl::strings lockstep.core.types lockstep.runtime.codec.main.group
     lockstep.runtime.group.clients.main.group lockstep.runtime.machine.sessions)
 lockstep_library(lockstep.client.client
@@ -534,6 +589,39 @@ lockstep_library(lockstep.client.client
   LINKS -pthread absl::status absl::strings lockstep.client.caller lockstep.runtime.posix.main.group)
 lockstep_component(client
   LINKS Lockstep::node lockstep.client.client)
+lockstep_library(lockstep.runtime.objects.object_format
+  DIRECTORY runtime/objects
+  SOURCES object_format.cc
+  LINKS absl::status absl::statusor absl::strings lockstep.core.log lockstep.runtime.crc32c)
+lockstep_library(lockstep.client.objects.main.group
+  DIRECTORY client/objects
+  SOURCES download.cc object_caller.cc object_channel.cc upload.cc
+  PARTS 1
+  LINKS absl::status absl::statusor absl::strings lockstep.client.caller lockstep.runtime.crc32c
+    lockstep.runtime.objects.object_format)
+lockstep_library(lockstep.client.objects.object_client
+  DIRECTORY client/objects
+  SOURCES object_client.cc
+  LINKS absl::status absl::statusor absl::strings lockstep.client.client lockstep.client.objects.main.group
+    lockstep.runtime.objects.object_format)
+lockstep_library(lockstep.runtime.storage.packs.main.group
+  DIRECTORY runtime/storage/packs
+  SOURCES catalog.cc pack_file.cc pack_format.cc pack_store.cc pack_writer.cc
+  PARTS 1
+  LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.check lockstep.core.log
+    lockstep.runtime.crc32c lockstep.runtime.files)
+lockstep_library(lockstep.runtime.objects.main.group
+  DIRECTORY runtime/objects
+  SOURCES object_state.cc object_table.cc state_encoding.cc chunk_exchange.cc chunk_fetcher.cc chunk_pins.cc
+    chunk_store.cc object_machine.cc object_reader.cc object_replica.cc object_snapshots.cc reclaimer.cc scrubber.cc
+    space_guard.cc
+  PARTS 2
+  LINKS absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.effect lockstep.core.log
+    lockstep.core.message lockstep.core.node_set lockstep.core.options lockstep.core.types lockstep.runtime.crc32c
+    lockstep.runtime.files lockstep.runtime.group.main.group lockstep.runtime.machine.sessions
+    lockstep.runtime.multi.main.group lockstep.runtime.objects.object_format lockstep.runtime.storage.packs.main.group)
+lockstep_component(objects
+  LINKS Lockstep::client Lockstep::groups lockstep.client.objects.object_client lockstep.runtime.objects.main.group)
 lockstep_library(lockstep.spec.properties.main.group
   DIRECTORY spec/properties
   SOURCES violation.cc term_runs.cc history.cc disk_model.cc paper.cc late_laws.cc step_laws.cc timer_laws.cc
@@ -592,23 +680,30 @@ lockstep_library(lockstep.runtime.storage.blobs.file_data_store
   DIRECTORY runtime/storage/blobs
   SOURCES file_data_store.cc
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.log lockstep.runtime.files)
+lockstep_library(lockstep.sim.full.wires.group
+  DIRECTORY sim/full
+  SOURCES wires.cc
+  PARTS 1
+  LINKS absl::flat_hash_set lockstep.core.fingerprint lockstep.core.message lockstep.runtime.memory.main.group
+    lockstep.sim.main.group)
 lockstep_library(lockstep.sim.full.main.group
   DIRECTORY sim/full
-  SOURCES seams.cc machine_faults.cc wires.cc map_application.cc session_codec.cc stored_state.cc disk_damage.cc
-    disk_audit.cc goals.cc log_time_check.cc removal_check.cc version_check.cc divergence_check.cc stall_check.cc
-    member_operator.cc node.cc node_checks.cc node_disk.cc node_embedder.cc node_events.cc node_requests.cc
-    node_wrappers.cc convergence.cc atlas.cc strangers.cc solo_node.cc survivor.cc recovery_checks.cc
-    embedder_faults.cc older_copy.cc calling_clients.cc stack_cluster.cc
+  SOURCES seams.cc machine_faults.cc map_application.cc session_codec.cc stored_state.cc disk_damage.cc disk_audit.cc
+    goals.cc log_time_check.cc removal_check.cc version_check.cc divergence_check.cc stall_check.cc member_operator.cc
+    node.cc node_checks.cc node_disk.cc node_embedder.cc node_events.cc node_requests.cc node_wrappers.cc
+    convergence.cc atlas.cc strangers.cc solo_node.cc survivor.cc recovery_checks.cc embedder_faults.cc older_copy.cc
+    calling_clients.cc stack_cluster.cc
   PARTS 4
-  LINKS absl::flat_hash_set absl::function_ref absl::status absl::statusor absl::strings lockstep.client.caller
-    lockstep.core.check lockstep.core.configuration lockstep.core.effect lockstep.core.fingerprint lockstep.core.input
-    lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.start lockstep.core.types
-    lockstep.runtime.crc32c lockstep.runtime.driver.main.group lockstep.runtime.files
-    lockstep.runtime.group.bootstrap.main.group lockstep.runtime.group.main.group lockstep.runtime.group.save_snapshot
-    lockstep.runtime.machine.file_machine lockstep.runtime.machine.map_machine lockstep.runtime.machine.sessions
-    lockstep.runtime.memory.main.group lockstep.runtime.peers.peers lockstep.runtime.storage.blobs.file_data_store
+  LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.client.caller lockstep.core.check
+    lockstep.core.configuration lockstep.core.effect lockstep.core.input lockstep.core.log lockstep.core.message
+    lockstep.core.options lockstep.core.start lockstep.core.types lockstep.runtime.crc32c
+    lockstep.runtime.driver.main.group lockstep.runtime.files lockstep.runtime.group.bootstrap.main.group
+    lockstep.runtime.group.main.group lockstep.runtime.group.save_snapshot lockstep.runtime.machine.file_machine
+    lockstep.runtime.machine.map_machine lockstep.runtime.machine.sessions lockstep.runtime.memory.main.group
+    lockstep.runtime.peers.peers lockstep.runtime.storage.blobs.file_data_store
     lockstep.runtime.storage.snapshots.main.group lockstep.runtime.storage.wal.log_index
-    lockstep.runtime.storage.wal.record lockstep.runtime.storage.wal.replay lockstep.sim.main.group)
+    lockstep.runtime.storage.wal.record lockstep.runtime.storage.wal.replay lockstep.sim.full.wires.group
+    lockstep.sim.main.group)
 lockstep_library(lockstep.kvsm.model.model
   DIRECTORY kvsm/model
   SOURCES model.cc users.cc
@@ -653,11 +748,15 @@ digest=$(cat $INPUTS | sha256sum | cut -c1-16)
 ]==])
 lockstep_generated(lockstep.sim.recording.make_build_fingerprint
   OUTPUT sim/recording/build_fingerprint.h
-  INPUTS client/answer.h client/caller.cc client/caller.h client/client.cc client/client.h client/member_connection.cc
-    client/member_connection.h core/action.cc core/action.h core/apply.cc core/apply.h core/check.cc core/check.h
-    core/configuration.cc core/configuration.h core/effect.cc core/effect.h core/election.cc core/election.h
-    core/fingerprint.cc core/fingerprint.h core/following.cc core/following.h core/input.cc core/input.h core/log.cc
-    core/log.h core/membership.cc core/membership.h core/message.cc core/message.h core/node_set.cc core/node_set.h
+  INPUTS client/answer.h client/caller.cc client/caller.h client/client.cc client/client.h client/member_connection.h
+    client/multi_caller.cc client/multi_caller.h client/port_connection.cc client/port_connection.h
+    client/objects/download.cc client/objects/object_caller.cc client/objects/object_caller.h
+    client/objects/object_channel.cc client/objects/object_channel.h client/objects/object_client.cc
+    client/objects/object_client.h client/objects/object_types.h client/objects/transfers.h client/objects/upload.cc
+    core/action.cc core/action.h core/apply.cc core/apply.h core/check.cc core/check.h core/configuration.cc
+    core/configuration.h core/effect.cc core/effect.h core/election.cc core/election.h core/fingerprint.cc
+    core/fingerprint.h core/following.cc core/following.h core/input.cc core/input.h core/log.cc core/log.h
+    core/membership.cc core/membership.h core/message.cc core/message.h core/node_set.cc core/node_set.h
     core/options.cc core/options.h core/progress.cc core/progress.h core/quorum.cc core/quorum.h core/read.cc
     core/read.h core/replication.cc core/replication.h core/snapshot.cc core/snapshot.h core/stalled_peers.cc
     core/stalled_peers.h core/start.cc core/start.h core/state.h core/step.cc core/step.h core/storage.cc
@@ -695,7 +794,7 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/clock.h runtime/crc32c.h runtime/crc32c_any.cc runtime/crc32c_arm.cc runtime/crc32c_portable.cc
     runtime/crc32c_x86.cc runtime/data_store.h runtime/durations.h runtime/entropy.h runtime/files.cc runtime/files.h
     runtime/lifetime.h runtime/little_endian.h runtime/log_store.h runtime/message_sender.h runtime/network.h
-    runtime/payload.h runtime/prometheus_text.cc runtime/prometheus_text.h runtime/snapshot_store.h
+    runtime/payload.h runtime/prefetch.h runtime/prometheus_text.cc runtime/prometheus_text.h runtime/snapshot_store.h
     runtime/task_queue.h runtime/version.h runtime/codec/codec.proto runtime/codec/configuration_codec.cc
     runtime/codec/configuration_codec.h runtime/codec/frame.cc runtime/codec/frame.h runtime/codec/hello.cc
     runtime/codec/hello.h runtime/codec/message_codec.cc runtime/codec/message_codec.h runtime/driver/answer.h
@@ -707,22 +806,23 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/driver/log_clock.cc runtime/driver/log_clock.h runtime/driver/machine_calls.h
     runtime/driver/memory_cluster.h runtime/driver/payload_cache.cc runtime/driver/payload_cache.h
     runtime/driver/peer_activity.h runtime/driver/requests.cc runtime/driver/requests.h
-    runtime/driver/restore_machine.cc runtime/driver/restore_machine.h runtime/driver/snapshotter.cc
-    runtime/driver/snapshotter.h runtime/driver/stall_detector.h runtime/driver/state_at_start.cc
-    runtime/driver/state_at_start.h runtime/driver/state_exporter.cc runtime/driver/state_exporter.h
-    runtime/driver/writes.cc runtime/driver/writes.h runtime/group/backup.cc runtime/group/backup.h
-    runtime/group/cluster_version.cc runtime/group/cluster_version.h runtime/group/data_directory.cc
-    runtime/group/data_directory.h runtime/group/forwarding_observer.h runtime/group/group.cc runtime/group/group.h
-    runtime/group/group_options.cc runtime/group/group_options.h runtime/group/group_requests.cc
-    runtime/group/kind_exchange.cc runtime/group/kind_exchange.h runtime/group/machine_kind.cc
-    runtime/group/machine_kind.h runtime/group/members.cc runtime/group/members.h runtime/group/new_cluster.cc
-    runtime/group/new_cluster.h runtime/group/observer.h runtime/group/offline_files.cc runtime/group/offline_files.h
-    runtime/group/part_host.h runtime/group/promotion.h runtime/group/recorded_observer.h
-    runtime/group/save_snapshot.cc runtime/group/save_snapshot.h runtime/group/state_comparison.cc
-    runtime/group/state_comparison.h runtime/group/bootstrap/acknowledged_position.cc
-    runtime/group/bootstrap/acknowledged_position.h runtime/group/bootstrap/founder.cc
-    runtime/group/bootstrap/founder.h runtime/group/bootstrap/founding.cc runtime/group/bootstrap/founding.h
-    runtime/group/bootstrap/founding_text.cc runtime/group/bootstrap/rollback_detector.cc
+    runtime/driver/restore_machine.cc runtime/driver/restore_machine.h runtime/driver/shared_resources.h
+    runtime/driver/snapshotter.cc runtime/driver/snapshotter.h runtime/driver/stall_detector.h
+    runtime/driver/state_at_start.cc runtime/driver/state_at_start.h runtime/driver/state_exporter.cc
+    runtime/driver/state_exporter.h runtime/driver/writes.cc runtime/driver/writes.h runtime/group/backup.cc
+    runtime/group/backup.h runtime/group/cluster_version.cc runtime/group/cluster_version.h
+    runtime/group/data_directory.cc runtime/group/data_directory.h runtime/group/forwarding_observer.h
+    runtime/group/group.cc runtime/group/group.h runtime/group/group_options.cc runtime/group/group_options.h
+    runtime/group/group_requests.cc runtime/group/kind_exchange.cc runtime/group/kind_exchange.h
+    runtime/group/machine_kind.cc runtime/group/machine_kind.h runtime/group/members.cc runtime/group/members.h
+    runtime/group/new_cluster.cc runtime/group/new_cluster.h runtime/group/observer.h runtime/group/offline_files.cc
+    runtime/group/offline_files.h runtime/group/part_host.h runtime/group/promotion.h
+    runtime/group/recorded_observer.h runtime/group/save_snapshot.cc runtime/group/save_snapshot.h
+    runtime/group/shared_storage.h runtime/group/state_comparison.cc runtime/group/state_comparison.h
+    runtime/group/bootstrap/acknowledged_position.cc runtime/group/bootstrap/acknowledged_position.h
+    runtime/group/bootstrap/founder.cc runtime/group/bootstrap/founder.h runtime/group/bootstrap/founding.cc
+    runtime/group/bootstrap/founding.h runtime/group/bootstrap/founding_text.cc
+    runtime/group/bootstrap/position_store.h runtime/group/bootstrap/rollback_detector.cc
     runtime/group/bootstrap/rollback_detector.h runtime/group/bootstrap/testimony.h runtime/group/bootstrap/witness.h
     runtime/group/clients/client_addresses.cc runtime/group/clients/client_addresses.h
     runtime/group/clients/client_port.cc runtime/group/clients/client_port.h runtime/group/clients/client_protocol.cc
@@ -735,19 +835,58 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/memory/memory_clock.h runtime/memory/memory_entropy.h runtime/memory/memory_files.cc
     runtime/memory/memory_files.h runtime/memory/memory_log.cc runtime/memory/memory_log.h
     runtime/memory/memory_messages.h runtime/memory/memory_network.cc runtime/memory/memory_network.h
-    runtime/memory/memory_snapshots.cc runtime/memory/memory_snapshots.h runtime/peers/outgoing.cc
-    runtime/peers/outgoing.h runtime/peers/peers.cc runtime/peers/peers.h runtime/peers/topic.h
-    runtime/rocks/background_work.h runtime/rocks/deferring_file_system.cc runtime/rocks/deferring_file_system.h
-    runtime/rocks/disk_tables.cc runtime/rocks/disk_tables.h runtime/rocks/ingestion_file_system.cc
-    runtime/rocks/ingestion_file_system.h runtime/rocks/rocksdb_options.cc runtime/rocks/rocksdb_options.h
-    runtime/rocks/rocksdb_versions.h runtime/rocks/sorted_files.cc runtime/rocks/sorted_files.h
-    runtime/rocks/state_copy.cc runtime/rocks/state_copy.h runtime/rocks/state_files.cc runtime/rocks/state_files.h
-    runtime/rocks/state_files_writes.cc runtime/rocks/state_folders.cc runtime/rocks/state_folders.h
-    runtime/rocks/storage_environment.cc runtime/rocks/storage_environment.h runtime/storage/blobs/data_log.cc
-    runtime/storage/blobs/data_log.h runtime/storage/blobs/file_data_store.cc runtime/storage/blobs/file_data_store.h
-    runtime/storage/snapshots/checkpoint_image.cc runtime/storage/snapshots/checkpoint_image.h
-    runtime/storage/snapshots/file_snapshot_store.cc runtime/storage/snapshots/file_snapshot_store.h
-    runtime/storage/snapshots/image.cc runtime/storage/snapshots/image.h runtime/storage/snapshots/incoming_image.cc
+    runtime/memory/memory_snapshots.cc runtime/memory/memory_snapshots.h runtime/multi/environment.h
+    runtime/multi/group_id.h runtime/multi/group_set.cc runtime/multi/group_set.h runtime/multi/group_set_options.cc
+    runtime/multi/group_set_options.h runtime/multi/log_budget.cc runtime/multi/log_budget.h
+    runtime/multi/process_directory.cc runtime/multi/process_directory.h runtime/multi/replica.cc
+    runtime/multi/replica.h runtime/multi/replica_files.cc runtime/multi/replica_files.h
+    runtime/multi/replica_machine.h runtime/multi/replica_records.cc runtime/multi/replica_records.h
+    runtime/multi/replica_removal.cc runtime/multi/replica_table.cc runtime/multi/replica_table.h
+    runtime/multi/tick_scheduler.cc runtime/multi/tick_scheduler.h runtime/multi/placement/leader_balancer.cc
+    runtime/multi/placement/leader_balancer.h runtime/multi/placement/placement.cc runtime/multi/placement/placement.h
+    runtime/multi/placement/replica_mover.cc runtime/multi/placement/replica_mover.h
+    runtime/multi/transport/catch_up_limiter.cc runtime/multi/transport/catch_up_limiter.h
+    runtime/multi/transport/multi_transport.cc runtime/multi/transport/multi_transport.h
+    runtime/multi/transport/records.cc runtime/multi/transport/records.h runtime/multi/transport/replica_catch_up.cc
+    runtime/multi/transport/replica_id.h runtime/multi/transport/replica_transport.cc
+    runtime/multi/transport/replica_transport.h runtime/multi/transport/send_queues.cc
+    runtime/multi/transport/send_queues.h runtime/objects/chunk_exchange.cc runtime/objects/chunk_exchange.h
+    runtime/objects/chunk_fetcher.cc runtime/objects/chunk_fetcher.h runtime/objects/chunk_pins.cc
+    runtime/objects/chunk_pins.h runtime/objects/chunk_store.cc runtime/objects/chunk_store.h runtime/objects/fields.h
+    runtime/objects/object_format.cc runtime/objects/object_format.h runtime/objects/object_machine.cc
+    runtime/objects/object_machine.h runtime/objects/object_options.h runtime/objects/object_reader.cc
+    runtime/objects/object_reader.h runtime/objects/object_replica.cc runtime/objects/object_replica.h
+    runtime/objects/object_snapshots.cc runtime/objects/object_snapshots.h runtime/objects/object_state.cc
+    runtime/objects/object_state.h runtime/objects/object_table.cc runtime/objects/object_table.h
+    runtime/objects/reclaimer.cc runtime/objects/reclaimer.h runtime/objects/replica_host.h
+    runtime/objects/scrubber.cc runtime/objects/scrubber.h runtime/objects/space_guard.cc
+    runtime/objects/space_guard.h runtime/objects/state_encoding.cc runtime/peers/group_transport.h
+    runtime/peers/outgoing.cc runtime/peers/outgoing.h runtime/peers/peers.cc runtime/peers/peers.h
+    runtime/peers/topic.h runtime/rocks/background_work.h runtime/rocks/deferring_file_system.cc
+    runtime/rocks/deferring_file_system.h runtime/rocks/disk_tables.cc runtime/rocks/disk_tables.h
+    runtime/rocks/ingestion_file_system.cc runtime/rocks/ingestion_file_system.h runtime/rocks/rocksdb_options.cc
+    runtime/rocks/rocksdb_options.h runtime/rocks/rocksdb_versions.h runtime/rocks/sorted_files.cc
+    runtime/rocks/sorted_files.h runtime/rocks/state_copy.cc runtime/rocks/state_copy.h runtime/rocks/state_files.cc
+    runtime/rocks/state_files.h runtime/rocks/state_files_writes.cc runtime/rocks/state_folders.cc
+    runtime/rocks/state_folders.h runtime/rocks/storage_environment.cc runtime/rocks/storage_environment.h
+    runtime/storage/blobs/data_log.cc runtime/storage/blobs/data_log.h runtime/storage/blobs/file_data_store.cc
+    runtime/storage/blobs/file_data_store.h runtime/storage/packs/catalog.cc runtime/storage/packs/catalog.h
+    runtime/storage/packs/pack_file.cc runtime/storage/packs/pack_file.h runtime/storage/packs/pack_format.cc
+    runtime/storage/packs/pack_format.h runtime/storage/packs/pack_store.cc runtime/storage/packs/pack_store.h
+    runtime/storage/packs/pack_writer.cc runtime/storage/packs/pack_writer.h runtime/storage/shared_log/committer.cc
+    runtime/storage/shared_log/committer.h runtime/storage/shared_log/format.cc runtime/storage/shared_log/format.h
+    runtime/storage/shared_log/frame_writer.cc runtime/storage/shared_log/frame_writer.h
+    runtime/storage/shared_log/live_index.cc runtime/storage/shared_log/live_index.h
+    runtime/storage/shared_log/options.h runtime/storage/shared_log/payload_reader.cc
+    runtime/storage/shared_log/payload_reader.h runtime/storage/shared_log/recovery.cc
+    runtime/storage/shared_log/recovery.h runtime/storage/shared_log/replica_log.cc
+    runtime/storage/shared_log/replica_log.h runtime/storage/shared_log/rewriter.cc
+    runtime/storage/shared_log/rewriter.h runtime/storage/shared_log/segment_pool.cc
+    runtime/storage/shared_log/segment_pool.h runtime/storage/shared_log/shared_log.cc
+    runtime/storage/shared_log/shared_log.h runtime/storage/snapshots/checkpoint_image.cc
+    runtime/storage/snapshots/checkpoint_image.h runtime/storage/snapshots/file_snapshot_store.cc
+    runtime/storage/snapshots/file_snapshot_store.h runtime/storage/snapshots/image.cc
+    runtime/storage/snapshots/image.h runtime/storage/snapshots/incoming_image.cc
     runtime/storage/snapshots/incoming_image.h runtime/storage/snapshots/read_ahead.cc
     runtime/storage/snapshots/read_ahead.h runtime/storage/snapshots/stored_checkpoint.cc
     runtime/storage/snapshots/stored_checkpoint.h runtime/storage/wal/log.cc runtime/storage/wal/log.h
@@ -873,41 +1012,50 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/full/version_check.cc sim/full/version_check.h sim/full/wires.cc sim/full/wires.h sim/member/administrator.cc
     sim/member/administrator.h sim/member/api.cc sim/member/api.h sim/member/auth_clients.cc sim/member/auth_clients.h
     sim/member/bad_requests.cc sim/member/bad_requests.h sim/member/command_line.cc sim/member/command_line.h
-    sim/member/context.cc sim/member/context.h sim/member/damage.cc sim/member/damage.h sim/member/directories.cc
-    sim/member/directories.h sim/member/etcd_wal.cc sim/member/etcd_wal.h sim/member/fleet.h sim/member/goals.h
-    sim/member/host.cc sim/member/host.h sim/member/http1_exchange.cc sim/member/http2_exchange.cc
-    sim/member/http_exchange.cc sim/member/http_exchange.h sim/member/monitor.cc sim/member/monitor.h
-    sim/member/nemesis.cc sim/member/nemesis.h sim/member/operator.cc sim/member/operator.h sim/member/procedure.cc
-    sim/member/procedure.h sim/member/process.cc sim/member/process.h sim/member/process_network.cc
-    sim/member/process_network.h sim/member/restore_command.cc sim/member/restore_command.h sim/member/rpc_response.cc
-    sim/member/rpc_response.h sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc
-    sim/member/simulated_node.h sim/member/simulation.cc sim/member/simulation.h sim/member/stalled_client.cc
-    sim/member/stalled_client.h sim/member/task_list.h sim/member/typed_clients.cc sim/member/typed_clients.h
-    sim/member/typed_context.h sim/member/typed_errands.cc sim/member/typed_errands.h sim/member/typed_leases.cc
-    sim/member/typed_leases.h sim/member/typed_registers.cc sim/member/typed_registers.h sim/member/visitors.cc
-    sim/member/visitors.h sim/member/watcher.cc sim/member/watcher.h sim/member/workload.cc sim/member/workload.h
-    sim/member/zookeeper_clients.cc sim/member/zookeeper_clients.h sim/member/zookeeper_import.cc
-    sim/member/zookeeper_import.h sim/own/batching_replica.cc sim/own/batching_replica.h sim/own/exercised_machine.cc
-    sim/own/exercised_machine.h sim/own/model_judge.cc sim/own/model_judge.h sim/own/modelled_application.cc
-    sim/own/modelled_application.h sim/own/modelled_replica.cc sim/own/modelled_replica.h sim/own/quoted.cc
-    sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h sim/own/user_call.cc sim/own/user_call.h
-    sim/own/user_machine.cc sim/own/user_machine.h sim/rocks/disk_engine_options.cc sim/rocks/disk_engine_options.h
-    sim/rocks/disk_tables_options.cc sim/rocks/disk_tables_options.h sim/rocks/fiber.cc sim/rocks/fiber.h
-    sim/rocks/rocksdb_hooks.cc sim/rocks/rocksdb_hooks.h sim/rocks/simulated_environment.cc
-    sim/rocks/simulated_environment.h sim/rocks/simulated_file_system.cc sim/rocks/simulated_file_system.h
-    sim/rocks/simulated_threads.cc sim/rocks/simulated_threads.h sim/rocks/table_map.cc sim/rocks/table_map.h
-    sim/service/client_calls.cc sim/service/client_calls.h sim/service/client_keys.cc sim/service/client_keys.h
-    sim/service/client_leases.cc sim/service/client_leases.h sim/service/client_lines.cc sim/service/client_lines.h
-    sim/service/client_members.cc sim/service/client_members.h sim/service/client_space.cc sim/service/client_space.h
-    sim/service/client_users.cc sim/service/client_users.h sim/service/client_watches.cc sim/service/client_watches.h
-    sim/service/clients.cc sim/service/clients.h sim/service/connections.cc sim/service/connections.h
-    sim/service/goals.cc sim/service/goals.h sim/service/habits.h sim/service/judge.cc sim/service/judge.h
-    sim/service/judge_leases.cc sim/service/judge_lines.cc sim/service/judge_members.cc sim/service/judge_responses.cc
-    sim/service/judge_users.cc sim/service/judge_watches.cc sim/service/ledger.cc sim/service/ledger.h
-    sim/service/plain_history.cc sim/service/plain_history.h sim/service/service_application.cc
-    sim/service/service_application.h sim/service/service_replica.cc sim/service/service_replica.h
-    sim/zookeeper/connection.cc sim/zookeeper/connection.h sim/zookeeper/context.cc sim/zookeeper/context.h
-    sim/zookeeper/goals.h sim/zookeeper/judge.cc sim/zookeeper/judge.h sim/zookeeper/ledger.cc sim/zookeeper/ledger.h
+    sim/member/context.cc sim/member/context.h sim/member/damage.cc sim/member/damage.h sim/member/etcd_wal.cc
+    sim/member/etcd_wal.h sim/member/fleet.h sim/member/goals.h sim/member/host.cc sim/member/host.h
+    sim/member/http1_exchange.cc sim/member/http2_exchange.cc sim/member/http_exchange.cc sim/member/http_exchange.h
+    sim/member/monitor.cc sim/member/monitor.h sim/member/nemesis.cc sim/member/nemesis.h sim/member/operator.cc
+    sim/member/operator.h sim/member/procedure.cc sim/member/procedure.h sim/member/process.cc sim/member/process.h
+    sim/member/restore_command.cc sim/member/restore_command.h sim/member/rpc_response.cc sim/member/rpc_response.h
+    sim/member/run.cc sim/member/run.h sim/member/simulated_node.cc sim/member/simulated_node.h
+    sim/member/simulation.cc sim/member/simulation.h sim/member/stalled_client.cc sim/member/stalled_client.h
+    sim/member/typed_clients.cc sim/member/typed_clients.h sim/member/typed_context.h sim/member/typed_errands.cc
+    sim/member/typed_errands.h sim/member/typed_leases.cc sim/member/typed_leases.h sim/member/typed_registers.cc
+    sim/member/typed_registers.h sim/member/visitors.cc sim/member/visitors.h sim/member/watcher.cc
+    sim/member/watcher.h sim/member/workload.cc sim/member/workload.h sim/member/zookeeper_clients.cc
+    sim/member/zookeeper_clients.h sim/member/zookeeper_import.cc sim/member/zookeeper_import.h
+    sim/multi/client_process.cc sim/multi/client_process.h sim/multi/context.cc sim/multi/context.h sim/multi/goals.h
+    sim/multi/group_record.h sim/multi/host.cc sim/multi/host.h sim/multi/machines.cc sim/multi/machines.h
+    sim/multi/nemesis.cc sim/multi/nemesis.h sim/multi/object_requests.cc sim/multi/object_requests.h
+    sim/multi/operator.cc sim/multi/operator.h sim/multi/procedure.cc sim/multi/procedure.h sim/multi/process.cc
+    sim/multi/process.h sim/multi/process_checker.cc sim/multi/process_checker.h sim/multi/recovery.cc
+    sim/multi/recovery.h sim/multi/replica_checker.cc sim/multi/replica_checker.h sim/multi/seeds_main.cc
+    sim/multi/simulation.cc sim/multi/simulation.h sim/multi/space_checks.cc sim/multi/space_checks.h
+    sim/multi/tuning.cc sim/multi/tuning.h sim/multi/workload.cc sim/multi/workload.h sim/own/batching_replica.cc
+    sim/own/batching_replica.h sim/own/exercised_machine.cc sim/own/exercised_machine.h sim/own/model_judge.cc
+    sim/own/model_judge.h sim/own/modelled_application.cc sim/own/modelled_application.h sim/own/modelled_replica.cc
+    sim/own/modelled_replica.h sim/own/quoted.cc sim/own/quoted.h sim/own/state_images.cc sim/own/state_images.h
+    sim/own/user_call.cc sim/own/user_call.h sim/own/user_machine.cc sim/own/user_machine.h sim/process/directories.cc
+    sim/process/directories.h sim/process/process_network.cc sim/process/process_network.h sim/process/run_result.cc
+    sim/process/run_result.h sim/process/step_queue.cc sim/process/step_queue.h sim/process/task_list.h
+    sim/rocks/disk_engine_options.cc sim/rocks/disk_engine_options.h sim/rocks/disk_tables_options.cc
+    sim/rocks/disk_tables_options.h sim/rocks/fiber.cc sim/rocks/fiber.h sim/rocks/rocksdb_hooks.cc
+    sim/rocks/rocksdb_hooks.h sim/rocks/simulated_environment.cc sim/rocks/simulated_environment.h
+    sim/rocks/simulated_file_system.cc sim/rocks/simulated_file_system.h sim/rocks/simulated_threads.cc
+    sim/rocks/simulated_threads.h sim/rocks/table_map.cc sim/rocks/table_map.h sim/service/client_calls.cc
+    sim/service/client_calls.h sim/service/client_keys.cc sim/service/client_keys.h sim/service/client_leases.cc
+    sim/service/client_leases.h sim/service/client_lines.cc sim/service/client_lines.h sim/service/client_members.cc
+    sim/service/client_members.h sim/service/client_space.cc sim/service/client_space.h sim/service/client_users.cc
+    sim/service/client_users.h sim/service/client_watches.cc sim/service/client_watches.h sim/service/clients.cc
+    sim/service/clients.h sim/service/connections.cc sim/service/connections.h sim/service/goals.cc
+    sim/service/goals.h sim/service/habits.h sim/service/judge.cc sim/service/judge.h sim/service/judge_leases.cc
+    sim/service/judge_lines.cc sim/service/judge_members.cc sim/service/judge_responses.cc sim/service/judge_users.cc
+    sim/service/judge_watches.cc sim/service/ledger.cc sim/service/ledger.h sim/service/plain_history.cc
+    sim/service/plain_history.h sim/service/service_application.cc sim/service/service_application.h
+    sim/service/service_replica.cc sim/service/service_replica.h sim/zookeeper/connection.cc
+    sim/zookeeper/connection.h sim/zookeeper/context.cc sim/zookeeper/context.h sim/zookeeper/goals.h
+    sim/zookeeper/judge.cc sim/zookeeper/judge.h sim/zookeeper/ledger.cc sim/zookeeper/ledger.h
     sim/zookeeper/lock_client.cc sim/zookeeper/lock_client.h sim/zookeeper/random_client.cc
     sim/zookeeper/random_client.h sim/zookeeper/request_generator.cc sim/zookeeper/request_generator.h
     sim/zookeeper/session.cc sim/zookeeper/session.h sim/zookeeper/socket.h sim/zookeeper/stalled_client.cc
@@ -1057,6 +1205,14 @@ lockstep_library(lockstep.sim.incident.main.group
     lockstep.sim.recording.main.group lockstep.sim.script.main.group lockstep.sim.shrink.main.group
     lockstep.spec.properties.cluster_facts lockstep.spec.properties.followed_node lockstep.spec.refinement.main.group
     lockstep.traces.main.group lockstep.traces.readers.group lockstep.traces.trace_proto)
+lockstep_library(lockstep.traces.shared_recording
+  DIRECTORY traces
+  SOURCES shared_recording.cc
+  LINKS absl::statusor absl::strings lockstep.runtime.crc32c lockstep.traces.main.group lockstep.traces.trace_proto)
+lockstep_library(lockstep.cli.group_recordings
+  DIRECTORY cli
+  SOURCES group_recordings.cc
+  LINKS absl::status absl::strings lockstep.traces.shared_recording)
 lockstep_library(lockstep.traces.view.columns
   DIRECTORY traces/view
   SOURCES columns.cc
@@ -1072,12 +1228,13 @@ lockstep_library(lockstep.cli.replay_verbs.group
     scenario_replay.cc time_text.cc recording_replay.cc recording_scenario.cc replay.cc shrink.cc view.cc
   PARTS 4
   LINKS absl::status absl::statusor absl::strings absl::time lockstep.cli.campaign_verbs.group
-    lockstep.cli.fuzz_verb.group lockstep.cli.isolation.main.group lockstep.core.effect lockstep.core.log
-    lockstep.core.message lockstep.core.options lockstep.core.types lockstep.runtime.recording.make_core_build
-    lockstep.sim.campaign lockstep.sim.incident.main.group lockstep.sim.main.group lockstep.sim.own.main.group
-    lockstep.sim.recording.main.group lockstep.sim.recording.playback.group lockstep.sim.run
-    lockstep.sim.script.main.group lockstep.sim.shrink.main.group lockstep.spec.trace.main.group
-    lockstep.traces.main.group lockstep.traces.readers.group lockstep.traces.text lockstep.traces.trace_proto
+    lockstep.cli.fuzz_verb.group lockstep.cli.group_recordings lockstep.cli.isolation.main.group lockstep.core.effect
+    lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types
+    lockstep.runtime.recording.make_core_build lockstep.sim.campaign lockstep.sim.incident.main.group
+    lockstep.sim.main.group lockstep.sim.own.main.group lockstep.sim.recording.main.group
+    lockstep.sim.recording.playback.group lockstep.sim.run lockstep.sim.script.main.group
+    lockstep.sim.shrink.main.group lockstep.spec.trace.main.group lockstep.traces.main.group
+    lockstep.traces.readers.group lockstep.traces.shared_recording lockstep.traces.text lockstep.traces.trace_proto
     lockstep.traces.view.trace_page pkg:CLI11 pkg:nlohmann_json)
 lockstep_component(sim
   LINKS Lockstep::check Lockstep::kv lockstep.cli.replay_verbs.group lockstep.sim.campaign)
@@ -1233,6 +1390,12 @@ lockstep_library(lockstep.sim.zookeeper.main.group
     lockstep.core.message lockstep.core.options lockstep.core.types lockstep.kvsm.main.group
     lockstep.kvsm.memory.main.group lockstep.kvsm.znodes.main.group lockstep.kvsm.znodes.model.main.group
     lockstep.runtime.crc32c lockstep.runtime.files lockstep.runtime.memory.main.group lockstep.sim.main.group)
+lockstep_library(lockstep.sim.process.main.group
+  DIRECTORY sim/process
+  SOURCES process_network.cc directories.cc step_queue.cc run_result.cc
+  PARTS 1
+  LINKS absl::status absl::statusor lockstep.core.check lockstep.core.types lockstep.runtime.files
+    lockstep.runtime.memory.main.group lockstep.sim.main.group)
 lockstep_library(lockstep.sim.rocks.disk_engine_options
   DIRECTORY sim/rocks
   SOURCES disk_engine_options.cc
@@ -1255,13 +1418,28 @@ lockstep_library(lockstep.sim.disk_runner
   LINKS lockstep.kvsm.disk.main.group lockstep.runtime.memory.main.group lockstep.sim.full.main.group
     lockstep.sim.main.group lockstep.sim.rocks.disk_engine_options lockstep.sim.rocks.table_map lockstep.sim.run
     lockstep.sim.service.main.group)
+lockstep_library(lockstep.sim.multi.main.group
+  DIRECTORY sim/multi
+  SOURCES tuning.cc context.cc process.cc replica_checker.cc machines.cc process_checker.cc host.cc procedure.cc
+    operator.cc client_process.cc object_requests.cc workload.cc nemesis.cc space_checks.cc recovery.cc simulation.cc
+  PARTS 2
+  LINKS absl::flat_hash_set absl::status absl::statusor absl::strings lockstep.client.caller
+    lockstep.client.objects.main.group lockstep.core.configuration lockstep.core.effect lockstep.core.fingerprint
+    lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types lockstep.runtime.crc32c
+    lockstep.runtime.driver.main.group lockstep.runtime.files lockstep.runtime.group.main.group
+    lockstep.runtime.machine.map_machine lockstep.runtime.memory.main.group lockstep.runtime.multi.main.group
+    lockstep.runtime.multi.placement.main.group lockstep.runtime.multi.transport.main.group
+    lockstep.runtime.objects.main.group lockstep.runtime.objects.object_format lockstep.runtime.peers.peers
+    lockstep.runtime.storage.packs.main.group lockstep.runtime.storage.shared_log.main.group
+    lockstep.sim.full.wires.group lockstep.sim.main.group lockstep.sim.process.main.group
+    lockstep.spec.properties.main.group lockstep.spec.refinement.main.group)
 lockstep_library(lockstep.sim.member.main.group
   DIRECTORY sim/member
-  SOURCES context.cc directories.cc process.cc process_network.cc simulated_node.cc command_line.cc damage.cc
-    restore_command.cc host.cc http1_exchange.cc http2_exchange.cc http_exchange.cc rpc_response.cc api.cc workload.cc
-    procedure.cc operator.cc auth_clients.cc stalled_client.cc monitor.cc bad_requests.cc watcher.cc administrator.cc
-    visitors.cc etcd_wal.cc zookeeper_clients.cc zookeeper_import.cc nemesis.cc typed_clients.cc typed_errands.cc
-    typed_leases.cc typed_registers.cc simulation.cc run.cc
+  SOURCES context.cc process.cc simulated_node.cc command_line.cc damage.cc restore_command.cc host.cc
+    http1_exchange.cc http2_exchange.cc http_exchange.cc rpc_response.cc api.cc workload.cc procedure.cc operator.cc
+    auth_clients.cc stalled_client.cc monitor.cc bad_requests.cc watcher.cc administrator.cc visitors.cc etcd_wal.cc
+    zookeeper_clients.cc zookeeper_import.cc nemesis.cc typed_clients.cc typed_errands.cc typed_leases.cc
+    typed_registers.cc simulation.cc run.cc
   PARTS 4
   LINKS absl::status absl::statusor absl::str_format absl::strings lockstep.core.check lockstep.core.effect
     lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types lockstep.kvsm.api.api_proto
@@ -1272,9 +1450,9 @@ lockstep_library(lockstep.sim.member.main.group
     lockstep.server.http.main.group lockstep.server.kv.local_client lockstep.server.kv.main.group
     lockstep.server.member.main.group lockstep.server.member.settings lockstep.server.rpc.introspection_proto
     lockstep.server.rpc.rpc lockstep.server.telemetry.main.group lockstep.server.zookeeper.files.testing.main.group
-    lockstep.sim.disk_runner lockstep.sim.full.main.group lockstep.sim.main.group
-    lockstep.sim.rocks.disk_engine_options lockstep.sim.zookeeper.main.group pkg:libcrypto pkg:libnghttp2
-    pkg:nlohmann_json pkg:protobuf)
+    lockstep.sim.disk_runner lockstep.sim.full.wires.group lockstep.sim.main.group lockstep.sim.multi.main.group
+    lockstep.sim.process.main.group lockstep.sim.rocks.disk_engine_options lockstep.sim.zookeeper.main.group
+    pkg:libcrypto pkg:libnghttp2 pkg:nlohmann_json pkg:protobuf)
 lockstep_program(lockstep
   DIRECTORY cli
   SOURCES main.cc
