@@ -36,6 +36,8 @@ constexpr char kUsage[] = R"(usage: ./run bench objects [FLAG...] [large] [small
   --groups=N         the number of object groups (default: 1)
   --mib=N            the total size of the large objects (default: 1024)
   --streams=N        the number of large objects in transfer at once (default: 2)
+  --chunk-kib=N      the size of their chunks (default: 1024)
+  --window=N         the number of chunks in flight in each stream (default: 8)
   --objects=N        the number of small objects (default: 100000)
   --in-flight=N      the number of small objects in transfer at once (default: 1024)
 )";
@@ -46,6 +48,7 @@ struct Settings {
   uint64_t groups = 0;
   uint64_t large_bytes = 0;
   uint64_t streams = 0;
+  ObjectClientOptions client;
   uint64_t small_objects = 0;
   uint64_t in_flight = 0;
 };
@@ -161,7 +164,8 @@ class Run {
         bytes_(std::reduce(sizes_.begin(), sizes_.end())),
         directory_(settings.directory, 2 * bytes_),
         servers_(directory_.path(), groups_),
-        client_(servers_.client_addresses(), {.patience_micros = 60'000'000, .window = 1024}) {
+        client_(servers_.client_addresses(), {.patience_micros = 60'000'000, .window = 1024}),
+        objects_(client_, settings.client) {
     // This opens the sessions.
     for (uint64_t number = 0; number < groups_; ++number) Require(objects_.Put(Group(number), "first", "").status);
   }
@@ -231,7 +235,7 @@ class Run {
   const ScratchDirectory directory_;
   Servers servers_;
   Client client_;
-  const ObjectClient objects_{client_};
+  const ObjectClient objects_;
 };
 
 void MeasureLargeObjects(const Settings& settings) {
@@ -270,6 +274,8 @@ int Main(filestore::Arguments arguments) {
                           .groups = arguments.Number("--groups", 1, 1, 1000),
                           .large_bytes = arguments.Number("--mib", 1024, 1, 1 << 20) * kMiB,
                           .streams = arguments.Number("--streams", 2, 1, 64),
+                          .client = {.chunk_bytes = arguments.Number("--chunk-kib", 1024, 1, 2048) << 10,
+                                     .window_chunks = arguments.Number("--window", 8, 1, 1024)},
                           .small_objects = arguments.Number("--objects", 100'000, 1, 4'000'000),
                           .in_flight = arguments.Number("--in-flight", 1024, 1, 20'000)};
   const auto large = std::ranges::count(words, "large");
