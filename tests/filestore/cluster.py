@@ -130,11 +130,13 @@ class Cluster:
         assert len(counts) == 4
         return sum(map(int, counts))
 
-    def metric(self, number, name, group):
+    def metric(self, number, name):
+        """Returns the value for each group on a server."""
         with contextlib.closing(http.client.HTTPConnection(HOST, 7420 + number, timeout=TIMEOUT_SECONDS)) as connection:
             connection.request('GET', '/metrics')
             page = connection.getresponse().read().decode()
-        return int(re.search(rf'^lockstep_{name}{{group="{group}"}} (\d+)$', page, re.MULTILINE)[1])
+        return {int(group): int(value)
+                for group, value in re.findall(rf'^lockstep_{name}{{group="(\d+)"}} (\d+)$', page, re.MULTILINE)}
 
     def bulk_bytes(self):
         return sum(size_of(self.bulk(number)) for number in self.numbers)
@@ -152,7 +154,8 @@ class ClusterTest(unittest.TestCase):
         self.cluster = Cluster(self.scratch, count, flags)
         self.addCleanup(self.cluster.close)
         self.cluster.start(*self.cluster.numbers)
-        self.cluster.count_objects()
+        for number in self.cluster.numbers:
+            wait_for(lambda: min(self.cluster.metric(number, 'applied_index').values()) > 0, 'the bootstrap')
         return self.cluster
 
     def tearDown(self):

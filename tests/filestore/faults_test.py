@@ -28,9 +28,9 @@ class FaultsTest(ClusterTest):
     def wait_for_snapshots(self):
         """Waits until no server would replay the first file, which is in group 3, from its log after a restart."""
         cluster = self.cluster
-        last = max(cluster.metric(number, 'commit_index', 3) for number in cluster.numbers)
+        last = max(cluster.metric(number, 'commit_index')[3] for number in cluster.numbers)
         for number in cluster.numbers:
-            wait_for(lambda: cluster.metric(number, 'snapshot_index', 3) >= last, 'a snapshot')
+            wait_for(lambda: cluster.metric(number, 'snapshot_index')[3] >= last, 'a snapshot')
 
     def damage(self, pieces):
         """Changes a byte of one piece on each server, while all are stopped."""
