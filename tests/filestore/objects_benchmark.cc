@@ -270,6 +270,7 @@ void MeasureSmallObjects(const Settings& settings) {
 int Main(filestore::Arguments arguments) {
   const std::vector<std::string>& words = arguments.positional();
   if (!words.empty() && words[0] == "serve") return Serve(words), 0;
+  if (arguments.Text("--help").has_value()) return std::fputs(kUsage, stdout), 0;
   const Settings settings{.directory = arguments.Text("--directory").value_or("."),
                           .groups = arguments.Number("--groups", 1, 1, 1000),
                           .large_bytes = arguments.Number("--mib", 1024, 1, 1 << 20) * kMiB,
