@@ -160,6 +160,10 @@ lockstep_library(lockstep.runtime.storage.wal.log_index
   LINKS absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.effect lockstep.core.log
     lockstep.core.message lockstep.runtime.codec.main.group lockstep.runtime.crc32c lockstep.runtime.files
     lockstep.runtime.storage.wal.record)
+lockstep_library(lockstep.runtime.storage.wal.newest_segment
+  DIRECTORY runtime/storage/wal
+  SOURCES newest_segment.cc
+  LINKS absl::status absl::statusor absl::strings lockstep.runtime.crc32c lockstep.runtime.files)
 lockstep_library(lockstep.runtime.storage.wal.replay
   DIRECTORY runtime/storage/wal
   SOURCES replay.cc
@@ -170,7 +174,8 @@ lockstep_library(lockstep.runtime.storage.wal.log
   SOURCES log.cc log_read.cc
   LINKS absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.effect lockstep.core.log
     lockstep.core.message lockstep.runtime.codec.main.group lockstep.runtime.crc32c lockstep.runtime.files
-    lockstep.runtime.storage.wal.log_index lockstep.runtime.storage.wal.record lockstep.runtime.storage.wal.replay)
+    lockstep.runtime.storage.wal.log_index lockstep.runtime.storage.wal.newest_segment
+    lockstep.runtime.storage.wal.record lockstep.runtime.storage.wal.replay)
 lockstep_library(lockstep.runtime.group.main.group
   DIRECTORY runtime/group
   SOURCES group_options.cc group.cc group_requests.cc machine_kind.cc kind_exchange.cc cluster_version.cc
@@ -891,35 +896,36 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/storage/snapshots/read_ahead.h runtime/storage/snapshots/stored_checkpoint.cc
     runtime/storage/snapshots/stored_checkpoint.h runtime/storage/wal/log.cc runtime/storage/wal/log.h
     runtime/storage/wal/log_index.cc runtime/storage/wal/log_index.h runtime/storage/wal/log_read.cc
-    runtime/storage/wal/record.cc runtime/storage/wal/record.h runtime/storage/wal/replay.cc
-    runtime/storage/wal/replay.h server/common/fresh_reads.cc server/common/fresh_reads.h server/common/own_tasks.h
-    server/common/peer_calls.cc server/common/peer_calls.h server/common/peer_request.proto server/common/pieces.cc
-    server/common/pieces.h server/common/request_error.cc server/common/request_error.h
-    server/common/request_router.cc server/common/request_router.h server/common/side_channel.h
-    server/etcd/files/bbolt_format.h server/etcd/files/bbolt_reader.cc server/etcd/files/bbolt_reader.h
-    server/etcd/files/bbolt_writer.cc server/etcd/files/bbolt_writer.h server/etcd/files/etcd_backup.cc
-    server/etcd/files/etcd_backup.h server/etcd/files/etcd_entry.cc server/etcd/files/etcd_entry.h
-    server/etcd/files/etcd_files.proto server/etcd/files/etcd_form.h server/etcd/files/etcd_log.cc
-    server/etcd/files/etcd_log.h server/etcd/files/etcd_state.cc server/etcd/files/etcd_state.h
-    server/etcd/gateway/gateway_call.cc server/etcd/gateway/gateway_call.h server/etcd/gateway/json_gateway.cc
-    server/etcd/gateway/json_gateway.h server/etcd/gateway/json_messages.cc server/etcd/gateway/json_messages.h
-    server/etcd/gateway/paths.cc server/etcd/gateway/paths.h server/etcd/restore/latest_versions.cc
-    server/etcd/restore/latest_versions.h server/etcd/restore/plan.cc server/etcd/restore/plan.h
-    server/etcd/restore/rendezvous.cc server/etcd/restore/rendezvous.h server/etcd/restore/restored_image.cc
-    server/etcd/restore/restored_image.h server/etcd/restore/sha256.h server/etcd/restore/staging.cc
-    server/etcd/restore/staging.h server/etcd/service/access.cc server/etcd/service/access.h
-    server/etcd/service/auth_service.cc server/etcd/service/auth_service.h server/etcd/service/cluster_service.cc
-    server/etcd/service/cluster_service.h server/etcd/service/cluster_versions.cc
-    server/etcd/service/cluster_versions.h server/etcd/service/context.cc server/etcd/service/context.h
-    server/etcd/service/corruption_check.cc server/etcd/service/corruption_check.h server/etcd/service/errors.cc
-    server/etcd/service/errors.h server/etcd/service/garbage_collector.cc server/etcd/service/garbage_collector.h
-    server/etcd/service/jwt.cc server/etcd/service/jwt.h server/etcd/service/keys.cc server/etcd/service/keys.h
-    server/etcd/service/kv_machine.cc server/etcd/service/kv_machine.h server/etcd/service/kv_service.cc
-    server/etcd/service/kv_service.h server/etcd/service/leader_duties.cc server/etcd/service/leader_duties.h
-    server/etcd/service/leaderless.cc server/etcd/service/leaderless.h server/etcd/service/lease_ids.h
-    server/etcd/service/lease_service.cc server/etcd/service/lease_service.h server/etcd/service/line.cc
-    server/etcd/service/line.h server/etcd/service/lock_service.cc server/etcd/service/lock_service.h
-    server/etcd/service/long_writes.cc server/etcd/service/long_writes.h server/etcd/service/maintenance_service.cc
+    runtime/storage/wal/newest_segment.cc runtime/storage/wal/newest_segment.h runtime/storage/wal/record.cc
+    runtime/storage/wal/record.h runtime/storage/wal/replay.cc runtime/storage/wal/replay.h
+    server/common/fresh_reads.cc server/common/fresh_reads.h server/common/own_tasks.h server/common/peer_calls.cc
+    server/common/peer_calls.h server/common/peer_request.proto server/common/pieces.cc server/common/pieces.h
+    server/common/request_error.cc server/common/request_error.h server/common/request_router.cc
+    server/common/request_router.h server/common/side_channel.h server/etcd/files/bbolt_format.h
+    server/etcd/files/bbolt_reader.cc server/etcd/files/bbolt_reader.h server/etcd/files/bbolt_writer.cc
+    server/etcd/files/bbolt_writer.h server/etcd/files/etcd_backup.cc server/etcd/files/etcd_backup.h
+    server/etcd/files/etcd_entry.cc server/etcd/files/etcd_entry.h server/etcd/files/etcd_files.proto
+    server/etcd/files/etcd_form.h server/etcd/files/etcd_log.cc server/etcd/files/etcd_log.h
+    server/etcd/files/etcd_state.cc server/etcd/files/etcd_state.h server/etcd/gateway/gateway_call.cc
+    server/etcd/gateway/gateway_call.h server/etcd/gateway/json_gateway.cc server/etcd/gateway/json_gateway.h
+    server/etcd/gateway/json_messages.cc server/etcd/gateway/json_messages.h server/etcd/gateway/paths.cc
+    server/etcd/gateway/paths.h server/etcd/restore/latest_versions.cc server/etcd/restore/latest_versions.h
+    server/etcd/restore/plan.cc server/etcd/restore/plan.h server/etcd/restore/rendezvous.cc
+    server/etcd/restore/rendezvous.h server/etcd/restore/restored_image.cc server/etcd/restore/restored_image.h
+    server/etcd/restore/sha256.h server/etcd/restore/staging.cc server/etcd/restore/staging.h
+    server/etcd/service/access.cc server/etcd/service/access.h server/etcd/service/auth_service.cc
+    server/etcd/service/auth_service.h server/etcd/service/cluster_service.cc server/etcd/service/cluster_service.h
+    server/etcd/service/cluster_versions.cc server/etcd/service/cluster_versions.h server/etcd/service/context.cc
+    server/etcd/service/context.h server/etcd/service/corruption_check.cc server/etcd/service/corruption_check.h
+    server/etcd/service/errors.cc server/etcd/service/errors.h server/etcd/service/garbage_collector.cc
+    server/etcd/service/garbage_collector.h server/etcd/service/jwt.cc server/etcd/service/jwt.h
+    server/etcd/service/keys.cc server/etcd/service/keys.h server/etcd/service/kv_machine.cc
+    server/etcd/service/kv_machine.h server/etcd/service/kv_service.cc server/etcd/service/kv_service.h
+    server/etcd/service/leader_duties.cc server/etcd/service/leader_duties.h server/etcd/service/leaderless.cc
+    server/etcd/service/leaderless.h server/etcd/service/lease_ids.h server/etcd/service/lease_service.cc
+    server/etcd/service/lease_service.h server/etcd/service/line.cc server/etcd/service/line.h
+    server/etcd/service/lock_service.cc server/etcd/service/lock_service.h server/etcd/service/long_writes.cc
+    server/etcd/service/long_writes.h server/etcd/service/maintenance_service.cc
     server/etcd/service/maintenance_service.h server/etcd/service/member_id.h server/etcd/service/options.h
     server/etcd/service/passwords.cc server/etcd/service/passwords.h server/etcd/service/prefetcher.cc
     server/etcd/service/prefetcher.h server/etcd/service/range_index.h server/etcd/service/range_stream.cc

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/check.h"
 #include "runtime/codec/configuration_codec.h"
+#include "runtime/storage/wal/newest_segment.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -78,6 +79,14 @@ absl::Status CheckNotTruncated(const std::string& path, uint64_t size, const Rep
                                           "or replace this node as if it had lost its disk"));
 }
 
+// Refuses a log whose files end before the segment `newest`.
+absl::Status CheckHasSegment(const std::string& directory, const Replayed& replayed, uint32_t newest) {
+  if (newest <= (replayed.prepared.empty() ? replayed.end.segment : replayed.prepared.back())) return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat(directory, "/", SegmentName(newest),
+                                          " is missing, and may have held acknowledged entries. Put the file back, or "
+                                          "replace this node as if it had lost its disk"));
+}
+
 Record RecordOf(RecordType type) {
   Record record;
   record.type = type;
@@ -119,11 +128,17 @@ absl::Status WriteAheadLog::Create(Files& files, Entropy& entropy, const WriteAh
 absl::StatusOr<WriteAheadLog::Opened> WriteAheadLog::Open(Files& files, const WriteAheadLogOptions& options) {
   auto replayed = ReplayLog(files, options.directory, options.identity);
   if (!replayed.ok()) return replayed.status();
+  const auto newest = ReadNewestSegment(files, options.directory);
+  if (!newest.ok()) return newest.status();
+  if (absl::Status status = CheckHasSegment(options.directory, *replayed, *newest); !status.ok()) return status;
   Opened opened;
   opened.report = {replayed->segments.size(), replayed->bytes, replayed->torn_bytes, replayed->end, replayed->garbage};
   opened.stored = replayed->index.ToStoredLog();
   opened.log = std::unique_ptr<WriteAheadLog>(new WriteAheadLog(files, options, *replayed));
   if (absl::Status status = opened.log->OpenSegments(*replayed); !status.ok()) return status;
+  // The last process may not have synced this file. A full disk must not prevent a start, however.
+  const absl::Status saved = SaveNewestSegment(files, options.directory, replayed->end.segment);
+  if (!saved.ok() && !absl::IsResourceExhausted(saved)) return saved;
   opened.log->Rest();
   if (!opened.log->next_.has_value()) opened.log->PrepareNext(options.segment_bytes);
   return opened;
@@ -303,8 +318,14 @@ void WriteAheadLog::BeginNextSegment() {
 void WriteAheadLog::Write() {
   Batch batch = Encode();
   File& file = *segments_.rbegin()->second.file;
-  file.WriteAndSync(batch.offset, std::move(batch.parts),
-                    lifetime_.Guard([this](const absl::Status& status) { Written(status); }));
+  Completion done = lifetime_.Guard([this](const absl::Status& status) { Written(status); });
+  if (end_.address.offset == kSegmentHeaderBytes) {
+    // The first batch of a segment is acknowledged only once the loss of that segment would be noticed.
+    done = lifetime_.Guard([this, written = std::move(done)](const absl::Status& status) {
+      status.ok() ? UpdateNewestSegment(files_, options_.directory, end_.address.segment, written) : written(status);
+    });
+  }
+  file.WriteAndSync(batch.offset, std::move(batch.parts), std::move(done));
 }
 
 // A batch is written in whole blocks: it begins with what its first block holds already, and ends with zeros.

@@ -314,6 +314,39 @@ TEST_F(LogTest, AFailedSyncUndoesTheBatchAndTheLogGoesOnElsewhere) {
   EXPECT_EQ(Read(1, 2), (std::vector<std::string>{"a", "b"}));
 }
 
+TEST_F(LogTest, TheLossOfTheNewestSegmentIsNoticedWithoutAPreallocatedOne) {
+  clock.Advance(1);
+  faults.capacity = disk.used_bytes();
+  Append(1, 1, {std::string(3000, 'a')});
+  ASSERT_TRUE(Commit().ok());
+  Append(2, 1, {std::string(3000, 'b')});
+  ASSERT_TRUE(Commit().ok());
+  Crash();
+  ASSERT_EQ(SegmentFiles(), 2u);
+  Close();
+  disk.Remove("log/" + SegmentName(2));
+  const absl::Status refusal = TryOpen();
+  EXPECT_EQ(refusal.code(), absl::StatusCode::kDataLoss);
+  EXPECT_NE(refusal.message().find(SegmentName(2) + " is missing"), std::string::npos) << refusal;
+}
+
+TEST_F(LogTest, TheNewestSegmentIsRecordedAgainAtAStart) {
+  Append(1, 1, {std::string(3000, 'a')});
+  ASSERT_TRUE(Commit().ok());
+  Append(2, 1, {std::string(3000, 'b')});
+  ASSERT_TRUE(Commit().ok());
+  Close();
+  const std::string recorded = disk.Content("log/newest");
+  disk.Damage("log/newest", 12, 1);
+  Open();
+  EXPECT_EQ(stored.log.last_index(), 2u);
+  EXPECT_EQ(disk.Content("log/newest"), recorded);
+  Close();
+  disk.Remove("log/newest");
+  Open();
+  EXPECT_EQ(disk.Content("log/newest"), recorded);
+}
+
 TEST_F(LogTest, ManyFailuresInARow) {
   Append(1, 1, {"a"});
   ASSERT_TRUE(Commit().ok());
@@ -483,7 +516,7 @@ TEST_F(LogTest, SparesCanBeRemoved) {
     log->Compact({base, 1}, {0, Members(3)});
     ASSERT_TRUE(Commit().ok());
     clock.Advance(1000);
-    EXPECT_EQ(disk.Paths().size() > SegmentFiles(), base == 30);
+    EXPECT_EQ(disk.Paths().size() > SegmentFiles() + 1, base == 30);
   }
 }
 

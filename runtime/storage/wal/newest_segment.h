@@ -1,0 +1,30 @@
+// The file `newest` names the newest segment that holds acknowledged records.
+//
+// Nothing in a segment says that a later one exists. Without this file, a log that has lost its newest segment would
+// therefore look complete whenever the segment after that one has not been preallocated yet.
+#ifndef LOCKSTEP_RUNTIME_STORAGE_WAL_NEWEST_SEGMENT_H_
+#define LOCKSTEP_RUNTIME_STORAGE_WAL_NEWEST_SEGMENT_H_
+
+#include <cstdint>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "runtime/files.h"
+
+namespace lockstep::runtime {
+
+// Returns the recorded number. It is 0 if the file is missing, as in the logs of earlier releases, or if its write was
+// torn. Errors: those of the disk.
+absl::StatusOr<uint32_t> ReadNewestSegment(Files& files, const std::string& directory);
+
+// Creates or replaces the file, and blocks until it is durable. Errors: those of the disk.
+absl::Status SaveNewestSegment(Files& files, const std::string& directory, uint32_t segment);
+
+// Overwrites the file in place, which needs no free space. `done` runs once that is durable, or within this call if
+// the file cannot be opened. A missing file is not an error.
+void UpdateNewestSegment(Files& files, const std::string& directory, uint32_t segment, const Completion& done);
+
+}  // namespace lockstep::runtime
+
+#endif  // LOCKSTEP_RUNTIME_STORAGE_WAL_NEWEST_SEGMENT_H_
