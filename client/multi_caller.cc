@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/port_connection.h"
 
@@ -302,7 +303,7 @@ absl::Status MultiCaller::ExplainTimeout(const Group& group, const absl::Status&
     if (process->is_usable && status == group.statuses.end()) continue;
     const absl::Status& why = process->is_usable ? status->second.serving : process->trouble;
     if (why.ok() || absl::IsNotFound(why) || ++reasons > kReasonsMax) continue;
-    absl::StrAppend(&message, "; ", address, ": ", why.message());
+    absl::StrAppend(&message, "; ", absl::StartsWith(why.message(), address) ? "" : address + ": ", why.message());
   }
   return absl::DeadlineExceededError(message);
 }
