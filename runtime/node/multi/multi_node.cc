@@ -169,11 +169,11 @@ class MultiNode::Impl {
   }
 
   // `start` may run after this call has timed out, so it must not refer to the caller's variables.
-  Answer Await(GroupId group, uint64_t bytes, int64_t timeout_micros, RequestQueue::Start start) {
+  Answer Await(GroupId group, SharedBytes payload, int64_t timeout_micros, RequestQueue::Start start) {
     if (IsOnLoop()) return {.status = WaitsOnLoop()};
     const auto promise = std::make_shared<std::promise<Answer>>();
     std::future<Answer> future = promise->get_future();
-    absl::Status queued = requests.Submit(group, bytes, timeout_micros, std::move(start),
+    absl::Status queued = requests.Submit(group, std::move(payload), timeout_micros, std::move(start),
                                           [promise](Answer answer) { promise->set_value(std::move(answer)); });
     if (!queued.ok()) return {.status = std::move(queued)};
     // The timeout holds even if the loop is stuck.
@@ -184,7 +184,7 @@ class MultiNode::Impl {
   // Returns a request that calls `start(Group&, AnswerDone)` if the replica is running.
   template <typename Call>
   RequestQueue::Start OnGroup(GroupId id, Call start) {
-    return [this, id, start = std::move(start)](AnswerDone done) mutable -> Started {
+    return [this, id, start = std::move(start)](const SharedBytes& /*payload*/, AnswerDone done) mutable -> Started {
       Group* const group = groups().Find(id);
       if (group == nullptr) return groups().CheckRunning(id);
       return start(*group, std::move(done));
@@ -195,7 +195,7 @@ class MultiNode::Impl {
   template <typename Call>
   Answer AwaitOnMember(GroupId id, uint32_t number, Pick pick, int64_t timeout_micros, Call start) {
     return Await(
-        id, 0, timeout_micros, OnGroup(id, [id, number, pick, start](Group& group, AnswerDone done) -> Started {
+        id, {}, timeout_micros, OnGroup(id, [id, number, pick, start](Group& group, AnswerDone done) -> Started {
           const std::optional<NodeId> member = FindMember(group, number, pick);
           // A follower's configuration may be outdated. It refuses any member, and names the leader.
           if (member.has_value() || group.state().role != Role::kLeader) {
@@ -208,24 +208,29 @@ class MultiNode::Impl {
   // Waits for `start(GroupSet&, AnswerDone)`.
   template <typename Call>
   absl::Status AwaitOnSet(int64_t timeout_micros, Call start) {
-    return Await(0, 0, timeout_micros,
-                 [this, start](AnswerDone done) -> Started {
+    return Await(0, {}, timeout_micros,
+                 [this, start](const SharedBytes& /*payload*/, AnswerDone done) -> Started {
                    start(groups(), std::move(done));
                    return kNotCancellable;
                  })
         .status;
   }
 
-  RequestQueue::Start Proposal(GroupId id, SharedBytes command) {
-    return OnGroup(id, [command = std::move(command)](Group& group, AnswerDone done) mutable {
-      return group.Propose(std::move(command), std::move(done));
-    });
+  // The closure is small enough to need no allocation.
+  RequestQueue::Start Proposal(GroupId id) {
+    return [this, id](SharedBytes command, AnswerDone done) -> Started {
+      Group* const group = groups().Find(id);
+      if (group == nullptr) return groups().CheckRunning(id);
+      return group->Propose(std::move(command), std::move(done));
+    };
   }
 
-  RequestQueue::Start Query(GroupId id, std::string query, ReadLevel level) {
-    return OnGroup(id, [query = std::move(query), level](Group& group, AnswerDone done) mutable {
-      return group.Read(std::move(query), level, std::move(done));
-    });
+  RequestQueue::Start Query(GroupId id, ReadLevel level) {
+    return [this, id, level](const SharedBytes& query, AnswerDone done) -> Started {
+      Group* const group = groups().Find(id);
+      if (group == nullptr) return groups().CheckRunning(id);
+      return group->Read(std::string(query.view()), level, std::move(done));
+    };
   }
 
   LinuxProcess process;
@@ -295,27 +300,22 @@ absl::Status MultiNode::DestroyGroup(GroupId group, int64_t timeout_micros) {
 // ---- Commands and queries --------------------------------------------------------------------------------
 
 Answer MultiNode::Propose(GroupId group, std::string command, int64_t timeout_micros) {
-  const uint64_t bytes = command.size();
-  return impl_->Await(group, bytes, timeout_micros, impl_->Proposal(group, SharedBytes(std::move(command))));
+  return impl_->Await(group, SharedBytes(std::move(command)), timeout_micros, impl_->Proposal(group));
 }
 
 Answer MultiNode::Read(GroupId group, std::string query, ReadLevel level, int64_t timeout_micros) {
-  const uint64_t bytes = query.size();
-  return impl_->Await(group, bytes, timeout_micros, impl_->Query(group, std::move(query), level));
+  return impl_->Await(group, SharedBytes(std::move(query)), timeout_micros, impl_->Query(group, level));
 }
 
 absl::Status MultiNode::Propose(GroupId group, SharedBytes command, AnswerDone done, int64_t timeout_micros) {
   if (done == nullptr) return absl::InvalidArgumentError("the callback is null");
-  const uint64_t bytes = command.size();
-  return impl_->requests.Submit(group, bytes, timeout_micros, impl_->Proposal(group, std::move(command)),
-                                std::move(done));
+  return impl_->requests.Submit(group, std::move(command), timeout_micros, impl_->Proposal(group), std::move(done));
 }
 
 absl::Status MultiNode::Read(GroupId group, std::string query, ReadLevel level, AnswerDone done,
                              int64_t timeout_micros) {
   if (done == nullptr) return absl::InvalidArgumentError("the callback is null");
-  const uint64_t bytes = query.size();
-  return impl_->requests.Submit(group, bytes, timeout_micros, impl_->Query(group, std::move(query), level),
+  return impl_->requests.Submit(group, SharedBytes(std::move(query)), timeout_micros, impl_->Query(group, level),
                                 std::move(done));
 }
 
@@ -331,7 +331,7 @@ absl::Status MultiNode::WaitUntilReady(GroupId group, int64_t timeout_micros) {
     absl::Status obstacle = is_running ? replica->node.ready : absl::UnavailableError("the replica is not running");
     if (obstacle.ok()) {
       const auto start = [](Group& running, AnswerDone done) { return running.AwaitCurrentState(std::move(done)); };
-      obstacle = impl_->Await(group, 0, deadline - impl_->NowMicros(), impl_->OnGroup(group, start)).status;
+      obstacle = impl_->Await(group, {}, deadline - impl_->NowMicros(), impl_->OnGroup(group, start)).status;
     }
     if (obstacle.ok()) return obstacle;
     if (impl_->NowMicros() + kRetryMicros >= deadline) {
@@ -345,7 +345,7 @@ absl::Status MultiNode::WaitUntilReady(GroupId group, int64_t timeout_micros) {
 
 Answer MultiNode::AddMember(GroupId group, const NewReplica& replica, int64_t timeout_micros) {
   if (absl::Status status = CheckAddress("address", replica.address, true); !status.ok()) return {.status = status};
-  return impl_->Await(group, 0, timeout_micros, impl_->OnGroup(group, [replica](Group& running, AnswerDone done) {
+  return impl_->Await(group, {}, timeout_micros, impl_->OnGroup(group, [replica](Group& running, AnswerDone done) {
     running.AddMember(replica.id, replica.address, std::move(done));
     return kNotCancellable;
   }));
@@ -386,18 +386,19 @@ Answer MultiNode::MoveReplica(GroupId group, uint32_t from, const NewReplica& to
                                     std::move(done));
     return kNotCancellable;
   };
-  return impl_->Await(group, 0, timeout_micros, impl_->OnGroup(group, start));
+  return impl_->Await(group, {}, timeout_micros, impl_->OnGroup(group, start));
 }
 
 absl::Status MultiNode::HandOver(int64_t timeout_micros) {
   const int64_t deadline = impl_->Deadline(timeout_micros);
   // A transfer that was under way can bring a leadership here during a round, so the last round must find none.
   for (bool is_first = true;; is_first = false) {
-    const Answer round = impl_->Await(0, 0, deadline - impl_->NowMicros(), [&impl = *impl_, is_first](AnswerDone done) {
-      if (is_first) impl.process.StopBalancing();
-      HandOverAll(impl.groups(), std::move(done));
-      return kNotCancellable;
-    });
+    const Answer round = impl_->Await(0, {}, deadline - impl_->NowMicros(),
+                                      [&impl = *impl_, is_first](const SharedBytes& /*payload*/, AnswerDone done) {
+                                        if (is_first) impl.process.StopBalancing();
+                                        HandOverAll(impl.groups(), std::move(done));
+                                        return kNotCancellable;
+                                      });
     if (round.index == 0) return round.status;
     if (impl_->NowMicros() >= deadline) return TimeoutAnswer().status;
   }
@@ -421,7 +422,7 @@ Answer MultiNode::Backup(GroupId group, const std::string& directory, ReadLevel 
     });
     return kNotCancellable;
   };
-  return impl_->Await(group, 0, timeout_micros, impl_->OnGroup(group, std::move(start)));
+  return impl_->Await(group, {}, timeout_micros, impl_->OnGroup(group, std::move(start)));
 }
 
 absl::Status MultiNode::RestoreGroup(GroupId group, const std::string& kind, const std::string& directory,

@@ -10,24 +10,19 @@ Answer TimeoutAnswer() {
           .reason = effect::Reason::kTimedOut};
 }
 
-struct RequestQueue::Started {
-  GroupId group = 0;
-  RequestId id = 0;
-  AnswerDone done;  // It is null once the request has been answered.
-  Deadlines::iterator deadline;
-};
-
 RequestQueue::RequestQueue(EventLoop& loop, const RequestLimits& limits, Cancel cancel)
     : loop_(loop), limits_(limits), cancel_(std::move(cancel)), timer_(loop) {}
 
-absl::Status RequestQueue::Submit(GroupId group, uint64_t bytes, int64_t timeout_micros, Start start, AnswerDone done) {
+absl::Status RequestQueue::Submit(GroupId group, SharedBytes payload, int64_t timeout_micros, Start start,
+                                  AnswerDone done) {
+  const uint64_t bytes = payload.size();
   const int64_t deadline = loop_.ReadMonotonic().micros + std::clamp<int64_t>(timeout_micros, 0, kLongestTimeoutMicros);
   const std::lock_guard lock(mutex_);
   if (is_closed_) return absl::FailedPreconditionError("this node is shutting down");
   if (!queued_.empty() && (queued_.size() >= limits_.requests_max || queued_bytes_ + bytes > limits_.bytes_max)) {
     return absl::ResourceExhaustedError("too many requests wait for this node: try again later");
   }
-  queued_.push_back({group, deadline, std::move(start), std::move(done)});
+  queued_.push_back({group, deadline, std::move(payload), std::move(start), std::move(done)});
   queued_bytes_ += bytes;
   // Posting under the lock orders the task before those that follow Close.
   if (queued_.size() == 1) loop_.Post([this] { StartQueued(); });
@@ -40,57 +35,74 @@ void RequestQueue::Close() {
 }
 
 void RequestQueue::StartQueued() {
-  std::vector<Queued> batch;
   {
     const std::lock_guard lock(mutex_);
-    batch.swap(queued_);
+    starting_.swap(queued_);
     queued_bytes_ = 0;
   }
-  for (Queued& queued : batch) {
-    const auto request = std::make_shared<Started>();
-    request->group = queued.group;
-    request->done = std::move(queued.done);
-    request->deadline = deadlines_.emplace_hint(deadlines_.end(), queued.deadline_micros, request);
+  for (Queued& queued : starting_) {
+    if (free_slots_.empty()) {
+      free_slots_.push_back(static_cast<uint32_t>(slots_.size()));
+      slots_.emplace_back();
+    }
+    const uint32_t index = free_slots_.back();
+    free_slots_.pop_back();
+    Slot& slot = slots_[index];
+    const uint32_t generation = slot.generation;
+    slot = {generation, queued.group, 0, queued.deadline_micros, std::move(queued.done)};
+    ExpireAt(queued.deadline_micros);
     const absl::StatusOr<RequestId> id =
-        queued.start([this, request](Answer answer) { Finish(*request, std::move(answer)); });
+        queued.start(std::move(queued.payload),
+                     [this, index, generation](Answer answer) { Finish(index, generation, std::move(answer)); });
     if (id.ok()) {
-      request->id = *id;
+      slot.id = *id;
     } else {
-      Finish(*request, {.status = id.status()});
+      Finish(index, generation, {.status = id.status()});
     }
   }
-  SetTimer();
+  starting_.clear();
 }
 
-void RequestQueue::Finish(Started& request, Answer answer) {
-  if (request.done == nullptr) return;
-  const AnswerDone done = std::exchange(request.done, nullptr);
-  deadlines_.erase(request.deadline);
-  done(std::move(answer));
+void RequestQueue::Finish(uint32_t index, uint32_t generation, Answer answer) {
+  Slot& slot = slots_[index];
+  if (slot.generation != generation) return;
+  ++slot.generation;
+  free_slots_.push_back(index);
+  std::exchange(slot.done, nullptr)(std::move(answer));
 }
 
 // The timer is left alone when a request ends, so it may fire early.
-void RequestQueue::SetTimer() {
-  if (deadlines_.empty() || (timer_.is_set() && timer_due_micros_ <= deadlines_.begin()->first)) return;
-  timer_due_micros_ = deadlines_.begin()->first;
-  timer_.Set(std::max<int64_t>(0, timer_due_micros_ - loop_.ReadMonotonic().micros), [this] { Expire(); });
+void RequestQueue::ExpireAt(int64_t micros) {
+  if (timer_.is_set() && timer_due_micros_ <= micros) return;
+  timer_due_micros_ = micros;
+  timer_.Set(std::max<int64_t>(0, micros - loop_.ReadMonotonic().micros), [this] { Expire(); });
 }
 
 void RequestQueue::Expire() {
+  // Scans are this far apart for each slot, so that they take a small share of the loop's time.
+  constexpr size_t kSlotsPerMicro = 10;
   const int64_t now = loop_.ReadMonotonic().micros;
-  while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
-    const std::shared_ptr<Started> request = deadlines_.begin()->second;
-    Finish(*request, TimeoutAnswer());
-    if (request->id != 0) cancel_(request->group, request->id);
+  int64_t next = INT64_MAX;
+  for (uint32_t index = 0; index < slots_.size(); ++index) {
+    const Slot& slot = slots_[index];
+    if (slot.done == nullptr) continue;
+    if (slot.deadline_micros > now) {
+      next = std::min(next, slot.deadline_micros);
+      continue;
+    }
+    Finish(index, slot.generation, TimeoutAnswer());
+    if (slot.id != 0) cancel_(slot.group, slot.id);
   }
-  SetTimer();
+  if (next != INT64_MAX) ExpireAt(std::max(next, now + static_cast<int64_t>(slots_.size() / kSlotsPerMicro)));
 }
 
 void RequestQueue::AbandonAll() {
   timer_.Stop();
-  while (!deadlines_.empty()) {
-    Finish(*deadlines_.begin()->second, {.status = absl::UnknownError("it may have happened: this node has stopped"),
-                                         .reason = effect::Reason::kHalted});
+  for (uint32_t index = 0; index < slots_.size(); ++index) {
+    if (slots_[index].done == nullptr) continue;
+    Finish(index, slots_[index].generation,
+           {.status = absl::UnknownError("it may have happened: this node has stopped"),
+            .reason = effect::Reason::kHalted});
   }
 }
 

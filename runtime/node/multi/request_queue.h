@@ -5,14 +5,14 @@
 #define LOCKSTEP_RUNTIME_NODE_MULTI_REQUEST_QUEUE_H_
 
 #include <cstdint>
+#include <deque>
 #include <functional>
-#include <map>
-#include <memory>
 #include <mutex>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "runtime/bytes.h"
 #include "runtime/driver/requests.h"
 #include "runtime/multi/group_id.h"
 #include "runtime/posix/event_loop.h"
@@ -27,17 +27,17 @@ Answer TimeoutAnswer();
 
 class RequestQueue {
  public:
-  // Starts a request on the loop. It returns an error, or arranges that its argument is called. An id other than 0 lets
-  // the request be cancelled.
-  using Start = std::function<absl::StatusOr<RequestId>(AnswerDone)>;
+  // Starts a request on the loop. It returns an error, or arranges that its last argument is called once. An id other
+  // than 0 lets the request be cancelled.
+  using Start = std::function<absl::StatusOr<RequestId>(SharedBytes payload, AnswerDone)>;
   using Cancel = std::function<void(GroupId, RequestId)>;
 
   // `limits` bound the requests that have not started. `loop` outlives this object, and does not run afterwards.
   RequestQueue(EventLoop& loop, const RequestLimits& limits, Cancel cancel);
 
-  // Queues a request of `bytes` bytes. `done` runs on the loop, with TimeoutAnswer at the latest. It is thread-safe.
-  // Errors, after which `done` does not run: ResourceExhausted; FailedPrecondition after Close.
-  absl::Status Submit(GroupId group, uint64_t bytes, int64_t timeout_micros, Start start, AnswerDone done);
+  // Queues a request whose `payload` is passed to `start`. `done` runs on the loop, with TimeoutAnswer at the latest.
+  // It is thread-safe. Errors, after which `done` does not run: ResourceExhausted; FailedPrecondition after Close.
+  absl::Status Submit(GroupId group, SharedBytes payload, int64_t timeout_micros, Start start, AnswerDone done);
   // Refuses later requests. Those that are queued start before any task that is posted afterwards. It is thread-safe.
   void Close();
   // Answers all requests that have started, without cancelling them. Call it on the loop.
@@ -47,16 +47,22 @@ class RequestQueue {
   struct Queued {
     GroupId group = 0;
     int64_t deadline_micros = 0;
+    SharedBytes payload;
     Start start;
     AnswerDone done;
   };
-  struct Started;
-  using Deadlines = std::multimap<int64_t, std::shared_ptr<Started>>;
+  struct Slot {
+    uint32_t generation = 0;  // It counts the requests that have ended in this slot.
+    GroupId group = 0;
+    RequestId id = 0;
+    int64_t deadline_micros = 0;
+    AnswerDone done;  // It is null while the slot is free.
+  };
 
   void StartQueued();
-  void Finish(Started& request, Answer answer);
+  void Finish(uint32_t index, uint32_t generation, Answer answer);
   void Expire();
-  void SetTimer();
+  void ExpireAt(int64_t micros);
 
   EventLoop& loop_;
   const RequestLimits limits_;
@@ -67,7 +73,10 @@ class RequestQueue {
   uint64_t queued_bytes_ = 0;
   bool is_closed_ = false;
 
-  Deadlines deadlines_;
+  // Starting and ending a request allocates nothing. Timeouts are rare, and are found by a scan.
+  std::vector<Queued> starting_;
+  std::deque<Slot> slots_;
+  std::vector<uint32_t> free_slots_;
   Timer timer_;
   int64_t timer_due_micros_ = 0;
 };
