@@ -131,18 +131,26 @@ Rate RunLoad(HostProcesses& hosts, uint64_t groups) {
   return {.per_second = done / kLoadSeconds, .cpu_micros = 1e6 * cpu / done};
 }
 
+// A log reuses its segments only after the first snapshots. Until then it also fills each new one with zeros.
+void WarmUp(HostProcesses& hosts, uint64_t groups) {
+  constexpr double kCommands = 2'000'000;
+  constexpr int kLoadsMax = 20;
+  double done = 0;
+  for (int i = 0; i < kLoadsMax && done < kCommands; ++i) done += RunLoad(hosts, groups).per_second * kLoadSeconds;
+}
+
 // The loads alternate, so that a change in the machine's speed affects all of them.
 void MeasureBusy(HostProcesses& hosts, const HostPlan& plan) {
   HostProcesses single({.directory = plan.directory + "/single", .is_single_node = true, .records = plan.records});
   std::vector<double> rates;
   std::vector<double> to_node;
   std::vector<double> to_one;
-  // The first two rounds allocate the logs, and are not counted.
-  for (int round = -2; round < kRounds; ++round) {
+  WarmUp(single, 1);
+  WarmUp(hosts, kBusyGroups);
+  for (int round = 0; round < kRounds; ++round) {
     const Rate node = RunLoad(single, 1);
     const Rate one = RunLoad(hosts, 1);
     const Rate many = RunLoad(hosts, kBusyGroups);
-    if (round < 0) continue;
     std::printf(
         "  commands/s (CPU us each): a Node %.0f (%.1f); 1 busy group %.0f (%.1f); 16 busy groups %.0f (%.1f)\n",
         node.per_second, node.cpu_micros, one.per_second, one.cpu_micros, many.per_second, many.cpu_micros);

@@ -198,7 +198,6 @@ std::vector<SharedBytes> SendQueues::NextFrame(Lane& lane) {
       queue.items_.pop_front();
       return frame;
     }
-    if (heads.empty()) heads.reserve(std::min(bytes_max, next.head.size() + charged_bytes_[IndexOf(lane.channel)]));
     heads += next.head;
     if (IsSmall(next) && spare_items_.size() < kSpareItemsMax) {
       spare_items_.splice(spare_items_.begin(), queue.items_, queue.items_.begin());
