@@ -237,8 +237,10 @@ absl::Status Daemon::OpenNode() {
     publication_.OnMembersChanged();
     parts_->members.OnMembersChanged();
   });
-  space_guard_ = std::make_unique<SpaceGuard>(
-      env_, log_, *node_, machine_, [this] { return WriteMemberFile(env_, settings_.data_dir, book_.record()); });
+  space_guard_ = std::make_unique<SpaceGuard>(env_, log_, *node_, machine_, [this] {
+    // The services may act on a change of the table before they report it, so the addresses come from the table itself.
+    return parts_ != nullptr ? parts_->members.StoreAddresses() : absl::UnavailableError("this member is not running");
+  });
   services_.Attach(*space_guard_, *this, env_.entropy().Draw());
   return absl::OkStatus();
 }

@@ -7,7 +7,6 @@
 namespace lockstep::runtime {
 
 absl::Status MemberBook::KeepAddresses(std::map<NodeId, std::string> addresses) {
-  if (addresses == record_.addresses) return absl::OkStatus();
   record_.addresses = std::move(addresses);
   return WriteMemberFile(env_, settings_.data_dir, record_);
 }

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "server/etcd/service/member_id.h"
 #include "server/member/settings.h"
 
@@ -13,7 +14,6 @@ namespace {
 constexpr int64_t kAskEveryMicros = 2'000'000;
 constexpr int64_t kAnswerMicros = 1'000'000;
 constexpr int64_t kLeavePollMicros = 100'000;
-constexpr int kLeavePolls = 20;
 constexpr int64_t kForgetMicros = 10'000'000;
 
 // Returns the first of a member's `urls`, which is the one used to reach it.
@@ -23,6 +23,15 @@ absl::StatusOr<Url> FirstUrl(const Urls& urls) {
 }
 
 }  // namespace
+
+bool MayBeNeeded(const State& state, NodeId member) {
+  const auto& configurations = state.log.configurations();
+  for (auto entry = configurations.rbegin(); entry != configurations.rend(); ++entry) {
+    if (entry->configuration.IsMember(member)) return true;
+    if (entry->index <= state.commit_index) break;
+  }
+  return false;
+}
 
 MemberMonitor::MemberMonitor(MemberEnvironment& env, const LogLines& log, Network& network, MemberBook& book,
                              const Services& services, PeerMonitor& peers, Group& node,
@@ -39,19 +48,34 @@ MemberMonitor::MemberMonitor(MemberEnvironment& env, const LogLines& log, Networ
       leave_timer_(env.scheduler()) {}
 
 void MemberMonitor::OnMembersChanged() {
-  const auto& members = book_.table();
   was_listed_ = was_listed_ || book_.IsListed();
-  if (was_listed_ && ShowsRemoval(book_.ListMembers(), MemberOf(book_.record().self))) return Leave(kLeavePolls);
+  if (was_listed_ && ShowsRemoval(book_.ListMembers(), MemberOf(book_.record().self))) LeaveWhenRemoved();
+  UpdateAddresses();
+}
+
+void MemberMonitor::UpdateAddresses() {
+  const bool has_failed_before = has_failed_to_store_;
+  const absl::Status status = StoreAddresses();
+  if (status.ok() || has_failed_before) return;
+  log_.Error("cannot save the members' addresses", {{"why", std::string(status.message())}});
+}
+
+absl::Status MemberMonitor::StoreAddresses() {
+  const auto& members = book_.table();
   // Member numbers increase, so a member that is missing from the table has left if the table has a higher one.
   const auto has_left = [&](NodeId id) {
     return !members.contains(MemberOf(id)) && !members.empty() && members.rbegin()->first > MemberOf(id);
   };
   std::map<NodeId, std::string> addresses;
+  awaits_departure_ = false;
   for (const auto& [id, address] : book_.record().addresses) {
-    if (has_left(id)) {
-      ForgetLater(id);
-    } else {
+    if (id == book_.record().self || !has_left(id)) {
       addresses[id] = address;
+    } else if (MayBeNeeded(node_.state(), id)) {
+      addresses[id] = address;
+      awaits_departure_ = true;
+    } else {
+      ForgetLater(id);
     }
   }
   for (const auto& [id, member] : members) {
@@ -60,34 +84,38 @@ void MemberMonitor::OnMembersChanged() {
     addresses[NodeOf(id)] = url->address;
     if (id != MemberOf(book_.record().self)) node_.SetAddress(NodeOf(id), url->address);
   }
-  const absl::Status status = book_.KeepAddresses(std::move(addresses));
-  if (!status.ok()) log_.Error("cannot save the members' addresses", {{"why", std::string(status.message())}});
+  if (addresses == book_.record().addresses && !has_failed_to_store_) return absl::OkStatus();
+  absl::Status status = book_.KeepAddresses(std::move(addresses));
+  has_failed_to_store_ = !status.ok();
+  return status;
 }
 
-// The delay is needed because a leader that is being removed waits for the others' responses until the configuration
-// change commits.
+// The delay lets the removed member finish its requests and learn that its removal is committed.
 void MemberMonitor::ForgetLater(NodeId member) {
   env_.scheduler().RunAfter(kForgetMicros, lifetime_.Guard([this, member] {
-    if (!node_.state().log.configuration().configuration.IsMember(member)) node_.Forget(member);
+    if (!MayBeNeeded(node_.state(), member)) node_.Forget(member);
   }));
 }
 
-// Reports the removal after a delay. The table changes before the configuration does, and a leader that is being
-// removed must still complete the configuration change and respond to the client that requested it.
-void MemberMonitor::Leave(int polls) {
+// The table changes before the configuration does. Until a configuration without this member is committed, the others
+// may be unable to elect a leader without it, so it stays however long that takes. The last delay lets it respond to
+// the client that requested the removal.
+void MemberMonitor::LeaveWhenRemoved() {
   const State& state = node_.state();
-  const bool is_done =
-      state.role != Role::kLeader && !state.log.configuration().configuration.IsMember(book_.record().self);
-  if (polls > 0 && !(is_done && polls < kLeavePolls)) {
-    return leave_timer_.Set(kLeavePollMicros, [this, polls] { Leave(polls - 1); });
+  const bool is_committed =
+      is_removal_confirmed_ || !MayBeNeeded(state, book_.record().self) || !node_.status().removed.ok();
+  if (!is_committed || state.role == Role::kLeader) {
+    return leave_timer_.Set(kLeavePollMicros, [this] { LeaveWhenRemoved(); });
   }
-  removed_(absl::CancelledError("this member has been removed from the cluster"));
+  leave_timer_.Set(kLeavePollMicros,
+                   [this] { removed_(absl::CancelledError("this member has been removed from the cluster")); });
 }
 
 // A removed member gets no notification, because the others just stop contacting it. So a member that knows no leader
 // asks them periodically.
 void MemberMonitor::Begin() {
   ask_timer_.Set(kAskEveryMicros, [this] { Begin(); });
+  if (has_failed_to_store_ || awaits_departure_) UpdateAddresses();
   if (services_.figures().has_leader) return;
   peers_.TellWhatIsMissing(node_.state().log.configuration().configuration, book_.record().self);
   if (members_request_ == nullptr) AskWhetherMember();
@@ -100,18 +128,20 @@ void MemberMonitor::AskWhetherMember() {
   }
   if (others.empty()) return;
   const auto turn = static_cast<size_t>(env_.clock().ReadMonotonic().micros / kAskEveryMicros) % others.size();
-  members_request_ =
-      std::make_unique<HttpGet>(env_.scheduler(), network_, others[turn], "/members", kAnswerMicros,
-                                [this](const absl::StatusOr<std::string>& text) {
-                                  env_.scheduler().RunAfter(0, lifetime_.Guard([this] { members_request_.reset(); }));
-                                  if (text.ok()) OnPage(DecodeMembersPage(*text));
-                                });
+  const std::string target = absl::StrCat("/members?member=", MemberOf(book_.record().self));
+  members_request_ = std::make_unique<HttpGet>(
+      env_.scheduler(), network_, others[turn], target, kAnswerMicros, [this](const absl::StatusOr<std::string>& text) {
+        env_.scheduler().RunAfter(0, lifetime_.Guard([this] { members_request_.reset(); }));
+        if (text.ok()) OnPage(DecodeMembersPage(*text));
+      });
 }
 
 void MemberMonitor::OnPage(const absl::StatusOr<MembersPage>& page) {
   if (!page.ok() || page->cluster_id != book_.record().cluster_id) return;
   AddNewMemberAddresses(*page);
-  if (was_listed_ && ShowsRemoval(*page, MemberOf(book_.record().self))) Leave(0);
+  if (!was_listed_ || !ShowsRemoval(*page, MemberOf(book_.record().self))) return;
+  is_removal_confirmed_ = true;
+  LeaveWhenRemoved();
 }
 
 // A member that joined while this one was down may now be the leader, and this member needs its address to accept its

@@ -22,6 +22,10 @@
 
 namespace lockstep::runtime {
 
+// Returns true if `member` is in the committed configuration of `state` or in a later one. The cluster may then need it
+// for a quorum, even if it has left the member table.
+bool MayBeNeeded(const State& state, NodeId member);
+
 class MemberMonitor {
  public:
   // `network` is used to query other members. `removed` is called with Cancelled when this member has been removed. All
@@ -30,14 +34,18 @@ class MemberMonitor {
                 const Services& services, PeerMonitor& peers, Group& node,
                 std::function<void(const absl::Status&)> removed);
 
-  // Starts a periodic check: while no leader is known, this member asks the others whether it has been removed.
+  // Starts a periodic check: while no leader is known, this member asks the others whether it has been removed. The
+  // check also brings the member file up to date.
   void Begin();
   void Stop() { ask_timer_.Stop(); }
   void OnMembersChanged();
+  // Gives the addresses of the current member table to the node, and makes them durable. Errors: those of the disk.
+  absl::Status StoreAddresses();
 
  private:
+  void UpdateAddresses();
   void ForgetLater(NodeId member);
-  void Leave(int polls);
+  void LeaveWhenRemoved();
   void AskWhetherMember();
   void OnPage(const absl::StatusOr<MembersPage>& page);
   void AddNewMemberAddresses(const MembersPage& page);
@@ -51,7 +59,10 @@ class MemberMonitor {
   Group& node_;
   const std::function<void(const absl::Status&)> removed_;
   Lifetime lifetime_;
-  bool was_listed_ = false;  // True once this member has appeared in the member table.
+  bool was_listed_ = false;            // True once this member has appeared in the member table.
+  bool is_removal_confirmed_ = false;  // True once another member has reported this one's removal.
+  bool has_failed_to_store_ = false;   // True while the member file may lack addresses that `book_` has.
+  bool awaits_departure_ = false;      // True while an address is kept for a member that has left only the table.
   std::unique_ptr<HttpGet> members_request_;
   Timer ask_timer_;
   Timer leave_timer_;

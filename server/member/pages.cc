@@ -2,10 +2,13 @@
 
 #include <iterator>
 #include <string>
+#include <string_view>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "server/etcd/service/member_id.h"
+#include "server/member/member_monitor.h"
 #include "server/member/members_page.h"
 
 namespace lockstep::runtime {
@@ -15,6 +18,15 @@ namespace {
 bool HasReplayedAsLeader(const State& state) {
   return state.role == Role::kLeader && state.applied_index >= state.log.base_index() &&
          state.log.TermAt(state.applied_index) == state.current_term;
+}
+
+// A member that asks whether it has been removed names itself in the query, and exits if the page shows its removal. So
+// it stays on the page until the configuration without it is committed.
+void KeepAskerIfNeeded(const State& state, const std::string& query, MembersPage& page) {
+  constexpr std::string_view kPrefix = "member=";
+  uint64_t asker = 0;
+  if (!query.starts_with(kPrefix) || !absl::SimpleAtoi(query.substr(kPrefix.size()), &asker)) return;
+  if (ShowsRemoval(page, asker) && MayBeNeeded(state, NodeOf(asker))) page.members.emplace_back().id = asker;
 }
 
 }  // namespace
@@ -59,7 +71,9 @@ void Pages::Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& 
     return done({.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = metrics_.Write()});
   }
   if (request.path == "/members") {
-    return done({.content_type = "application/json", .body = EncodeMembersPage(ListMembers())});
+    MembersPage page = ListMembers();
+    KeepAskerIfNeeded(node_.state(), request.query, page);
+    return done({.content_type = "application/json", .body = EncodeMembersPage(page)});
   }
   if (request.path.starts_with("/recording")) {
     return done(env_.ServeRecordingPage(settings_.data_dir + "/member/recording", request));

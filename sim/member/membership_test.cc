@@ -1,0 +1,138 @@
+// These regression tests take whole servers through one membership change, one task at a time.
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <functional>
+#include <vector>
+
+#include "kvsm/api/cluster.pb.h"
+#include "server/member/member_file.h"
+#include "sim/member/operator.h"
+#include "sim/member/process.h"
+#include "sim/swarm.h"
+
+namespace lockstep::sim::member {
+namespace {
+
+constexpr Method kAdd{"/etcdserverpb.Cluster/MemberAdd", "/v3/cluster/member/add"};
+constexpr Method kRemove{"/etcdserverpb.Cluster/MemberRemove", "/v3/cluster/member/remove"};
+constexpr int64_t kWaitMicros = 30'000'000;
+
+Scenario WithFounders(uint32_t founders) {
+  Scenario scenario = DrawScenario(1, {.stack = Stack::kMember, .servers = founders, .faults = std::vector<Fault>{}});
+  scenario.founders = founders;
+  return scenario;
+}
+
+// A cluster without clients, and without faults other than those that a test injects.
+class QuietCluster {
+ public:
+  explicit QuietCluster(uint32_t founders) : scenario_(WithFounders(founders)) {
+    operator_.Found();
+    EXPECT_TRUE(RunUntil([this] { return operator_.procedure().is_idle(); }));
+  }
+  ~QuietCluster() {
+    EXPECT_FALSE(world_.failed());
+    for (Host& each : fleet_.all()) each.Retire();
+  }
+
+  Host& host(uint32_t number) { return fleet_[number]; }
+  int64_t now() const { return world_.now; }
+
+  void AddVoter(uint32_t number) {
+    etcdserverpb::MemberAddRequest add;
+    add.add_peerurls(PeerUrl(number));
+    operator_.procedure().Send<etcdserverpb::MemberAddResponse>(kAdd, add, kvsm::Error::kPeerUrlExists);
+  }
+  void Remove(uint32_t number) {
+    host(number).Expect(Host::Expectation::kRemoval);
+    etcdserverpb::MemberRemoveRequest remove;
+    remove.set_id(number);
+    operator_.procedure().Send<etcdserverpb::MemberRemoveResponse>(kRemove, remove, kvsm::Error::kMemberNotFound);
+  }
+
+  // Evaluates `done` after every task. Returns false if it has not become true within kWaitMicros.
+  bool RunUntil(const std::function<bool()>& done) {
+    const int64_t deadline = world_.now + kWaitMicros;
+    while (!done()) {
+      Host* next = nullptr;
+      int64_t due = context_.tasks.next_due().value_or(INT64_MAX);
+      for (Host& each : fleet_.all()) {
+        if (each.next_due().value_or(INT64_MAX) >= due) continue;
+        due = *each.next_due();
+        next = &each;
+      }
+      if (due > deadline || world_.failed()) return false;
+      world_.now = due;
+      next == nullptr ? context_.tasks.RunNext() : next->RunNextTask();
+      for (Host& each : fleet_.all()) each.Reap();
+    }
+    return true;
+  }
+
+ private:
+  const Scenario scenario_;
+  Choices zeros_ = Choices::Replay({});
+  World world_{scenario_, zeros_, nullptr, {}};
+  Context context_{world_};
+  Fleet fleet_{context_};
+  Api api_{context_};
+  Operator operator_{context_, fleet_, api_};
+};
+
+bool HasStoredAddress(const Host& host, uint32_t member) {
+  return runtime::ReadMemberFile(*host.process(), "data").value().value().addresses.contains({member, 0});
+}
+
+size_t CountVoters(const Host& host) { return host.state()->configuration().voters.size(); }
+
+// If the first member restarted with the new configuration but without the address, the second could never join.
+TEST(MembershipTest, AVotersAddressIsStoredBeforeTheConfigurationChanges) {
+  QuietCluster cluster(1);
+  cluster.AddVoter(2);
+  ASSERT_TRUE(cluster.RunUntil([&] { return CountVoters(cluster.host(1)) == 2; }));
+  EXPECT_TRUE(HasStoredAddress(cluster.host(1), 2));
+}
+
+// The remaining member has applied the removal to its table, but cannot store the new configuration. After a restart it
+// would need the removed member's vote. One of the two cases removes the leader.
+TEST(MembershipTest, ARemovedMemberStaysUntilTheConfigurationIsCommitted) {
+  for (const uint32_t number : {1u, 2u}) {
+    SCOPED_TRACE(number);
+    QuietCluster cluster(2);
+    const Host& removed = cluster.host(number);
+    const Host& remaining = cluster.host(3 - number);
+    cluster.Remove(number);
+    ASSERT_TRUE(cluster.RunUntil([&] { return CountVoters(removed) == 1 || CountVoters(remaining) == 1; }));
+    const int64_t repair = cluster.now() + 10'000'000;
+    remaining.process()->FailSyncsUntil(repair);
+    ASSERT_TRUE(cluster.RunUntil([&] { return cluster.now() >= repair || removed.has_exited_as_expected(); }));
+    EXPECT_FALSE(removed.has_exited_as_expected());
+    EXPECT_TRUE(cluster.RunUntil([&] { return removed.has_exited_as_expected(); }));
+  }
+}
+
+TEST(MembershipTest, ARemovedMembersAddressIsKeptUntilTheConfigurationIsCommitted) {
+  QuietCluster cluster(2);
+  const Host& remaining = cluster.host(2);
+  cluster.Remove(1);
+  ASSERT_TRUE(cluster.RunUntil([&] { return !HasStoredAddress(remaining, 1); }));
+  const State& state = *remaining.state();
+  EXPECT_FALSE(state.log.ConfigurationAt(state.commit_index).configuration.IsMember({1, 0}));
+}
+
+TEST(MembershipTest, AFailedSaveOfTheAddressesIsRepeated) {
+  QuietCluster cluster(2);
+  const Host& remaining = cluster.host(2);
+  cluster.Remove(1);
+  ASSERT_TRUE(cluster.RunUntil([&] {
+    return CountVoters(remaining) == 1 && remaining.state()->log.configuration().index <= remaining.stable_index();
+  }));
+  const int64_t repair = cluster.now() + 5'000'000;
+  remaining.process()->FailSyncsUntil(repair);
+  ASSERT_TRUE(cluster.RunUntil([&] { return !HasStoredAddress(remaining, 1); }));
+  EXPECT_GE(cluster.now(), repair);
+}
+
+}  // namespace
+}  // namespace lockstep::sim::member
