@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "kvsm/api/cluster.pb.h"
+#include "kvsm/machine.h"
 #include "server/member/member_file.h"
 #include "sim/member/operator.h"
 #include "sim/member/process.h"
@@ -88,10 +89,19 @@ size_t CountVoters(const Host& host) { return host.state()->configuration().vote
 
 // If the first member restarted with the new configuration but without the address, the second could never join.
 TEST(MembershipTest, AVotersAddressIsStoredBeforeTheConfigurationChanges) {
-  QuietCluster cluster(1);
-  cluster.AddVoter(2);
-  ASSERT_TRUE(cluster.RunUntil([&] { return CountVoters(cluster.host(1)) == 2; }));
-  EXPECT_TRUE(HasStoredAddress(cluster.host(1), 2));
+  // The disk begins to fail this many tasks after the member table has changed.
+  for (int delay = 0; delay < 10; ++delay) {
+    SCOPED_TRACE(delay);
+    QuietCluster cluster(1);
+    const Host& first = cluster.host(1);
+    cluster.AddVoter(2);
+    ASSERT_TRUE(cluster.RunUntil([&] { return first.store()->members().all().size() == 2; }));
+    int tasks = 0;
+    ASSERT_TRUE(cluster.RunUntil([&] { return tasks++ == delay; }));
+    first.process()->FailSyncsUntil(cluster.now() + 100'000);
+    ASSERT_TRUE(cluster.RunUntil([&] { return CountVoters(first) == 2; }));
+    EXPECT_TRUE(HasStoredAddress(first, 2));
+  }
 }
 
 // The remaining member has applied the removal to its table, but cannot store the new configuration. After a restart it
