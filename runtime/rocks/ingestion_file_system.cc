@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <utility>
@@ -67,6 +68,37 @@ class RepeatableTable final : public rocksdb::FileSystemWrapper {
   const std::shared_ptr<ReadResults> results_ = std::make_shared<ReadResults>();
 };
 
+// A table file that is verified if RocksDB reads its footer without having prefetched its tail. RocksDB does that only
+// to fetch the properties of a table that is not open, on one thread, and then parses the metaindex block without
+// checking its checksum. Damage there would fail an assertion.
+class GuardedTable final : public rocksdb::FSRandomAccessFileOwnerWrapper {
+ public:
+  // This function verifies the table, and opens it so that the verified bytes are read again.
+  using OpenVerified = std::function<IOStatus(std::unique_ptr<FSRandomAccessFile>*)>;
+
+  GuardedTable(std::unique_ptr<FSRandomAccessFile> base, OpenVerified open_verified)
+      : FSRandomAccessFileOwnerWrapper(std::move(base)), open_verified_(std::move(open_verified)) {}
+
+  IOStatus Read(uint64_t offset, size_t size, const IOOptions& options, rocksdb::Slice* result, char* scratch,
+                IODebugContext* debug) const override {
+    constexpr size_t kFooterBytes = 53;
+    if (open_verified_ != nullptr) {
+      const OpenVerified open = std::exchange(open_verified_, nullptr);
+      if (IOStatus status = size == kFooterBytes ? open(&verified_) : IOStatus::OK(); !status.ok()) return status;
+    }
+    return (verified_ != nullptr ? verified_.get() : target())->Read(offset, size, options, result, scratch, debug);
+  }
+  IOStatus Prefetch(uint64_t offset, size_t size, const IOOptions& options, IODebugContext* debug) override {
+    if (open_verified_ != nullptr) open_verified_ = nullptr;
+    return target()->Prefetch(offset, size, options, debug);
+  }
+
+ private:
+  // These change only at the first access, before RocksDB shares the file between threads.
+  mutable OpenVerified open_verified_;
+  mutable std::unique_ptr<FSRandomAccessFile> verified_;
+};
+
 class IngestionFileSystem final : public rocksdb::FileSystemWrapper {
  public:
   IngestionFileSystem(const std::shared_ptr<rocksdb::FileSystem>& base, StorageEnvironment& environment)
@@ -75,14 +107,24 @@ class IngestionFileSystem final : public rocksdb::FileSystemWrapper {
   const char* Name() const override { return "lockstep.IngestionFileSystem"; }
   IOStatus NewRandomAccessFile(const std::string& path, const FileOptions& options,
                                std::unique_ptr<FSRandomAccessFile>* file, IODebugContext* debug) override {
-    if (!IsUnfinishedPath(path)) return target()->NewRandomAccessFile(path, options, file, debug);
-    const auto table = std::make_shared<RepeatableTable>(target_);
-    IOStatus status = rocksdb::status_to_io_status(SeekToBothEnds(table, path));
-    return status.ok() ? table->NewRandomAccessFile(path, options, file, debug) : status;
+    if (IsUnfinishedPath(path)) return OpenVerified(path, options, file);
+    IOStatus status = target()->NewRandomAccessFile(path, options, file, debug);
+    if (!status.ok()) return status;
+    *file = std::make_unique<GuardedTable>(
+        std::move(*file), [this, path, options](auto* verified) { return OpenVerified(path, options, verified); });
+    return status;
   }
 
  private:
-  rocksdb::Status SeekToBothEnds(const std::shared_ptr<RepeatableTable>& table, const std::string& path) const {
+  IOStatus OpenVerified(const std::string& path, const FileOptions& options,
+                        std::unique_ptr<FSRandomAccessFile>* file) const {
+    const auto table = std::make_shared<RepeatableTable>(target_);
+    IOStatus status = rocksdb::status_to_io_status(Verify(table, path));
+    return status.ok() ? table->NewRandomAccessFile(path, options, file, nullptr) : status;
+  }
+
+  // Reads the table's metadata, and both ends of an unfinished table.
+  rocksdb::Status Verify(const std::shared_ptr<RepeatableTable>& table, const std::string& path) const {
     const std::unique_ptr<rocksdb::Env> env = environment_.MakeEnv(table);
     rocksdb::BlockBasedTableOptions uncached;
     uncached.no_block_cache = true;
@@ -90,7 +132,7 @@ class IngestionFileSystem final : public rocksdb::FileSystemWrapper {
     options.env = env.get();
     options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(uncached));
     rocksdb::SstFileReader reader(options);
-    if (rocksdb::Status status = reader.Open(path); !status.ok()) return status;
+    if (rocksdb::Status status = reader.Open(path); !status.ok() || !IsUnfinishedPath(path)) return status;
     const std::unique_ptr<rocksdb::Iterator> rows(reader.NewIterator({}));
     rows->SeekToFirst();
     if (rows->Valid()) rows->SeekToLast();

@@ -6,7 +6,8 @@
 //
 // When RocksDB opens an unfinished table (state_folders.h), this file system therefore makes both seeks first, and
 // fails the open if either fails. It keeps the verified blocks in memory until the table is closed, so RocksDB's own
-// seeks do not depend on the disk. All other files are passed through.
+// seeks do not depend on the disk. It guards one more unverified read in the same way: that of the properties of a
+// table that is not open. All other reads are passed through.
 #ifndef LOCKSTEP_RUNTIME_ROCKS_INGESTION_FILE_SYSTEM_H_
 #define LOCKSTEP_RUNTIME_ROCKS_INGESTION_FILE_SYSTEM_H_
 

@@ -73,6 +73,11 @@ bool LogAudit::GoTo(uint32_t segment, const runtime::SharedBytes& content, std::
   const auto begin = runtime::DecodeRecord(content, runtime::kSegmentHeaderBytes, salt_, segment);
   if (!begin.has_value() || begin->record.type != runtime::RecordType::kBegin) return false;
   const runtime::LogAddress end = begin->record.previous_end;
+  if (end.segment < segment_) {
+    // The first commit of the current segment was durable but has failed, so the log continues from an earlier one.
+    *problem = ReadAnew();
+    return problem->empty();
+  }
   const bool follows = std::any_of(places_.begin(), places_.end(), [&](const Place& place) {
     return end == runtime::LogAddress{segment_, place.offset} && begin->previous_crc == place.chain;
   });

@@ -216,8 +216,10 @@ class ForgetfulApplication : public DiskIdApplication {
 };
 
 TEST(MistakesTest, ACounterThatIsNotReloadedFromDiskTables) {
+  // The schedule decides whether the restarted machine is first compared with another node or with its own disk.
   EXPECT_THAT(FailureOf(ForgetfulApplication()),
-              AllOf(HasSubstr("StatesAgreeProp"), HasSubstr("first differ at offset ")));
+              AllOf(testing::AnyOf(HasSubstr("StatesAgreeProp"), HasSubstr("DiskMatchesState")),
+                    HasSubstr("first differ at offset ")));
 }
 
 class OpensARealDirectory final : public DiskIdApplication {
