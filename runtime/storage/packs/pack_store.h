@@ -12,8 +12,8 @@
 //     store.EnableCollection();   // Entries after the snapshot are safe, because the log refers to them.
 //
 // Thread safety: Open must return before any other call except Takes, Pin and Unpin. After that, every method may be
-// called from any thread. Methods marked "Blocks" do disk I/O; the others never wait for the disk. Reads run in parallel
-// with each other and with writes. No file stays open between calls.
+// called from any thread. Methods marked "Blocks" do disk I/O; the others never wait for the disk. Reads run in
+// parallel with each other and with writes. No file stays open between calls.
 #ifndef LOCKSTEP_RUNTIME_STORAGE_PACKS_PACK_STORE_H_
 #define LOCKSTEP_RUNTIME_STORAGE_PACKS_PACK_STORE_H_
 
