@@ -55,6 +55,8 @@ class RestoreWait final : public PendingRestore {
     options.peers.listen_address = settings_.listen_peers.front().address;
     options.peers.announced_address = options.addresses.at(plan.self);
     options.peers.checks_names = false;
+    // Members that have already formed the cluster refuse a probe that states an older version than the cluster's.
+    options.peers.application_version = settings_.cluster_version_max;
     options.peers.checks_hosts = ChecksPeerHosts(settings_);
     options.save = [this](const RestorePlan& changed) { return SavePlan(*files_, changed); };
     options.done = [this](const absl::Status& status) { timer_.Set(0, [this, status] { Finish(status); }); };
