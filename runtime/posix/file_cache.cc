@@ -107,7 +107,7 @@ absl::StatusOr<File*> FileCache::Acquire(Entry& entry) {
   auto file = path.empty() ? absl::NotFoundError("the file has been closed") : files_.Open(path, entry.mode);
   lock.lock();
   // If another thread has renamed or removed the file meanwhile, it has set `entry.file` first. Keep that descriptor.
-  if (entry.file == nullptr && file.ok()) entry.file = *std::move(file);
+  if (entry.file == nullptr && file.ok()) entry.file.swap(*file);
   File* const opened = entry.file.get();
   if (opened == nullptr) --entry.users;
   lock.unlock();
