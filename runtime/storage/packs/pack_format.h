@@ -25,7 +25,7 @@ struct PackId {
   uint64_t number = 0;
   uint64_t salt = 0;
 
-  friend auto operator<=>(const PackId&, const PackId&) = default;
+  friend auto operator<=>(const PackId&, const PackId&) = default;  // NOLINT(modernize-use-nullptr)
 };
 
 // A Record is one copy of an entry in a pack.
