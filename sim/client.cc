@@ -24,6 +24,20 @@ void Clients::Begin() {
 
 void Clients::Invoke(uint32_t number) {
   if (clients_[number].open || stopped_) return;
+  // Clients that give up and send again can outrun a small replication window for ever. So if no write has succeeded in
+  // a quarter of the liveness bound, they back off until a healed leader has committed its backlog.
+  const bool is_overdue = write_to_ != 0 && !first_write_at_.has_value() &&
+                          world_.now - write_to_since_ > world_.scenario.liveness_bound_micros / 4;
+  for (uint32_t n = 1; is_overdue && n <= servers_.size(); ++n) {
+    const Server& server = servers_[n - 1];
+    if (!Has(write_to_, n) || !server.up() || server.state().role != Role::kLeader) continue;
+    if (server.state().log.last_index() - server.state().commit_index <= clients_.size()) continue;
+    QueuedEvent later;
+    later.kind = EventKind::kInvoke;
+    later.detail = static_cast<uint16_t>(number);
+    world_.After(world_.scenario.election_timeout_micros, later);
+    return;
+  }
   // Once healed, a write must succeed: so it is writes that are tried.
   Open(number, write_to_ == 0 ? Conversation::Wish::kAnything : Conversation::Wish::kWrite);
   Try(number, ChooseServer(clients_[number]));

@@ -60,7 +60,8 @@ void Recorder::End(const RunResult& result) {
   proto::End* end = record_.mutable_end();
   end->set_steps(result.steps);
   end->set_simulated_micros(result.simulated_micros);
-  end->set_draws(result.draws);
+  // The run's destructors may have drawn further choices, and the trace holds those too.
+  end->set_draws(choices_ != nullptr ? std::max<uint64_t>(result.draws, choices_emitted_) : result.draws);
   end->set_digest_high(result.digest.high);
   end->set_digest_low(result.digest.low);
   end->set_digest_version(kDigestVersion);
