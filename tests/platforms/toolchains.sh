@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2154,SC2317  # platforms.sh sets $root, and calls the checks by their names.
 
-stacks=(core full service member)
+stacks=(core full service member multi)
 
 # Builds lockstep and lockstepd into ./bazel-bin with the given Bazel options. Optimization is off to save time.
 build_programs() {
