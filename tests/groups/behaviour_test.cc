@@ -114,7 +114,7 @@ TEST_F(ManyGroups, AnIdleGroupDoesNotPinTheLog) {
   Create(1, 2, {1});
   Put(1, "idle", "kept");
   for (size_t i = 0; i < kWrites; ++i) Put(2, "busy", std::string(kValueBytes, 'x'));
-  EXPECT_TRUE(Eventually([&] { return Metric(1, "lockstep_log_file_bytes") < kWrites * kValueBytes / 2; }));
+  EXPECT_TRUE(Eventually([&] { return Metric(1, "lockstep_log_file_bytes") < kWrites * kValueBytes / 2.0; }));
   EXPECT_GT(Metric(1, "lockstep_log_rewritten_bytes_total"), 0);
   EXPECT_EQ(node(1).status(1)->node.snapshot.last_included.index, 0);
   Stop(1);

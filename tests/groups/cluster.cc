@@ -94,8 +94,9 @@ absl::StatusOr<std::unique_ptr<ReplicaMachine>> GroupCluster::MakeMachine(const 
 absl::Status GroupCluster::TryStart(uint32_t process) {
   auto node =
       MultiNode::Start(options(process), [this](const ReplicaContext& context) { return MakeMachine(context); });
-  if (node.ok()) nodes_[process] = *std::move(node);
-  return node.status();
+  if (!node.ok()) return node.status();
+  nodes_[process] = *std::move(node);
+  return absl::OkStatus();
 }
 
 void GroupCluster::Start(const std::vector<uint32_t>& processes) {
