@@ -25,7 +25,7 @@ patience=(--heartbeat-interval=100 --election-timeout=1000 --bcrypt-cost=4)
 # Masks the values that differ between runs, and drops etcdctl's own log lines.
 plain() {
   grep -v '^{"level":"warn"' | sed -E -e 's/"(cluster_id|member_id|raft_term|leader)":[0-9]+/"\1":N/g' \
-    -e 's/\b[0-9a-f]{15,16}\b/ID/g' -e 's/127\.0\.0\.1:[0-9]+/ADDRESS/g' -e 's/remaining\([0-9]+s\)/remaining(TIME)/'
+    -e 's/\b[0-9a-f]{12,16}\b/ID/g' -e 's/127\.0\.0\.1:[0-9]+/ADDRESS/g' -e 's/remaining\([0-9]+s\)/remaining(TIME)/'
 }
 run() {
   printf '$ %s\n' "$*"

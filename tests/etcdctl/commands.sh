@@ -7,7 +7,7 @@ export ETCDCTL_API=3
 normalize() {
   sed -E -e 's/^\{"level":"warn".*$/(warning of the client)/' \
     -e 's/"(cluster_id|member_id|raft_term|raft_index|raftTerm|raftIndex|raftAppliedIndex|leader|dbSize|dbSizeInUse)":[0-9]+/"\1":N/g' \
-    -e 's/\b[0-9a-f]{15,16}\b/ID/g' -e 's/"(id|ID|lease)":[0-9]{12,}/"\1":ID/g' \
+    -e 's/\b[0-9a-f]{12,16}\b/ID/g' -e 's/"(id|ID|lease)":[0-9]{12,}/"\1":ID/g' \
     -e 's/took = [0-9.a-zµ]+/took = TIME/' \
     -e 's/remaining\([0-9]+s\)/remaining(TIME)/' -e 's/127\.0\.0\.1:[0-9]+/ADDRESS/g' |
     awk '!(/warning of the client/ && seen++)'
