@@ -7,7 +7,7 @@
 namespace lockstep {
 namespace {
 
-// These constants multiply Options::stalled_checks_max.
+// These factors multiply Options::stalled_checks_max in the two cases that get more time (see stalled_peers.h).
 constexpr uint64_t kInstallationFactor = 10;
 constexpr uint64_t kIndispensableFactor = 4;
 

@@ -35,8 +35,8 @@ Node Leader(const Configuration& configuration, const Options& options = {}) {
   return node;
 }
 
-// Runs up to 100 quorum check intervals. In each, `responding` respond to a heartbeat and `meanwhile` is called.
-// Returns the number of the check at which the leader steps down, or kNever.
+// Runs up to 100 quorum check intervals. In each interval, the nodes in `responding` answer a heartbeat and `meanwhile`
+// is called. Returns the number of the check at which the leader steps down, or kNever.
 int StepsDownAt(Node& node, std::initializer_list<uint32_t> responding,
                 const std::function<void(int)>& meanwhile = {}) {
   for (int check = 1; check <= 100; ++check) {

@@ -1,4 +1,4 @@
-// Varints in the encoding of Protocol Buffers: seven bits in each byte, least significant first.
+// These functions use the varint encoding of Protocol Buffers: seven bits in each byte, least significant first.
 #ifndef LOCKSTEP_CORE_VARINT_H_
 #define LOCKSTEP_CORE_VARINT_H_
 

@@ -25,7 +25,8 @@
 
 namespace lockstep::kvsm {
 
-// The name of the user that must exist before authentication is enabled, and of the role that has all permissions.
+// This name denotes both the role that has all permissions and the user that must exist before authentication is
+// enabled.
 inline constexpr std::string_view kRoot = "root";
 
 class Auth {
@@ -49,9 +50,9 @@ class Auth {
   Error MayWrite(const Asker& asker, const KeyRange& range) const;
   Error MayReadAll(const Asker& asker, const absl::btree_set<std::string>& keys) const;
   Error MayWriteAll(const Asker& asker, const absl::btree_set<std::string>& keys) const;
-  // Checks that `asker` is an authenticated user.
+  // Checks that the caller (`asker`) is an authenticated user.
   Error IsUser(const Asker& asker) const;
-  // Checks that `asker` has the role "root". It can also return kUserNotFound.
+  // Checks that the caller has the role "root". Besides the errors above, the result can be kUserNotFound.
   Error IsRoot(const Asker& asker) const;
 
   // Returns the token with this hash, or null if it is unknown or has been removed.
@@ -77,7 +78,7 @@ class Auth {
     KeySet reads;
     KeySet writes;
   };
-  // Returns the permissions of `asker`. On failure, it sets `error` and returns null.
+  // Returns the caller's permissions. On failure, sets `error` and returns null.
   const Rights* Find(const Asker& asker, Error& error) const;
   template <typename Keys, typename Contains>
   Error May(const Asker& asker, KeySet Rights::*set, const Keys& keys, Contains contains) const;
@@ -105,10 +106,11 @@ class Auth {
   uint64_t changes_ = 0;
   Users users_;
   Roles roles_;
-  std::map<std::string, proto::AuthToken, std::less<>> tokens_;  // The tokens by hash.
+  std::map<std::string, proto::AuthToken, std::less<>> tokens_;  // Maps each token's hash to the token.
   std::set<std::pair<int64_t, std::string>> by_deadline_;
   std::set<std::string> changed_tokens_;
-  mutable std::map<std::string, Rights, std::less<>> rights_;  // A cache of permissions by user, filled on demand.
+  // Caches the permissions of each user. Entries are computed on demand.
+  mutable std::map<std::string, Rights, std::less<>> rights_;
 };
 
 }  // namespace lockstep::kvsm

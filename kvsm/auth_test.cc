@@ -1,5 +1,5 @@
-// Table-driven tests of users, roles, permissions and tokens. The tests in model/ compare their interaction with
-// commands against the reference model.
+// These table-driven tests cover users, roles, permissions and tokens. The tests in model/ compare access control for
+// whole commands against the reference model.
 #include "kvsm/auth.h"
 
 #include <gtest/gtest.h>

@@ -43,7 +43,8 @@ absl::Status CheckSupportedCommand(std::string_view bytes) {
   if (command->kind == CommandKind::kZnodes && !znodes::IsWellFormedBatch(command->body)) {
     return Unsupported("the log holds an unknown record of a ZooKeeper client");
   }
-  // For the other kinds, a body that does not parse has a defined meaning in every version: the command is refused.
+  // Only some kinds of command need their body checked here. For the others, a body that does not parse has a defined
+  // meaning in every version: the command is refused.
   if (command->kind == CommandKind::kSetClusterVersion) {
     proto::SetClusterVersion request;
     if (Parse(command->body, request)) return CheckSupportedVersion(request.version());

@@ -25,8 +25,8 @@
 
 namespace lockstep::kvsm {
 
-// Returns the ranges in both branches that may be long and can be deferred. The thresholds of `work` determine which
-// pages are long, so all calls for one request need the same thresholds.
+// Returns the range reads, in both branches of the transaction, that may be long and can be deferred. The thresholds of
+// `work` determine which reads count as long, so all calls for one request need the same thresholds.
 std::vector<KeyRange> DeferrableRanges(const etcdserverpb::TxnRequest& request, const Work& work = {});
 // Returns `request` with each deferrable range replaced by a count.
 etcdserverpb::TxnRequest WithCounts(etcdserverpb::TxnRequest request, const Work& work = {});
@@ -46,7 +46,7 @@ class WriteResponse {
   bool Step(const std::shared_ptr<Machine>& machine, const Slice& slice);
   // Returns the memory that the unfinished response takes.
   size_t bytes() const { return response_.size() + (query_.has_value() ? query_->bytes() : 0); }
-  // Returns true if Step has ended early because the response exceeds its limit.
+  // Returns true if the response exceeds its size limit, in which case Step ends early.
   bool is_too_large() const { return is_too_large_ || response_.size() > bytes_max_; }
   // Returns the response without its header. Requires: Step has returned false.
   Encoded Take() { return std::move(response_); }
@@ -60,7 +60,7 @@ class WriteResponse {
   };
 
   std::deque<Part> parts_;
-  std::optional<Query> query_;  // The query for the first part.
+  std::optional<Query> query_;  // Executes the range read of the first remaining part.
   const size_t bytes_max_ = kUnlimitedBytes;
   bool is_too_large_ = false;
   Encoded response_;

@@ -13,11 +13,11 @@
 
 namespace lockstep::kvsm {
 
-// These compute the encoded size of an mvccpb.KeyValue, and append its encoding.
+// These functions compute the encoded size of an mvccpb.KeyValue, and append its encoding.
 size_t KeyValueBytes(const VersionView& version);
 void AppendKeyValue(std::string& to, const VersionView& version);
 
-// The limit of a response that may have any size.
+// Pass this value as the size limit of a response that may have any size.
 inline constexpr size_t kUnlimitedBytes = SIZE_MAX;
 
 class Encoded {
@@ -25,7 +25,7 @@ class Encoded {
   static constexpr size_t kPieceBytes = 64 << 10;
 
   Encoded() = default;
-  // Uses the piece size that `work` gives for kPieceBytes.
+  // Uses pieces of kPieceBytes, scaled down by Work::Threshold in tests and the simulator.
   explicit Encoded(const Work& work) : piece_bytes_(work.Threshold(kPieceBytes)) {}
   size_t piece_bytes() const { return piece_bytes_; }
 

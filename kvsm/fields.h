@@ -1,5 +1,5 @@
-// Helpers for protobuf's wire format, for messages that are too large or too frequent to build and copy with its
-// library.
+// These helpers read and write protobuf's wire format directly, for messages that are too large or too frequent to
+// build and copy with the protobuf library.
 #ifndef LOCKSTEP_KVSM_FIELDS_H_
 #define LOCKSTEP_KVSM_FIELDS_H_
 
@@ -12,13 +12,13 @@
 namespace lockstep::kvsm {
 
 struct Field {
-  // The wire types, which are the lowest three bits of a tag.
+  // These constants are the wire types, which form the lowest three bits of a tag.
   static constexpr uint64_t kVarint = 0;
   static constexpr uint64_t kBytes = 2;
 
   uint64_t number = 0;
-  uint64_t value = 0;      // The value of a varint field.
-  std::string_view bytes;  // The contents of a bytes or message field.
+  uint64_t value = 0;      // Only a varint field sets this value.
+  std::string_view bytes;  // Points to the contents of a bytes or message field.
 };
 
 // Appends a varint field, unless `value` is 0.

@@ -17,11 +17,11 @@ class KeySet {
 
   // Returns true if the set contains every possible key of `range`. An empty range is treated as its first key.
   bool Contains(const KeyRange& range) const;
-  // Cost: O(ranges * log keys).
+  // Returns true if the set contains all of `keys`. Takes O(ranges * log keys) time.
   bool ContainsAll(const absl::btree_set<std::string>& keys) const;
 
  private:
-  // The interval [begin, end), which is unbounded if `end` is unset.
+  // An Interval holds the keys in [begin, end). It has no upper bound if `end` is unset.
   struct Interval {
     std::string begin;
     std::optional<std::string> end;
@@ -30,7 +30,7 @@ class KeySet {
   // Returns the interval that contains `key`, or null.
   const Interval* Find(const std::string& key) const;
 
-  std::vector<Interval> intervals_;  // Sorted. The intervals neither overlap nor touch.
+  std::vector<Interval> intervals_;  // The intervals are sorted, and neither overlap nor touch.
 };
 
 }  // namespace lockstep::kvsm

@@ -12,7 +12,7 @@
 
 namespace lockstep::kvsm {
 
-// Each function appends to `keys`.
+// Each of these functions appends the keys that its request will look up to `keys`.
 void AddKeysOf(const etcdserverpb::RangeRequest& request, std::vector<WantedKey>& keys);
 void AddKeysOf(const etcdserverpb::TxnRequest& request, std::vector<WantedKey>& keys);
 void AddKeysOfCommand(std::string_view command, std::vector<WantedKey>& keys);

@@ -38,7 +38,7 @@ class LeaseTerms {
  public:
   static constexpr size_t kPageMax = 256;
 
-  // Adds or replaces a lease, and splits its page if that then holds `page_max` leases, or at least two.
+  // Adds or replaces a lease. A page is split once it holds max(2, page_max) leases.
   void Set(const LeaseTerm& term, size_t page_max);
   // Requires: the lease exists.
   void Erase(int64_t id);
@@ -54,7 +54,7 @@ class LeaseTerms {
   // Returns the page for `id`, after copying it if a frozen view shares it.
   Pages::iterator Own(int64_t id);
 
-  Pages pages_;  // Keyed by the largest id that each page may hold.
+  Pages pages_;  // Each page is keyed by the largest lease id that it may hold.
 };
 
 }  // namespace lockstep::kvsm

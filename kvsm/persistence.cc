@@ -9,8 +9,10 @@
 namespace lockstep::kvsm {
 namespace {
 
-constexpr std::string_view kNumbersRow = "H";  // A SnapshotHead with the counters, written at every commit.
-constexpr std::string_view kClusterRow = "C";  // A SnapshotHead with alarms, members and users, written on change.
+// This row holds a SnapshotHead with the counters. Every commit writes it.
+constexpr std::string_view kNumbersRow = "H";
+// This row holds a SnapshotHead with the alarms, members and users. It is written when they change.
+constexpr std::string_view kClusterRow = "C";
 // From kClusterVersionChecks on, each token is a row with this prefix and its hash, so a login writes one small row.
 // In earlier versions the tokens are part of kClusterRow, where older releases look for them.
 constexpr std::string_view kTokenRow = "T";
@@ -80,7 +82,7 @@ absl::StatusOr<std::unique_ptr<Machine>> Machine::Open(std::unique_ptr<Engine> e
     return absl::DataLossError("key-value store: corrupt lease row");
   }
   machine->leases_.KeepIn(&machine->store_.engine());
-  // The rows of a newer version may look damaged, so the caller's check of the version must come first.
+  // Rows of an unsupported cluster version may look damaged, so they are not loaded. The caller reports the version.
   if (head.has_znodes() && head.cluster_version() <= kClusterVersionMax) {
     if (absl::Status status = machine->znodes_->Open(); !status.ok()) return status;
   }

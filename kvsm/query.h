@@ -54,7 +54,7 @@ class Query {
 
   // Works until `slice` is over, and returns true if work remains.
   bool Step(const Slice& slice);
-  // These return the machine and the revision that the query reads.
+  // These methods return the machine and the revision that the query reads.
   const std::shared_ptr<Machine>& machine() const { return machine_; }
   Revision revision() const { return moment_.revision; }
 

@@ -1,4 +1,4 @@
-// Sorter: orders the pairs of a sorted range, and keeps only those that can still be in the response.
+// Sorter orders the key-value pairs of a sorted range read, and keeps only those that can still be in the response.
 #ifndef LOCKSTEP_KVSM_SORTER_H_
 #define LOCKSTEP_KVSM_SORTER_H_
 
@@ -18,14 +18,14 @@ namespace lockstep::kvsm {
 // Every operation takes O(log size) time, so the caller can stop after any of them.
 class Sorter {
  public:
-  // The memory that one kept pair takes, apart from copies of its key and value.
+  // Each kept pair takes this much memory, apart from the copies of its key and value.
   static constexpr size_t kOverheadBytes = 160;
 
   // Keeps the first `limit` pairs in the order that `request` asks for. If `copies` is true, it copies keys and values;
   // otherwise the caller keeps them alive. Requires: limit > 0, and `request` is not in ascending key order.
   Sorter(const etcdserverpb::RangeRequest& request, size_t limit, bool copies);
 
-  // Requires: keys ascend. Pairs that compare equal stay in that order.
+  // Adds a pair. Pairs that compare equal stay in key order. Requires: keys are added in ascending order.
   void Add(const VersionView& version);
   // Returns true if more than `limit` pairs were added.
   bool has_dropped() const { return has_dropped_; }
@@ -48,7 +48,7 @@ class Sorter {
     VersionView version;
     std::string copy;
   };
-  // The field to sort by, which is either a number or a value.
+  // A Rank holds the field to sort by, which is either a number or the pair's value.
   using Rank = std::pair<int64_t, std::string_view>;
   struct Order {
     bool descends;

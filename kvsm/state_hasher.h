@@ -36,7 +36,7 @@ class StateHasher {
  private:
   Work& work_;
   FrozenLeases leases_;
-  std::unique_ptr<ZnodeReader> znodes_;  // It is null if no rows remain.
+  std::unique_ptr<ZnodeReader> znodes_;  // The reader is null once no znode rows remain to be hashed.
   VersionReader versions_;
   VersionHash hash_;
   uint32_t summary_ = 0;

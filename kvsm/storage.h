@@ -37,7 +37,7 @@ class Storage {
   // Retries the writes that a full disk has refused.
   virtual void RetryWrites() const {}
 
-  // Returns the result of background work, or nothing while it still runs.
+  // A Poll returns the result of background work, or nullopt while the work is still running.
   using Poll = std::function<std::optional<absl::Status>()>;
   // Starts to rewrite the files in the background, so that the space of removed versions returns to the file system.
   virtual Poll Defragment() const {
@@ -55,7 +55,8 @@ class Storage {
     return [] { return absl::OkStatus(); };
   }
 
-  // ---- Checkpoints: a persistent state as files (runtime/checkpoint.h). By default, they are not supported.
+  // ---- Checkpoints. A checkpoint holds a persistent state as files (runtime/checkpoint.h). By default, checkpoints
+  // are not supported.
 
   // Returns the format of the checkpoint files, or an empty string if checkpoints are not supported.
   virtual std::string checkpoint_form() const { return {}; }

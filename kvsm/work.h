@@ -17,7 +17,7 @@ namespace lockstep::kvsm {
 
 class Work {
  public:
-  static constexpr uint64_t kSliceDefault = 2000;  // About a millisecond.
+  static constexpr uint64_t kSliceDefault = 2000;  // A slice of this many units takes about a millisecond.
 
   void Spend(uint64_t units) { done_ += units; }
   void SpendBytes(uint64_t bytes) { done_ += bytes >> 10; }
@@ -68,7 +68,7 @@ class Slice {
   const Work& work_;
   const uint64_t begin_;
   const uint64_t end_;
-  const int64_t end_micros_;  // The deadline, or 0 if there is none.
+  const int64_t end_micros_;  // The slice ends at this time. Zero means that it has no deadline.
 };
 
 }  // namespace lockstep::kvsm

@@ -72,7 +72,7 @@ absl::Status ZnodeHost::Adopt(znodes::State::Loader& loader) {
   return absl::OkStatus();
 }
 
-// The result does not depend on followed_changes_, which is not replicated: SetConfig ignores unchanged lines.
+// SetConfig ignores unchanged lines, so the result does not depend on followed_changes_, which is not replicated.
 void ZnodeHost::FollowMembers(const Members& members) {
   if (std::exchange(followed_changes_, members.changes()) == members.changes()) return;
   state_->SetConfig(ZooKeeperServerLines(members), observer_);

@@ -38,19 +38,19 @@ class ZnodeHost {
   // Takes over the state that `loader` has built. The engine must already store the same rows. Errors: DataLoss.
   absl::Status Adopt(znodes::State::Loader& loader);
 
-  // The remaining methods require a state.
+  // The remaining methods require that state() is not null.
 
   // Updates /zookeeper/config if it does not describe `members`.
   void FollowMembers(const Members& members);
   // Passes changed rows to a persistent engine until `slice` is over. Returns true if more remain. Every command that
-  // changes the state must end with this.
+  // changes the znodes must call this method at its end.
   bool SaveSome(const Slice& slice);
 
  private:
   Engine& engine_;
   std::unique_ptr<znodes::State> state_;
   znodes::Observer* observer_ = nullptr;
-  std::optional<uint64_t> followed_changes_;  // The value of Members::changes() at the last call of FollowMembers.
+  std::optional<uint64_t> followed_changes_;  // Holds Members::changes() as of the last FollowMembers call.
 };
 
 // ZnodeLoader builds the znodes of an image, and stores their rows in the engine as they arrive.
@@ -59,7 +59,7 @@ class ZnodeLoader {
   // `engine` must outlive the loader and its result.
   explicit ZnodeLoader(Engine& engine) : engine_(engine), loader_(engine.work()) {}
 
-  // Errors: DataLoss.
+  // Adds one row. Returns DataLoss if the row is invalid.
   absl::Status Add(std::string_view name, std::string_view value);
   absl::Status Finish(ZnodeHost& host) { return host.Adopt(loader_); }
 

@@ -31,8 +31,8 @@ class ZnodeReader {
   ZnodeReader(const std::shared_ptr<Machine>& machine, Source source);
 
   const std::shared_ptr<Machine> machine_;
-  const uint64_t slice_;  // A copy of the slice size, since another thread must not read the machine's Work.
-  // Exactly one of these two is set.
+  const uint64_t slice_;  // Copies the slice size, because another thread must not read the machine's Work.
+  // Exactly one of the next two pointers is set.
   std::unique_ptr<znodes::State::Frozen> tree_;
   std::unique_ptr<Engine::RowCursor> stored_;
 };

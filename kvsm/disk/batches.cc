@@ -11,13 +11,13 @@
 namespace lockstep::kvsm {
 namespace {
 
-// The engine's metadata rows hold: the counts of each key bucket; the bytes that a compaction would free, for each
-// revision bucket and for each large revision; and the engine's counters.
+// The engine's metadata rows hold the key counts of each key bucket, the engine's counters, and the bytes that a
+// compaction would free in each revision bucket and in each large revision.
 constexpr std::string_view kCountRow = "\1c";
 constexpr std::string_view kGarbageRow = "\1g";
 constexpr std::string_view kSummaryRow = "\1s";
 constexpr std::string_view kNumbersRow = "\1n";
-constexpr std::string_view kFormatRow = "\1f";  // DiskEngine::kFormat
+constexpr std::string_view kFormatRow = "\1f";  // This row holds the format version (DiskEngine::kFormat).
 
 std::string RowOf(std::initializer_list<int64_t> numbers) {
   std::string row;
@@ -39,7 +39,7 @@ bool DiskEngine::TryFlush() const {
   return true;
 }
 
-// Writes that a full disk refuses stay in the batch until EndTurn, whose caller can wait for space.
+// If the disk is full, the refused writes stay in the batch until EndTurn, whose caller can wait for space.
 void DiskEngine::WriteEarly() {
   if (is_persistent() && rows_.unwritten() + counts_.changed() >= database_->options_.unwritten_rows_max &&
       TryFlush()) {
@@ -122,7 +122,7 @@ absl::Status DiskEngine::Load() {
   Flush();
   if (!LoadRows()) return absl::DataLossError(folder + ": its numbers are damaged");
   RemoveUnended();
-  // Undo may have rolled the format back.
+  // The format row is read again, because rolling back an uncommitted batch may have changed it.
   ScanRows(kFormatRow, [this](std::string_view, std::string_view row) { has_bulk_rows_ = row == kFormatWithBulkRows; });
   if (format == "2") WeighAll();
   return absl::OkStatus();
@@ -149,7 +149,7 @@ bool DiskEngine::LoadRows() {
     KeyCounts::Bucket bucket{std::string(name.substr(kCountRow.size())), take(row)};
     if (!row.empty()) bucket.gone = take(row);
     if (!row.empty()) bucket.weight = {take(row), take(row), take(row)};
-    bucket.last_gone = last_change_.revision;  // This is an upper bound.
+    bucket.last_gone = last_change_.revision;  // The exact revision is not stored, so an upper bound is used.
     counts_.Load(bucket);
   });
   ScanRows(kGarbageRow, [&](std::string_view name, std::string_view row) {

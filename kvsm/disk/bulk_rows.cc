@@ -1,4 +1,4 @@
-// The disk engine stores bulk rows here. They are ordinary rows with a common prefix.
+// This file implements the disk engine's bulk rows, which are stored as ordinary rows with a common name prefix.
 #include <rocksdb/db.h>
 
 #include <memory>

@@ -27,7 +27,7 @@ bool Collector::Collect(Revision horizon, size_t versions_max, Work& work) {
     if (next_.revision >= horizon_) next_ = {horizon_, 0};
     horizon_ = horizon;
     is_collecting_ = true;
-    cursor_.reset();  // The cursor does not see later writes, which may now be collectable too.
+    cursor_.reset();  // The old cursor cannot see newer writes, which may now be collectable too.
   }
   if (!is_collecting_) return false;
   const auto forget = [this](const std::string& place) { database_.Check(batch_.Delete(database_.versions_, place)); };

@@ -25,7 +25,7 @@ class Collector {
   Collector(const DiskDatabase& database, StateNumber state, rocksdb::WriteBatch& batch, std::function<void()> flush)
       : database_(database), state_(state), batch_(batch), flush_(std::move(flush)) {}
 
-  // The row that records the collector's progress. It is written with each step, without waiting for EndTurn.
+  // This row records the collector's progress. It is written with each step, without waiting for EndTurn.
   static constexpr std::string_view kRow = "\1d";
   // Resumes from the progress `row`, which is empty if none was stored. Returns false if the row is corrupt.
   bool Load(Revision changes_begin, std::string_view row);
@@ -49,8 +49,8 @@ class Collector {
 
   Revision horizon_ = 0;
   bool is_collecting_ = false;
-  ChangePosition next_;                   // The next change to visit.
-  std::unique_ptr<ChangeCursor> cursor_;  // Positioned at next_, or null.
+  ChangePosition next_;                   // The collector visits the change at this position next.
+  std::unique_ptr<ChangeCursor> cursor_;  // The cursor stands at next_, unless it is null.
   size_t cursor_steps_ = 0;
   Revision changes_begin_ = 0;
 };

@@ -18,7 +18,7 @@
 
 namespace lockstep::kvsm {
 
-// A sub-revision that sorts after every change of a revision.
+// This sub-revision sorts after every change of a revision.
 inline constexpr uint32_t kLastSub = UINT32_MAX;
 
 inline std::string_view View(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
@@ -47,10 +47,11 @@ class KeyCursor {
   int64_t bytes_found() const { return bytes_found_; }
 
  private:
-  // Reads the current version's value from its change record.
+  // Reads the value from the change record at `position`.
   std::string_view TakeValue(ChangePosition position);
   void ReadAhead();
-  // Returns the RocksDB key at which the iterator stands or has paused among deleted entries. It is empty at the end.
+  // Returns the RocksDB key at which the iterator stands, or at which it paused in a long run of deleted entries.
+  // Returns an empty view at the end.
   std::string_view Place();
   bool IsAtKey();
   void Settle();
@@ -69,7 +70,7 @@ class KeyCursor {
   std::string_view key_;
   rocksdb::PinnableSlice value_;
   int64_t bytes_found_ = 0;
-  size_t ahead_;  // The number of values to read in parallel.
+  size_t ahead_;  // ReadAhead reads this many values in parallel.
 };
 
 // ChangeCursor iterates over changes in revision order, starting at `first`.

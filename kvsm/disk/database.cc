@@ -24,8 +24,8 @@ uint64_t KeyCacheBytes(const DiskOptions& options) {
   return options.thresholds.key_cache_bytes != 0 ? std::min(options.thresholds.key_cache_bytes, share) : share;
 }
 
-// HeldVersion adds the cache's metadata to each entry's charge. RocksDB's own accounting would ask the allocator, whose
-// answers differ from run to run.
+// HeldVersion adds the size of the cache's metadata to each entry's charge. RocksDB's own accounting is not used,
+// because it asks the allocator for block sizes, which differ from run to run.
 std::shared_ptr<rocksdb::Cache> MakeKeyCache(const DiskOptions& options) {
   rocksdb::LRUCacheOptions cache;
   cache.capacity = KeyCacheBytes(options);

@@ -24,13 +24,13 @@ namespace lockstep::kvsm {
 using runtime::MakeFilesInMemory;
 
 struct DiskStatistics : runtime::StateFigures {
-  uint64_t key_hits = 0;  // Lookups that the key cache answered. The misses went to RocksDB.
+  uint64_t key_hits = 0;  // Counts the lookups that the key cache answered without RocksDB.
   uint64_t key_misses = 0;
 };
 
 class DiskDatabase final : public Storage, public std::enable_shared_from_this<DiskDatabase> {
  public:
-  // Errors: InvalidArgument for invalid options, DataLoss, and I/O errors.
+  // Opens or creates the database. Errors: InvalidArgument for invalid options, DataLoss, and I/O errors.
   static absl::StatusOr<std::shared_ptr<DiskDatabase>> Open(const DiskOptions& options);
   // Removes the database files in `folder`, if there are any.
   static absl::Status Remove(const std::string& folder) { return runtime::StateFiles::Remove(folder); }
@@ -41,7 +41,7 @@ class DiskDatabase final : public Storage, public std::enable_shared_from_this<D
   DiskDatabase(const DiskDatabase&) = delete;
   DiskDatabase& operator=(const DiskDatabase&) = delete;
 
-  // Engines keep this object alive. Calls must not be concurrent.
+  // Each engine keeps this database alive. Calls to MakeEngine must not be concurrent.
   std::unique_ptr<Engine> MakeEngine() override;
   bool is_persistent() const override { return options_.is_persistent; }
   absl::StatusOr<std::unique_ptr<Engine>> OpenEngine() override;
@@ -56,7 +56,7 @@ class DiskDatabase final : public Storage, public std::enable_shared_from_this<D
 
   // Returns true if Open has created the database.
   bool is_new() const { return files_->is_new(); }
-  // Returns true if Open has found a state.
+  // Returns true if Open found a stored state in the database.
   bool has_state() const { return files_->kept_state() != 0; }
   DiskStatistics figures() const;
 

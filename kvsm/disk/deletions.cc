@@ -10,7 +10,8 @@
 namespace lockstep::kvsm {
 namespace {
 
-// Each step of a tombstone expansion costs a seek, so a step runs only for at least this fraction of a slice.
+// Each step of a tombstone expansion costs a seek, so a step runs only once its budget exceeds
+// 1/kExpansionsPerSlice of a slice.
 constexpr uint64_t kExpansionsPerSlice = 32;
 
 }  // namespace
@@ -98,7 +99,7 @@ void DiskEngine::DeleteBucket(KeyCounts::Place place, const Tombstone& tombstone
 }
 
 bool DiskEngine::ScanTombstone(const Tombstone& tombstone, uint32_t first, Visitor visitor) const {
-  // A reader usually returns for more, so the scan resumes at the position where it stopped.
+  // A reader usually continues where its previous scan stopped, so the scan resumes at the key that was saved then.
   const auto stop = stops_.lower_bound(std::pair(tombstone.revision, first));
   const bool goes_on = stop != stops_.end() && stop->first >= std::pair(tombstone.revision, tombstone.sub);
   uint32_t sub = goes_on ? stop->first.second : tombstone.sub;

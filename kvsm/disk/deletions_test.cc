@@ -42,7 +42,7 @@ etcdserverpb::TxnRequest Puts(int first, int end, LeaseId lease = 0, const std::
   return txn;
 }
 
-// If `end` is 0, all keys from `first` on are deleted.
+// Returns a transaction that deletes the keys in [first, end), or all keys from `first` on if `end` is 0.
 etcdserverpb::TxnRequest Deletion(int first, int end = 0) {
   etcdserverpb::TxnRequest txn;
   etcdserverpb::DeleteRangeRequest& deletion = *txn.add_success()->mutable_request_delete_range();
@@ -64,7 +64,7 @@ class DeletionsTest : public testing::Test {
     grant.set_id(kLease);
     Apply(grant, CommandKind::kLeaseGrant);
   }
-  // Everything that was written survives this crash, including the writes of an uncommitted batch.
+  // Simulates a crash that preserves everything that was written, including the writes of an uncommitted batch.
   void Crash() {
     LOCKSTEP_CHECK(database_->Sync()().ok());
     machine = nullptr;

@@ -30,7 +30,7 @@ DiskEngine::DiskEngine(std::shared_ptr<DiskDatabase> database, StateNumber state
 }
 
 DiskEngine::~DiskEngine() {
-  // A state is deleted if it never became the active one, or if it is not persistent.
+  // The state's data is deleted if the state never became active, or if it is not persistent.
   if (snapshot_ == nullptr && !(is_active_ && is_persistent())) Dismantle(Slice::Whole(work()));
 }
 
@@ -76,7 +76,7 @@ const OwnVersion* DiskEngine::FindVersion(std::string_view key, const std::strin
 
 const OwnVersion* DiskEngine::FindVersionIgnoringTombstones(std::string_view key, const std::string& prefix,
                                                             Revision at, bool wants_value) const {
-  LOCKSTEP_CHECK(snapshot_ == nullptr);  // The cache holds versions that are newer than a snapshot.
+  LOCKSTEP_CHECK(snapshot_ == nullptr);  // A snapshot must not use the cache, which holds newer versions.
   HeldVersion held(*database_->keys_, prefix);
   const OwnVersion* newest = held.get();
   if (wants_value && newest != nullptr && !newest->has_value && newest->view.mod_revision <= at &&
@@ -248,7 +248,8 @@ void DiskEngine::Measure(const VersionView& version) {
   bytes_ += bytes;
   garbage_.BeginAt(version.mod_revision);
   if (version.sub == counts_.keys_max()) garbage_.Summarize();
-  // A compaction at the successor's revision frees a version. A deletion marker is freed one revision later.
+  // A replaced version is freed by a compaction at the revision that replaced it. A deletion marker is freed by a
+  // compaction at the revision after its own.
   if (version.is_deletion()) garbage_.AddOf(version.mod_revision, {.later = bytes});
 }
 
@@ -275,7 +276,7 @@ void DiskEngine::Append(const VersionView& version) {
   work().Spend(1);
   if (loader_ != nullptr) {
     Measure(version);
-    // The loader reports later which versions these changes replaced.
+    // During a bulk load, the loader reports later which version each change replaced.
     if (garbage_.empty()) garbage_.Add(version.mod_revision, 0);
     return loader_->AddChange(version);
   }
@@ -390,7 +391,8 @@ void DiskEngine::Unpin(Revision revision) {
 }
 
 bool DiskEngine::Collect(size_t versions_max) {
-  // On a full disk these writes would only use up the memory that commands need. The next command resumes the work.
+  // On a full disk, the collector's writes would only use up the memory that commands need. The next command resumes
+  // the collection.
   if (!database_->space().ok()) return false;
   // Tombstones are expanded first, because the collector follows change records and would remove the versions that
   // tombstones refer to.

@@ -32,9 +32,10 @@ namespace lockstep::kvsm {
 
 class DiskEngine final : public Engine {
  public:
-  // The format version of the stored records.
+  // This string is the format version of the stored records.
   static constexpr const char* kFormat = "3";
-  // A state with bulk rows has this version instead, so that programs that would ignore those rows refuse it.
+  // A state with bulk rows has this format version instead of kFormat, so that older programs, which would ignore those
+  // rows, refuse to open it.
   static constexpr const char* kFormatWithBulkRows = "4";
 
   DiskEngine(std::shared_ptr<DiskDatabase> database, StateNumber state);
@@ -86,11 +87,12 @@ class DiskEngine final : public Engine {
   // Turn holds the changes that have not been written to the database yet.
   struct Turn {
     rocksdb::WriteBatch batch;
-    // The changed keys are pinned in the cache until the batch is written. `holds_all` is false if some are not.
+    // `held` pins the changed keys in the cache until the batch is written. `holds_all` is false if some changed keys
+    // are not pinned.
     std::vector<HeldVersion> held;
     bool holds_all = true;
 
-    // These keep the result of the last lookup alive.
+    // These two fields keep the result of the last key lookup alive.
     HeldVersion found;
     std::unique_ptr<OwnVersion> found_historical;
   };
@@ -119,7 +121,7 @@ class DiskEngine final : public Engine {
   bool AddValue(const std::string& prefix, HeldVersion& held, bool may_wait) const;
   // Adds the records of a change to the batch.
   void WriteChange(const std::string& prefix, const VersionView& version, const Predecessor& before);
-  // These account for the newest change, and for the version `before` that it replaced, in bytes() and garbage_.
+  // These methods update bytes() and garbage_ for the newest change and for the version `before` that it replaced.
   void Measure(const VersionView& version);
   void MeasureReplaced(Revision revision, const Predecessor& before);
   void SplitBucket(std::string_view key, const KeyWeight& weight);
@@ -153,34 +155,34 @@ class DiskEngine final : public Engine {
   bool LoadRows();
   // Removes the versions of a batch that was never committed.
   void RemoveUnended();
-  // Computes the weights of all buckets, which format 2 did not store.
+  // Computes the KeyWeight of every key bucket, because format 2 did not store it.
   void WeighAll();
 
   const std::shared_ptr<DiskDatabase> database_;
   const StateNumber state_;
-  std::shared_ptr<const rocksdb::Snapshot> snapshot_;  // Set only in a frozen engine.
+  std::shared_ptr<const rocksdb::Snapshot> snapshot_;  // Only a frozen engine has a snapshot.
   const std::unique_ptr<Turn> turn_;
   Rows rows_;
-  bool is_active_ = false;  // True for the active state, which a restart recovers.
+  bool is_active_ = false;  // Is true if a restart would recover this state.
   bool has_bulk_rows_ = false;
-  std::unique_ptr<Loader> loader_;  // Set between BeginLoad and EndLoad.
+  std::unique_ptr<Loader> loader_;  // The loader exists only between BeginLoad and EndLoad.
   KeyCounts counts_;
   int64_t bytes_ = 0;
   ChangePosition last_change_;
-  int64_t unsynced_ = 0;  // The number of changes since the last sync was started.
+  int64_t unsynced_ = 0;  // Counts the changes since the last sync was started.
 
   Tombstones tombstones_;
-  uint64_t expansion_budget_ = 0;  // The budget in keys that Collect has accumulated for the next expansion step.
-  // The keys at which recent tombstone scans stopped, by revision and sub-revision.
+  uint64_t expansion_budget_ = 0;  // Collect accumulates here how many keys the next expansion step may handle.
+  // Maps the revision and sub-revision at which a recent tombstone scan stopped to the key at that position.
   mutable std::map<std::pair<Revision, uint32_t>, std::string, std::greater<>> stops_;
 
   Revision compacted_ = 0;
-  Revision compacted_before_ = 0;  // The value of compacted_ at the last commit.
+  Revision compacted_before_ = 0;  // Holds the value that compacted_ had at the last commit.
   std::map<Revision, int> pins_;
   Garbage garbage_;
-  std::optional<ChangePosition> compacting_;  // The position at which the current compaction resumes.
+  std::optional<ChangePosition> compacting_;  // A compaction in progress resumes at this position.
 
-  std::unique_ptr<Collector> collector_;  // Null after Dismantle.
+  std::unique_ptr<Collector> collector_;  // Dismantle resets the collector to null.
 };
 
 }  // namespace lockstep::kvsm

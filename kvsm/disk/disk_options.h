@@ -1,4 +1,4 @@
-// The options of the disk engine.
+// This file defines the options of the disk engine.
 #ifndef LOCKSTEP_KVSM_DISK_DISK_OPTIONS_H_
 #define LOCKSTEP_KVSM_DISK_DISK_OPTIONS_H_
 
@@ -20,7 +20,8 @@ class StorageEnvironment;
 
 namespace lockstep::kvsm {
 
-// The sizes at which the engine changes its strategy. They affect speed and memory use, but never a result.
+// DiskThresholds holds the sizes at which the engine changes its strategy. They affect speed and memory use, but never
+// a result.
 struct DiskThresholds {
   // Returns thresholds that a few dozen keys cross, for tests and the simulator.
   static constexpr DiskThresholds Tiny() {
@@ -45,41 +46,45 @@ struct DiskThresholds {
             .block_bytes = 256};
   }
 
-  // The capacity of the key cache. Zero means an eighth of DiskOptions::cache_bytes.
+  // Sets the capacity of the key cache. Zero means an eighth of DiskOptions::cache_bytes.
   uint64_t key_cache_bytes = 0;
-  // A write batch is written before its turn ends once it has this many bytes or records. RocksDB takes about a
+  // A write batch is written before its commit once it has this many bytes or records. RocksDB takes about a
   // millisecond for 512 records, however small they are.
   size_t batch_bytes = 1 << 20;
   uint32_t batch_records = 512;
-  // The garbage collector writes its batch at this many records, so that a client's turn does not have to.
+  // The garbage collector writes its batch once it has this many records, so that the commit of a client's write does
+  // not have to write them.
   uint32_t collected_records = 128;
   // A state that is being restored writes its metadata rows in batches of this many.
   size_t loaded_rows = 10'000;
   // A flush starts after this many changes, which bounds the log replay after a crash to about a second.
   int64_t unsynced_changes = 50'000;
-  // An undo record covers this many rows, and its iterator is repositioned at most once per `rows_per_seek` rows.
+  // An undo record covers `rows_per_undo_record` rows. The iterator that reads their old values seeks at most once per
+  // `rows_per_seek` rows.
   int rows_per_undo_record = 128;
   int rows_per_seek = 8;
   // A cursor steps over this many versions of a key before it seeks instead.
   int steps_before_seek = 8;
-  // One cursor step passes at most this many deleted RocksDB entries. It must exceed the entries of one version.
+  // One cursor step skips at most this many deleted RocksDB entries. The limit must exceed the number of entries that
+  // one version has.
   uint64_t skipped_entries = 500;
-  // A range reads this many values in parallel. The number doubles from the minimum to the maximum.
+  // A range read fetches several values in parallel. Their number starts at the minimum and doubles up to the maximum.
   size_t read_ahead_min = 8;
   size_t read_ahead_max = 64;
   // After this many consecutive deleted keys, a scan skips the empty buckets.
   int deleted_keys_before_skip = 64;
   // The garbage collector renews its iterator after this many changes, since an iterator pins files and memory.
   size_t collector_cursor_steps = 1000;
-  // If a batch of commands names more keys than this, the prefetch threads check which of them are cached.
+  // If a batch of commands names more keys than this, the check for which keys are cached moves to the prefetch
+  // threads.
   size_t prefetch_probes = 512;
   // The engine remembers this many positions at which readers of range tombstones have paused.
   size_t tombstone_positions = 64;
-  // The key counts are summed in groups of at most this many buckets. It must be at least 2.
+  // The key counts are summed in groups of at most this many buckets. The value must be at least 2.
   size_t buckets_per_group = 512;
-  // The capacity of RocksDB's block cache. Zero means what the key cache leaves of DiskOptions::cache_bytes.
+  // Sets the capacity of RocksDB's block cache. Zero means DiskOptions::cache_bytes minus the key cache's capacity.
   uint64_t block_cache_bytes = 0;
-  // The remaining members are those of runtime::StorageThresholds.
+  // The remaining fields have the same meaning as in runtime::StorageThresholds.
   uint64_t table_file_bytes = 64 << 20;
   size_t block_bytes = 8 << 10;
   uint64_t memtable_bytes = 64 << 20;
@@ -90,27 +95,27 @@ struct DiskThresholds {
 struct DiskOptions {
   static constexpr uint64_t kCacheBytesMin = 16 << 20;
 
-  std::string folder;  // A directory for the engine's exclusive use. It is created if necessary.
-  // The total memory for the key cache, the block cache and the memtables.
+  std::string folder;  // The engine needs this directory for itself, and creates it if necessary.
+  // Limits the total memory of the key cache, the block cache and the memtables.
   uint64_t cache_bytes = 512 << 20;
   // If false, the engine starts empty every time, whatever the directory holds.
   bool is_persistent = true;
-  // A monotonic clock that limits the duration of a slice, since file reads can take any time. If it is null, as in the
+  // This monotonic clock limits the duration of a slice, since file reads can take any time. If it is null, as in the
   // simulator, only the amount of work limits a slice.
   std::function<int64_t()> clock_micros;
-  // Called when the files can no longer be read or written. It must not return. If it is null, the process prints the
-  // error and exits.
+  // The engine calls this function when the files can no longer be read or written. The function must not return. If it
+  // is null, the process prints the error and exits.
   std::function<void(const absl::Status& why)> failed;
 
-  // For tests: an in-memory file system that replaces the disk. No background work runs while the data is small.
+  // Tests can set this in-memory file system to replace the disk. No background work then runs while the data is small.
   std::shared_ptr<rocksdb::Env> memory;
   bool is_killed = false;              // If true, closing the database discards unflushed data, like a crash.
-  int64_t counted_keys_max = 2048;     // The maximum number of keys in a bucket (key_counts.h).
+  int64_t counted_keys_max = 2048;     // A bucket (key_counts.h) holds at most this many keys.
   uint64_t unwritten_rows_max = 1024;  // A batch with this many pending rows writes them early (rows.h).
-  // The number of bytes that a bulk load sorts at a time (loader.h). It is capped at a quarter of `cache_bytes`.
+  // A bulk load sorts this many bytes at a time (loader.h). The value is capped at a quarter of `cache_bytes`.
   uint64_t loaded_bytes_max = 64 << 20;
   DiskThresholds thresholds;
-  // This provides files, threads and time. Null selects the operating system.
+  // The environment provides files, threads and time. Null selects the operating system.
   std::shared_ptr<runtime::StorageEnvironment> environment;
 };
 

@@ -21,7 +21,8 @@ class Garbage {
   // Bucket n starts at revision n * kRevisions. This constant is part of the on-disk format.
   static constexpr int64_t kRevisions = 1024;
 
-  // The bytes that one revision's changes free in a compaction at that revision (`at_once`) and at the next (`later`).
+  // Freed holds the bytes that one revision's changes make obsolete. A compaction at that revision frees `at_once`, and
+  // a compaction at the next revision frees `later`.
   struct Freed {
     int64_t at_once = 0;
     int64_t later = 0;
@@ -33,10 +34,10 @@ class Garbage {
   // Adds `bytes`, which may be negative, to what a compaction at `revision` or later frees. Requires: `revision` is not
   // before the first bucket.
   void Add(int64_t revision, int64_t bytes);
-  // Like Add, for the bytes that the changes of `revision` free.
+  // Works like Add, for the bytes that the changes of `revision` make obsolete.
   void AddOf(int64_t revision, Freed freed);
 
-  // Keeps a summary of the newest revision.
+  // Stores the Freed totals of the newest revision as a summary, so that a compaction need not read its changes.
   void Summarize();
   const std::map<int64_t, Freed>& summaries() const { return summaries_; }
   void DropSummariesBefore(int64_t revision);
@@ -57,11 +58,11 @@ class Garbage {
   void LoadSummary(int64_t revision, Freed freed) { summaries_[revision] = freed; }
 
  private:
-  std::deque<int64_t> bytes_;  // The bytes of each bucket, starting with bucket first_.
+  std::deque<int64_t> bytes_;  // Holds the freeable bytes of each bucket, starting with bucket first_.
   int64_t first_ = 0;
   std::set<int64_t> changed_;
   int64_t newest_ = 0;
-  Freed of_newest_;  // The running total for newest_, until it has a summary.
+  Freed of_newest_;  // Accumulates the totals of revision newest_ until that revision has a summary.
   std::map<int64_t, Freed> summaries_;
   std::set<int64_t> changed_summaries_;
 };

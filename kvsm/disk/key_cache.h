@@ -23,7 +23,7 @@ struct OwnVersion {
   std::string bytes;
   VersionView view;
   const bool has_value;
-  const int64_t counted;  // The accounted size (BytesOf) of the version, including its value.
+  const int64_t counted;  // Holds the accounted size (BytesOf) of the version, including its value.
 };
 
 // Returns the cache entry for a key that has no versions: it never existed, or it was deleted and compacted.

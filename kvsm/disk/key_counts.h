@@ -19,9 +19,9 @@ namespace lockstep::kvsm {
 
 // KeyWeight holds the totals that are needed to delete a set of keys without reading them.
 struct KeyWeight {
-  int64_t bytes = 0;           // The accounted size (BytesOf) of the newest versions.
-  int64_t deletion_bytes = 0;  // The accounted size that the deletions would have.
-  int64_t leased = 0;          // The number of keys with a lease.
+  int64_t bytes = 0;           // Sums the accounted sizes (BytesOf) of the keys' newest versions.
+  int64_t deletion_bytes = 0;  // Sums the accounted sizes that the keys' deletion markers would have.
+  int64_t leased = 0;          // Counts the keys that have a lease.
 
   KeyWeight& operator+=(const KeyWeight& more) {
     return *this = {bytes + more.bytes, deletion_bytes + more.deletion_bytes, leased + more.leased};
@@ -39,13 +39,13 @@ class KeyCounts {
   explicit KeyCounts(int64_t keys_max, size_t group_max = 512);
 
   struct Bucket {
-    std::string first;  // The inclusive lower bound, which is "" for the first bucket.
+    std::string first;  // The bucket starts at this key, which is "" for the first bucket.
     int64_t count = 0;
-    int64_t gone = 0;          // An upper bound on the deleted keys that are still stored.
-    int64_t last_gone = 0;     // No key was deleted after this revision.
-    KeyWeight weight;          // The total of the live keys.
-    int64_t last_changed = 0;  // The newest revision that changed a key since startup.
-    bool is_changed = false;   // True if the bucket has changed since TakeChanged.
+    int64_t gone = 0;          // At most this many deleted keys are still stored.
+    int64_t last_gone = 0;     // No key of the bucket was deleted after this revision.
+    KeyWeight weight;          // Sums the weights of the live keys.
+    int64_t last_changed = 0;  // Holds the revision of the latest change since startup, or 0.
+    bool is_changed = false;   // Is true if the bucket has changed since the last TakeChanged.
   };
   struct Place {
     size_t group = 0;
@@ -91,7 +91,7 @@ class KeyCounts {
   void SplitGroup(size_t at);
 
   struct Group {
-    std::vector<Bucket> buckets;  // Never empty.
+    std::vector<Bucket> buckets;  // A group always has at least one bucket.
     int64_t count = 0;
   };
 
@@ -99,7 +99,7 @@ class KeyCounts {
   const size_t group_max_;
   std::vector<Group> groups_;
   int64_t total_ = 0;
-  std::vector<std::string> changed_;  // The lower bounds of changed buckets, including removed ones.
+  std::vector<std::string> changed_;  // Lists the lower bounds of changed buckets, including removed ones.
 };
 
 }  // namespace lockstep::kvsm

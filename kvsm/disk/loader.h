@@ -56,7 +56,7 @@ class Loader {
 
   const uint64_t bytes_max_;
   uint64_t bytes_ = 0;
-  const std::unique_ptr<char[]> first_space_;  // A reusable buffer for keys and values.
+  const std::unique_ptr<char[]> first_space_;  // This buffer is reused for keys and values.
   std::pmr::monotonic_buffer_resource space_;
   std::vector<Change> run_;
 };

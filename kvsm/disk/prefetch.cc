@@ -38,7 +38,7 @@ bool DiskEngine::IsAtHand(const WantedKey& wanted) const {
   return is_at_hand;
 }
 
-// The task first reads the keys that are not cached, and then the values that are stored in change records.
+// The returned task first reads the keys that are not cached, and then the values that are stored in change records.
 std::function<void()> DiskEngine::Prefetch(std::vector<WantedKey> keys) const {
   std::vector<std::string> places;
   std::vector<std::string> with_values;

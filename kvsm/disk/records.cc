@@ -6,7 +6,8 @@ namespace lockstep::kvsm {
 namespace {
 
 constexpr size_t kStateBytes = 4;
-// A zero byte in a key is escaped with a byte greater than the terminator's, so that "a" sorts before "a\0".
+// A zero byte in a key is followed by this escape byte. It is greater than kEndOfKey, which follows a zero byte
+// at the end of a key, so that "a" sorts before "a\0".
 constexpr char kZeroInKey = '\xff';
 constexpr char kEndOfKey = '\x01';
 constexpr size_t kEndBytes = 2;

@@ -1,5 +1,5 @@
-// The disk engine's RocksDB keys (called places) and values. The keys are encoded so that their bytewise order is the
-// order in which they are read.
+// This file encodes the disk engine's RocksDB keys (called places) and values. The keys are encoded so that their
+// bytewise order is the order in which they are read.
 //
 //     versions:  state | key | inverted revision and sub -> metadata, and the value or its size   (newest first)
 //     changes:   state | revision | sub                  -> metadata, predecessor, key, value
@@ -20,7 +20,7 @@ namespace lockstep::kvsm {
 
 using StateNumber = uint32_t;
 
-// The size of the revision and sub-revision, which follow the KeyPrefix in a version's RocksDB key.
+// The revision and sub-revision take this many bytes. They follow the KeyPrefix in a version's RocksDB key.
 inline constexpr size_t kPlaceBytes = 12;
 
 // ---- RocksDB keys.
@@ -52,11 +52,11 @@ struct ValueInfo {
 // and sub-revision of `version` from the RocksDB key.
 bool ReadVersion(std::string_view record, VersionView& version, ValueInfo& value);
 
-// The version of a key that a change replaced.
+// A Predecessor describes the version of a key that a change replaced.
 struct Predecessor {
   bool exists = false;
   ChangePosition position;
-  int64_t bytes = 0;  // BytesOf(version).
+  int64_t bytes = 0;  // Holds the accounted size (BytesOf) of the replaced version.
 };
 
 void AppendChange(const VersionView& version, const Predecessor& before, std::string& to);

@@ -20,11 +20,11 @@ namespace lockstep::kvsm {
 
 class Rows {
  public:
-  // All writes are added to `batch`.
+  // Rows adds all of its writes to `batch`.
   Rows(const DiskDatabase& database, StateNumber state, rocksdb::WriteBatch& batch)
       : database_(database), state_(state), batch_(batch) {}
 
-  // An empty value removes the row.
+  // Sets a row. An empty value removes the row.
   void Set(std::string_view name, std::string_view value);
   size_t unwritten() const { return unwritten_.size(); }
   // Visits, in order, the rows in the database whose names start with `begin`.
@@ -45,7 +45,7 @@ class Rows {
   const StateNumber state_;
   rocksdb::WriteBatch& batch_;
   std::map<std::string, std::string, std::less<>> unwritten_;
-  int64_t undo_records_ = 0;  // The number of undo records since the last commit.
+  int64_t undo_records_ = 0;  // Counts the undo records written since the last commit.
 };
 
 }  // namespace lockstep::kvsm

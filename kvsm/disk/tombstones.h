@@ -21,14 +21,14 @@
 namespace lockstep::kvsm {
 
 struct Tombstone {
-  // The prefix of the names of tombstone rows.
+  // The name of every tombstone row starts with this prefix.
   static constexpr std::string_view kRow = "\1t";
 
   std::string begin;
-  std::string end;  // Empty if the range has no upper bound.
+  std::string end;  // An empty `end` means that the range has no upper bound.
   Revision revision = 0;
-  uint32_t sub = 0;      // The sub-revision of the first deletion.
-  uint32_t end_sub = 0;  // One past the sub-revision of the last deletion.
+  uint32_t sub = 0;      // The first deletion has this sub-revision.
+  uint32_t end_sub = 0;  // The last deletion has the sub-revision end_sub - 1.
 
   // Returns the tombstone's range from `first` on, for a scan without values.
   KeyRange From(std::string_view first) const {
@@ -60,7 +60,8 @@ class Tombstones {
 
  private:
   std::map<std::string, Tombstone, std::less<>> by_begin_;
-  std::map<std::pair<Revision, uint32_t>, std::string> begins_;  // The keys of by_begin_, by revision and end_sub.
+  // Maps each tombstone's revision and end_sub to its key in by_begin_.
+  std::map<std::pair<Revision, uint32_t>, std::string> begins_;
 };
 
 }  // namespace lockstep::kvsm

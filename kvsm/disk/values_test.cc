@@ -31,7 +31,7 @@ class ValuesTest : public testing::Test {
     ASSERT_TRUE(opened.ok()) << opened.status();
     database = *std::move(opened);
   }
-  // Everything that was written survives this crash, including the writes of an uncommitted batch.
+  // Simulates a crash that preserves everything that was written, including the writes of an uncommitted batch.
   void Crash() {
     ASSERT_TRUE(database->Sync()().ok());
     engine.reset();
@@ -78,7 +78,7 @@ class ValuesTest : public testing::Test {
   std::map<std::string, std::string> keys;
   Revision revision = 1;
   int64_t now = 0;
-  int64_t clock_step_micros = 0;  // The time that passes between two reads of the clock.
+  int64_t clock_step_micros = 0;  // The clock advances by this much between two reads.
 
  private:
   const std::shared_ptr<rocksdb::Env> memory_ = MakeFilesInMemory();

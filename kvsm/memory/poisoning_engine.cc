@@ -12,7 +12,7 @@ namespace {
 
 constexpr char kPoison = '\xdd';
 
-// Holds the bytes of one view.
+// A Buffer owns the bytes behind one view that the engine has returned.
 class Buffer {
  public:
   VersionView Copy(VersionView version, bool with_value) {

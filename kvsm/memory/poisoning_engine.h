@@ -1,4 +1,4 @@
-// PoisoningEngine: an engine for tests and the simulator that gives callers no more than Engine's contract promises.
+// PoisoningEngine is an engine for tests and the simulator that gives callers only what Engine's contract promises.
 //
 // It stores versions in a MemoryEngine but returns copies, and overwrites each copy as soon as its view may expire. It
 // also withholds every value that the caller did not ask for. A caller that uses a view for too long therefore reads

@@ -70,7 +70,7 @@ class Process {
   }
 
   std::shared_ptr<Machine> machine;
-  size_t applied = 0;  // The number of log commands that have been applied.
+  size_t applied = 0;  // Counts the log commands that have been applied.
 
  private:
   std::shared_ptr<DiskDatabase> database_;
@@ -85,9 +85,9 @@ RC_GTEST_PROP(Lasting, AKilledProcessRecoversACommittedBatch, ()) {
   auto process = std::make_unique<Process>(memory);
   const auto reference = std::make_shared<Machine>(MakeEngine(EngineKind::kMemory));
   std::vector<std::string> log;
-  std::vector<std::string> images = {WholeImage(reference)};  // The image after each command.
-  size_t ended = 0;                                           // The number of committed commands.
-  size_t synced = 0;                                          // The number of durable commands.
+  std::vector<std::string> images = {WholeImage(reference)};  // Holds the state's image after each command.
+  size_t ended = 0;                                           // Counts the committed commands.
+  size_t synced = 0;                                          // Counts the durable commands.
   for (const std::vector<uint8_t>& tape_bytes : tapes) {
     Tape tape(tape_bytes);
     log.push_back(tape.Command(reference->revision(), reference->log_millis()));

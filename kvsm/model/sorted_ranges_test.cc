@@ -1,4 +1,4 @@
-// Sorted ranges over thousands of keys give what the model gives, on every engine.
+// Tests that sorted range reads over thousands of keys return the same results as the model, on every engine.
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -67,7 +67,7 @@ TEST_P(SortedRangesTest, EveryOrderAndLimit) {
   }
 }
 
-// The range holds some 300 KB.
+// The whole range holds about 300 KB, far more than the memory limit of these reads.
 TEST_P(SortedRangesTest, APageNeedsMemoryOnlyForItself) {
   request.set_sort_order(RangeRequest::DESCEND);
   request.set_limit(10);

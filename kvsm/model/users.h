@@ -18,7 +18,8 @@ namespace lockstep::kvsm::model {
 class Users {
  public:
   bool enabled() const { return enabled_; }
-  // These check that `asker` is a user, is root, or may access every key of a range. They return kNone on success.
+  // These methods check that the caller is a user, is root, or may access every key of a range. They return kNone on
+  // success.
   Error WantsUser(const Asker& asker) const;
   Error WantsRoot(const Asker& asker) const;
   Error WantsKeys(const Asker& asker, bool write, const std::string& key, const std::string& end) const;
@@ -28,14 +29,14 @@ class Users {
  private:
   struct User {
     std::set<std::string> roles;
-    uint64_t since = 0;  // The auth revision at which the password was set.
+    uint64_t since = 0;  // The password was set at this auth revision.
   };
-  using Range = std::pair<std::string, std::string>;  // A key and a range end.
+  using Range = std::pair<std::string, std::string>;  // A Range holds a key and a range end.
 
   bool enabled_ = false;
   uint64_t revision_ = 1;
   std::map<std::string, User> users_;
-  std::map<std::string, std::map<Range, int>> roles_;  // The permission type, by role and range.
+  std::map<std::string, std::map<Range, int>> roles_;  // Maps each role and range to a permission type.
 };
 
 }  // namespace lockstep::kvsm::model

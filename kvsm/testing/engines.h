@@ -1,4 +1,4 @@
-// Helpers for tests that run on every kind of engine. Use ValuesIn(kAllEngines) and MakeEngine(GetParam()).
+// These helpers run a test on every kind of engine. Use ValuesIn(kAllEngines) and MakeEngine(GetParam()).
 #ifndef LOCKSTEP_KVSM_TESTING_ENGINES_H_
 #define LOCKSTEP_KVSM_TESTING_ENGINES_H_
 
@@ -17,7 +17,8 @@ namespace lockstep::kvsm {
 enum class EngineKind : uint8_t { kMemory, kDisk, kPoisoning };
 inline constexpr EngineKind kAllEngines[] = {EngineKind::kMemory, EngineKind::kDisk, EngineKind::kPoisoning};
 
-// Divides every threshold (Work::Threshold), so that a few small keys take the paths for large data.
+// Tests divide every threshold (Work::Threshold) by this number, so that a few small keys take the code paths for large
+// data.
 inline constexpr uint64_t kThresholdDivisorOfTests = 1024;
 
 // Returns options with small buckets and sort runs, so that a few keys produce many of both.

@@ -24,7 +24,7 @@ class ZnodeWriter {
   // The first batch opens the session.
   explicit ZnodeWriter(znodes::SessionId session = 1) : session_(session) { Open(session); }
 
-  // Opens a session of the same owner.
+  // Opens another session with the same owner (the server that holds the session).
   ZnodeWriter& Open(znodes::SessionId session) {
     znodes::AppendRecord(znodes::Open{.is_new = true, .session = session, .timeout_millis = kTimeoutMillis}, records_);
     return *this;
@@ -51,7 +51,7 @@ class ZnodeWriter {
     return *this;
   }
 
-  // These return what has been added since the last call of either.
+  // These methods return the records that have been added since the last call of either method.
   std::string Batch() {
     std::string batch;
     znodes::AppendBatchHeader({.owner = session_, .lease_millis = kLeaseMillis, .wall_millis = 1}, batch);

@@ -52,7 +52,7 @@ class AclTable {
     AclTable* table = nullptr;
     size_t references = 0;
     std::string encoded;
-    std::vector<Acl> list;  // Its strings point into `encoded`.
+    std::vector<Acl> list;  // The entries' strings point into `encoded`.
   };
 
   absl::btree_map<std::string_view, std::unique_ptr<Entry>> entries_;
@@ -70,7 +70,7 @@ class SharedAcl {
   ~SharedAcl();
 
   bool has_value() const { return entry_ != nullptr; }
-  // These require has_value(). Equal ACLs return the same addresses.
+  // These accessors require has_value(). For equal ACLs, they return views of the same memory.
   std::span<const Acl> list() const { return entry_->list; }
   std::string_view encoded() const { return entry_->encoded; }
 

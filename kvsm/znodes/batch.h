@@ -30,7 +30,7 @@ struct BatchHeader {
   OwnerId owner = 0;
   int64_t sequence = 0;  // The owner recognizes its batch by this number. The state ignores it.
   int32_t lease_millis = 0;
-  int64_t wall_millis = 0;  // This becomes the ctime and mtime of the nodes that the batch changes.
+  int64_t wall_millis = 0;  // The nodes that the batch changes get this time as their ctime or mtime.
 };
 
 // Open creates or resumes a session. If it succeeds, the batch's owner owns the session, the timeout is replaced, and a
@@ -49,7 +49,7 @@ struct Write {
   SessionId session = 0;
   int64_t epoch = 0;
   int64_t number = 0;
-  std::string_view identities;  // The client's identities, encoded by JuteWriter::Ids.
+  std::string_view identities;  // Holds the client's identities, encoded by JuteWriter::Ids.
   OpCode op = OpCode::kCheck;
   std::string_view body;
 };
@@ -65,7 +65,7 @@ using Record = std::variant<Open, Write, Expire>;
 void AppendBatchHeader(const BatchHeader& header, std::string& batch);
 void AppendRecord(const Record& record, std::string& batch);
 
-// These return nothing if the input is malformed. The views in a record point into the reader's input.
+// These functions return nullopt if the input is malformed. The views in a record point into the reader's input.
 std::optional<BatchHeader> TakeBatchHeader(JuteReader& in);
 std::optional<Record> TakeRecord(JuteReader& in);
 

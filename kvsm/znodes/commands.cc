@@ -92,7 +92,7 @@ void Commands::ApplyOpen(const Open& open, Observer* observer) {
 
 // As in ZooKeeper, a write that fails takes a zxid too.
 bool Commands::ApplyWrite(const Write& write, const kvsm::Slice& slice, Observer* observer) {
-  if (!is_ending_session_ && !tables_.sessions.TakeTurn(write)) return false;
+  if (!is_ending_session_ && !tables_.sessions.ConsumeWriteNumber(write)) return false;
   const bool is_close = write.op == OpCode::kCloseSession;
   Error error = Error::kOk;
   response_.clear();
@@ -171,9 +171,9 @@ bool Commands::EndSome(SessionId session, const kvsm::Slice& slice, Observer* ob
   return false;
 }
 
-// ---- The rest.
+// ---- Configuration.
 
-// In a ZooKeeper ensemble, this node always has the version -1, and its last line holds its mzxid.
+// In a ZooKeeper ensemble, /zookeeper/config always has the version -1, and the last line of its data holds its mzxid.
 void Commands::SetConfig(std::string_view servers, Observer* observer) {
   Node& config = *tables_.tree.Find(kConfigPath);
   const auto text_at = [servers](Zxid zxid) {

@@ -42,18 +42,19 @@ class Commands {
   struct Progress {
     BatchHeader header;
     bool wants_responses = false;
-    size_t offset = 0;  // The offset of the next record, or of the record that is still ending a session.
+    size_t offset = 0;  // Points to the next record, or to the record that is still ending a session.
   };
 
   bool BeginBatch(std::string_view batch, int64_t log_millis, bool no_space, Observer* observer);
-  // These return true if the record is ending a session, and must be applied again in the next slice.
+  // These methods return true if the record has not finished ending a session, and must be applied again in the next
+  // slice.
   bool ApplyRecord(const Record& record, const kvsm::Slice& slice, Observer* observer);
   bool ApplyWrite(const Write& write, const kvsm::Slice& slice, Observer* observer);
   void ApplyOpen(const Open& open, Observer* observer);
   Error Execute(const Write& write, Observer* observer);
 
-  // Starts or continues the end of a session. Returns true if some of its ephemeral nodes remain. Otherwise the
-  // transaction is complete, and the caller must report it.
+  // Starts or continues to end a session. Returns true if some of the session's ephemeral nodes remain. Otherwise the
+  // transaction is complete, and the caller must report it to the observer.
   bool EndSome(SessionId session, const kvsm::Slice& slice, Observer* observer);
   // Returns the transaction that takes the next zxid. The caller increments head.zxid once it is complete.
   Transaction NextTransaction(int64_t wall_millis, Observer* observer);
@@ -63,7 +64,7 @@ class Commands {
   std::optional<int> expiries_left_;
   bool is_ending_session_ = false;
 
-  // These are buffers that every write reuses.
+  // Every write reuses these buffers.
   Request request_;
   std::vector<Id> identities_;
   std::string response_;

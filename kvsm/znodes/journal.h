@@ -1,5 +1,5 @@
-// Journal learns of each row before it changes. It serves the two readers of rows: the disk engine, which wants the
-// rows that have changed, and snapshots, which want the rows as they were.
+// Journal is notified before each row changes. It serves the two readers of rows: the disk engine, which needs the rows
+// that have changed, and snapshots, which need the rows as they were when the snapshot began.
 #ifndef LOCKSTEP_KVSM_ZNODES_JOURNAL_H_
 #define LOCKSTEP_KVSM_ZNODES_JOURNAL_H_
 
@@ -40,14 +40,15 @@ class Journal {
   Journal(const Journal&) = delete;
   Journal& operator=(const Journal&) = delete;
 
-  // Returns false if nobody reads rows. The next two methods need not be called then.
+  // Returns false if changes are not tracked and no frozen view exists. WillChange and DidDelete need not be called
+  // then.
   bool is_active() const { return is_tracking_ || !views_.empty(); }
-  // Must be called before a row is created, changed or deleted.
+  // Call this method before a row is created, changed or deleted.
   void WillChange(std::string_view name);
-  // Called after a row has been deleted, so that rows that come and go do not pile up in a frozen view.
+  // Call this method after a row has been deleted, so that short-lived rows do not accumulate in a frozen view.
   void DidDelete(std::string_view name);
 
-  // These implement the methods of State that have the same names.
+  // These methods implement the methods of State that have the same names.
   void TrackChangedRows(bool all);
   bool TakeChangedRows(const kvsm::Slice& slice, RowVisitor visitor);
   std::unique_ptr<State::Frozen> Freeze();
@@ -62,7 +63,7 @@ class Journal {
 
   bool is_tracking_ = false;
   absl::btree_set<std::string, std::less<>> changed_;
-  // If this is set, all rows after this name count as changed too.
+  // If this name is set, all rows that sort after it count as changed too.
   std::optional<std::string> all_changed_after_;
   std::string value_;
 };

@@ -24,7 +24,7 @@ inline int32_t NextVersion(int32_t version) { return version == -2 ? 0 : Wrappin
 
 // A Branch holds the fields that only parents, containers and TTL nodes need.
 struct Branch {
-  Branch* parent = nullptr;  // This is null for the root.
+  Branch* parent = nullptr;  // The root has no parent.
   Zxid pzxid = 0;
   int64_t due_millis = 0;  // A container or TTL node is deleted after this time on the state's clock.
   int32_t children_created = 0;
@@ -61,15 +61,16 @@ class Node {
   int64_t mtime = 0;
   int32_t version = 0;
   int32_t aversion = 0;
-  int64_t session_or_ttl = 0;  // This is the session of an ephemeral node, or the TTL of a TTL node in milliseconds.
+  int64_t session_or_ttl = 0;  // Holds the session of an ephemeral node, or the TTL of a TTL node in milliseconds.
   SharedAcl acl;
-  std::unique_ptr<Branch> branch;  // If this is null, pzxid equals czxid and the other fields of a Branch are 0.
+  std::unique_ptr<Branch> branch;  // A null branch means that pzxid equals czxid and all other Branch fields are 0.
 
  private:
   Node() = default;
   ~Node() = default;
 
-  // The path follows the object. After it come `inline_bytes_` bytes, which hold either the data or a pointer to it.
+  // The path is stored directly after the object. It is followed by `inline_bytes_` bytes, which hold either the node's
+  // data or a pointer to the data.
   const char* tail() const { return reinterpret_cast<const char*>(this + 1); }
   char* tail() { return reinterpret_cast<char*>(this + 1); }
   bool is_data_inline() const { return data_size_ <= inline_bytes_; }

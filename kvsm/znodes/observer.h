@@ -17,30 +17,31 @@ struct Change {
   EventType type = EventType::kCreated;
   std::string_view path;
   Zxid zxid = 0;
-  std::span<const Acl> acl;  // This is the ACL of the node at `path`, before its deletion if it was deleted.
+  // Holds the ACL of the node at `path`. For a deleted node, it holds the ACL from before the deletion.
+  std::span<const Acl> acl;
 };
 
-// The methods are called synchronously, and their arguments are valid only during the call. They must not change the
-// state. All but OnChange may read it: no transaction is half applied then.
+// An observer's methods are called synchronously, and their arguments are valid only during the call. They must not
+// change the state. All methods except OnChange may read the state, because no transaction is half applied then.
 class Observer {
  public:
   virtual ~Observer() = default;
 
-  // Called before the first record of a batch. If it returns false, OnWrite is not called for this batch, and no
+  // Is called before the first record of a batch. If it returns false, OnWrite is not called for this batch, and no
   // response is encoded.
   virtual bool OnBatch(const BatchHeader& header) = 0;
 
-  // Called for each Open record of any owner. `epoch` is the session's new epoch, or 0 if the record was refused.
+  // Reports each Open record of any owner. `epoch` is the session's new epoch, or 0 if the record was refused.
   virtual void OnOpen(OwnerId owner, const Open& open, int64_t epoch) = 0;
 
-  // Called for each change of a transaction that succeeds, in order, and before OnWrite or OnSessionEnded.
+  // Reports each change of a successful transaction, in order, and before OnWrite or OnSessionEnded.
   virtual void OnChange(const Change& change) = 0;
 
-  // Called after a Write record has been executed, successfully or not. `error` belongs in the response's header.
+  // Reports that a Write record has been executed, successfully or not. `error` belongs in the response's header.
   // `body` is the rest of the response, and is empty unless `error` is kOk. For kCloseSession, OnSessionEnded follows.
   virtual void OnWrite(const Write& write, Error error, std::string_view body) = 0;
 
-  // Called after a session has been closed or has expired, and its ephemeral nodes have been deleted.
+  // Reports that a session has been closed or has expired, and that its ephemeral nodes have been deleted.
   virtual void OnSessionEnded(SessionId session) = 0;
 };
 

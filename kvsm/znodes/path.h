@@ -12,8 +12,8 @@ inline constexpr std::string_view kSystemPath = "/zookeeper";
 inline constexpr std::string_view kConfigPath = "/zookeeper/config";
 inline constexpr std::string_view kQuotaPath = "/zookeeper/quota";
 
-// Returns true if a node may have this path. It is "/", or a sequence of names that each follow a slash. A name is not
-// empty, "." or "..", and is UTF-8 without control characters, U+D800 to U+F8FF, or anything above U+FFEF.
+// Returns true if a node may have this path. A valid path is "/", or a sequence of names that each follow a slash. A
+// name is not empty, "." or "..", and is UTF-8 without control characters, U+D800 to U+F8FF, or anything above U+FFEF.
 bool IsValidPath(std::string_view path);
 
 // Returns true for the four nodes that always exist.

@@ -8,7 +8,8 @@ namespace {
 
 constexpr size_t kShortAclMax = 4;
 
-// Returns true if a create or delete gets as far as looking for the parent. The rest of the path is checked later.
+// Returns true if the path is well-formed enough for a create or delete to look up the parent. The rest of the path is
+// checked later.
 bool HasParentPath(std::string_view path) {
   return path.find('/') != std::string_view::npos && path.find('\0') == std::string_view::npos;
 }
@@ -116,7 +117,7 @@ Error Planner::PlanSetDataOrCheck(const Operation& operation, Step& step) {
   return Error::kOk;
 }
 
-// A multi cannot contain this operation.
+// A multi cannot contain a setACL, so no later step needs to see its effect.
 Error Planner::PlanSetAcl(const Operation& operation, Step& step) {
   if (!IsValidPath(operation.path)) return Error::kBadArguments;
   if (!Resolve(operation.acl, step.acl)) return Error::kInvalidAcl;

@@ -26,10 +26,11 @@ inline constexpr size_t kTransactionAclBytesMax = 4 << 20;
 // A Step is an operation that will succeed.
 struct Step {
   const Operation* operation = nullptr;
-  // These are null if an earlier step of the same multi creates the node, or if the operation has no use for it.
+  // `node` and `parent` are null if an earlier step of the same multi creates that node, or if the operation does not
+  // need it.
   Node* node = nullptr;
   Node* parent = nullptr;
-  std::string created_path;  // This includes the sequence number.
+  std::string created_path;  // The path includes the sequence number of a sequential node.
   NodeKind kind = NodeKind::kPersistent;
   SharedAcl acl;
 };
@@ -49,7 +50,7 @@ class Planner {
   Error Plan(const Operation& operation, Step& step);
 
  private:
-  // These are the properties of a node that decide whether an operation succeeds.
+  // Facts holds the properties of a node that decide whether an operation succeeds.
   struct Facts {
     Node* node = nullptr;
     std::span<const Acl> acl;
@@ -78,7 +79,8 @@ class Planner {
   std::string& scratch_;
   size_t acl_bytes_ = 0;
   absl::btree_map<std::string, std::optional<Facts>, std::less<>> assumed_;
-  // A multi evaluates each long ACL only once. The key is the address of its first entry.
+  // Caches the permissions that each long ACL grants, so that a multi evaluates it only once. The key is the address of
+  // the ACL's first entry.
   absl::btree_map<const Acl*, int32_t> granted_;
 };
 

@@ -16,7 +16,7 @@ using Password = std::array<char, 16>;
 
 enum class OpCode : int32_t {
   kCloseSession = -11,
-  kError = -1,  // This marks a failed step in the response to a multi.
+  kError = -1,  // This opcode marks a failed step in the response to a multi.
   kCreate = 1,
   kDelete = 2,
   kExists = 3,

@@ -15,12 +15,12 @@ namespace lockstep::znodes {
 // An Operation is a simple request, or one step of a multi. It uses only the fields that its opcode has.
 struct Operation {
   OpCode op = OpCode::kPing;
-  std::string_view path;                 // For getEphemerals, this is the prefix.
-  std::optional<std::string_view> data;  // Null data differs from empty data. For auth, this is the credential.
+  std::string_view path;                 // For getEphemerals, `path` holds the prefix.
+  std::optional<std::string_view> data;  // Null data differs from empty data. For auth, `data` holds the credential.
   std::vector<Acl> acl;
-  int32_t mode = 0;  // This is an unchecked CreateMode, AddWatchMode or WatcherType.
+  int32_t mode = 0;  // Holds a CreateMode, AddWatchMode or WatcherType that has not been validated.
   int32_t version = kAnyVersion;
-  int64_t ttl_millis = -1;  // Only kCreateTtl has it.
+  int64_t ttl_millis = -1;  // Only kCreateTtl has a TTL.
   bool watch = false;
 
   friend bool operator==(const Operation&, const Operation&) = default;
@@ -28,11 +28,11 @@ struct Operation {
 
 // WatchSet lists the watches that a client restores after it has reconnected.
 struct WatchSet {
-  Zxid relative_zxid = 0;  // This is the last zxid that the client has seen.
+  Zxid relative_zxid = 0;  // Holds the last zxid that the client has seen.
   std::vector<std::string_view> data;
   std::vector<std::string_view> exists;
   std::vector<std::string_view> children;
-  std::vector<std::string_view> persistent;  // Only kSetWatches2 has these two.
+  std::vector<std::string_view> persistent;  // Only kSetWatches2 has `persistent` and `recursive` watches.
   std::vector<std::string_view> recursive;
 
   friend bool operator==(const WatchSet&, const WatchSet&) = default;

@@ -1,4 +1,4 @@
-// These tests pin the results that ZooKeeper gives, where the model could share a misunderstanding with State.
+// These tests check fixed results that ZooKeeper gives, in cases where the model and State could share a mistake.
 #include <gtest/gtest.h>
 
 #include <string>

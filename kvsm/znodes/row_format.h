@@ -51,7 +51,7 @@ struct NodeValue {
   NodeKind kind = NodeKind::kPersistent;
   Stat stat;  // Only czxid, mzxid, ctime, mtime, version and aversion are stored.
   int64_t session_or_ttl = 0;
-  std::string_view acl;  // The Jute encoding of the ACL.
+  std::string_view acl;  // Holds the Jute encoding of the ACL.
   std::optional<std::string_view> data;
 };
 
@@ -64,22 +64,22 @@ struct BranchValue {
   bool IsDefault(Zxid czxid) const { return children_created == 0 && pzxid == czxid && due_millis == 0; }
 };
 
-// These replace the contents of `name`.
+// These functions replace the contents of `name` with a row's name.
 void SetIdRowName(char tag, int64_t id, std::string& name);
 void SetTreeRowName(const TreeRowName& row, std::string& name);
 
-// These return nothing if `name` is malformed or belongs to another kind of row. They do not check paths.
+// These functions return nullopt if `name` is malformed or belongs to another kind of row. They do not check paths.
 std::optional<int64_t> ParseIdRowName(char tag, std::string_view name);
 std::optional<TreeRowName> ParseTreeRowName(std::string_view name);
 
-// These replace the contents of `value`.
+// These functions replace the contents of `value` with a row's encoded value.
 void SetHeadValue(const HeadRow& head, std::string& value);
 void SetLeaseValue(int64_t deadline_millis, std::string& value);
 void SetSessionValue(const SessionRow& session, std::string& value);
 void SetNodeValue(const NodeValue& node, std::string& value);
 void SetBranchValue(const BranchValue& branch, std::string& value);
 
-// These return nothing if `value` is malformed or a field is out of its range.
+// These functions return nullopt if `value` is malformed or a field is out of its range.
 std::optional<int64_t> ParseLeaseValue(std::string_view value);
 std::optional<SessionRow> ParseSessionValue(SessionId id, std::string_view value);
 std::optional<NodeValue> ParseNodeValue(std::string_view value);

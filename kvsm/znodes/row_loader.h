@@ -21,7 +21,7 @@ class RowLoader {
   absl::Status Finish() const;
 
  private:
-  // These return what is wrong with the row, or null.
+  // These methods return a description of what is wrong with the row, or null if the row is valid.
   const char* AddRow(std::string_view name, std::string_view value);
   const char* AddNode(const TreeKey& key, std::string_view value);
   const char* AddBranch(const TreeKey& key, std::string_view value);

@@ -17,10 +17,10 @@ namespace lockstep::znodes {
 using RowVisitor = absl::FunctionRef<void(std::string_view name, std::string_view value)>;
 
 struct HeadRow {
-  Zxid zxid = 0;  // This is the last zxid that was assigned.
+  Zxid zxid = 0;  // Holds the last zxid that was assigned.
   // Deadlines are on the state's own clock, which advances with the log's time but never goes back.
   int64_t clock_millis = 0;
-  // This is the log's time at `clock_millis`, or -1 before the first command.
+  // Holds the log's time at which the state's clock showed `clock_millis`, or -1 before the first command.
   int64_t log_millis = -1;
 };
 
@@ -28,9 +28,9 @@ struct SessionRow {
   SessionId id = 0;
   Password password{};
   int32_t timeout_millis = 0;
-  OwnerId owner = 0;  // This is 0 for an imported session, which expires unless its client resumes it.
+  OwnerId owner = 0;  // An imported session has the owner 0, and expires unless its client resumes it.
   int64_t epoch = 1;
-  int64_t last_number = 0;  // This is the number of the epoch's last write.
+  int64_t last_number = 0;  // Holds the number of the last write in the current epoch.
 };
 
 enum class NodeKind : uint8_t { kPersistent = 0, kEphemeral = 1, kContainer = 2, kTtl = 3 };
@@ -42,11 +42,13 @@ struct NodeRow {
   NodeKind kind = NodeKind::kPersistent;
   // The fields cversion, data_length and child_count are derived, and ignored here.
   Stat stat;
-  int32_t children_created = 0;  // This is the next sequence number. ZooKeeper's files store it as the cversion.
+  // The next sequential child gets this number. ZooKeeper's files store it as the cversion.
+  int32_t children_created = 0;
   int64_t ttl_millis = 0;
 };
 
-// Each of these passes the rows of one record to `visitor`. State::Loader accepts them in the order of their names.
+// Each of these functions passes the rows of one record to `visitor`. State::Loader accepts rows in the order of their
+// names.
 void EncodeRows(const HeadRow& head, RowVisitor visitor);
 void EncodeRows(const SessionRow& session, RowVisitor visitor);
 void EncodeRows(const NodeRow& node, RowVisitor visitor);

@@ -14,7 +14,7 @@ constexpr size_t kNotFound = std::string_view::npos;
 
 struct IpNetwork {
   std::array<uint8_t, 16> bytes{};
-  uint32_t size = 0;         // This is 4 for IPv4 and 16 for IPv6.
+  uint32_t size = 0;         // An address has 4 bytes in IPv4 and 16 in IPv6.
   uint32_t prefix_bits = 0;  // Only this many leading bits matter.
 };
 

@@ -64,7 +64,7 @@ void Sessions::Remove(SessionId id) {
   work_.Spend(1);
 }
 
-bool Sessions::TakeTurn(const Write& write) {
+bool Sessions::ConsumeWriteNumber(const Write& write) {
   const auto found = sessions_.find(write.session);
   if (found == sessions_.end()) return false;
   SessionRow& session = found->second;

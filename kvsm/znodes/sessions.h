@@ -36,13 +36,13 @@ class Sessions final : public RowSource {
   // Requires: the session exists.
   void Remove(SessionId id);
   // Returns true, and consumes the write's number, if `write` is the next write in its session's current epoch.
-  bool TakeTurn(const Write& write);
+  bool ConsumeWriteNumber(const Write& write);
   // Renew extends one owner's lease to `deadline_millis`, and RenewAll extends every owner's lease. A lease that
   // already ends later is left unchanged. An owner without sessions has no lease, so renewing it has no effect.
   void Renew(OwnerId owner, int64_t deadline_millis);
   void RenewAll(int64_t deadline_millis);
 
-  // These load stored rows. They do not notify the journal.
+  // These methods load stored rows. They do not notify the journal.
   void LoadLease(OwnerId owner, int64_t deadline_millis);
   void LoadSession(const SessionRow& session);
   // Returns true if a lease has been loaded for an owner without sessions.
@@ -56,7 +56,8 @@ class Sessions final : public RowSource {
 
  private:
   struct Owner {
-    // Empty for the owner of imported sessions until the first RenewAll. Those sessions cannot expire before then.
+    // The owner of imported sessions has no deadline until the first RenewAll, so those sessions cannot expire before
+    // then.
     std::optional<int64_t> deadline_millis;
     absl::btree_set<std::pair<int32_t, SessionId>> by_timeout;
   };

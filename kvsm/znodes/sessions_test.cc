@@ -1,4 +1,4 @@
-// These tests cover the order of a session's writes, and everything that ends with time.
+// These tests cover the order of a session's writes, and the expiry of sessions, containers and TTL nodes.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -11,7 +11,7 @@ namespace {
 
 class ZnodeSessions : public testing::Test, public TestState {
  protected:
-  // Expects that something first expires just after `millis`.
+  // Expects that the state's first expiry is due just after the log time `millis`.
   void ExpectDueAfter(int64_t millis) {
     EXPECT_FALSE(state->HasExpired(millis));
     EXPECT_TRUE(state->HasExpired(millis + 1));
@@ -78,7 +78,7 @@ TEST_F(ZnodeSessions, ARestoredSessionNeitherLingersNorExpiresEarly) {
 TEST_F(ZnodeSessions, AnOwnerWithoutSessionsIsForgotten) {
   Close();
   Apply({});
-  EXPECT_EQ(AllRows().size(), 5u);  // These are the head and four nodes.
+  EXPECT_EQ(AllRows().size(), 5u);  // The rows are the head row and four node rows.
 }
 
 TEST_F(ZnodeSessions, AnEndHasOneZxidAndIsInterruptedOnlyIfItIsLarge) {

@@ -28,14 +28,14 @@ bool Permits(std::span<const Acl> acl, int32_t permissions, Identities identitie
 
 struct NodeInfo {
   Stat stat;
-  std::span<const Acl> acl;  // It is valid until the state changes.
+  std::span<const Acl> acl;  // The ACL is valid until the state changes.
 };
 
 struct Statistics {
   int64_t nodes = 0;
   int64_t ephemerals = 0;
   int64_t sessions = 0;
-  int64_t bytes = 0;  // This is the size that counts against the quota. It is the same on every replica.
+  int64_t bytes = 0;  // This size counts against the quota, and is the same on every replica.
 };
 
 class State {
@@ -62,7 +62,7 @@ class State {
   // Returns true if ExpireSome would change the state at the log time `log_millis`.
   bool HasExpired(int64_t log_millis) const;
   // Ends the sessions whose owner's lease lapsed more than their timeout ago, and deletes the container and TTL nodes
-  // that are due. One command does a bounded amount of this.
+  // that are due. One command expires a bounded number of them.
   bool ExpireSome(int64_t log_millis, const kvsm::Slice& slice, Observer* observer);
   // Gives every session a full timeout from `log_millis` on. It is called when a new leader takes over.
   void ExtendLeases(int64_t log_millis);
@@ -97,7 +97,8 @@ class State {
   // Visits the rows that have changed since they were last visited, until `slice` is over. A deleted row has an empty
   // value. Returns true if more remain.
   bool TakeChangedRows(const kvsm::Slice& slice, RowVisitor visitor);
-  // Returns the current rows, without copying them. Several results may exist at once, and must not outlive the state.
+  // Returns a point-in-time view of the rows, without copying them. Several views may exist at once, and they must not
+  // outlive the state.
   std::unique_ptr<Frozen> Freeze();
 
   // Frees memory until `slice` is over, before the destructor runs. Returns true if more remains.
@@ -127,9 +128,9 @@ class State::Loader {
   explicit Loader(kvsm::Work& work);
   ~Loader();
 
-  // Errors: DataLoss if the row is malformed, unknown or out of order, or if its parent node is missing.
+  // Adds a row. Errors: DataLoss if the row is malformed, unknown or out of order, or if its parent node is missing.
   absl::Status Add(std::string_view name, std::string_view value);
-  // Errors: DataLoss if the rows are not those of a complete and consistent state.
+  // Returns the loaded state. Errors: DataLoss if the rows do not form a complete and consistent state.
   absl::StatusOr<std::unique_ptr<State>> Finish();
 
  private:

@@ -24,7 +24,7 @@ struct Tables final : RowSource {
 
   // Returns what the state's clock shows at the log time `log_millis`.
   int64_t ClockAt(int64_t log_millis) const;
-  // Must be called before a command changes `head`.
+  // Call this method before a command changes `head`.
   void WillChangeHead();
   // Sets the state's clock to ClockAt(log_millis). The command may then change `head` further.
   void AdvanceClock(int64_t log_millis);

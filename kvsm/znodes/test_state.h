@@ -22,7 +22,7 @@ class TestState : public Observer {
   static constexpr int32_t kTimeoutMillis = 4000;
   static constexpr Acl kOpenAcl = {kPermitAll, {"world", "anyone"}};
 
-  // Opens the session 1.
+  // Opens session 1.
   TestState() { Connect(1); }
 
   static Operation CreateOp(std::string_view path, CreateMode mode = CreateMode::kPersistent) {
@@ -110,7 +110,7 @@ class TestState : public Observer {
   int64_t log_millis = 0;
   bool no_space = false;
 
-  // These are what the observer has seen.
+  // These fields record what the observer callbacks have reported.
   int64_t epoch = 0;
   Error error = Error::kOk;
   std::string body;

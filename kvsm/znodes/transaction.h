@@ -19,8 +19,8 @@ struct Caller {
   SessionId session = 0;
   Identities identities;
   bool no_space = false;
-  // The body of a successful response is appended here, unless this is null. It is less than four times as large as
-  // the request, plus a constant.
+  // Unless `response` is null, the body of a successful response is appended to it. The body is smaller than four times
+  // the request's size plus a constant.
   std::string* response = nullptr;
 };
 
@@ -34,7 +34,7 @@ class Transaction {
   // `scratch` is a buffer that the caller reuses.
   Error Execute(const Request& request, const Caller& caller, std::string& scratch);
 
-  // These make a change on the server's own behalf, without any check.
+  // These methods make a change on the server's own behalf, without any check.
   void Delete(Node& node);
   void SetData(Node& node, std::optional<std::string_view> data, int32_t version);
 

@@ -19,14 +19,15 @@
 
 namespace lockstep::znodes {
 
-// A Stamp says when a transaction takes place.
+// A Stamp holds the zxid and the times of a transaction.
 struct Stamp {
   Zxid zxid = 0;
   int64_t wall_millis = 0;
-  int64_t clock_millis = 0;  // This is the state's clock.
+  int64_t clock_millis = 0;  // This time is on the state's clock, which never goes back.
 };
 
-// All nodes are in one B-tree, in the order of their rows. Nothing recurses, so the depth of a path is harmless.
+// All nodes are in one B-tree, in the order of their rows. No method recurses, so a deep path cannot overflow the
+// stack.
 class Tree final : public RowSource {
  public:
   // A NodeScanner returns false to stop the scan.
@@ -43,7 +44,7 @@ class Tree final : public RowSource {
 
   // Returns null if there is no such node. `path` need not be valid.
   Node* Find(std::string_view path) const;
-  // These scan in the order of the paths.
+  // These methods scan nodes in the order of their paths.
   void ScanChildren(const Node& parent, NodeScanner scanner) const;
   void ScanEphemerals(SessionId session, std::string_view prefix, NodeScanner scanner) const;
   // Returns the session's first ephemeral node, or null.
@@ -58,7 +59,8 @@ class Tree final : public RowSource {
   void SetData(Node& node, std::optional<std::string_view> data, int32_t version, const Stamp& stamp);
   void SetAcl(Node& node, SharedAcl acl);
 
-  // These load stored rows, in the order of their names, and do not notify the journal. `parent` is null for the root.
+  // These methods load stored rows, in the order of their names, and do not notify the journal. `parent` is null for
+  // the root.
   Node& LoadNode(Node* parent, Node::Pointer node);
   void LoadBranch(Node& node, const BranchValue& value);
 
@@ -81,7 +83,7 @@ class Tree final : public RowSource {
     }
   };
 
-  // An entry of a secondary index. Entries are ordered by `number`, and then by the node's path.
+  // Indexed is an entry of a secondary index. Entries are ordered by `number`, and then by the node's path.
   struct Indexed {
     int64_t number = 0;
     Node* node = nullptr;
@@ -98,10 +100,11 @@ class Tree final : public RowSource {
 
   Node*& CacheSlot(std::string_view path) const;
   Branch& BranchOf(Node& node);
-  // These update the counters and indexes for a node that joins or leaves the tree.
+  // These methods update the counters and indexes for a node that joins or leaves the tree.
   void Link(Node* parent, Node& node);
   void Unlink(Node& parent, Node& node);
-  // A node must be unscheduled while its Branch changes.
+  // These methods add a removable node to the deadline index `scheduled_`, and take it out again. A node must not be in
+  // that index while its Branch changes.
   void Schedule(Node& node);
   void Unschedule(Node& node);
   void WillChange(const Node& node, bool is_branch);
@@ -110,10 +113,10 @@ class Tree final : public RowSource {
   kvsm::Work& work_;
   AclTable acls_;
   absl::btree_set<Node::Pointer, RowOrder> nodes_;
-  absl::btree_set<Indexed, IndexOrder> ephemerals_;  // The number is the session.
-  absl::btree_set<Indexed, IndexOrder> scheduled_;   // The number is the deadline.
-  // This is a direct-mapped cache of Find, indexed by a hash of the path. Unlike a hash table, it needs no rehashing,
-  // and colliding paths cost only a search of `nodes_`. Its size is a power of two.
+  absl::btree_set<Indexed, IndexOrder> ephemerals_;  // Indexes the ephemeral nodes by session.
+  absl::btree_set<Indexed, IndexOrder> scheduled_;   // Indexes the removable nodes by deadline.
+  // This direct-mapped cache holds results of Find, indexed by a hash of the path. Unlike a hash table, it needs no
+  // rehashing, and colliding paths cost only a search of `nodes_`. Its size is a power of two.
   mutable std::vector<Node*> cache_ = {nullptr};
   int64_t bytes_ = 0;
   std::string row_name_;

@@ -9,7 +9,7 @@
 namespace lockstep::linearizability {
 namespace {
 
-// This many steps per access let the frontier finish a history in which it rarely branches.
+// This many steps per access let the frontier algorithm (frontier.h) finish a history in which it rarely branches.
 constexpr uint64_t kStepsPerAccess = 8;
 
 }  // namespace

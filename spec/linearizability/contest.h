@@ -35,11 +35,11 @@ class Contest {
   Contest(const History& history, const Semantics& semantics, std::span<const OperationId> ids,
           std::unique_ptr<Model> model, std::span<const Access> accesses, bool want_order, Meter* meter);
 
-  // Runs each engine for about `steps` steps. With 0, runs only one pass of a register's frontier. Returns true if
-  // there is a result or if all engines have dropped out.
+  // Runs each engine for about `steps` steps. If `steps` is 0, runs only one pass of the register frontier algorithm.
+  // Returns true if there is a result or if all engines have dropped out.
   bool Advance(uint64_t steps);
 
-  // Returns the result. Without one, the decision is kExhausted and `event` is the event that was reached.
+  // Returns the result. If no engine has one yet, the decision is kExhausted and `event` is the event that was reached.
   const Answer& answer() const { return answer_; }
   // Returns the engine that produced the result.
   Engine engine() const { return engine_; }
@@ -55,7 +55,7 @@ class Contest {
   Meter* const meter_;
   std::unique_ptr<Model> model_;
 
-  MeteredVector<Access> accesses_;  // Empty once the register's frontier has dropped out.
+  MeteredVector<Access> accesses_;  // The accesses are cleared once the register frontier algorithm has dropped out.
   const bool want_order_;
 
   bool others_started_ = false;

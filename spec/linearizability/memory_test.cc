@@ -14,7 +14,7 @@ namespace {
 
 std::atomic<size_t> held = 0;
 std::atomic<size_t> most = 0;
-constexpr size_t kHead = alignof(std::max_align_t);  // A header that stores each allocation's size.
+constexpr size_t kHead = alignof(std::max_align_t);  // Each allocation stores its size in a header this large.
 
 }  // namespace
 

@@ -22,7 +22,7 @@ Answer CheckCalls(std::span<const Call> calls, std::span<const uint32_t> alike, 
         frontier.reset();
       }
       if (!search || !search->Advance(steps)) continue;
-      // Only the frontier can identify the first impossible event, so it gets one more turn after the search has
+      // Only the state frontier can identify the first impossible event, so it runs once more after the search has
       // refuted the history.
       if (search->answer().decision == Decision::kNotLinearizable && frontier && frontier->Advance(8 * steps) &&
           frontier->answer().decision == Decision::kNotLinearizable) {

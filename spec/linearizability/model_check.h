@@ -1,4 +1,5 @@
-// Decides a history of calls against any Model, by letting the state frontier and the search take turns.
+// Decides whether a history of calls is linearizable for any Model, by running the state frontier (state_frontier.h)
+// and the search (search.h) alternately.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_MODEL_CHECK_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_MODEL_CHECK_H_
 

@@ -36,18 +36,19 @@ namespace lockstep::linearizability {
 
 struct OwnVerdict {
   Verdict verdict = Verdict::kUnknown;
-  Order order;  // For kLinearizable, an order that explains all results.
-  // For kNotLinearizable, the first event that no order explains, if known. Events are numbered from 0.
+  Order order;  // For kLinearizable, this order explains all results.
+  // For kNotLinearizable, `event` is the first event that no order explains, if known. Events are numbered from 0.
   Position event = kNever;
 };
 
-// The positions of an operation's invocation and completion. `complete` is kNever if there was no response.
+// A Span holds the positions of an operation's invocation and completion. `complete` is kNever if there was no
+// response.
 struct Span {
   Position invoke = 0;
   Position complete = kNever;
 };
 
-// A model whose states are identified by numbers. The initial state is 0.
+// NumberedStates is a model whose states are identified by numbers. The initial state is 0.
 class NumberedStates {
  public:
   virtual ~NumberedStates() = default;

@@ -8,7 +8,7 @@
 namespace lockstep::linearizability {
 namespace {
 
-// A re-entrant lock.
+// A LockCall is an operation on a re-entrant lock.
 struct LockCall {
   int client = 0;
   bool takes = true;
@@ -70,7 +70,7 @@ TEST(OwnHistoryTest, IncompleteOperationMayTakeEffect) {
   EXPECT_EQ(free.Check().verdict, Verdict::kLinearizable);
 }
 
-// A bank with a `debit` operation. The result is the new balance, or -1 for insufficient funds.
+// A Debit withdraws money from a bank account. Its result is the new balance, or -1 for insufficient funds.
 struct Debit {
   std::string account;
   int amount = 0;

@@ -13,9 +13,9 @@ namespace lockstep::linearizability {
 namespace {
 
 constexpr OperationId kNone = UINT32_MAX;
-constexpr Position kAfterAll = kNever - 1;  // The invocation of a dequeue that never happens.
+constexpr Position kAfterAll = kNever - 1;  // A dequeue that never happens is invoked at this position.
 
-// An element with the intervals of its two operations.
+// An Element holds the enqueue and the dequeue of one queue element, with their intervals.
 struct Element {
   OperationId enqueue = kNone;
   OperationId dequeue = kNone;
@@ -125,8 +125,8 @@ class QueueCheck {
     return true;
   }
 
-  // Finds for each dequeue that returned nil a point at which no element is certainly in the queue. Point p lies just
-  // after event p.
+  // Finds, for each dequeue that returned nil, a point in time at which the queue may have been empty. Point p lies
+  // just after event p.
   bool PlaceEmptyDequeues() {
     size_t next = 0;
     Position point = 0;
@@ -142,7 +142,8 @@ class QueueCheck {
     return true;
   }
 
-  // The conflict is a shortest chain of elements that are in the queue throughout the dequeue.
+  // Reports that the queue cannot have been empty during dequeue `id`. The conflict is a shortest chain of elements
+  // that together keep the queue non-empty throughout that dequeue.
   bool RefuteEmpty(OperationId id) {
     std::vector<const Element*> chain;
     size_t next = 0;
@@ -180,7 +181,7 @@ class QueueCheck {
   }
 
   bool Refute(std::vector<OperationId> ids) {
-    // A valid conflict holds all operations on its elements that begin before it ends.
+    // A valid conflict includes every operation on its elements that begins before its latest completion.
     Position end = 0;
     absl::flat_hash_set<Value> elements;
     for (const OperationId id : ids) {
@@ -210,7 +211,8 @@ class QueueCheck {
       return static_cast<size_t>(std::ranges::lower_bound(empty_points_, begun) - empty_points_.begin());
     };
     std::ranges::stable_sort(fifo_, {}, segment_of);
-    std::vector<std::tuple<Position, size_t, size_t, OperationId>> points;  // Point, then two tie-breakers.
+    // Each tuple holds an operation's linearization point, two tie-breakers and the operation's id.
+    std::vector<std::tuple<Position, size_t, size_t, OperationId>> points;
     points.reserve(ids_.size());
     for (size_t i = 0; i < empty_.size(); ++i) points.emplace_back(empty_points_[i], 2 * i + 1, 0, empty_[i]);
     Position enqueued = 0, dequeued = 0;
@@ -231,12 +233,12 @@ class QueueCheck {
 
   const History& history_;
   const std::span<const OperationId> ids_;
-  absl::flat_hash_map<Value, size_t> index_;  // Into elements_, until they are sorted.
-  std::vector<Element> elements_;             // Sorted by the completion of their enqueues.
-  std::vector<OperationId> unanswered_;       // Dequeues of unknown outcome.
-  std::vector<OperationId> empty_;            // Dequeues that returned nil.
-  std::vector<Position> empty_points_;        // Where they take effect, ascending.
-  std::vector<uint32_t> fifo_;                // Indices into elements_, in the order in which they pass through.
+  absl::flat_hash_map<Value, size_t> index_;  // Maps each value to its index in elements_, until elements_ is sorted.
+  std::vector<Element> elements_;             // The elements are sorted by the completion of their enqueues.
+  std::vector<OperationId> unanswered_;       // Lists the dequeues of unknown outcome.
+  std::vector<OperationId> empty_;            // Lists the dequeues that returned nil.
+  std::vector<Position> empty_points_;        // Holds the ascending points at which the dequeues in empty_ take effect.
+  std::vector<uint32_t> fifo_;                // Lists indices into elements_ in queue order.
   Answer answer_;
 };
 

@@ -1,4 +1,5 @@
-// Decides a FIFO queue whose elements are all different in O(n log n). README.md has the argument.
+// Decides in O(n log n) time whether the history of a FIFO queue with distinct elements is linearizable. README.md
+// explains why the algorithm is correct.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_QUEUE_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_QUEUE_H_
 

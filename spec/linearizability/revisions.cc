@@ -47,8 +47,9 @@ void RevisionCheck::Add(RevisionedAnswer answer) {
   waiting_.push_back(std::move(answer));
   std::push_heap(waiting_.begin(), waiting_.end(), IsCheckedAfter);
 
-  // All future responses belong to requests sent after these responses, so they cannot show an earlier revision.
-  const int64_t settled_until = now_ - options_.patience_micros - options_.clock_error_micros;
+  // Every future response belongs to a request sent after `settled_until`, so it cannot show an earlier revision than a
+  // response that ended before that time.
+  const int64_t settled_until = now_ - options_.request_micros_max - options_.clock_error_micros;
   int64_t settled = 0;
   for (const auto& [server, names] : highest_) {
     if (names.front().end_micros < settled_until) settled = std::max(settled, names.front().revision);
@@ -90,7 +91,7 @@ void RevisionCheck::CheckTime(const RevisionedAnswer& answer) {
 void RevisionCheck::RecordTime(const AnswerName& name) {
   std::deque<AnswerName>& names = highest_[name.server];
   if (names.empty() || names.back().revision < name.revision) names.push_back(name);
-  const int64_t needed_from = now_ - options_.patience_micros - options_.clock_error_micros;
+  const int64_t needed_from = now_ - options_.request_micros_max - options_.clock_error_micros;
   while (names.size() > 1 && names[1].end_micros < needed_from) names.pop_front();
 }
 
@@ -159,7 +160,7 @@ void RevisionCheck::CheckFact(const AnswerName& name, const KeyFact& fact) {
       return;
     }
   }
-  // The fact reveals a change that was not known, so its revision must be an unrecorded one.
+  // The response reveals a change that was not known, so that change must belong to an unrecorded revision.
   const auto back = static_cast<size_t>(last_ - fact.mod_revision);
   if (fact.mod_revision > std::max(known_from_, forgotten_) && back < changes_.size()) {
     return ReportContradiction(
@@ -181,7 +182,7 @@ void RevisionCheck::CheckFact(const AnswerName& name, const RangeFact& range) {
   constexpr size_t kSmallRange = 256;
   const bool drops_absent = members.size() > kSmallRange;
   uint64_t present = 0, missing = 0;
-  Known latest;  // The latest written of the present keys that the response omits.
+  Known latest;  // Among the present keys that the response omits, this one was written last.
   for (auto member = members.begin(); member != members.end();) {
     const auto at = member++;
     const Known* known = FindPresent(*at);

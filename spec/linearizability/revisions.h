@@ -26,31 +26,31 @@ namespace lockstep::linearizability {
 
 // Identifies a response in reports.
 struct AnswerName {
-  uint32_t server = 0;  // The responding server, whose clock measured the times.
-  uint32_t kind = 0;    // Defined by the caller.
+  uint32_t server = 0;  // This server sent the response, and its clock measured the times.
+  uint32_t kind = 0;    // The caller defines the meaning of `kind`.
   int64_t begin_micros = 0;
   int64_t end_micros = 0;
-  int64_t revision = 0;  // The revision that the response reflects.
-  uint64_t key = 0;      // The first key in the response, or 0 if none is known.
+  int64_t revision = 0;  // The response reflects the store at this revision.
+  uint64_t key = 0;      // Holds the first key in the response, or 0 if none is known.
 
   friend bool operator==(const AnswerName&, const AnswerName&) = default;
 };
 
-// The state of one key according to a response.
+// A KeyFact is the state of one key according to a response.
 struct KeyFact {
   uint64_t key = 0;
-  uint32_t value = 0;                 // Hash of the value, or 0 if unknown.
-  int64_t mod_revision = 0;           // The revision that wrote the key, or 0 if it is absent.
-  bool changed = false;               // True if this request wrote the state, false if it read it.
-  std::vector<uint64_t> ranges = {};  // Some ranges that are known to contain the key.
+  uint32_t value = 0;                 // Holds a hash of the value, or 0 if the value is unknown.
+  int64_t mod_revision = 0;           // This revision wrote the key. Zero means that the key is absent.
+  bool changed = false;               // Is true if the request wrote the key, and false if it read it.
+  std::vector<uint64_t> ranges = {};  // Lists some ranges that are known to contain the key.
 };
 
-// The contents of a key range according to a read-only response. If `range` also identifies a key, the range contains
-// that key.
+// A RangeFact is the contents of a key range according to a read-only response. If `range` also identifies a key, the
+// range contains that key.
 struct RangeFact {
   uint64_t range = 0;
-  uint64_t count = 0;          // Number of keys in the range.
-  std::vector<uint64_t> keys;  // Some or all of those keys.
+  uint64_t count = 0;          // The range holds this many keys.
+  std::vector<uint64_t> keys;  // Lists some or all of the keys in the range.
 };
 
 struct RevisionedAnswer {
@@ -64,26 +64,26 @@ struct RevisionedAnswer {
 
 struct Contradiction {
   AnswerName earlier, later;
-  uint64_t key = 0;   // 0 if no single key is involved.
+  uint64_t key = 0;   // Zero means that the contradiction involves no single key.
   std::string words;  // Explains why `later` is impossible after `earlier`.
 };
 
 struct RevisionOptions {
-  int64_t clock_error_micros = 100'000;  // Maximum clock skew between two servers.
-  int64_t patience_micros = 15'000'000;  // Maximum duration of a request. Slower requests are only partly checked.
-  size_t keys_max = size_t{4} << 20;     // Maximum number of tracked keys. Evicted keys are only partly checked.
-  // Maximum number of responses that are buffered until those of lower revisions arrive.
+  int64_t clock_error_micros = 100'000;     // The clocks of two servers differ by at most this much.
+  int64_t request_micros_max = 15'000'000;  // A request that takes longer than this is only partly checked.
+  size_t keys_max = size_t{4} << 20;        // At most this many keys are tracked. Evicted keys are only partly checked.
+  // At most this many responses are buffered while they wait for the responses of lower revisions.
   size_t waiting_max = size_t{1} << 20;
-  size_t changes_max = size_t{256} << 10;  // Number of recent changes whose responses are remembered.
+  size_t changes_max = size_t{256} << 10;  // The responses of this many recent changes are remembered.
 };
 
 struct RevisionTotals {
   uint64_t answers = 0;
-  uint64_t changes = 0;         // Responses that created a revision.
-  uint64_t facts = 0;           // Key and range facts that were compared.
-  uint64_t late = 0;            // Responses whose revision was too old to compare.
-  uint64_t forgotten = 0;       // Number of times that keys were evicted.
-  uint64_t contradictions = 0;  // All contradictions found.
+  uint64_t changes = 0;         // Counts the responses that created a revision.
+  uint64_t facts = 0;           // Counts the key and range facts that were compared.
+  uint64_t late = 0;            // Counts the responses whose revision was too old to compare.
+  uint64_t forgotten = 0;       // Counts how often keys were evicted.
+  uint64_t contradictions = 0;  // Counts all contradictions that were found.
   int64_t first_revision = 0;
   int64_t last_revision = 0;
 
@@ -102,13 +102,14 @@ class RevisionCheck {
   const RevisionTotals& totals() const { return totals_; }
 
  private:
-  // The known state of a key, and the response that established it.
+  // Known holds the known state of a key, and the response that established it.
   struct Known {
-    int64_t revision = 0;  // The key's last change or, if it is absent, the last revision known to lack it.
+    // Holds the revision of the key's last change or, for an absent key, the last revision known to lack it.
+    int64_t revision = 0;
     bool exists = false;
     uint32_t value = 0;
     AnswerName from;
-    int64_t seen = 0;  // The last revision at which a response showed this state.
+    int64_t seen = 0;  // A response last showed this state at this revision.
   };
 
   void CheckTime(const RevisionedAnswer& answer);
@@ -131,21 +132,21 @@ class RevisionCheck {
   RevisionTotals totals_;
   int64_t now_ = 0;
 
-  // For each server, the recent responses that showed a higher revision than all of its earlier ones.
+  // Maps each server to its recent responses that showed a higher revision than all of its earlier responses.
   std::map<uint32_t, std::deque<AnswerName>> highest_;
-  std::vector<RevisionedAnswer> waiting_;  // A min-heap by revision.
+  std::vector<RevisionedAnswer> waiting_;  // The buffered responses form a min-heap by revision.
 
-  // The state of the keys after revision `last_`, in two generations. Keys that were not used recently are in `older_`,
-  // which is evicted as a whole.
+  // These maps hold the state of the keys after revision `last_`, in two generations. Keys that were not used recently
+  // are in `older_`, which is evicted as a whole.
   absl::flat_hash_map<uint64_t, Known> keys_, older_;
-  // For each range, the keys that are known to lie in it, whether they exist or not.
+  // Maps each range to the keys that are known to lie in it, whether they exist or not.
   absl::flat_hash_map<uint64_t, absl::flat_hash_set<uint64_t>> ranges_;
-  size_t range_keys_ = 0;  // Total number of keys in `ranges_`.
+  size_t range_keys_ = 0;  // Counts all keys in `ranges_`.
   int64_t forgotten_ = 0;  // Keys last changed at or before this revision may have been evicted.
   int64_t last_ = 0;
   // Each revision after this one was created by a response that lists all changed keys.
   int64_t known_from_ = 0;
-  std::deque<AnswerName> changes_;  // The responses that created the latest consecutive revisions, up to `last_`.
+  std::deque<AnswerName> changes_;  // Holds the responses that created the latest consecutive revisions, up to `last_`.
 };
 
 }  // namespace lockstep::linearizability

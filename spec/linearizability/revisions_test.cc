@@ -53,7 +53,7 @@ TEST_F(RevisionsTest, AKeyMissingFromARangeIsFound) {
   const std::string missing = "was told of a range without a key";
   EXPECT_EQ(Check({a, b, range(5, 3, 2, {kA, kB})}), "");
   EXPECT_NE(Check({a, b, range(5, 3, 1, {kB})}).find(missing), std::string::npos);
-  // Only an earlier answer shows that b lies in the range.
+  // Only an earlier response shows that key b lies in the range.
   EXPECT_EQ(Check({a, b, range(5, 3, 1, {kA})}), "");
   EXPECT_NE(Check({a, b, range(5, 3, 2, {kA, kB}), range(7, 3, 1, {kA})}).find(missing), std::string::npos);
   EXPECT_NE(Check({a, b, range(5, 3, 2, {kA, kB}), range(7, 3, 1, {})}).find("had at least 2"), std::string::npos);
@@ -152,7 +152,7 @@ TEST_F(RevisionsTest, ManyAnswersInLittleMemory) {
         answers.push_back(Answer(begin, i, revision, {lies ? IsNot(key) : Is(key, value, mod)}, server));
       }
     }
-    const std::string found = Check(answers, {.patience_micros = 100'000, .keys_max = 600, .waiting_max = 1000});
+    const std::string found = Check(answers, {.request_micros_max = 100'000, .keys_max = 600, .waiting_max = 1000});
     EXPECT_EQ(!found.empty(), is_wrong) << found.substr(0, 300);
     EXPECT_GT(totals_.forgotten, 0u);
     EXPECT_EQ(totals_.late, 0u);

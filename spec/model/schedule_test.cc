@@ -24,7 +24,7 @@ Bounds WideBounds(uint32_t servers) {
   return bounds;
 }
 
-// Takes steps of the specification, and checks all true properties after each.
+// A Schedule takes steps of the specification, and after each step checks all properties that are meant to hold.
 class Schedule {
  public:
   explicit Schedule(const Bounds& bounds) : space_(bounds, properties_), state_(space_.Initial()) {}
@@ -232,7 +232,7 @@ TEST(ScheduleTest, ALearnerThatBlocksAnElectionWinsItAndHandsOver) {
   EXPECT_EQ(schedule.local(4).node.role, Role::kFollower);
 }
 
-// Set LOCKSTEP_WALKS for more walks.
+// Set the environment variable LOCKSTEP_WALKS to run more random walks.
 TEST(ScheduleTest, RandomWalksWithEveryFaultKeepAllProperties) {
   const char* wanted = std::getenv("LOCKSTEP_WALKS");
   const uint64_t walks = wanted == nullptr ? 24 : std::stoull(wanted);

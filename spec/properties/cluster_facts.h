@@ -36,7 +36,7 @@ class ClusterFacts {
  private:
   struct Leader {
     NodeId id;
-    TermRuns log;  // The log when the node was first seen as leader.
+    TermRuns log;  // Holds the node's log from when it was first seen as leader.
   };
 
   bool Lead(const State& state);
@@ -47,9 +47,10 @@ class ClusterFacts {
 
   std::map<Term, Leader> leaders_;
   std::map<std::pair<NodeId, Term>, NodeId> votes_;
-  TermRuns terms_;                       // Terms of the committed entries. Entries before the base are unknown.
-  std::vector<uint32_t> contents_;       // Hash of each committed entry.
-  std::map<Term, LogPosition> commits_;  // The last entry that each term's leader committed.
+  // Holds the terms of the committed entries. Entries before its base are unknown.
+  TermRuns terms_;
+  std::vector<uint32_t> contents_;       // Holds a hash of each committed entry.
+  std::map<Term, LogPosition> commits_;  // Maps each term to the last entry that its leader committed.
   uint64_t step_ = 0;
   std::optional<Violation> violation_;
 };

@@ -54,7 +54,7 @@ TEST(ClusterFactsTest, OneEntryIsCommittedAtAnIndex) {
   other = With(3, Role::kFollower, 2, {1, 2, 2}, 3);
   EXPECT_EQ(Step(facts, other, 0), "StateMachineSafety");
   other.log = With(3, Role::kFollower, 2, {1, 1}, 0).log;
-  other.log.Append({2, 11, EntryKind::kCommand});  // Same term, different size.
+  other.log.Append({2, 11, EntryKind::kCommand});  // The entry has the same term but a different size.
   EXPECT_EQ(Step(facts, other, 0), "StateMachineSafety");
 }
 

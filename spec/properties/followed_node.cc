@@ -15,7 +15,7 @@
 namespace lockstep::spec {
 namespace {
 
-// Maximum number of nodes that a recording can mention.
+// A recording can mention at most this many nodes.
 constexpr size_t kSlots = 64;
 
 // Calls `visit` for each request of the node's own clients that has no outcome yet.

@@ -23,8 +23,8 @@ class FollowedNode {
   // Starts checking at `state`, which is taken to be valid.
   explicit FollowedNode(const State& state);
 
-  // Reports a restart in `state`, and checks that durable data survived (DiskMatchesState, VoteOncePerTermInv).
-  // `is_whole` is true if all steps before the restart were reported.
+  // Reports that the node restarted in `state`, and checks that durable data survived (DiskMatchesState,
+  // VoteOncePerTermInv). `is_whole` is true if all steps before the restart were reported.
   std::optional<Violation> Restarted(const State& state, bool is_whole);
 
   // Checks a step with `input`. `after` is the resulting state, `effects` holds only this step's effects, and `step` is

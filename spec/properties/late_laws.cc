@@ -1,4 +1,5 @@
-// Step properties for stale messages: replies to outdated requests, and TimeoutNow from a former leader.
+// This file checks the step properties for stale messages: replies to outdated requests, and TimeoutNow from a former
+// leader.
 #include "absl/strings/str_cat.h"
 #include "spec/properties/step_laws.h"
 

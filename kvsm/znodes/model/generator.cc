@@ -9,10 +9,10 @@ namespace {
 
 using namespace std::string_view_literals;
 
-// The characters around the slash sort before and after it, and the last name is also a sequence number.
+// The names "a-" and "a0" sort just before and just after "a/". The last name looks like a sequence number.
 constexpr std::array kNames = {"a"sv, "b"sv, "c"sv, "a-"sv, "a0"sv, "\xc3\xa9"sv, "0000000001"sv};
 
-// These follow a well-formed path. Some of the results are valid.
+// The generator appends these endings to a well-formed path. Some of the resulting paths are valid.
 constexpr std::array kOddEndings = {"/"sv,
                                     "//"sv,
                                     "//a"sv,
@@ -75,7 +75,7 @@ constexpr std::array kOddIds = {Id{"world", "ann"},     Id{"", ""},
 
 Generator::Generator(uint64_t seed, GeneratorOptions options) : state_(seed), options_(std::move(options)) {}
 
-// This is SplitMix64.
+// The random number generator is SplitMix64.
 uint64_t Generator::Below(uint64_t bound) {
   uint64_t bits = state_ += 0x9e3779b97f4a7c15;
   bits = (bits ^ (bits >> 30)) * 0xbf58476d1ce4e5b9;
@@ -99,7 +99,7 @@ Request Generator::NextWrite(const Model* tree) {
   request.op = OpCode::kMulti;
   for (uint64_t count = Below(5); count > 0; --count) {
     Operation step = NextStep(tree, /*may_set_acl=*/false);
-    // Steps often depend on an earlier one.
+    // The steps of a multi often depend on an earlier step.
     if (!request.steps.empty() && Chance(50)) {
       step.path = Pick(request.steps).path;
       if (IsCreate(step.op) && Chance(60)) step.path = Keep(std::string(step.path) + "/a");

@@ -16,7 +16,7 @@
 namespace lockstep::znodes::model {
 
 struct GeneratorOptions {
-  std::string root;          // Well-formed paths start with it. It is empty, or a path such as "/a".
+  std::string root;          // Well-formed paths start with this prefix. It is empty, or a path such as "/a".
   int odd_percent = 5;       // This share of the paths, modes, TTLs and ACLs is malformed or a corner case.
   int guarded_percent = 15;  // This share of the ACLs is not open to everyone.
 };

@@ -25,7 +25,7 @@ class LogModel {
     int64_t last_number = 0;
   };
 
-  // These correspond to the methods of State.
+  // These methods correspond to the methods of State.
   void Apply(std::string_view batch, int64_t log_millis, bool no_space, Observer& observer);
   bool HasExpired(int64_t log_millis) const;
   void Expire(int64_t log_millis, Observer& observer);
@@ -50,7 +50,7 @@ class LogModel {
   std::map<SessionId, Session> sessions_;
   std::map<OwnerId, int64_t> lease_ends_;
   std::optional<int64_t> log_millis_;
-  int64_t clock_millis_ = 0;  // This is the sum of the steps by which the log's time has advanced.
+  int64_t clock_millis_ = 0;  // Sums all forward steps of the log's time, so it never decreases.
 };
 
 }  // namespace lockstep::znodes::model

@@ -28,26 +28,26 @@ struct Event {
 };
 
 struct Outcome {
-  Error error = Error::kOk;  // This is the error in the response's header.
-  std::string body;          // This is the rest of the response. It is empty unless `error` is kOk.
+  Error error = Error::kOk;  // Holds the error code for the response's header.
+  std::string body;          // Holds the response's body, which is empty unless `error` is kOk.
   std::vector<Event> events;
 };
 
-// Moment holds the circumstances of one transaction.
+// Moment holds the zxid, the times and the disk-full flag with which one transaction executes.
 struct Moment {
   Zxid zxid = 0;
-  int64_t wall_millis = 0;  // This becomes ctime and mtime.
-  int64_t log_millis = 0;   // Only Node::due_millis depends on it.
+  int64_t wall_millis = 0;  // Changed nodes get this time as their ctime or mtime.
+  int64_t log_millis = 0;   // The log's time affects only Node::due_millis.
   bool no_space = false;
 };
 
 struct Node {
   std::optional<std::string> data;
   std::vector<Grant> acl;
-  Stat stat;  // All of its fields are current.
+  Stat stat;  // Every field of the Stat is kept up to date.
   int32_t next_sequence = 0;
   bool is_container = false;
-  int64_t ttl_millis = 0;  // This is 0 unless the node has a TTL.
+  int64_t ttl_millis = 0;  // Zero means that the node has no TTL.
   int64_t due_millis = 0;  // A node for which IsRemovable is true may be removed after this log time.
 
   friend bool operator==(const Node&, const Node&) = default;

@@ -82,7 +82,8 @@ class Comparison {
     } else if (choice < 88) {
       Expire();
     } else if (choice < 90) {
-      if (random.Chance(30)) log_millis_ = static_cast<int64_t>(random.Below(log_millis_ + 1));  // A restore.
+      // A restore moves the log's time back.
+      if (random.Chance(30)) log_millis_ = static_cast<int64_t>(random.Below(log_millis_ + 1));
       model_.ExtendLeases(log_millis_);
       sliced_->ExtendLeases(log_millis_);
       whole_.ExtendLeases(log_millis_);
@@ -161,7 +162,7 @@ class Comparison {
         AppendRecord(znodes::Expire{id, mostly(session.epoch)}, record);
       } else {
         Request request = random.Chance(1) ? random.NextRead() : random.NextWrite(&ahead.tree());
-        // Sessions need several ephemeral nodes, so that slices interrupt their ends.
+        // Sessions need several ephemeral nodes, so that ending a session spans several slices.
         if (request.op == OpCode::kCreate && random.Chance(50)) {
           request.mode = static_cast<int32_t>(CreateMode::kEphemeralSequential);
         }

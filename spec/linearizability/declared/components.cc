@@ -45,7 +45,7 @@ std::vector<std::vector<OperationId>> Components(const DeclaredModel& model, std
       if (line.target.has_value()) is_assigned[line.target->number] = true;
     }
   }
-  std::vector<std::vector<const Expression*>> variables;  // By rule.
+  std::vector<std::vector<const Expression*>> variables;  // Lists the non-constant variables of each rule.
   for (const Rule& rule : model.rules()) {
     variables.emplace_back();
     for (const Line& line : rule.lines) {

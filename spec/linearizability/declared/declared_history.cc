@@ -79,7 +79,7 @@ class Matcher final : public format::CustomFunctions {
   std::vector<const std::string*> functions_;
 };
 
-// The operations of one component.
+// A Component holds a group of operations that share no state with any other group.
 struct Component {
   std::vector<const RuleCall*> rules;
   std::vector<Call> calls;
@@ -87,7 +87,8 @@ struct Component {
 };
 
 struct Finding {
-  Decision decision = Decision::kExhausted;  // kInapplicable: the values of missing answers could not be enumerated.
+  // kInapplicable means that the values of missing responses could not be enumerated.
+  Decision decision = Decision::kExhausted;
   Position event = kNever;
   absl::Status error;
 };

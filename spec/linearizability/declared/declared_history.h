@@ -20,7 +20,7 @@ namespace lockstep::linearizability::declared {
 struct DeclaredVerdict {
   Verdict verdict = Verdict::kUnknown;
   size_t operations = 0;
-  // This describes the response that no order explains. For an unknown verdict, it gives the reason instead, unless
+  // `words` describes the response that no order explains. For an unknown verdict, it gives the reason instead, unless
   // the budget simply ran out.
   std::string words;
   report::Basis basis;
@@ -37,7 +37,7 @@ absl::StatusOr<DeclaredVerdict> CheckDeclared(const format::Source& source, cons
                                               const DeclaredModel& model, const Budget& budget,
                                               const Expired* expired = nullptr);
 
-// As above, with default options. If `format` is nullopt, the format is detected.
+// Works like the function above, with default options. If `format` is nullopt, the format is detected.
 inline absl::StatusOr<DeclaredVerdict> CheckDeclared(const format::Source& source, std::optional<format::Format> format,
                                                      const DeclaredModel& model, const Budget& budget,
                                                      const Expired* expired = nullptr) {

@@ -1,4 +1,4 @@
-// A user-defined sequential specification, parsed from a small text file.
+// A DeclaredModel is a user-defined sequential specification, parsed from a small text file.
 //
 //     state owner = nil, depth = 0           # The variables and their initial values.
 //
@@ -29,28 +29,28 @@ namespace lockstep::linearizability::declared {
 // Converts a history value to a Scalar. A keyword becomes its name, a collection its text, and an absent value nil.
 Scalar ValueOf(const format::Data& data, uint32_t index);
 
-// A pattern that matches an operation's argument or response.
+// A Pattern matches an operation's argument or response.
 struct Pattern {
   enum class Kind : uint8_t { kAnything, kName, kConstant, kList, kMap };
   Kind kind = Kind::kAnything;
-  size_t local = 0;               // For kName.
-  Scalar constant;                // For kConstant.
-  std::vector<Pattern> parts;     // For kList and kMap.
-  std::vector<std::string> keys;  // For kMap: the field name of each part.
+  size_t local = 0;               // A kName pattern binds the local with this index.
+  Scalar constant;                // A kConstant pattern matches this value.
+  std::vector<Pattern> parts;     // Only kList and kMap patterns have parts.
+  std::vector<std::string> keys;  // A kMap pattern has a field name for each part.
 };
 
-// A line of a rule's body: a condition or an assignment.
+// A Line of a rule's body is a condition or an assignment.
 struct Line {
-  std::optional<Expression> target;  // The assigned variable, or nullopt for a condition.
+  std::optional<Expression> target;  // An assignment sets this variable. A condition has no target.
   Expression value;
 };
 
 struct Rule {
   std::string function;
   Pattern request_pattern;
-  bool is_done = true;  // True for `ok`, false for `fail`.
+  bool is_done = true;  // Is true for an `ok` rule and false for a `fail` rule.
   Pattern response_pattern;
-  size_t first_response_local = 0;  // Index of the first local that the response binds.
+  size_t first_response_local = 0;  // The response binds the locals from this index on.
   size_t locals = 0;
   std::vector<Line> lines;
 };
@@ -67,11 +67,11 @@ void ForEachPart(const Line& line, const Visit& visit) {
   ForEachPart(line.value, visit);
 }
 
-// Indices of the locals that every rule has.
+// Every rule has the locals with these indices.
 inline constexpr size_t kProcessLocal = 0;
 inline constexpr size_t kKeyLocal = 1;
 
-// A rule that matches an operation, with the values bound to its locals.
+// A Fitting is a rule that matches an operation, with the values bound to the rule's locals.
 struct Fitting {
   size_t rule = 0;
   std::vector<Scalar> locals;
@@ -102,16 +102,16 @@ class DeclaredModel {
 
   const format::Source& source() const { return *source_; }
   const std::vector<Rule>& rules() const { return rules_; }
-  const std::vector<Scalar>& initial() const { return initial_; }  // Indexed by variable.
+  const std::vector<Scalar>& initial() const { return initial_; }  // Returns each variable's initial value.
 
  private:
   friend class Parser;
   explicit DeclaredModel(const format::Source& source) : source_(&source) {}
 
   const format::Source* source_;
-  std::vector<std::string> names_;  // Name of each variable.
-  std::vector<size_t> indices_;     // Number of indices of each variable.
-  std::vector<Scalar> initial_;     // Initial value of each variable.
+  std::vector<std::string> names_;  // Holds the name of each variable.
+  std::vector<size_t> indices_;     // Holds how many indices each variable takes.
+  std::vector<Scalar> initial_;     // Holds the initial value of each variable.
   std::vector<Rule> rules_;
 };
 

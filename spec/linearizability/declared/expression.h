@@ -1,4 +1,4 @@
-// The syntax tree and the evaluator for expressions of a declared model.
+// This file defines the syntax tree and the evaluator for the expressions of a declared model.
 //
 //     or and not   == != < <= > >=   + - *   numbers, 'text', nil, true, false, names, balance[account]
 //
@@ -20,8 +20,8 @@ namespace lockstep::linearizability::declared {
 struct Expression {
   enum class Kind : uint8_t {
     kConstant,
-    kLocal,     // A name bound by the request or response. `number` is its index.
-    kVariable,  // A state variable. `parts` are its indices.
+    kLocal,     // Denotes a name that the request or response binds. `number` is its index.
+    kVariable,  // Denotes a state variable. `parts` are its indices.
     kNot,
     kOr,
     kAnd,
@@ -34,11 +34,11 @@ struct Expression {
     kTimes,
   };
   Kind kind = Kind::kConstant;
-  size_t offset = 0;  // Position in the model's file.
+  size_t offset = 0;  // The expression starts at this offset in the model's file.
   Scalar constant;
   size_t number = 0;
   std::vector<Expression> parts;
-  bool is_subtracted = false;  // Set on a part of a sum.
+  bool is_subtracted = false;  // Is true if the enclosing sum subtracts this part.
 };
 
 class Evaluation {

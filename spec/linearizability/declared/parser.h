@@ -1,4 +1,4 @@
-// Parses a model's file into rules. Used by DeclaredModel::Parse.
+// Parser turns a model's file into rules for DeclaredModel::Parse.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_PARSER_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_PARSER_H_
 
@@ -53,9 +53,9 @@ class Parser {
   DeclaredModel& model_;
   const std::string_view text_;
   size_t at_ = 0;
-  size_t depth_ = 0;  // Nesting depth of brackets.
+  size_t depth_ = 0;  // Counts the brackets that are currently open.
   absl::Status status_;
-  std::vector<std::string> locals_;  // Locals of the current rule: process, key and the names in its head.
+  std::vector<std::string> locals_;  // Names the current rule's locals: process, key and the names in its head.
 };
 
 }  // namespace lockstep::linearizability::declared

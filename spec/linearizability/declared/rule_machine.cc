@@ -15,7 +15,8 @@ bool Writes(const Rule& rule) {
   return std::ranges::any_of(rule.lines, [](const Line& line) { return line.target.has_value(); });
 }
 
-// Returns true if `earlier` matches every answer that `later` describes with these locals, and binds its names.
+// Returns true if the pattern `earlier` matches every response that the pattern `later` describes with `locals`. Stores
+// the values of the names of `earlier` in `bound`.
 bool Covers(const Pattern& earlier, const Pattern& later, const std::vector<Scalar>& locals,
             std::vector<Scalar>& bound) {
   using P = Pattern::Kind;
@@ -59,7 +60,7 @@ RuleMachine::RuleMachine(const DeclaredModel& model, std::span<const RuleCall* c
       })) {}
 
 bool RuleMachine::ReadOnly(OperationId id) const {
-  // With several possible states even a read changes the set, because it rules some of them out.
+  // When several states are possible, even a read changes the set of states, because it rules some of them out.
   return calls_are_deterministic_ && std::ranges::none_of(calls_[id]->fitting, [&](const Fitting& one) {
            return Writes(model_.rules()[one.rule]);
          });
@@ -148,7 +149,7 @@ bool RuleMachine::Step(const Rule& rule, Run& run) {
     run.is_certain = run.is_certain && !IsUnknown(value);
     return value != Scalar(false);
   }
-  // A wildcard as an index may mean any element, and no single state stands for that.
+  // A wildcard index may denote any element, which no single state can represent.
   if (guessing_ == Guessing::kWildcard && std::ranges::any_of(slot.second, IsUnknown)) is_incomplete_ = true;
   run.state = store_.With(run.state, slot, value == model_.initial()[slot.first] ? nullptr : &value);
   return true;

@@ -20,14 +20,15 @@
 
 namespace lockstep::linearizability::declared {
 
-// An operation, represented by the rules that match it.
+// A RuleCall represents an operation by the rules that match it.
 struct RuleCall {
   std::vector<Fitting> fitting;
   bool is_answered = false;
 };
 
 enum class Guessing : uint8_t {
-  // Tries the constants of the model and the history, their neighbors, and new strings. A pass is always sound.
+  // Tries the constants of the model and the history, their neighbors, and new strings. A verdict of "linearizable" is
+  // then always sound.
   kCandidates,
   // Lets the name, and everything computed from it, satisfy every condition. A violation is always sound.
   kWildcard,
@@ -35,7 +36,7 @@ enum class Guessing : uint8_t {
 
 class RuleMachine final : public Model {
  public:
-  // Operation ids index `calls`. All arguments outlive the machine.
+  // Operation ids are indices into `calls`. All arguments must outlive the machine.
   RuleMachine(const DeclaredModel& model, std::span<const RuleCall* const> calls, Guessing guessing, Meter& meter);
 
   State Initial() const override { return {StateStore::kInitial}; }
@@ -46,16 +47,17 @@ class RuleMachine final : public Model {
 
   // Returns true if an outcome may have been missed, so that a refutation proves nothing.
   bool is_incomplete() const { return is_incomplete_; }
-  // Returns the first type error or overflow, with its position in the model. The rule did not hold in that state.
+  // Returns the first type error or overflow, with its position in the model. A rule that causes such an error is
+  // treated as not holding in that state.
   const absl::Status& error() const { return error_; }
 
  private:
-  // A partially executed rule.
+  // A Run is a partially executed rule.
   struct Run {
     std::vector<Scalar> locals;
     StateId state = StateStore::kInitial;
     size_t line = 0;
-    bool is_certain = true;     // No condition so far held only by a wildcard.
+    bool is_certain = true;     // Becomes false once a condition holds only because of a wildcard.
     bool is_tentative = false;  // The run depends on a guess, so an error only rules out that guess.
   };
 
@@ -64,12 +66,14 @@ class RuleMachine final : public Model {
   // Executes one line. Returns false if the rule does not hold.
   bool Step(const Rule& rule, Run& run);
   bool Finish(const Rule& rule, Run& run);
-  // Returns a name of the answer that the next line needs and no equation determines.
+  // Returns a name from the missing response that `line` needs and that no equation determines, or nullopt if there is
+  // none.
   std::optional<size_t> BindNames(const Line& line, Run& run);
   bool Solve(const Expression& condition, Run& run);
   bool Invert(const Expression& expression, const Scalar& value, Run& run);
   Scalar Peek(const Expression& expression, const Run& run) const;
-  // Returns true if an earlier rule takes the same answer in this state, so that the rule at `index` does not count.
+  // Returns true if an earlier rule accepts the same response in this state, so that the rule at `index` does not
+  // apply.
   bool IsShadowed(const RuleCall& call, size_t index, const std::vector<Scalar>& locals, StateId state);
   const std::vector<Scalar>& Candidates();
 
@@ -77,9 +81,9 @@ class RuleMachine final : public Model {
   const std::span<const RuleCall* const> calls_;
   const Guessing guessing_;
   Meter& meter_;
-  const bool calls_are_deterministic_;  // Every call has at most one outcome.
+  const bool calls_are_deterministic_;  // Is true if every call has at most one outcome.
   StateStore store_;
-  size_t bytes_held_ = 0;  // Bytes of the store that have been charged to the meter.
+  size_t bytes_held_ = 0;  // The meter has been charged for this many bytes of the state store.
   std::vector<Scalar> candidates_;
   bool is_incomplete_ = false;
   absl::Status error_;

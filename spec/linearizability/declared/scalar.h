@@ -1,4 +1,4 @@
-// A value in the state, the requests or the responses of a declared model.
+// A Scalar is a value in the state, the requests or the responses of a declared model.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_SCALAR_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_SCALAR_H_
 
@@ -9,7 +9,7 @@
 
 namespace lockstep::linearizability::declared {
 
-// A value from a missing response. It may equal anything.
+// Unknown stands for a value from a missing response. It may equal anything.
 struct Unknown {
   friend auto operator<=>(const Unknown&, const Unknown&) = default;
 };

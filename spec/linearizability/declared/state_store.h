@@ -16,14 +16,14 @@
 
 namespace lockstep::linearizability::declared {
 
-// A variable, or one element of it: the variable's number and the values in its brackets.
+// A Slot identifies a variable, or one element of it, by the variable's number and the values of its indices.
 using Slot = std::pair<size_t, std::vector<Scalar>>;
 
 using StateId = uint32_t;
 
 class StateStore {
  public:
-  static constexpr StateId kInitial = 0;  // Every slot has its initial value.
+  static constexpr StateId kInitial = 0;  // In this state, every slot has its initial value.
 
   // Returns null if the slot has its initial value.
   const Scalar* Find(StateId state, const Slot& slot) const;
@@ -40,7 +40,7 @@ class StateStore {
 
   StateId Replace(StateId tree, uint32_t path, uint32_t value);
 
-  std::map<Slot, uint32_t> slots_;  // Numbered from 1.
+  std::map<Slot, uint32_t> slots_;  // Maps each slot to its number, counting from 1.
   std::map<Scalar, uint32_t> value_numbers_;
   std::vector<const Scalar*> values_ = {nullptr};
   std::vector<Node> nodes_ = {Node{}};

@@ -19,7 +19,8 @@ using format::EtcdOperation;
 using Response = EtcdOperation::Response;
 
 // Splits each read of a past revision in two: a read of the current revision number, and a read of the keys that is
-// placed where the store had the past revision. The second one may take effect long before its request was sent.
+// moved to the time at which the store had the past revision. The read of the keys may therefore take effect long
+// before its request was sent.
 std::vector<EtcdOperation> WithoutPastReads(const std::vector<EtcdOperation>& operations) {
   // For each revision r, `first` is the latest call time of a request that saw revision r or lower, and `second` is
   // the earliest return time of a request that saw r or higher. The store can have been at revision r only between

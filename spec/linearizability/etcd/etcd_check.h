@@ -15,13 +15,13 @@ namespace lockstep::linearizability::etcd {
 
 struct EtcdVerdict {
   Verdict verdict = Verdict::kUnknown;
-  // True if the responses show more revisions than the requests can have made. Either the store invented revisions,
-  // or the operations of some clients are missing. The verdict is then kNotLinearizable.
+  // Is true if the responses show more revisions than the requests can have created. Either the store invented
+  // revisions, or the operations of some clients are missing. The verdict is then kNotLinearizable.
   bool has_unexplained_revisions = false;
-  std::string explanation;  // Set for kNotLinearizable.
+  std::string explanation;  // Only a kNotLinearizable verdict has an explanation.
 };
 
-// `expired` may be null.
+// Checks the operations of `report` within `budget`. `expired` may be null; see budget.h.
 EtcdVerdict CheckEtcdReport(const format::EtcdReport& report, const Budget& budget, const Expired* expired = nullptr);
 
 }  // namespace lockstep::linearizability::etcd

@@ -46,11 +46,11 @@ struct Entry {
   uint32_t key, value, mod_revision, version, lease;
 };
 
-// The decoded form of a Model::State.
+// A Store is the decoded form of a Model::State.
 struct Store {
   uint32_t revision = 1;
-  std::vector<uint32_t> leases;  // Sorted.
-  std::vector<Entry> entries;    // Sorted by key.
+  std::vector<uint32_t> leases;  // The leases are sorted.
+  std::vector<Entry> entries;    // The entries are sorted by key.
 
   void Decode(const Model::State& state) {
     revision = state[0];
@@ -129,7 +129,7 @@ class EtcdModel final : public Model {
   }
 
   // Returns false if some response shows a write at the current revision that the store does not have. Without this
-  // test, the search would find a wrong guess only when it reaches that response.
+  // test, the search would notice a wrong choice only when it reaches that response.
   bool FitsObservation() {
     const auto seen = seen_at_.find(store_.revision);
     if (seen == seen_at_.end()) return true;
@@ -165,7 +165,7 @@ class EtcdModel final : public Model {
     return true;
   }
 
-  // `result` is null if it is unknown.
+  // Applies one step of a transaction. `result` is null if the step's result is unknown.
   bool ApplyStep(const EtcdStep& step, const EtcdStepResult* result) {
     if (step.kind == EtcdStep::Kind::kRange) return result == nullptr || RangeMatches(step, *result);
     const uint32_t key = keys_.NumberOf(step.key);
@@ -206,7 +206,7 @@ class EtcdModel final : public Model {
   Dictionary<std::string_view> keys_;
   Dictionary<std::string_view> values_;
   Dictionary<int64_t> leases_;
-  absl::flat_hash_set<int64_t> claimed_;  // The revisions that answered requests made.
+  absl::flat_hash_set<int64_t> claimed_;  // Holds the revisions that answered requests created.
   absl::flat_hash_map<int64_t, const format::EtcdKeyValue*> seen_at_;
   int64_t last_revision_ = 0;
   bool lacks_revision_ = false;  // Some response has no revision, so last_revision_ is no upper bound.

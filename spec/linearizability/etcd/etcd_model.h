@@ -1,4 +1,5 @@
-// The sequential specification of etcd's key-value and lease API, over the operations of a robustness report.
+// This file defines the sequential specification of etcd's key-value and lease API, over the operations in a report of
+// etcd's robustness tests.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_ETCD_ETCD_MODEL_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_ETCD_ETCD_MODEL_H_
 

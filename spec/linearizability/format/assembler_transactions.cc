@@ -1,4 +1,4 @@
-// The part of Assembler that reads the steps, guards and results of transactions.
+// This part of Assembler reads the steps, guards and results of transactions.
 
 #include <algorithm>
 #include <utility>

@@ -17,7 +17,7 @@ namespace {
 using Kind = Datum::Kind;
 constexpr uint32_t kAbsent = Event::kAbsent;
 
-// Parses one record. Absent and null fields have Go's zero value. The first error sticks.
+// Parses one record. Absent and null fields have Go's zero value. Only the first error is kept.
 class Parser {
  public:
   Parser(const Source& source, const ReadOptions& options, const Data& data, EtcdReport* report)
@@ -75,7 +75,7 @@ class Parser {
     return {};
   }
 
-  // Refuses any other field that is set, because etcd's format changes between versions.
+  // Refuses any field that is set and is not in `names`, because etcd's format changes between versions.
   void Allow(uint32_t map, std::initializer_list<std::string_view> names) {
     if (map == kAbsent) return;
     for (uint32_t key = map + 1; key < data_[map].next; key = data_[data_[key].next].next) {

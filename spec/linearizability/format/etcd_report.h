@@ -15,13 +15,13 @@
 
 namespace lockstep::linearizability::format {
 
-// One operation inside a request. A range request is a transaction of one step.
+// An EtcdStep is one operation inside a request. A range request is a transaction of one step.
 struct EtcdStep {
   enum class Kind : uint8_t { kRange, kPut, kDelete };
   Kind kind = Kind::kRange;
   std::string key;
-  std::string end;    // End of a range. Empty for a single key.
-  std::string value;  // For a put, the value or its hash. It is only meaningful in comparisons.
+  std::string end;    // A range ends at this key, which is empty for a single key.
+  std::string value;  // A put stores this value or hash. It is meaningful only in comparisons.
   int64_t limit = 0;
   int64_t lease = 0;
   bool keys_only = false;
@@ -30,14 +30,14 @@ struct EtcdStep {
 struct EtcdCondition {
   std::string key;
   int64_t mod_revision = 0;
-  int64_t version = 0;  // Compared instead of mod_revision if it is positive.
+  int64_t version = 0;  // A positive version is compared instead of mod_revision.
 };
 
 struct EtcdKeyValue {
   std::string key;
   std::string value;
   int64_t mod_revision = 0;
-  int64_t version = 0;  // 0 in reports that do not record versions.
+  int64_t version = 0;  // The version is 0 in reports that do not record versions.
 };
 
 struct EtcdStepResult {
@@ -53,7 +53,7 @@ struct EtcdOperation {
     kPartial,   // The request took effect, and at most its revision is known.
     kComplete,  // All fields of the response are known.
   };
-  std::string place;  // "file:line".
+  std::string place;  // Locates the record as "file:line".
   int64_t call = 0;
   int64_t returned = 0;
 
@@ -61,11 +61,11 @@ struct EtcdOperation {
   std::vector<EtcdCondition> conditions;
   std::vector<EtcdStep> on_success;
   std::vector<EtcdStep> on_failure;
-  int64_t lease = 0;          // The lease to grant or revoke.
-  int64_t read_revision = 0;  // The past revision that a range reads, or 0 for the current one.
+  int64_t lease = 0;          // Identifies the lease to grant or revoke.
+  int64_t read_revision = 0;  // A range reads at this past revision. Zero means the current revision.
 
   Response response = Response::kUnknown;
-  int64_t revision = 0;  // 0 if unknown.
+  int64_t revision = 0;  // Zero means that the response's revision is unknown.
   bool took_failure_branch = false;
   std::vector<EtcdStepResult> results;
 };

@@ -18,7 +18,7 @@ Times TimesOf(const HistoryFile& file) {
     return Times::kNone;
   }
   if (std::is_sorted(times.begin(), times.end())) return Times::kForward;
-  // A new log begins wherever time goes back. Concatenated logs have no process in common.
+  // A new client log begins wherever the timestamps go back. Concatenated logs have no process in common.
   absl::flat_hash_map<uint32_t, size_t> log_of;
   size_t log = 0;
   int64_t last = times.front();

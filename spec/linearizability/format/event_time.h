@@ -26,7 +26,7 @@ enum class Times : uint8_t {
 Times TimesOf(const HistoryFile& file);
 
 struct TimedEvent {
-  long double time = 0;  // Holds every 64-bit integer exactly.
+  long double time = 0;  // A long double holds every 64-bit integer exactly.
   uint32_t process = 0;
   bool invokes = false;
 };

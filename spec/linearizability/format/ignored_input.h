@@ -13,7 +13,8 @@ namespace lockstep::linearizability::format {
 
 class IgnoredInput {
  public:
-  // Counts one occurrence. Memory is bounded: after a few dozen distinct descriptions, the rest share one count.
+  // Counts one occurrence of the description `what`. To bound memory, all descriptions after the first few dozen share
+  // one count.
   void Add(std::string_view what);
 
   // Returns one phrase for each description, such as `field "shard" (12 times)`.

@@ -31,7 +31,7 @@ std::string Normalized(std::string_view name) {
 
 bool IsOneOf(std::string_view word, Names names) { return std::ranges::find(names, word) != names.end(); }
 
-// The fields of one JSON object. Whatever has not been taken at the end is unknown.
+// Fields holds the fields of one JSON object. Any field that the parser has not taken by the end is an unknown field.
 class Fields {
  public:
   struct Field {
@@ -87,7 +87,7 @@ std::optional<long double> ExactTime(const Datum& datum) {
   return static_cast<long double>(absl::ToUnixNanos(time));
 }
 
-// Sets the time that pages show. The order of events comes from the exact times.
+// Sets the timestamp that HTML reports display. The order of events comes from the exact times instead.
 void SetShownTime(const Datum& datum, long double exact, Event* event) {
   if (ParseTime(datum, &event->time, &event->time_has_fraction)) return;
   event->time_has_fraction = false;
@@ -248,7 +248,7 @@ class RecordParser {
     return absl::OkStatus();
   }
 
-  // Applies an error or a status. An error that is not understood leaves the outcome unknown.
+  // Sets the event's outcome from an error or status field. An error that is not understood leaves the outcome unknown.
   void ApplyError(uint32_t error, Event* event) {
     if (IsNull(error) || (data_[error].kind != Kind::kMap && !IsSet(error))) return;  // Go marshals errors as {}.
     const std::string word = Normalized(data_[error].text);
@@ -311,7 +311,8 @@ class RecordParser {
       result = data_.size();
       data_.Add(Kind::kNil, event->offset);
     } else if (may_find_nothing && exists == kAbsent && IsFalse(success_flag_)) {
-      result = kAbsent;  // Go's "comma ok" may mean a failure or an absent key: ReadOptions::missing_result decides.
+      // A false Go-style `ok` flag may mean a failure or an absent key. ReadOptions::missing_result decides which.
+      result = kAbsent;
     } else if (IsFalse(success_flag_) && (exists == kAbsent || is_conditional) && event->type == Event::Type::kOk) {
       event->type = Event::Type::kFail;
     }
@@ -339,7 +340,7 @@ class RecordParser {
   const uint32_t output_index_;
   Fields input_;
   Fields output_;
-  std::optional<OperationKind> kind_;  // Empty for custom and unknown functions.
+  std::optional<OperationKind> kind_;  // Custom and unknown functions have no kind.
   uint32_t success_flag_ = kAbsent;
   bool has_result_ = false;      // The function returns a value.
   bool is_absent_ = false;       // An error says that the key does not exist.

@@ -17,7 +17,7 @@ struct IntervalRecord {
   Event invocation;
   Event completion;
   long double begin = 0;
-  long double end = 0;  // Equal to `begin` if the operation never returned.
+  long double end = 0;  // `end` equals `begin` if the operation never returned.
 };
 
 // Returns true if the object data[0] has an input and a begin time.

@@ -20,13 +20,14 @@
 namespace lockstep::linearizability::format {
 namespace {
 
-// What the first pass keeps of a record. The second pass parses the record again for each of its events.
+// An Interval holds what the first pass keeps of a record. The second pass parses the record again for each of its
+// events.
 struct Interval {
   long double begin = 0;
   long double end = 0;
   size_t offset = 0;
   uint32_t line = 0;
-  uint32_t client = 0;  // Index into the clients of the file.
+  uint32_t client = 0;  // Indexes the file's list of clients.
   uint32_t lane = 0;
 };
 
@@ -38,7 +39,7 @@ using MinHeap = std::priority_queue<T, std::vector<T>, std::greater<>>;
 struct Client {
   bool is_sequential = true;  // The client has an id, and no two of its operations properly overlap.
   const Interval* previous = nullptr;
-  MinHeap<std::pair<long double, uint32_t>> busy;  // Lanes, by the end of their last operation.
+  MinHeap<std::pair<long double, uint32_t>> busy;  // Orders the busy lanes by the end of their last operation.
   MinHeap<uint32_t> idle;
 
   uint32_t TakeLane(const Interval& interval, bool may_touch) {
@@ -54,8 +55,8 @@ struct Client {
   }
 };
 
-// Assigns the lanes. Returns true if a sequential client begins an operation exactly when its previous one ends.
-// Requires: `intervals` are sorted by their begin time.
+// Assigns each operation to a lane of its client. Returns true if a sequential client begins an operation exactly when
+// its previous one ends. Requires: `intervals` are sorted by their begin time.
 bool AssignLanes(Ties ties, std::vector<Interval>& intervals, std::vector<Client>& clients) {
   for (const Interval& interval : intervals) {
     Client& client = clients[interval.client];

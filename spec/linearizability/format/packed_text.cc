@@ -43,7 +43,8 @@ absl::StatusOr<std::string> Inflate(std::string_view bytes) {
     constexpr size_t kChunk = 1 << 20;
     if (stream.avail_in == 0) {
       const size_t size = std::min<size_t>(bytes.size() - next, 1 << 30);
-      stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(bytes.data() + next));  // zlib only reads it.
+      // zlib does not modify the input.
+      stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(bytes.data() + next));
       stream.avail_in = static_cast<uInt>(size);
       next += size;
     }

@@ -12,7 +12,7 @@ Basis BasisOf(const History& history, const Semantics& semantics) {
     if (kind == K::kRead || kind == K::kRange || kind == K::kDequeue) {
       ++(result == kUnknownValue ? basis.missing_results : basis.results);
     } else if (kind == K::kCompareAndSet || kind == K::kAcquire || kind == K::kRenew) {
-      ++basis.results;  // The outcome is the result.
+      ++basis.results;  // The success or failure of these operations is their result.
     }
   };
   for (const Operation& op : history.operations()) {

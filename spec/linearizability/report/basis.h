@@ -1,4 +1,5 @@
-// Counts the operations and results that support a verdict. A vacuous pass is not reported as a pass.
+// Counts the operations and results that support a verdict, so that a history that tests nothing is not reported as a
+// pass.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_REPORT_BASIS_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_REPORT_BASIS_H_
 
@@ -13,8 +14,9 @@ struct Basis {
   size_t succeeded = 0;
   size_t failed = 0;
   size_t unknown = 0;
-  size_t results = 0;          // Returned values that the verdict had to explain. A transaction has one for each read.
-  size_t missing_results = 0;  // Successful reads whose result the file does not record.
+  // Counts the returned values that the verdict had to explain. A transaction has one for each read.
+  size_t results = 0;
+  size_t missing_results = 0;  // Counts the successful reads whose result the file does not record.
 
   size_t operations() const { return succeeded + failed + unknown; }
   void Count(Outcome outcome) {
@@ -27,7 +29,7 @@ Basis BasisOf(const History& history, const Semantics& semantics);
 // Returns why a pass on this basis would prove nothing, or an empty string.
 std::string WhyVacuous(const Basis& basis);
 
-// For example: "rests on 2 successful operations and 1 result; 1 failed, 3 of unknown outcome".
+// Returns a summary such as "rests on 2 successful operations and 1 result; 1 failed, 3 of unknown outcome".
 std::string InWords(const Basis& basis);
 
 }  // namespace lockstep::linearizability::report

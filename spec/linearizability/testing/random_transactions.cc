@@ -41,7 +41,7 @@ class Database {
  private:
   struct Step {
     uint32_t key;
-    uint32_t value;  // 0 for a read.
+    uint32_t value;  // A step with the value 0 is a read.
   };
   struct Process {
     uint32_t number = 0;

@@ -1,4 +1,4 @@
-// Random transaction histories, as EDN text, from a simulated database whose isolation can be weakened.
+// Generates random transaction histories, as EDN text, from a simulated database whose isolation can be weakened.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_TESTING_RANDOM_TRANSACTIONS_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_TESTING_RANDOM_TRANSACTIONS_H_
 
@@ -10,19 +10,19 @@
 namespace lockstep::linearizability {
 
 struct TransactionShape {
-  bool lists = true;  // List-append transactions, or else read-write registers.
+  bool lists = true;  // Selects list-append transactions if true, and read-write registers if false.
   uint32_t transactions = 6;
   uint32_t processes = 3;
-  uint32_t keys = 2;             // Number of keys in use at one time.
+  uint32_t keys = 2;             // This many keys are in use at one time.
   uint32_t writes_per_key = 32;  // A key is replaced by a new one after this many writes.
   uint32_t steps_max = 4;
-  uint32_t stale_snapshot_percent = 0;  // Transactions that read an earlier state.
-  uint32_t stale_read_percent = 0;      // Single reads that see an earlier state.
-  uint32_t unknown_percent = 0;         // Transactions of unknown outcome. Half of them commit.
-  uint32_t dirty_percent = 0;           // Transactions that commit and report a failure.
+  uint32_t stale_snapshot_percent = 0;  // This share of the transactions reads an earlier state.
+  uint32_t stale_read_percent = 0;      // This share of the individual reads sees an earlier state.
+  uint32_t unknown_percent = 0;         // This share of the transactions has an unknown outcome. Half of them commit.
+  uint32_t dirty_percent = 0;           // This share of the transactions commits but reports a failure.
 };
 
-// Without stale and dirty transactions, the history is strictly serializable.
+// Returns a random history. It is strictly serializable if the stale and dirty percentages are all 0.
 std::string MakeTransactions(const TransactionShape& shape, const Choose& choose);
 
 }  // namespace lockstep::linearizability

@@ -1,4 +1,5 @@
-// Consistency levels, and the anomalies that violate them. The names follow Adya's thesis and the Elle paper.
+// This file defines consistency levels and the anomalies that violate them. The names follow Adya's thesis and the Elle
+// paper.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_TRANSACTIONS_ANOMALY_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_TRANSACTIONS_ANOMALY_H_
 
@@ -12,7 +13,7 @@
 
 namespace lockstep::linearizability::transactions {
 
-// From the strongest to the weakest.
+// The levels are listed from the strongest to the weakest.
 enum class Consistency : uint8_t { kStrictSerializable, kSerializable, kSnapshotIsolation, kReadCommitted };
 
 // Returns "strict-serializable", "serializable", "snapshot-isolation" or "read-committed".
@@ -20,15 +21,15 @@ std::string_view Name(Consistency level);
 std::optional<Consistency> ConsistencyOf(std::string_view name);
 
 struct Anomaly {
-  std::string name;  // Such as "G1a" or "G-single-realtime".
-  // The transactions involved, in cycle order for a cycle. The reasons call them T1, T2, and so on.
+  std::string name;  // Examples of names are "G1a" and "G-single-realtime".
+  // Lists the transactions involved, in cycle order for a cycle. `reasons` calls them T1, T2, and so on.
   std::vector<OperationId> transactions;
-  std::vector<std::string> reasons;  // One for each edge of a cycle, or a single sentence.
+  std::vector<std::string> reasons;  // A cycle has one reason for each edge. Other anomalies have a single reason.
   bool is_cycle = false;
   bool is_shortest = false;  // The search for a shorter cycle of this kind ran to its end.
 };
 
-// A line of an explanation. It is about one transaction if `transaction` is set.
+// An ExplanationLine is one line of an anomaly's explanation. It concerns one transaction if `transaction` is set.
 struct ExplanationLine {
   std::string text;
   std::optional<OperationId> transaction;

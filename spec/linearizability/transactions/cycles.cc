@@ -12,13 +12,14 @@
 namespace lockstep::linearizability::transactions {
 namespace {
 
-using Cycle = std::vector<Edge>;  // Between transactions only.
+using Cycle = std::vector<Edge>;  // The edges of a Cycle connect transactions only, never junctions.
 constexpr uint32_t kNone = UINT32_MAX;
 
 // Once a cycle is known, the search for a shorter one of the same kind follows at most this many arcs.
 constexpr uint64_t kArcsMax = 20'000'000;
 
-// A kind of cycle, as an automaton over the kinds of its edges. A cycle leads from state 0 to state `goal`.
+// A Shape describes a kind of cycle as an automaton over the kinds of its edges. A matching cycle leads from state 0 to
+// state `goal`.
 struct Shape {
   static constexpr uint32_t kStates = 3;
   uint32_t goal;
@@ -38,7 +39,7 @@ constexpr Shape kNoAnti = {0, [](uint32_t state, EdgeKind kind) {
 constexpr Shape kNoAdjacentAnti = {
     0, [](uint32_t state, EdgeKind kind) { return state + IsAnti(kind) > 1 ? kNone : uint32_t{IsAnti(kind)}; }};
 constexpr Shape kOneAnti = {1, [](uint32_t state, EdgeKind kind) { return state + IsAnti(kind) == 1 ? 1 : kNone; }};
-// The first and the last edge are anti-dependencies.
+// This shape matches cycles whose first and last edges are anti-dependencies.
 constexpr Shape kAdjacentAnti = {2, [](uint32_t state, EdgeKind kind) -> uint32_t {
                                    return IsAnti(kind) ? 2 : state == 0 ? kNone : 1;
                                  }};
@@ -46,7 +47,7 @@ constexpr Shape kAdjacentAnti = {2, [](uint32_t state, EdgeKind kind) -> uint32_
 // Returns the strongly connected component of each node (Tarjan), or kNone for a node that is on no cycle.
 std::vector<uint32_t> Components(const Adjacency& graph) {
   std::vector<uint32_t> component(graph.size(), kNone), index(graph.size(), 0), low(graph.size(), 0), open;
-  std::vector<std::pair<uint32_t, uint32_t>> path;  // A node and its next arc.
+  std::vector<std::pair<uint32_t, uint32_t>> path;  // Each entry of the depth-first path holds a node and its next arc.
   uint32_t count = 0;
   const auto enter = [&](uint32_t node) {
     index[node] = low[node] = ++count;
@@ -72,7 +73,7 @@ std::vector<uint32_t> Components(const Adjacency& graph) {
       const bool is_alone = open.back() == node;
       for (uint32_t member = kNone; member != node; open.pop_back()) {
         member = open.back();
-        index[member] = kNone;  // Finished nodes no longer lower anything.
+        index[member] = kNone;  // A finished node must not lower the low-link of any other node.
         if (!is_alone) component[member] = node;
       }
     }
@@ -80,10 +81,11 @@ std::vector<uint32_t> Components(const Adjacency& graph) {
   return component;
 }
 
-// Breadth-first search in the product of the graph and a shape.
+// ShapeSearch runs a breadth-first search in the product of the dependency graph and a shape's automaton.
 class ShapeSearch {
  public:
-  // Only the edges at `candidates` are used. Nodes from `transactions` on are junctions.
+  // The search uses only the edges whose indices are in `candidates`. Nodes numbered `transactions` or higher are
+  // junctions (graph.h).
   ShapeSearch(const Graph& graph, const std::vector<uint32_t>& candidates, size_t transactions, const Shape& shape)
       : graph_(graph),
         transactions_(transactions),
@@ -159,7 +161,7 @@ class ShapeSearch {
         walk.push_back(edge);
       }
     }
-    // A walk may pass a transaction in two states. Its first loop is a shorter cycle.
+    // A closed walk may visit one transaction in two automaton states. The walk's first loop is then a shorter cycle.
     absl::flat_hash_map<Node, ptrdiff_t> left_at;
     for (ptrdiff_t i = 0; true; ++i) {
       left_at[walk[static_cast<size_t>(i)].from] = i;

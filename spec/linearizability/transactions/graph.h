@@ -1,4 +1,4 @@
-// The dependency graph of transactions, and a compact adjacency structure for searching it.
+// This file defines the dependency graph of transactions, and a compact adjacency structure for searching it.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_TRANSACTIONS_GRAPH_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_TRANSACTIONS_GRAPH_H_
 
@@ -22,8 +22,8 @@ enum class EdgeKind : uint8_t {
   kReadWrite,    // `from` read a version that `to` replaced.
   kRealTime,     // `from` completed before `to` was invoked.
   kForcedWrite,  // `to` wrote after `from`, because the opposite order closes a cycle.
-  kJunction,     // Leaves a junction and continues the anti-dependency that entered it.
-  kLater,        // Leaves a junction and continues the real-time edge that entered it.
+  kJunction,     // The edge leaves a junction and continues the anti-dependency that entered it.
+  kLater,        // The edge leaves a junction and continues the real-time edge that entered it.
 };
 
 inline bool LeavesJunction(EdgeKind kind) { return kind == EdgeKind::kJunction || kind == EdgeKind::kLater; }
@@ -40,12 +40,12 @@ struct Graph {
   MeteredVector<Edge> edges;
 };
 
-// A directed graph in compressed sparse row form.
+// Adjacency stores a directed graph in compressed sparse row form.
 class Adjacency {
  public:
   struct Arc {
     uint32_t to;
-    uint32_t edge;  // The caller's label.
+    uint32_t edge;  // The caller labels each arc with this number.
   };
 
   // `for_each_arc(add)` must call add(from, to, edge) for every arc. It is called twice.

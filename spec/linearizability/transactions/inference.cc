@@ -12,27 +12,27 @@
 namespace lockstep::linearizability::transactions {
 namespace {
 
-constexpr OperationId kNobody = UINT32_MAX;  // Also the writer of the initial version.
+constexpr OperationId kNobody = UINT32_MAX;  // kNobody also stands for the writer of the initial version.
 
 struct Write {
   OperationId transaction = 0;
-  Value previous = kUnknownValue;  // The same transaction's previous write to the key.
+  Value previous = kUnknownValue;  // Holds the value that the same transaction last wrote to the key before.
   bool is_final = true;
   bool is_observed = false;
 };
 
-// What a transaction saw of other transactions' writes to one key.
+// A Read records what a transaction saw of other transactions' writes to one key.
 struct Read {
   OperationId transaction = 0;
   Value result = kNil;
-  uint32_t length = 0;           // Length of a list, without the transaction's own appends.
-  OperationId writer = kNobody;  // The writer of the version that was read.
+  uint32_t length = 0;           // Holds the list's length without the transaction's own appends.
+  OperationId writer = kNobody;  // This transaction wrote the version that was read.
 };
 
 struct KeyHistory {
-  std::vector<OperationId> writers;  // Ascending, without failed transactions.
+  std::vector<OperationId> writers;  // Lists the key's writers in ascending order, without failed transactions.
   std::vector<Read> reads;
-  std::vector<OperationId> observed;  // For a list, the writer of each element of the longest read.
+  std::vector<OperationId> observed;  // For a list, holds the writer of each element of the longest read.
 };
 
 class Inference {
@@ -111,7 +111,8 @@ class Inference {
     }
   }
 
-  // Checks each read against the transaction's own earlier steps, and keeps the part that others must explain.
+  // Checks each read against the transaction's own earlier steps, and keeps the part of its result that other
+  // transactions must have written.
   void CollectReads(OperationId id) {
     if (RelevanceOf(semantics_, history_.operation(id)) != Relevance::kDefinite) return;
     out_.committed[id] = true;
@@ -225,8 +226,8 @@ class Inference {
     if (from != kNobody && from != to) out_.graph.edges.push_back({from, to, key, kind});
   }
 
-  // A reader of a version that also writes the key must write the next version, or an update is lost. Returns that
-  // reader, or kNobody.
+  // A transaction that reads a version and also writes the key must write the next version, or an update is lost.
+  // Returns that transaction, or kNobody.
   OperationId LinkSuccessor(Key key, const std::vector<OperationId>& readers, const std::vector<OperationId>& writers) {
     const auto writes = [&](OperationId id) { return std::ranges::binary_search(writers, id); };
     const auto successor = std::ranges::find_if(readers, writes);
@@ -282,7 +283,8 @@ class Inference {
 
   void LinkRegister(Key key) {
     const KeyHistory& versions = keys_[key];
-    absl::flat_hash_map<OperationId, std::vector<OperationId>> readers;  // By the writer of the version.
+    // Maps the writer of each version to the transactions that read that version.
+    absl::flat_hash_map<OperationId, std::vector<OperationId>> readers;
     for (const Read& read : versions.reads) {
       Add(read.writer, read.transaction, key, EdgeKind::kWriteRead);
       readers[read.writer].push_back(read.transaction);
@@ -311,9 +313,10 @@ class Inference {
   const ValuePool& values_;
   const Semantics& semantics_;
   const bool is_list_;
-  const bool has_snapshots_;  // The level makes each transaction read one state, so anti-dependencies count.
+  // Is true if the level makes each transaction read from one snapshot, so that anti-dependencies count.
+  const bool has_snapshots_;
   Meter& meter_;
-  std::vector<Value> initial_;  // By key.
+  std::vector<Value> initial_;  // Holds the initial value of each key.
   std::vector<KeyHistory> keys_;
   MeteredMap<std::pair<Key, Value>, Write> writes_;
   Dependencies out_;

@@ -16,23 +16,26 @@
 
 namespace lockstep::linearizability::transactions {
 
-// Consecutive versions of one key. No other write can come between them.
+// A Chain is a run of consecutive versions of one key. No other write can come between them.
 struct Chain {
   OperationId first = 0;
   OperationId last = 0;
-  std::vector<OperationId> readers;  // Transactions that read the last version.
+  std::vector<OperationId> readers;  // These transactions read the chain's last version.
 };
 
-// The chains of one key whose order no read shows.
+// UnorderedChains holds the chains of one key whose relative order no read reveals.
 struct UnorderedChains {
   Key key = 0;
   std::vector<Chain> chains;
 };
 
 struct Dependencies {
-  std::string obstacle;            // Why nothing can be inferred. The other fields are meaningless unless it is empty.
-  std::vector<Anomaly> anomalies;  // One of each kind that needs no cycle. The graph is built only if there is none.
-  std::vector<bool> committed;     // By operation: it succeeded, or its outcome is unknown and a write of it was read.
+  // Explains why nothing can be inferred. The other fields are meaningless unless it is empty.
+  std::string obstacle;
+  // Holds one anomaly of each kind that needs no cycle. The graph is built only if there is no such anomaly.
+  std::vector<Anomaly> anomalies;
+  // Is true for each operation that succeeded, or whose outcome is unknown and one of whose writes was read.
+  std::vector<bool> committed;
   Graph graph;
   std::vector<UnorderedChains> unordered;
 };
@@ -40,7 +43,8 @@ struct Dependencies {
 // Returns the steps of a transaction. Any other operation is one step, which is stored in `single`.
 std::span<const TransactionStep> StepsOf(const History& history, OperationId id, TransactionStep* single);
 
-// Infers what `level` needs, except for real-time edges. Throws std::bad_alloc if the memory budget ends.
+// Infers the dependencies that `level` needs, except for real-time edges. Throws std::bad_alloc if the memory budget is
+// exhausted.
 // Requires: Validate accepts the history.
 Dependencies InferDependencies(const History& history, const Semantics& semantics, Consistency level, Meter& meter);
 

@@ -47,7 +47,7 @@ bool HasOrderInRealTime(const History& history, Dependencies& dependencies, bool
   return result == Result::kFound;
 }
 
-// Sets result.fallback if the graph does not decide.
+// Checks the history with the dependency graph. Sets result.fallback if the graph gives no verdict.
 void CheckByGraph(const History& history, const CheckOptions& options, Consistency level, Meter& meter,
                   TransactionResult& result) {
   Dependencies dependencies = InferDependencies(history, options.semantics, level, meter);

@@ -17,17 +17,19 @@
 namespace lockstep::linearizability::transactions {
 
 struct TransactionResult {
-  // Verdict::kLinearizable means that the level holds. If the graph refutes it, the conflict lists the transactions of
-  // the first anomaly, which is not a certificate. Orders are set for strict serializability only.
+  // Verdict::kLinearizable means that the consistency level holds. If the graph refutes the level, the conflict lists
+  // the transactions of the first anomaly; that list is not a certificate that can be checked by itself. Orders are set
+  // for strict serializability only.
   CheckResult check;
   std::vector<Anomaly> anomalies;
-  std::string fallback;  // Why the dependency graph did not decide. Empty if it did.
+  std::string fallback;  // Explains why the dependency graph gave no verdict. It is empty if the graph gave one.
 };
 
 // Returns true if the history's model has transactions.
 bool SupportsTransactions(const Semantics& semantics);
 
-// Errors: those of Check; InvalidArgument unless SupportsTransactions.
+// Checks the history against a consistency level. Returns the errors of Check, and InvalidArgument if
+// SupportsTransactions is false.
 absl::StatusOr<TransactionResult> CheckTransactions(const History& history, const CheckOptions& options,
                                                     Consistency level = Consistency::kStrictSerializable);
 

@@ -58,7 +58,7 @@ class Oracle {
   }
 
  private:
-  using State = std::map<Key, std::vector<Value>>;  // All writes to each key.
+  using State = std::map<Key, std::vector<Value>>;  // A State maps each key to all values written to it.
 
   bool Shows(const std::vector<Value>& writes, Value result) const {
     if (writes.empty() || result == kNil) return writes.empty() && result == kNil;
@@ -138,7 +138,8 @@ TEST(TransactionCheckTest, AgreesWithBruteForceAtEveryLevel) {
   for (const int count : separating) EXPECT_GT(count, 10);
 }
 
-// Each transaction is given with its results. They all overlap, or they run one after the other.
+// Returns a history with one transaction for each of `steps`, which include their results. The transactions all overlap
+// if `overlap` is true, and otherwise run one after the other.
 std::string Transactions(const std::vector<std::string>& steps, bool overlap = true) {
   std::string invocations, completions;
   for (size_t i = 0; i < steps.size(); ++i) {

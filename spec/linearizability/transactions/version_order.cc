@@ -12,7 +12,7 @@ namespace {
 
 using Result = VersionOrder::Result;
 
-// Two chains of one key, in a proposed order.
+// A Pair holds two chains of one key in a proposed order.
 struct Pair {
   Key key;
   const Chain* before;
@@ -135,7 +135,8 @@ class Solver {
     }
   }
 
-  // Adds forced edges until there are none left. For kUndecided, open_ holds the pairs that need a choice.
+  // Adds the edges that the graph forces until no more follow. If the result is kUndecided, open_ holds the pairs whose
+  // order must be guessed.
   Result Propagate() {
     while (!meter_.exhausted()) {
       if (!Sort()) return Result::kCycle;
@@ -164,7 +165,8 @@ class Solver {
     return Result::kUndecided;
   }
 
-  // Most open pairs are independent of each other, so choosing for all of them at once usually succeeds.
+  // Guesses the order of all undecided pairs at once. Most pairs are independent of each other, so this usually
+  // succeeds.
   Result ChooseGreedily() {
     Result result = Result::kUndecided;
     while (result == Result::kUndecided && !meter_.exhausted()) {
@@ -175,7 +177,8 @@ class Solver {
   }
 
   Result Backtrack() {
-    std::vector<std::pair<size_t, Pair>> alternatives;  // The number of edges before a choice, and its other option.
+    // Each entry holds the number of edges before a guess, and the opposite order to try after backtracking.
+    std::vector<std::pair<size_t, Pair>> alternatives;
     Result result = Result::kUndecided;
     while (result != Result::kFound) {
       if (meter_.exhausted()) return Result::kUndecided;
@@ -200,9 +203,9 @@ class Solver {
   MeteredVector<Edge>& edges_;
   const uint32_t shift_;
   Meter& meter_;
-  std::optional<Adjacency> graph_;  // As of the last Sort.
+  std::optional<Adjacency> graph_;  // Holds the graph as of the last call of Sort.
   std::vector<uint32_t> rank_;
-  std::vector<uint64_t> visited_;  // The last value of visit_ with which a point was reached.
+  std::vector<uint64_t> visited_;  // Holds, for each point, the value of visit_ when it was last reached.
   uint64_t visit_ = 0;
   std::vector<Pair> open_;
 };

@@ -24,7 +24,7 @@ struct VersionOrderOptions {
   // Snapshot isolation allows cycles that have two adjacent anti-dependencies. The search then orders the start and
   // the commit of each transaction separately.
   bool snapshots = false;
-  bool may_choose = true;  // If false, the search stops once nothing more is forced.
+  bool may_choose = true;  // If false, the search makes no guesses and stops once no more edges are forced.
 };
 
 struct VersionOrder {
@@ -32,13 +32,14 @@ struct VersionOrder {
     kFound,      // `commits` is an order that explains every read.
     kCycle,      // The graph, with the forced edges that were added to it, has a forbidden cycle.
     kNone,       // Every choice leads to a forbidden cycle.
-    kUndecided,  // The budget ended, or a choice was needed and not allowed.
+    kUndecided,  // The budget ran out, or a guess was needed and `may_choose` is false.
   };
   Result result = Result::kUndecided;
   Order commits;
 };
 
-// Adds edges to dependencies.graph. Throws std::bad_alloc if the memory budget ends.
+// Searches for a version order, and adds the resulting edges to dependencies.graph. Throws std::bad_alloc if the memory
+// budget is exhausted.
 VersionOrder FindVersionOrder(const History& history, Dependencies& dependencies, const VersionOrderOptions& options,
                               Meter& meter);
 
