@@ -31,7 +31,7 @@ constexpr std::string_view kResultVersion = "1";
 constexpr size_t kResultBytesMax = 16 << 20;
 constexpr int kResultDepthMax = 16;
 
-// Calls `visit` with the name and the value of each field of `value`. This is the schema of the file.
+// Calls `visit` with the name and the value of each field of `value`. These calls define the result file's schema.
 template <typename T, typename Visit>
 void VisitFields(T& value, Visit visit) {
   using Type = std::remove_const_t<T>;
@@ -164,7 +164,7 @@ void DecodeValue(const ResultJson& json, const char* name, T& value) {
   }
 }
 
-// Returns what is wrong with `result`, or null.
+// Returns a description of an inconsistency in `result`, or null if there is none.
 const char* Inconsistency(const ShardResult& result) {
   const CampaignPlan& plan = result.plan;
   if (plan.shards > kShardsMax || result.index >= plan.shards) return "the shard is out of range";
@@ -207,8 +207,8 @@ bool WriteAndSync(int file, std::string_view bytes) {
   return fsync(file) == 0;
 }
 
-// Returns 0 or an errno value. The temporary name is unique because a scheduler may run one shard twice at the same
-// time, on two machines. Either process then leaves a valid result.
+// Replaces the file by renaming a temporary one. Returns 0 or an errno value. The temporary name is unique because a
+// scheduler may run one shard on two machines at the same time. Either process then leaves a valid result.
 int ReplaceFile(const std::filesystem::path& path, std::string_view bytes) {
   const std::string temporary = absl::StrCat(path.string(), ".", absl::Hex(std::random_device()()), ".tmp");
   const int file = open(temporary.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
@@ -228,7 +228,7 @@ int ReplaceFile(const std::filesystem::path& path, std::string_view bytes) {
   return error;
 }
 
-// Reads at most a little more than kResultBytesMax. Returns 0 or an errno value.
+// Reads the file into `bytes`, and stops soon after exceeding kResultBytesMax. Returns 0 or an errno value.
 int ReadBounded(const std::string& path, std::string& bytes) {
   const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (file < 0) return errno;

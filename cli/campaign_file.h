@@ -1,4 +1,4 @@
-// Reads and writes the result file of a shard. docs/formats.md specifies the format.
+// These functions read and write the result file of a shard. docs/formats.md specifies the format.
 #ifndef LOCKSTEP_CLI_CAMPAIGN_FILE_H_
 #define LOCKSTEP_CLI_CAMPAIGN_FILE_H_
 

@@ -20,7 +20,7 @@ struct ShardFile {
   ShardResult result;
 };
 
-// Returns the result files that `path` stands for.
+// Returns the result files in `path` if it is a directory, and otherwise `path` itself.
 std::vector<std::string> ResultFilesAt(const std::string& path, Problems& problems) {
   std::error_code error;
   if (!std::filesystem::is_directory(path, error)) return {path};
@@ -37,7 +37,7 @@ std::vector<std::string> ResultFilesAt(const std::string& path, Problems& proble
   return files;
 }
 
-// Returns the first file of the campaign that has the most files. `files` is not empty.
+// Groups `files` by compatible plans, and returns the first file of the largest group. `files` must not be empty.
 const ShardFile& ReferenceFile(const std::vector<ShardFile>& files) {
   std::vector<std::pair<const ShardFile*, size_t>> campaigns;
   for (const ShardFile& file : files) {
@@ -71,7 +71,7 @@ std::vector<const ShardFile*> FilesByShard(const std::vector<ShardFile>& files, 
   return shards;
 }
 
-// Adds a shard to `summary`, which covers all shards with a lower index.
+// Adds a shard's result to `summary`. Shards must be added in the order of their indexes.
 void AddShard(const ShardResult& result, CampaignSummary& summary) {
   const CampaignSummary part = SummaryOf(result);
   summary.unfinished.insert(summary.unfinished.end(), part.unfinished.begin(), part.unfinished.end());

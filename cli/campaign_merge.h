@@ -1,4 +1,4 @@
-// Combines the result files of a campaign's shards.
+// MergeResults combines the result files of a campaign's shards.
 #ifndef LOCKSTEP_CLI_CAMPAIGN_MERGE_H_
 #define LOCKSTEP_CLI_CAMPAIGN_MERGE_H_
 

@@ -1,4 +1,4 @@
-// The options with which `fuzz` and `merge` choose their reports, and the code that writes them.
+// This file implements the options with which `fuzz` and `merge` choose their reports, and writes those reports.
 #ifndef LOCKSTEP_CLI_CAMPAIGN_OUTPUT_H_
 #define LOCKSTEP_CLI_CAMPAIGN_OUTPUT_H_
 

@@ -14,18 +14,18 @@ inline constexpr uint64_t kSeedsPerTimedShard = 1'000'000'000;
 
 struct CampaignPlan {
   // These fields describe the program. Only `build` has to be equal among the shards of a campaign.
-  std::string build;    // This is the program's fingerprint, as 16 hexadecimal digits.
-  std::string version;  // For a user's program, it includes the name of the executable.
-  std::string command;  // This shell word started the program.
+  std::string build;    // The program's fingerprint is written as 16 hexadecimal digits.
+  std::string version;  // The version of a user's program includes the name of the executable.
+  std::string command;  // Holds the command name by which the program was started.
   bool is_own = false;  // This is true for a user's program, which has no --stack.
 
   // These fields are the options of `fuzz`. Exactly one of `seeds` and `minutes` is above 0.
   std::string stack = "full";
   uint64_t start_seed = 1;
-  uint64_t seeds = 0;  // This is the total of all shards.
-  double minutes = 0;  // This is the time of each shard.
+  uint64_t seeds = 0;  // Counts the seeds of all shards together.
+  double minutes = 0;  // Each shard runs for this long.
   uint32_t nodes = 0;
-  std::string faults = "all";  // This is "all", "none", or a list in the order of the fault table.
+  std::string faults = "all";  // The value is "all", "none", or a list of names in the order of the fault table.
   bool disk_engine = false;
   uint32_t shards = 1;
 };

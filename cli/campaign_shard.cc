@@ -50,7 +50,8 @@ Tally CountsOf(const sim::CampaignResult& result, const sim::CampaignOptions& op
       .coverage = CoverageOf(times, result.seeds_with, options.faults, options.stack)};
 }
 
-// A result file holds only valid UTF-8. Converting the text at once makes the report the same with and without a file.
+// Replaces invalid UTF-8 in the failure's text, because a result file holds only valid UTF-8. Doing so at once makes
+// the report the same with and without a result file.
 RecordedFailure WithValidText(RecordedFailure failure) {
   for (std::string* text : {&failure.violation.evidence, &failure.violation.output}) *text = ValidUtf8(*text);
   for (std::string& line : failure.last_lines) line = ValidUtf8(line);
@@ -79,7 +80,7 @@ class ShardRun {
     return ResultWith(sim::RunCampaign(campaign_, stop, [&](const sim::CampaignResult& so_far) {
       pace_.Take(so_far.seconds, so_far.steps);
       if (options_.progress) options_.progress(ProgressWith(so_far));
-      // After a stop, SIGKILL may arrive before the runs in progress have ended.
+      // A stop request saves a checkpoint at once, because SIGKILL may arrive before the runs in progress have ended.
       const bool is_due = stop || so_far.seconds >= saved_seconds + options_.checkpoint_seconds;
       if (!options_.checkpoint || !is_due || so_far.seeds == saved_seeds) return;
       options_.checkpoint(ResultWith(so_far));
@@ -132,7 +133,7 @@ class ShardRun {
   const SeedRange range_;
   sim::CampaignOptions campaign_;
   Pace pace_;
-  std::map<std::string, RecordedFailure> recorded_;  // The keys are properties.
+  std::map<std::string, RecordedFailure> recorded_;  // Maps each violated property to its recorded failure.
 };
 
 }  // namespace

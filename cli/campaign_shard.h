@@ -1,4 +1,4 @@
-// Runs the seeds that a shard has left, and saves checkpoints from which another process can resume it.
+// These functions run the remaining seeds of a shard, and save checkpoints from which another process can resume it.
 #ifndef LOCKSTEP_CLI_CAMPAIGN_SHARD_H_
 #define LOCKSTEP_CLI_CAMPAIGN_SHARD_H_
 
@@ -35,14 +35,15 @@ struct ShardOptions {
   uint32_t jobs = 1;
   std::string trace_directory = ".";
   double checkpoint_seconds = 10;
-  // If set, this is called with the result so far: periodically, and as soon as the shard is told to stop.
+  // If set, this callback receives the result so far, both periodically and as soon as a stop is requested.
   std::function<void(const ShardResult&)> checkpoint;
-  // If set, this is called several times a second.
+  // If set, this callback is called several times a second.
   std::function<void(const Progress&)> progress;
 };
 
-// Continues `start`, which OpenShard returned, until it is finished or `stop` is set. The traces that a result names
-// are written before the result is returned or passed to `checkpoint`. The callbacks run in the calling thread.
+// Continues the shard from `start`, a result of OpenShard, until the shard is finished or `stop` is set. The traces
+// that a result names are written before the result is returned or passed to `checkpoint`. The callbacks run in the
+// calling thread.
 ShardResult RunShard(const Program& program, const ShardResult& start, const ShardOptions& options,
                      const std::atomic<bool>& stop);
 

@@ -32,7 +32,7 @@ constexpr uint64_t kFirstSeed = 100;
 constexpr uint64_t kSeedCount = 40;
 constexpr char kHostileText[] = "</script><b a=\"1\">&amp; ]]> \x01\nnext line";
 
-// Returns the result of a real run with a planted violation for some seeds. Several of them tie for the smallest.
+// Returns the result of a real run, and adds a fake violation for some seeds. Several seeds tie for the fewest steps.
 sim::RunResult PlantedResult(uint64_t seed) {
   static const std::vector<sim::RunResult> results = [] {
     std::vector<sim::RunResult> all;
@@ -49,7 +49,7 @@ sim::RunResult PlantedResult(uint64_t seed) {
   return result;
 }
 
-// Returns all reports of `summary`, without what depends on the clock or on the number of shards.
+// Returns all reports of `summary`, without the parts that depend on the clock or on the number of shards.
 std::string Reports(CampaignSummary summary) {
   summary.tally.seconds = 1;
   summary.tally.pace = {};
@@ -81,8 +81,8 @@ class CampaignShardTest : public testing::Test {
 
   std::string PathOf(uint32_t index) const { return absl::StrCat(directory_, "/", index, kResultExtension); }
 
-  // Simulates one process that works on a shard. The process is told to stop after `runs` runs, unless `runs` is 0.
-  // If `is_killed` is true, only its first checkpoint is saved.
+  // Simulates one process that works on a shard. A stop is requested after `runs` runs, unless `runs` is 0. If
+  // `is_killed` is true, only the process's first checkpoint is saved.
   ShardResult RunProcess(uint32_t index, uint32_t jobs = 1, int runs = 0, bool is_killed = false) {
     stop_ = false;
     runs_until_stop_ = runs;

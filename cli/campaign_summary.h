@@ -1,6 +1,6 @@
-// The results of a campaign and of its shards, in a form that can be stored, added up and reported.
+// These types hold the results of a campaign and of its shards, in a form that can be stored, summed and reported.
 //
-// These types name everything that they count, so a program can merge and report results that another build wrote.
+// They identify each counter by its name, so a program can merge and report results that another build wrote.
 #ifndef LOCKSTEP_CLI_CAMPAIGN_SUMMARY_H_
 #define LOCKSTEP_CLI_CAMPAIGN_SUMMARY_H_
 
@@ -25,7 +25,7 @@ struct PaceSample {
 // Pace records how the number of steps grew over time.
 class Pace {
  public:
-  // Records that `steps` were made in the first `seconds`. Keeps a few hundred samples, however many it is given.
+  // Records that `steps` steps ran in the first `seconds` seconds. At most a few hundred samples are kept.
   void Take(double seconds, uint64_t steps);
   const std::vector<PaceSample>& samples() const { return samples_; }
   // Returns the time of each sample, and the steps per second since the previous one.
@@ -39,25 +39,25 @@ class Pace {
 // FailureGroup describes the runs that violated one property.
 struct FailureGroup {
   uint64_t count = 0;
-  std::vector<uint64_t> seeds;  // The first failing seeds, at most sim::kFailingSeedsListedMax of them.
-  RecordedFailure smallest;     // The run that fails in the fewest steps; the earliest such run if several tie.
+  std::vector<uint64_t> seeds;  // Lists the first failing seeds, up to sim::kFailingSeedsListedMax.
+  RecordedFailure smallest;     // Holds the run that fails in the fewest steps, or the earliest one in a tie.
 
   const std::string& property() const { return smallest.violation.property; }
 };
 
-// A Tally is the sum over a series of runs.
+// A Tally holds the totals of a series of runs.
 struct Tally {
   uint64_t seeds = 0;
   uint64_t steps = 0;
   uint64_t simulated_micros = 0;
   uint64_t faults = 0;
   OperationTotals operations;
-  double seconds = 0;  // This is the sum of the wall times of the processes that made the runs.
+  double seconds = 0;  // Sums the wall times of the processes that executed the runs.
   Pace pace;
   std::vector<CoverageSection> coverage;
-  std::vector<FailureGroup> failures;  // They are sorted by property.
+  std::vector<FailureGroup> failures;  // The groups are sorted by property.
 
-  // Returns true if both coverage tables have the same rows.
+  // Returns true if the coverage tables of this tally and of `other` have the same rows.
   bool HasRowsOf(const Tally& other) const;
   // Adds runs whose seeds come after those of this tally. Requires HasRowsOf(later).
   void Add(const Tally& later);
@@ -72,7 +72,7 @@ struct ShardResult {
   CampaignPlan plan;
   uint32_t index = 0;
   bool keep_going = false;
-  Tally tally;  // It covers exactly the first tally.seeds seeds of the shard.
+  Tally tally;  // The tally covers exactly the first tally.seeds seeds of the shard.
 
   // Returns true if the shard has used up its seeds or its time.
   bool IsExhausted() const;
@@ -84,13 +84,13 @@ struct ShardResult {
 struct CampaignSummary {
   CampaignPlan plan;
   Tally tally;
-  std::optional<uint32_t> shard;   // This is set if the summary covers only one of several shards.
-  std::optional<SeedRange> range;  // This is set if some seeds were run, and they are consecutive.
+  std::optional<uint32_t> shard;   // The index is set if the summary covers only one of several shards.
+  std::optional<SeedRange> range;  // The range is set if some seeds were run and they are consecutive.
   // These lists hold the indexes of shards, in ascending order.
-  std::vector<uint32_t> missing;     // They have no result file.
-  std::vector<uint32_t> unfinished;  // They were interrupted, or are still running.
-  std::vector<uint32_t> stopped;     // They ended at their first violation, with seeds left.
-  // This is false for a campaign without a result file. It cannot be resumed, so an interruption is a normal end.
+  std::vector<uint32_t> missing;     // These shards have no result file.
+  std::vector<uint32_t> unfinished;  // These shards were interrupted, or are still running.
+  std::vector<uint32_t> stopped;     // These shards ended at their first violation, with seeds left.
+  // A campaign without a result file cannot be resumed, so an interruption counts as its normal end.
   bool is_resumable = true;
 
   bool IsFinished() const { return missing.empty() && unfinished.empty(); }

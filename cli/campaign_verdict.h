@@ -1,4 +1,4 @@
-// Formats the summary of a campaign as text, JSON or JUnit XML. `fuzz` and `merge` share these reports.
+// These functions format the summary of a campaign as text, JSON or JUnit XML, for both `fuzz` and `merge`.
 #ifndef LOCKSTEP_CLI_CAMPAIGN_VERDICT_H_
 #define LOCKSTEP_CLI_CAMPAIGN_VERDICT_H_
 

@@ -142,8 +142,8 @@ class FileCheck {
     out_.reason = std::move(reason);
   }
 
-  // Sets the status. A Reading is another way to interpret an ambiguous file. The verdict is kept only if it is not
-  // vacuous and every plausible reading in `doubts` leads to the same verdict.
+  // Sets the status of the result. Each Reading in `doubts` is another interpretation of an ambiguous file. The verdict
+  // is kept only if it is not vacuous and every plausible interpretation leads to the same verdict.
   void Conclude(Verdict verdict, const std::vector<Reading>& doubts,
                 const std::function<absl::StatusOr<Verdict>(const Reading&)>& judge) {
     const bool holds = verdict == Verdict::kLinearizable;
@@ -156,8 +156,8 @@ class FileCheck {
     for (const Reading& doubt : doubts) {
       if (doubt.overturns == (holds ? Reading::Overturns::kViolation : Reading::Overturns::kPass)) continue;
       const absl::StatusOr<Verdict> other = judge(doubt);
-      // A reading under which the file is malformed is not plausible. If the check of a reading is undecided, a pass
-      // becomes ambiguous, but a violation stands.
+      // An interpretation under which the file is malformed is not plausible. If the check of an interpretation is
+      // undecided, a pass becomes ambiguous, but a violation stands.
       if (!other.ok() || *other == verdict || (*other == Verdict::kUnknown && !holds)) continue;
       out_.deciding_options = {doubt.other_option, doubt.option};
       return Withhold("ambiguous", absl::StrCat("this file can be meant in two ways: ", doubt.words, " it is ",

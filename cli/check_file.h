@@ -1,5 +1,5 @@
-// Checks one input of `lockstep check`. Selects the checker for the input and, if the input is ambiguous, also
-// checks its other plausible interpretations.
+// CheckFile checks one input of `lockstep check`. It selects the checker for the input and, if the input is ambiguous,
+// also checks its other plausible interpretations.
 #ifndef LOCKSTEP_CLI_CHECK_FILE_H_
 #define LOCKSTEP_CLI_CHECK_FILE_H_
 
@@ -16,12 +16,12 @@ namespace lockstep::cli {
 
 struct FileCheckOptions {
   linearizability::format::ReadOptions read;
-  linearizability::CheckOptions check;  // The semantics come from the file.
+  linearizability::CheckOptions check;  // The semantics in these options are taken from the file.
   std::optional<linearizability::transactions::Consistency> consistency;
-  const linearizability::declared::DeclaredModel* model = nullptr;  // Null for the built-in models.
-  double seconds = 0;                                               // The time limit, or 0 for none.
+  const linearizability::declared::DeclaredModel* model = nullptr;  // Null selects the built-in models.
+  double seconds = 0;                                               // Limits the time of the check; 0 means no limit.
   bool report = false;
-  // The files to write. An empty name means none.
+  // The next three fields name output files. A file whose name is empty is not written.
   std::string page;
   std::string certificate;
   std::string copy;
@@ -31,8 +31,8 @@ struct FileCheckOptions {
 // one.
 std::optional<std::string> EtcdReportOf(const std::string& name);
 
-// Checks a history file, or the directory of an etcd report. An error is a verdict with the status kUnusable. If the
-// verdict stands but a file cannot be written, *write_error says why.
+// Checks a history file, or the directory of an etcd report. An error is returned as a verdict with the status
+// kUnusable. If the check completes but an output file cannot be written, *write_error says why.
 FileVerdict CheckFile(const std::string& name, const FileCheckOptions& options, std::string* write_error);
 
 }  // namespace lockstep::cli

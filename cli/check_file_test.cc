@@ -43,7 +43,7 @@ FileVerdict CheckText(const std::string& text, FileCheckOptions options = {}, co
   return CheckPath(path, options);
 }
 
-// In the following texts, ' stands for ".
+// Replaces single quotes with double quotes, so that the JSON in these tests needs no escapes.
 std::string Json(const std::string& text) { return absl::StrReplaceAll(text, {{"'", "\""}}); }
 std::string Record(const std::string& input, const std::string& call, const std::string& output,
                    const std::string& rest) {
@@ -230,7 +230,7 @@ std::map<std::string, std::string> FieldsOf(const std::string& line) {
 std::vector<std::string> Spellings(const format::HistoryFile& file) {
   const std::string ndjson = WriteNdjson(file);
   std::string array, text, log, old_log, intervals;
-  std::map<std::string, std::string> open;  // By process: the beginning of its record.
+  std::map<std::string, std::string> open;  // Maps each process to the beginning of its unfinished record.
   bool has_guards = false;
   int time = 0;
   std::istringstream lines(ndjson.substr(ndjson.find('\n') + 1));
@@ -292,7 +292,7 @@ lin::History AsBank(lin::History counter) {
 }
 
 TEST(CheckFileTest, EveryModelInEveryFormatAgreesWithBruteForce) {
-  // Some of the built-in models, declared. The queue is a ring of cells, and its dequeue has two rules.
+  // These declarations restate some built-in models. The queue is a ring buffer, and its dequeue has two rules.
   const std::map<ModelKind, std::string> declared = {
       {ModelKind::kRegister,
        "state v = nil\nwrite x -> ok\n  v = x\nread -> ok x\n  v == x\ncas [a b] -> ok\n  v == a\n  v = b\ncas [a b] "

@@ -1,4 +1,4 @@
-// The result of `lockstep check` for one input, and its text, JSON and JUnit output.
+// This file defines the result of `lockstep check` for one input, and formats it as text, JSON and JUnit XML.
 #ifndef LOCKSTEP_CLI_CHECK_VERDICT_H_
 #define LOCKSTEP_CLI_CHECK_VERDICT_H_
 
@@ -11,39 +11,39 @@
 
 namespace lockstep::cli {
 
-// The exit statuses of `check`.
+// The values of CheckStatus are the exit statuses of `check`.
 enum class CheckStatus { kHolds = 0, kViolated = 1, kUnusable = 2, kUnknown = 3 };
 
-// Returns the more severe status. The order is: violation, unusable file, unknown verdict.
+// Returns the more severe status. A violation outranks an unusable file, which outranks an unknown verdict.
 CheckStatus Graver(CheckStatus a, CheckStatus b);
 
 struct FileVerdict {
   struct Anomaly {
     std::string name;
-    std::vector<size_t> lines;  // Lines of the transactions' invocations, in cycle order.
+    std::vector<size_t> lines;  // Lists the line of each transaction's invocation, in the order of the cycle.
   };
 
   std::string file;
   CheckStatus status = CheckStatus::kUnusable;
-  std::string verdict;  // Such as "linearizable", "ambiguous" or "error".
-  std::string reason;   // One line: the error, or why there is no definite verdict.
+  std::string verdict;  // Examples are "linearizable", "ambiguous" and "error".
+  std::string reason;   // States in one line the error, or why there is no definite verdict.
   std::string format;
   std::string model;
-  std::string consistency;  // Set for transactions.
-  std::string engine;       // The algorithm that decided. Empty for declared models.
+  std::string consistency;  // The consistency level is set only for histories of transactions.
+  std::string engine;       // Names the algorithm that decided, and is empty for declared models.
   size_t keys = 0;
   linearizability::report::Basis basis;
   std::vector<std::string> assumed;
   std::vector<std::string> ignored;
-  std::vector<std::string> deciding_options;  // Options that would resolve an ambiguous file.
+  std::vector<std::string> deciding_options;  // These command-line options would resolve an ambiguous file.
   std::vector<Anomaly> anomalies;
-  std::string explanation;  // Lines of text.
-  std::string statistics;   // The text of --report.
+  std::string explanation;  // The explanation may span several lines.
+  std::string statistics;   // Holds the text that --report prints.
   double read_seconds = 0;
   double check_seconds = 0;
 };
 
-// Returns "1 key" or "2 keys".
+// Returns the count and the noun in singular or plural, such as "1 key" or "2 keys".
 std::string Counted(size_t count, std::string_view noun);
 
 // Returns the deciding algorithm and the elapsed times, such as "zones 0.4 ms, read 1.2 ms".

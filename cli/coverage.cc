@@ -1,4 +1,4 @@
-// The verb `coverage`: reports which operation outcomes, actions and faults a range of seeds reaches.
+// The verb `coverage` reports which operation outcomes, actions and faults a range of seeds reaches.
 
 #include <algorithm>
 #include <cstdint>

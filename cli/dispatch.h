@@ -1,4 +1,4 @@
-// Dispatches a command line to one of the program's verbs (subcommands).
+// Dispatch passes a command line to one of the program's verbs (subcommands).
 #ifndef LOCKSTEP_CLI_DISPATCH_H_
 #define LOCKSTEP_CLI_DISPATCH_H_
 
@@ -10,8 +10,8 @@ namespace lockstep::cli {
 
 struct Verb {
   std::string name;
-  std::string summary;  // One line for the usage message.
-  // `argv[0]` is the verb's name and `argv[1..argc)` its arguments. Returns the process's exit status.
+  std::string summary;  // The usage message shows this line for the verb.
+  // Runs the verb, and returns the exit status. `argv[0]` is the verb's name and `argv[1..argc)` are its arguments.
   std::function<int(int argc, char** argv)> run;
 };
 

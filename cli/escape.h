@@ -1,4 +1,4 @@
-// Makes arbitrary bytes, such as the evidence of a violation, safe to embed in JSON and XML.
+// These functions make arbitrary bytes, such as the evidence of a violation, safe to embed in JSON and XML.
 #ifndef LOCKSTEP_CLI_ESCAPE_H_
 #define LOCKSTEP_CLI_ESCAPE_H_
 

@@ -1,4 +1,4 @@
-// Determines how much memory a verb may use on this machine.
+// MemoryAllowed determines how much memory a verb may use on this machine.
 #ifndef LOCKSTEP_CLI_MEMORY_H_
 #define LOCKSTEP_CLI_MEMORY_H_
 

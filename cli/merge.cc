@@ -1,4 +1,4 @@
-// The verb `merge`: combines the result files of a campaign's shards into the report of a single run.
+// The verb `merge` combines the result files of a campaign's shards into the report that one process would have given.
 
 #include <cstdio>
 #include <string>

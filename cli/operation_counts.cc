@@ -9,7 +9,7 @@
 namespace lockstep::cli {
 namespace {
 
-// Maximum number of named rows. Further outcomes share the row "(others)", which keeps the table readable.
+// At most this many outcomes get their own row. The others share the row "(others)", which keeps the table readable.
 constexpr size_t kRowsMax = 60;
 constexpr size_t kBytesMax = 40;
 

@@ -1,4 +1,4 @@
-// Counts the outcomes of client operations over many runs, as rows of a coverage table.
+// This file counts the outcomes of client operations over many runs, as rows of a coverage table.
 #ifndef LOCKSTEP_CLI_OPERATION_COUNTS_H_
 #define LOCKSTEP_CLI_OPERATION_COUNTS_H_
 

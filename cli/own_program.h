@@ -38,7 +38,7 @@ struct FuzzOptions {
   // This is the directory for the trace of a failure. If it is empty, a new one is created in
   // $TEST_UNDECLARED_OUTPUTS_DIR, or else in the temporary directory.
   std::string output;
-  std::string program;  // If this names the program that calls Main, a failure lists commands for it.
+  std::string program;  // If set to the path of a program that calls Main, a failure report lists commands for it.
   // If true, the seeds run in this process, for a debugger, a leak checker or coverage. A crash then ends the process.
   bool in_process = false;
   // A call of your code that computes or sleeps for longer than this counts as an endless loop.
@@ -47,7 +47,7 @@ struct FuzzOptions {
 
 struct FuzzResult {
   uint64_t seeds = 0;   // This many seeds ran to completion.
-  std::string failure;  // This describes the violation and its reproduction, and is empty on success.
+  std::string failure;  // Describes the violation and how to reproduce it, and is empty on success.
 
   friend std::ostream& operator<<(std::ostream& out, const FuzzResult& result);
 };

@@ -15,7 +15,7 @@ using ::testing::AllOf;
 using ::testing::HasSubstr;
 using ::testing::Not;
 
-// Counts commands, up to a limit; the model knows no limit.
+// Counter counts commands up to a limit, whereas the model has no limit.
 class Counter final : public runtime::StateMachine {
  public:
   explicit Counter(int limit) : limit_(limit) {}
@@ -77,14 +77,14 @@ Outcome RunMain(const CounterApplication& application, std::vector<std::string> 
 }
 
 TEST(OwnProgramTest, AFailureIsReplayedShrunkAndDrawn) {
-  const std::string folder = testing::TempDir() + "/own_program";
-  const Outcome fuzz = RunMain(kWrong, {"fuzz", "--start-seed=7", "--seeds=100", "--jobs=1", "--output=" + folder});
+  const std::string directory = testing::TempDir() + "/own_program";
+  const Outcome fuzz = RunMain(kWrong, {"fuzz", "--start-seed=7", "--seeds=100", "--jobs=1", "--output=" + directory});
   EXPECT_EQ(fuzz.status, 1);
   EXPECT_THAT(fuzz.out,
               AllOf(HasSubstr("FAILED: ModelAgreesProp"), HasSubstr("the machine replied '20' to 'count' at "),
                     HasSubstr("the model, '21'"), HasSubstr("Replay: ./counter replay "),
                     HasSubstr("Again:  ./counter fuzz --start-seed="), Not(HasSubstr("--stack"))));
-  const std::filesystem::path trace = *std::filesystem::directory_iterator(folder);
+  const std::filesystem::path trace = *std::filesystem::directory_iterator(directory);
   const Outcome replay = RunMain(kWrong, {"replay", trace});
   EXPECT_EQ(replay.status, 1);
   EXPECT_THAT(replay.out, AllOf(HasSubstr("done: count: 19"), HasSubstr("Reproduced")));
@@ -92,8 +92,8 @@ TEST(OwnProgramTest, AFailureIsReplayedShrunkAndDrawn) {
   const Outcome shrink = RunMain(kWrong, {"shrink", trace, "--seconds=2", "--jobs=1"});
   EXPECT_EQ(shrink.status, 0);
   EXPECT_THAT(shrink.out, AllOf(HasSubstr("Trace: "), HasSubstr("Replay:   ./counter replay")));
-  EXPECT_EQ(RunMain(kWrong, {"view", trace, "--output=" + folder + "/run.html"}).status, 0);
-  std::filesystem::remove_all(folder);
+  EXPECT_EQ(RunMain(kWrong, {"view", trace, "--output=" + directory + "/run.html"}).status, 0);
+  std::filesystem::remove_all(directory);
 }
 
 TEST(OwnProgramTest, WithoutAFailureItSaysWhatWasReached) {
@@ -108,18 +108,18 @@ TEST(OwnProgramTest, WithoutAFailureItSaysWhatWasReached) {
 }
 
 TEST(OwnProgramTest, ShardsMergeToTheSingleRunAndItsSmallestTraceReplays) {
-  const std::string folder = testing::TempDir() + "/own_shards";
+  const std::string directory = testing::TempDir() + "/own_shards";
   const auto fuzz = [&](const std::string& option) {
-    return RunMain(kWrong, {"fuzz", "--start-seed=7", "--seeds=8", "--keep-going", "--output=" + folder, option});
+    return RunMain(kWrong, {"fuzz", "--start-seed=7", "--seeds=8", "--keep-going", "--output=" + directory, option});
   };
-  // Everything after the line with the speed is independent of the clock.
+  // The output after the line that reports the speed does not depend on the clock.
   const auto failures = [](const Outcome& outcome) { return outcome.out.substr(outcome.out.find("FAILED")); };
   const Outcome single = fuzz("--jobs=2");
   ASSERT_EQ(single.status, 1);
-  std::filesystem::remove_all(folder);
+  std::filesystem::remove_all(directory);
   fuzz("--shard=0/2");
   fuzz("--shard=1/2");
-  const Outcome merged = RunMain(kWrong, {"merge", folder});
+  const Outcome merged = RunMain(kWrong, {"merge", directory});
   ASSERT_EQ(merged.status, 1);
   EXPECT_THAT(merged.out, HasSubstr(" of 8 seeds violate "));
   EXPECT_EQ(failures(merged), failures(single));
@@ -127,7 +127,7 @@ TEST(OwnProgramTest, ShardsMergeToTheSingleRunAndItsSmallestTraceReplays) {
   const size_t trace = merged.out.find(before_trace) + before_trace.size();
   EXPECT_THAT(RunMain(kWrong, {"replay", merged.out.substr(trace, merged.out.find('\n', trace) - trace)}).out,
               HasSubstr("Reproduced"));
-  std::filesystem::remove_all(folder);
+  std::filesystem::remove_all(directory);
 }
 
 TEST(OwnProgramTest, ATestIsOneLine) {

@@ -1,4 +1,4 @@
-// Describes the program that a verb runs in: `lockstep`, or a simulator for a user's application (own_program.h).
+// Program describes the executable that runs a verb: `lockstep`, or a user's own simulator (own_program.h).
 #ifndef LOCKSTEP_CLI_PROGRAM_H_
 #define LOCKSTEP_CLI_PROGRAM_H_
 
@@ -10,9 +10,9 @@
 namespace lockstep::cli {
 
 struct Program {
-  std::string command;    // The shell command that started the program.
-  sim::Program recorder;  // Runs scenarios and identifies the program in traces.
-  // True for a user's program, which has one application. `lockstep` has one for each stack.
+  std::string command;    // Holds the shell command that started the program.
+  sim::Program recorder;  // The recorder runs scenarios and identifies the program in traces.
+  // This is true for a user's program, which has one application, whereas `lockstep` has one for each stack.
   bool is_own = false;
 };
 

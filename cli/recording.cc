@@ -1,4 +1,4 @@
-// The verb `recording`: saves the recording of a running or stopped member.
+// The verb `recording` saves the recording of a running or stopped member.
 
 #include <algorithm>
 #include <cstdint>
@@ -32,7 +32,7 @@ using runtime::RecordingFile;
 
 constexpr int64_t kHttpTimeoutMicros = 10'000'000;
 
-// Provides the files of a recording, from a directory or over HTTP.
+// A Source provides the files of a recording, from a directory or over HTTP.
 struct Source {
   std::function<absl::StatusOr<std::vector<RecordingFile>>()> list;
   std::function<absl::StatusOr<std::string>(const std::string& name, uint64_t from)> read;

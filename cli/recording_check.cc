@@ -16,10 +16,10 @@
 namespace lockstep::cli {
 namespace {
 
-// Maximum number of contradictions to print. All of them are counted.
+// At most this many contradictions are printed, but all of them are counted.
 constexpr uint64_t kShownMax = 10;
 
-// Formats a key by its name if the name is known, and otherwise by its hash.
+// KeyNames formats a key by its name if the name is known, and otherwise by its hash.
 class KeyNames {
  public:
   explicit KeyNames(const RecordingCheckOptions& options) : options_(options) {}
@@ -39,7 +39,7 @@ class KeyNames {
 
   const RecordingCheckOptions& options_;
   std::map<uint64_t, std::string> names_;
-  std::set<uint64_t> read_for_;  // Clusters for which the names have been hashed. Each cluster has its own salt.
+  std::set<uint64_t> read_for_;  // Lists the clusters whose salt has been used to hash the key names.
 };
 
 std::string Describe(const sim::AnswersReport& report, const linearizability::Contradiction& found, KeyNames& names) {

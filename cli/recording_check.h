@@ -1,4 +1,4 @@
-// Implements `check` for recordings of a real cluster: verifies that the recorded responses are linearizable.
+// This file implements `check` for recordings of a real cluster: it verifies that the responses are linearizable.
 #ifndef LOCKSTEP_CLI_RECORDING_CHECK_H_
 #define LOCKSTEP_CLI_RECORDING_CHECK_H_
 
@@ -11,9 +11,9 @@
 namespace lockstep::cli {
 
 struct RecordingCheckOptions {
-  int64_t clock_error_micros = 0;  // Maximum clock skew between two members.
-  std::string keys_file;           // Optional file of keys, one per line, to show by name instead of by hash.
-  std::string salt;                // The salt that the members used.
+  int64_t clock_error_micros = 0;  // The clocks of any two members differ by at most this much.
+  std::string keys_file;  // The keys in this optional file, one per line, are shown by name instead of by hash.
+  std::string salt;       // The salt must be the one with which the members hashed their keys.
   bool quiet = false;
 };
 

@@ -1,4 +1,4 @@
-// Implements `replay` for recordings of real nodes: prints a timeline and reports divergences and violations.
+// This file implements `replay` for recordings of real nodes: it prints a timeline, divergences and violations.
 #ifndef LOCKSTEP_CLI_RECORDING_REPLAY_H_
 #define LOCKSTEP_CLI_RECORDING_REPLAY_H_
 

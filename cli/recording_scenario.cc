@@ -18,7 +18,7 @@ namespace {
 constexpr std::chrono::seconds kShrinkTimeout(20);
 constexpr size_t kStoryLinesMax = 40;
 
-// Collects the timeline and the schedule of a time window.
+// WindowCollector collects the timeline and the schedule of a time window.
 class WindowCollector final : public sim::IncidentObserver {
  public:
   WindowCollector(const sim::Incident& incident, int64_t micros, int64_t length_micros)

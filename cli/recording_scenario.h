@@ -1,4 +1,4 @@
-// Writes the scenario file of an incident, for `replay MEMBER... --scenario=FILE`.
+// These functions write the scenario file of an incident, for `replay MEMBER... --scenario=FILE`.
 #ifndef LOCKSTEP_CLI_RECORDING_SCENARIO_H_
 #define LOCKSTEP_CLI_RECORDING_SCENARIO_H_
 
@@ -10,11 +10,11 @@
 
 namespace lockstep::cli {
 
-// A time window within the recordings.
+// A TimeWindow selects an interval of the recordings.
 struct TimeWindow {
-  // The window's midpoint, in a format of time_text.h. If empty, it is chosen automatically.
+  // Gives the window's midpoint, in a format of time_text.h. If it is empty, the midpoint is chosen automatically.
   std::string at;
-  double seconds = 4;  // The window's length.
+  double seconds = 4;  // Gives the window's total length.
 };
 
 // Writes the members' activity in a window of `seconds` around `micros` (Unix time) to `file`, with the timeline as a

@@ -1,4 +1,4 @@
-// The verbs for simulated runs, which `lockstep` shares with the simulators of users' applications.
+// This file declares the verbs for simulated runs, which `lockstep` shares with the simulators of users' applications.
 #ifndef LOCKSTEP_CLI_RUN_VERBS_H_
 #define LOCKSTEP_CLI_RUN_VERBS_H_
 

@@ -1,4 +1,4 @@
-// Parses times given on the command line.
+// ParseTime parses times that are given on the command line.
 #ifndef LOCKSTEP_CLI_TIME_TEXT_H_
 #define LOCKSTEP_CLI_TIME_TEXT_H_
 

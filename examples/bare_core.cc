@@ -1,4 +1,4 @@
-// Drives the core directly. Three nodes in one process agree on the order of some words, and one node restarts.
+// This example drives the core directly. Three nodes in one process agree on the order of some words, and one restarts.
 //
 // `Host` is the loop around `Step`: it passes in events, performs the returned effects and reports their completion. A
 // real program differs in three ways: writes are asynchronous, so a `Send` must wait for the write that it names;
@@ -26,19 +26,19 @@ using lockstep::NodeId;
 using Commands = std::vector<std::string>;
 struct Packet {
   lockstep::Message message;
-  Commands commands;  // For AppendEntries, one command per entry.
+  Commands commands;  // An AppendEntries message carries one command per entry.
 };
 std::deque<Packet> network;
 
 struct Disk {
   lockstep::DurableState core;
-  Commands commands;  // One command per log entry, starting at index 1.
+  Commands commands;  // Holds one command per log entry, starting at index 1.
 };
 
 class Host {
  public:
   Host(NodeId id, Disk& disk) : disk_(disk), random_(id.number) {
-    std::random_device entropy;  // Each start of a node needs a unique number.
+    std::random_device entropy;  // Each start of a node needs a unique random number.
     auto state = lockstep::Start(id, lockstep::Options(), uint64_t{entropy()} << 32 | entropy(), disk.core, effects_);
     if (!state.ok()) std::cerr << state.status() << "\n", std::exit(1);
     state_ = *std::move(state);
@@ -143,7 +143,7 @@ class Host {
   lockstep::EffectSink effects_;
   Index first_ = 0;
   Commands commands_;
-  std::array<int, 3> timers_{};  // Milliseconds left, indexed by effect::Timer. 0 means stopped.
+  std::array<int, 3> timers_{};  // Holds the milliseconds left on each effect::Timer; 0 means stopped.
   lockstep::RequestId last_request_ = 0;
   std::string applied_words_;
 };

@@ -1,4 +1,4 @@
-// A replicated job queue. It shows sessions, clients, deterministic time, a cluster version, and backup and restore.
+// This replicated job queue shows sessions, clients, deterministic time, a cluster version, and backup and restore.
 //
 //   job_queue serve NUMBER DIRECTORY PEER1,CLIENTS1 [PEER2,CLIENTS2 ...]    runs a member; addresses are HOST:PORT
 //   job_queue restore BACKUP DIRECTORY CLUSTER                              creates member 1 of a new cluster

@@ -1,4 +1,4 @@
-// A scheduler that runs on several replicas. It watches its configuration, and only the elected replica does any work.
+// This scheduler runs on several replicas. It watches its configuration, and only the elected replica does any work.
 //
 //   scheduler DIRECTORY
 //
@@ -13,7 +13,7 @@
 
 namespace kv = lockstep::kv;
 
-// Stands for a system outside the store. It rejects a writer once it has seen a newer one.
+// Printer stands for a system outside the store. It rejects a writer once it has seen a newer one.
 class Printer {
  public:
   void Print(int64_t fencing_token, const std::string& job) {
@@ -82,7 +82,7 @@ int main(int argc, char** argv) {
   std::cout << "leader: " << store.Leader("scheduler").value().record->value << "\n";
   first.RunJob(first_term, printer, "job 1");
 
-  // This is what happens when the leader pauses for longer than its lease lasts.
+  // Revoking the lease simulates a leader that pauses until its lease has expired.
   store.RevokeLease(first_term.lease()).value();
   const kv::LockHandle second_term = candidacy.Get().value();
   std::cout << "leader: " << store.Leader("scheduler").value().record->value << "\n";

@@ -31,7 +31,7 @@ SEARCHES = {
     "explore-elections": "--terms=3 --elections=3 --entries=1",
     "explore-changes": "--leader=1 --elections=1 --entries=0 --transfers=1 --changes=1 --target=remove:2",
 }
-# These folders hold test doubles and reference models, which no shipped program runs.
+# These directories hold test doubles and reference models, which no shipped program runs.
 NOT_SHIPPED = re.compile(r"(^|/)testing/|^kvsm/(znodes/)?model/|^runtime/memory/")
 # The simulator replaces this code, so simulated runs never execute it. docs/coverage.md says which tests cover it.
 BELOW_SEAMS = ["runtime/posix", "runtime/node", "server/embed", "server/lockstepd", "server/member/posix"]

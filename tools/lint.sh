@@ -11,7 +11,7 @@ cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.."
 released=88e9bd0
 
 # Prints the current paths of the files that the first release had. It follows renames commit by commit, so a file that
-# was moved stays old however much it has changed since.
+# was moved stays exempt however much it has changed since.
 released_files() {
   {
     git ls-tree -r --name-only "$released" | sed 's/^/O\t/'

@@ -8,7 +8,7 @@ root="$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.." && pwd)"
 sources="${LOCKSTEP_PROOF_SOURCES:-$root/spec/proof}"
 work="${LOCKSTEP_BUILD_DIRECTORY:-$root/.build}/proof"
 
-# With this many seeds of a stack, or walks over the specification, every action must occur.
+# A run of at least this many seeds of a stack, or walks over the specification, must cover every action.
 seeds_for_coverage=2000
 walks_for_coverage=200
 planted_seeds=300
@@ -125,8 +125,8 @@ check_seeds() {
 # Prints what tests/proof/planted.txt expects of bug $1.
 expectation() { sed -n "s/^$1  *//p" "$root/tests/proof/planted.txt"; }
 
-# Prints the rule and the seed of the first refusal of the simulator $1. A planted bug may crash the simulator before
-# its last steps are printed; the search then continues with the next seed.
+# Runs the simulator $1, and prints the rule and the seed of the first step that the checker rejects. A planted bug may
+# crash the simulator before its last steps are printed; the search then continues with the next seed.
 first_refusal() {
   local seed=1 output crash='STOPPED core seed ([0-9]+): the steps end'
   local refusal='REFUSED core (seed [0-9]+), [^:]*: (guard|observation) ([A-Za-z_]*)'

@@ -1,4 +1,4 @@
-// Encodes record frames into strings, for writers that do not use a stream. See format.h.
+// These functions encode record frames into strings, for writers that do not use a stream. See format.h.
 #ifndef LOCKSTEP_TRACES_FRAME_H_
 #define LOCKSTEP_TRACES_FRAME_H_
 

@@ -1,4 +1,4 @@
-// Digests of step results. A recording stores them so that a replay can detect where it diverges.
+// These functions compute digests of step results. A recording stores them so that a replay can detect divergence.
 #ifndef LOCKSTEP_TRACES_RECORDING_DIGEST_H_
 #define LOCKSTEP_TRACES_RECORDING_DIGEST_H_
 

@@ -13,7 +13,7 @@
 namespace lockstep::traces {
 namespace {
 
-// Appends the ring files in `file`. Each begins with the format's first line and a readable header.
+// Appends the ring files that `file` contains to `found`. Each begins with the format's first line and a valid header.
 void Scan(const std::string& file, std::vector<RingFile>& found) {
   const std::string line = FirstLine();
   found.push_back({{file, 0, 0}});
@@ -39,12 +39,12 @@ void Scan(const std::string& file, std::vector<RingFile>& found) {
   found.back().piece.end = read;
 }
 
-using ClusterKey = std::pair<uint64_t, uint64_t>;  // Cluster and group.
+using ClusterKey = std::pair<uint64_t, uint64_t>;  // The key is a cluster id and a group id.
 
 struct Save {
   std::string name;
   std::vector<RingFile> files;
-  uint32_t member = 0;  // 0 if no header can be read.
+  uint32_t member = 0;  // The member number is 0 if no header can be read.
   std::set<ClusterKey> clusters;
   bool is_merged = false;
 };
@@ -105,7 +105,7 @@ absl::StatusOr<std::vector<MemberRecording>> MergeRecordings(const std::vector<s
       save.member = file.header.node().number();
       save.clusters.emplace(file.header.cluster(), file.header.group());
     }
-    // A save can connect two earlier saves, so all related saves are merged into the first of them.
+    // A saved recording can link two earlier ones, so all related recordings are merged into the first of them.
     size_t into = saves.size();
     saves.push_back(std::move(save));
     for (size_t other = into; other-- > 0;) {

@@ -1,4 +1,4 @@
-// Finds the ring files inside saved recordings, and merges several saved recordings of one member.
+// These functions find the ring files inside saved recordings, and merge several saved recordings of one member.
 #ifndef LOCKSTEP_TRACES_RECORDING_INDEX_H_
 #define LOCKSTEP_TRACES_RECORDING_INDEX_H_
 
@@ -11,22 +11,22 @@
 
 namespace lockstep::traces {
 
-// One file of a ring. Damaged bytes belong to the file before them.
+// A RingFile is one of the rotating files of a recording. Damaged bytes belong to the ring file before them.
 struct RingFile {
   RecordingPiece piece;
-  proto::Recording header;  // Empty for damaged bytes at the beginning.
+  proto::Recording header;  // The header is empty for damaged bytes at the start of a recording.
 };
 
-// Errors: those of RecordingFiles.
+// Returns the ring files of the recording at `path`. Errors: those of RecordingFiles.
 absl::StatusOr<std::vector<RingFile>> ListRingFiles(const std::string& path);
 
 struct MemberRecording {
-  std::string name;  // The paths that it was merged from.
+  std::string name;  // The name lists the paths from which the recording was merged.
   std::vector<RecordingPiece> pieces;
 };
 
-// Returns one recording for each member. Where saves of a member overlap, each file of its ring appears once, in its
-// longest copy. A member that was forced into a new cluster links the two clusters.
+// Returns one recording for each member. Where saved recordings of a member overlap, each ring file appears once, in
+// its longest copy. The old and the new cluster of a member that was forced into a new cluster count as related.
 // Errors: those of RecordingFiles; InvalidArgument for members of unrelated clusters.
 absl::StatusOr<std::vector<MemberRecording>> MergeRecordings(const std::vector<std::string>& paths);
 

@@ -16,10 +16,10 @@ namespace {
 
 constexpr size_t kScanBytes = 1 << 16;
 
-std::vector<std::string> FilesIn(const std::filesystem::path& folder) {
+std::vector<std::string> FilesIn(const std::filesystem::path& directory) {
   std::vector<std::string> files;
   std::error_code failed;
-  for (std::filesystem::directory_iterator at(folder, failed), end; !failed && at != end; at.increment(failed)) {
+  for (std::filesystem::directory_iterator at(directory, failed), end; !failed && at != end; at.increment(failed)) {
     if (at->path().extension() == kRecordingSuffix) files.push_back(at->path().string());
   }
   std::sort(files.begin(), files.end());

@@ -1,4 +1,4 @@
-// Reads a node's recording one record at a time, and holds only that record in memory. The input is not trusted.
+// RecordingReader reads a node's recording, and holds only one record in memory at a time. The input is not trusted.
 //
 // A recording is a directory of ring files, or one file that concatenates them (Recording in trace.proto). After
 // corruption or truncation, reading resumes at the next ring file, which starts with the node's complete state.
@@ -16,7 +16,7 @@
 
 namespace lockstep::traces {
 
-// The suffix of the files in a recording directory.
+// The names of the files in a recording directory end with this suffix.
 inline constexpr const char* kRecordingSuffix = ".recording";
 
 // Returns the files of a recording in order. If `path` is a file, that is the result. For a directory, the files are
@@ -27,7 +27,7 @@ absl::StatusOr<std::vector<std::string>> RecordingFiles(const std::string& path)
 // Returns true if `path` is a node's recording, rather than a trace of a simulated run or some other file.
 bool IsRecording(const std::string& path);
 
-// A range of bytes in a file, which holds one or more files of a ring.
+// A RecordingPiece is a range of bytes in a file. The range holds one or more ring files.
 struct RecordingPiece {
   std::string file;
   uint64_t begin = 0;
@@ -36,7 +36,7 @@ struct RecordingPiece {
 
 class RecordingReader {
  public:
-  // `files` is a result of RecordingFiles.
+  // `files` must come from RecordingFiles.
   explicit RecordingReader(std::vector<std::string> files);
   static RecordingReader OfPieces(std::vector<RecordingPiece> pieces);
 
@@ -60,12 +60,12 @@ class RecordingReader {
   absl::Status Damage(const std::string& what) const;
 
   std::vector<RecordingPiece> files_;
-  size_t opened_ = 0;  // Number of `files_` opened so far.
+  size_t opened_ = 0;  // Counts the `files_` that have been opened so far.
   std::ifstream in_;
-  uint64_t offset_ = 0;  // Read position in the open file.
+  uint64_t offset_ = 0;  // Holds the read position in the open file.
   uint64_t record_offset_ = 0;
-  uint64_t scan_from_ = 0;    // Where to search for the next ring file if the record is incomplete.
-  bool wants_header_ = true;  // The next record must be a header.
+  uint64_t scan_from_ = 0;    // If a record is incomplete, the search for the next ring file starts here.
+  bool wants_header_ = true;  // This is true if the next record must be a header.
 };
 
 }  // namespace lockstep::traces

@@ -45,7 +45,8 @@ std::string Save(const std::string& name, const std::string& bytes) {
   return path;
 }
 
-// Reads a recording and returns "h1" for a header, "10" for inputs and "!" for an error.
+// Reads a recording, and returns a label for each record, such as "h1" for a header, "10" for inputs and "!" for an
+// error.
 std::vector<std::string> ReadAll(const std::string& path, std::vector<absl::Status>* errors = nullptr) {
   std::vector<std::string> seen;
   const auto files = RecordingFiles(path);
@@ -68,15 +69,15 @@ std::vector<std::string> ReadAll(const std::string& path, std::vector<absl::Stat
 }
 
 TEST(RecordingReader, ReadsADirectoryAndASavedFileAlike) {
-  const std::string folder = ::testing::TempDir() + "/data";
+  const std::string directory = ::testing::TempDir() + "/data";
   Save("data/recording/000000000002.recording", RingFile(2));
   Save("data/recording/000000000001.recording", RingFile(1));
   const auto wanted = ElementsAre("h1", "10", "11", "h2", "20", "21");
-  EXPECT_THAT(ReadAll(folder), wanted);
-  EXPECT_THAT(ReadAll(folder + "/recording"), wanted);
+  EXPECT_THAT(ReadAll(directory), wanted);
+  EXPECT_THAT(ReadAll(directory + "/recording"), wanted);
   const std::string saved = Save("m1.recording", RingFile(1) + RingFile(2));
   EXPECT_THAT(ReadAll(saved), wanted);
-  EXPECT_TRUE(IsRecording(folder));
+  EXPECT_TRUE(IsRecording(directory));
   EXPECT_TRUE(IsRecording(saved));
   EXPECT_FALSE(IsRecording(Save("other", "something else")));
 }

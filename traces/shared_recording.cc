@@ -217,9 +217,9 @@ class Extractor {
   const uint64_t group_;
   std::ostream& out_;
   ExtractedGroup result_;
-  proto::Record inputs_;        // The steps that have not been written yet.
-  uint64_t step_ = 0;           // The last step that was read.
-  bool is_replayable_ = false;  // True if no step is missing since the last complete state.
+  proto::Record inputs_;        // Buffers the steps that have not been written yet.
+  uint64_t step_ = 0;           // Holds the number of the last step that was read.
+  bool is_replayable_ = false;  // This is true if no step is missing since the last complete state.
 };
 
 }  // namespace

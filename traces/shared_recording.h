@@ -1,4 +1,4 @@
-// Extracts one group from a shared recording (shared_recording_format.h), as the recording of a single member.
+// ExtractGroup converts one group of a shared recording (shared_recording_format.h) into a single member's recording.
 //
 // The input is not trusted. Only one frame is in memory at a time. After damage, reading resumes at the next ring file.
 #ifndef LOCKSTEP_TRACES_SHARED_RECORDING_H_
@@ -18,8 +18,8 @@ namespace lockstep::traces {
 bool IsSharedRecording(const std::string& path);
 
 struct ExtractedGroup {
-  std::set<uint64_t> groups;        // All groups that the recording can replay.
-  std::vector<std::string> damage;  // One description for each part that could not be read.
+  std::set<uint64_t> groups;        // Lists all groups that can be replayed from the recording.
+  std::vector<std::string> damage;  // Describes each part of the recording that could not be read.
 };
 
 // Writes the recording of `group` to `out`. Nothing is written if the group is not in the result's `groups`.

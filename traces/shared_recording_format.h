@@ -1,4 +1,4 @@
-// The format of a shared recording, which holds the steps of all groups of one process in one ring of files.
+// This file defines a shared recording, which holds the steps of all groups of one process in one ring of files.
 //
 //     file    "lockstep shared recording 1\n" | frame...
 //     frame   size: uint32 LE | CRC-32C of the entries: uint32 LE | entry...
@@ -21,12 +21,14 @@ inline constexpr std::string_view kSharedRecordingLine = "lockstep shared record
 inline constexpr uint32_t kSharedFrameBytesMax = 2 * kRecordBytesMax;
 
 enum class SharedEntryKind : uint8_t {
-  kStep = 1,    // The step's check byte (recording_digest.h), and its Input (core.proto).
-  kRecord = 2,  // A Record (trace.proto) with a header, a state or a note. A note of group 0 concerns all groups.
-  kDigest = 3,  // The Unix time in milliseconds, and the high and low words of the state's digest: three uint64 LE.
-  // These are short forms of kStep for what idle groups do. The check byte is followed by varints: the input's time and
-  // its error; for a message, the number and incarnation of its source and of its destination, and its term; and the
-  // fields of its body in the order of core/message.h.
+  kStep = 1,  // The entry holds the step's check byte (recording_digest.h) and its Input (core.proto).
+  // The entry holds a Record (trace.proto) with a header, a state or a note. A note of group 0 concerns all groups.
+  kRecord = 2,
+  // The entry holds three uint64 LE: the Unix time in milliseconds, and the high and low words of the state's digest.
+  kDigest = 3,
+  // The remaining kinds are compact forms of kStep for the steps of idle groups. The check byte is followed by varints:
+  // the input's time and its error bound; for a message, the number and incarnation of its source and of its
+  // destination, and its term; and the fields of its body in the order of core/message.h.
   kHeartbeatTimeout = 4,
   kHeartbeat = 5,
   kHeartbeatReply = 6,

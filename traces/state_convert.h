@@ -1,4 +1,4 @@
-// Converts the core's complete state to and from its protobuf form in a recording.
+// These functions convert the core's complete state to and from its protobuf form in a recording.
 //
 // FromProto(ToProto(state)) == state for every state of a node. FromProto does not trust its input: it rejects sizes
 // and positions that would make the core read outside its log. It does not check that the state is reachable.
@@ -11,10 +11,10 @@
 
 namespace lockstep::traces {
 
-// Cost: O(log + members + open requests).
+// Writes `from` to *to, in O(log entries + members + open requests) time.
 void ToProto(const State& from, proto::State* to);
 
-// Errors: InvalidArgument, with a message that names the invalid field.
+// Returns InvalidArgument, with a message that names the invalid field, if `from` is not valid.
 absl::StatusOr<State> FromProto(const proto::State& from);
 
 }  // namespace lockstep::traces

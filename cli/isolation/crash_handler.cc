@@ -36,12 +36,12 @@ void WriteToStderr(std::string_view text) {
 
 // This function allocates nothing, because the heap may be corrupted or locked.
 void PrintStack() {
-  constexpr int kHandlerFrames = 2;  // These are the handler and the kernel's trampoline.
+  constexpr int kHandlerFrames = 2;  // The top two frames are the signal handler and the kernel's trampoline.
   std::array<void*, kHandlerFrames + 14> frames;
   const int count = backtrace(frames.data(), static_cast<int>(frames.size()));
   WriteToStderr("Stack:\n");
   for (int i = kHandlerFrames; i < count; ++i) {
-    // A return address may already belong to the next function.
+    // A return address may lie in the function after the caller, so the byte before it is looked up.
     const char* const address = static_cast<const char*>(frames[i]) - (i == kHandlerFrames ? 0 : 1);
     std::array<char, 160> name;
     if (!absl::Symbolize(address, name.data(), static_cast<int>(name.size()))) continue;

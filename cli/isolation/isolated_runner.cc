@@ -25,7 +25,7 @@ namespace lockstep::cli {
 
 namespace {
 
-// A rejection sampler never ends once a shrunk trace answers every draw with 0.
+// The draws of one call are limited, because rejection sampling never ends if a shrunk trace answers every draw with 0.
 constexpr uint64_t kDrawsPerCallMax = 1 << 22;
 constexpr double kLoweredSecondsMin = 0.1;
 
@@ -47,7 +47,7 @@ struct LastCall {
   decltype(sim::Counters::transitions) transitions;
   sim::FaultArray<uint64_t> faults;
   uint64_t operations_invoked;
-  std::array<char, 1024> description;  // It ends with a zero byte.
+  std::array<char, 1024> description;  // The text is null-terminated.
 };
 static_assert(std::is_trivially_copyable_v<LastCall> && sizeof(LastCall) <= kWorkerNoteBytes);
 
@@ -121,7 +121,8 @@ class WorkerRun final : private sim::Choices::Source, private sim::UserCallListe
   uint64_t draws_in_call_ = 0;
 };
 
-// The evidence is compared on replay, so it holds nothing that depends on the machine or on the limits.
+// Returns the result of a run whose worker crashed or stalled. A replay compares the violation's evidence, so the
+// evidence contains nothing that depends on the machine or on the limits.
 sim::RunResult ResultOfLostRun(const WorkerEnd& end) {
   LastCall last;
   std::memcpy(&last, end.note.data(), sizeof(last));

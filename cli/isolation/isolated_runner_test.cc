@@ -12,7 +12,7 @@
 namespace lockstep::cli {
 namespace {
 
-// It adds the nodes' whole states to the records of a trace.
+// StateRecorder adds the complete state of the nodes to the records of a trace.
 class StateRecorder final : public sim::Recorder {
  public:
   using Recorder::Recorder;

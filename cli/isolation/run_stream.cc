@@ -12,7 +12,7 @@
 namespace lockstep::cli {
 namespace {
 
-// A message is one of these tags, a varint, and that many bytes. A draw is its tag and its bound as a varint.
+// A message consists of a tag, its length as a varint, and its bytes. A draw has only a tag and its bound as a varint.
 enum Tag : char { kDraw, kStart, kCrash, kStep, kMessage, kFault, kCut, kClient, kHealed, kResult };
 constexpr uint64_t kMessageBytesMax = 256 << 20;
 
@@ -113,7 +113,7 @@ void RunWriter::OnResult(const sim::RunResult& result) {
 
 // ---- Reading -------------------------------------------------------------------------------------------
 
-// Fields takes values off the front of a message. Each function returns false if the value is not there.
+// Fields parses values from the front of a message. Each function returns false if its value is missing.
 class RunReader::Fields {
  public:
   explicit Fields(std::string_view bytes) : rest_(bytes) {}

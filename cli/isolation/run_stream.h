@@ -1,4 +1,4 @@
-// The byte stream by which a worker process tells its caller about a run: its draws, its events and its result.
+// A worker process sends a run's random draws, events and result to its parent process in this byte stream.
 //
 // Both ends are the same program, so plain values are sent as their bytes. The states of nodes are too large to send
 // after each step. The reader computes them instead, by giving the same inputs to the same step function.
@@ -19,7 +19,7 @@
 
 namespace lockstep::cli {
 
-// RunWriter encodes a run of whole nodes.
+// RunWriter encodes a run. It supports only runs of the full node stack.
 class RunWriter final : public sim::Observer {
  public:
   explicit RunWriter(std::function<void(std::string_view)> send) : send_(std::move(send)) {}
@@ -49,10 +49,10 @@ class RunWriter final : public sim::Observer {
 // RunReader repeats the run's draws on `choices`, and its events on `observer`, which may be null.
 class RunReader {
  public:
-  // `choices` must be in the state in which the writer's run began. Both outlive this object.
+  // `choices` must be in the state in which the writer's run began. `choices` and `observer` must outlive this object.
   RunReader(sim::Choices& choices, sim::Observer* observer) : choices_(choices), observer_(observer) {}
 
-  // Takes the next bytes of the stream. After a malformed message, the rest of the stream has no effect.
+  // Consumes the next bytes of the stream. After a malformed message, the rest of the stream has no effect.
   void Take(std::string_view bytes);
   // Returns the result, if the stream was complete.
   std::optional<sim::RunResult>& result() { return result_; }
@@ -66,7 +66,7 @@ class RunReader {
 
   sim::Choices& choices_;
   sim::Observer* const observer_;
-  std::string pending_;  // This is the beginning of an incomplete message.
+  std::string pending_;  // Buffers the beginning of an incomplete message.
   bool is_malformed_ = false;
   std::map<NodeId, State> states_;
   EffectSink effects_;

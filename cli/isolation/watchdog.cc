@@ -14,7 +14,7 @@
 namespace lockstep::cli {
 
 Watchdog::Usage Watchdog::ReadUsage() const {
-  // These are the positions of the fields of proc(5) behind the command name, which may contain spaces.
+  // These are positions of fields in /proc/PID/stat. They count from the command name, because it may contain spaces.
   constexpr size_t kState = 1, kUserTicks = 12, kSystemTicks = 13, kResidentPages = 22;
   std::string line;
   std::getline(std::ifstream(absl::StrCat("/proc/", pid_, "/stat")), line, '\0');

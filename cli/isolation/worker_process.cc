@@ -72,7 +72,7 @@ void WorkerChannel::GiveUp() {
 namespace {
 
 constexpr int kTickMillis = 10;
-// A dying worker gets this many ticks to print its stack.
+// A dying worker has this many polling intervals (kTickMillis) to print its stack.
 constexpr int kDyingTicksMax = 1000;
 constexpr size_t kOutputBytesMax = 64 << 10;
 
@@ -90,7 +90,7 @@ class WorkerPipe {
   int read_end() const { return ends_[0]; }
   int write_end() const { return ends_[1]; }
   void CloseWriteEnd() { Close(ends_[1]); }
-  // Passes on one piece of what has arrived. Returns false if there is none. The end of the stream closes the pipe.
+  // Passes one chunk of the available bytes to `take`, or returns false if there are none. Closes the pipe at its end.
   bool ReadSome(absl::FunctionRef<void(std::string_view)> take) {
     if (ends_[0] < 0) return false;
     std::array<char, 64 << 10> piece;
@@ -128,12 +128,12 @@ class Worker {
     void* const memory = mmap(nullptr, sizeof(*shared_), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (memory == MAP_FAILED) return false;
     shared_ = new (memory) WorkerChannel::Shared;
-    // A worker that inherited another one's write ends would keep its pipes open.
+    // Forks are serialized, because a worker that inherited another worker's write ends would keep those pipes open.
     static std::mutex forking;
     const std::lock_guard<std::mutex> lock(forking);
     if (!stream_.Open() || (options_.output != WorkerOutput::kInherit && !errors_.Open())) return false;
     PrepareCrashHandler();
-    std::fflush(nullptr);  // Otherwise both processes would write what is buffered.
+    std::fflush(nullptr);  // Without a flush, both processes would write the buffered output.
     const pid_t caller = getpid();
     pid_ = fork();
     if (pid_ == 0) Work(caller, work);
@@ -171,12 +171,12 @@ class Worker {
  private:
   using Clock = std::chrono::steady_clock;
 
-  // An exception must not unwind into the copy of the caller's stack.
+  // Runs the worker. It is noexcept because an exception must not unwind into the copy of the caller's stack.
   [[noreturn]] void Work(pid_t caller, absl::FunctionRef<void(WorkerChannel&)> work) noexcept {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != caller) _exit(EXIT_FAILURE);
-    // Terminals and job schedulers send these to every process of a job. They must not look like a crash of the run.
-    // The caller decides whether to finish the run, and the worker dies with the caller.
+    // Terminals and job schedulers send these signals to every process of a job, and that must not look like a crash of
+    // the run. The caller decides whether to finish the run, and the worker dies with the caller.
     std::signal(SIGINT, SIG_IGN);
     std::signal(SIGTERM, SIG_IGN);
     if (errors_.write_end() >= 0) dup2(errors_.write_end(), STDERR_FILENO);
@@ -190,7 +190,7 @@ class Worker {
     _exit(EXIT_SUCCESS);
   }
 
-  // Waits for at most one tick, and returns how long. Time during which this process was stopped does not count.
+  // Waits for at most kTickMillis, and returns the seconds waited. The cap excludes time spent stopped by a signal.
   double Poll() const {
     std::array<pollfd, 2> pipes = {{{stream_.read_end(), POLLIN, 0}, {errors_.read_end(), POLLIN, 0}}};
     const Clock::time_point began = Clock::now();
@@ -230,7 +230,7 @@ class Worker {
     return reaped != 0;
   }
 
-  // The counters are checked, because a wild write may have hit them.
+  // Delivers the bytes left in the shared buffer. Validates the counters, because the worker may have corrupted them.
   void ReceiveUnflushed() {
     const uint64_t flushed = shared_->flushed, sent = shared_->sent;
     if (flushed > received_ || received_ >= sent || sent - flushed > shared_->buffer.size()) return;
@@ -254,7 +254,7 @@ class Worker {
   WorkerPipe stream_;
   WorkerPipe errors_;
   pid_t pid_ = -1;
-  std::optional<int> status_;  // It is set once the process has been reaped.
+  std::optional<int> status_;  // The wait status is set once the process has been reaped.
   uint64_t received_ = 0;
   int dying_ticks_ = 0;
   std::string output_;

@@ -22,9 +22,9 @@ inline constexpr uint64_t kStalledGrowthBytes = uint64_t{1} << 30;
 
 // WorkerOutput selects what happens to a worker's standard error.
 enum class WorkerOutput : uint8_t {
-  kInherit,  // The worker writes to the caller's.
-  kCapture,  // WorkerEnd::output gets the end of it.
-  kDiscard,  // It is dropped, and a failing worker does not take the time to print its stack.
+  kInherit,  // The worker writes to the caller's standard error.
+  kCapture,  // The last part of the output is returned in WorkerEnd::output.
+  kDiscard,  // The output is dropped, and a failing worker saves time by not printing its stack.
 };
 
 struct WorkerOptions {
@@ -40,11 +40,11 @@ class WorkerChannel {
   struct Shared;
   WorkerChannel(Shared& shared, int pipe) : shared_(shared), pipe_(pipe) {}
 
-  // Appends bytes to the stream. The caller may receive them in other pieces.
+  // Appends bytes to the stream. The caller may receive them with different chunk boundaries.
   void Send(std::string_view bytes);
-  // Restarts the watchdog.
+  // Reports progress, which resets the watchdog's timer.
   void Progress();
-  // Returns kWorkerNoteBytes of zeroed memory, whose last content becomes WorkerEnd::note.
+  // Returns kWorkerNoteBytes of shared memory, initially zero. Its final content is returned in WorkerEnd::note.
   std::span<char> note();
   // Ends the worker as stalled, without waiting for the watchdog.
   [[noreturn]] void GiveUp();
@@ -61,9 +61,9 @@ struct WorkerEnd {
 
   Kind kind = Kind::kReturned;
   std::string crash;   // If the worker crashed, this says how, for example "crashed with SIGABRT (...)".
-  std::string output;  // After a crash or stall, it ends with the worker's stack.
+  std::string output;  // After a crash or stall, the output ends with the worker's stack.
   std::string note;
-  double longest_pause_seconds = 0;  // This is the longest time without progress that the worker recovered from.
+  double longest_pause_seconds = 0;  // Holds the longest time without progress from which the worker recovered.
 };
 
 // Calls `work` in a new process, and `receive` in this thread with what it sends. Returns when the process has ended.

@@ -67,8 +67,8 @@ int FreePort() {
 // Usage holds the resources that a process has used so far.
 struct Usage {
   double cpu_seconds = 0;
-  uint64_t read_bytes = 0;  // This excludes reads from the page cache.
-  uint64_t memory_mib = 0;  // The peak memory use, excluding file-backed pages.
+  uint64_t read_bytes = 0;  // The count excludes reads that the page cache served.
+  uint64_t memory_mib = 0;  // Holds the peak memory use, excluding file-backed pages.
 };
 
 class Masters {
@@ -162,7 +162,8 @@ class Load {
  public:
   Load(lockstep::Client& client, size_t open) : client_(client), open_max_(open) {}
 
-  // Sends the requests that `next` produces until it returns false or the time is up. `check` describes a wrong reply.
+  // Sends the requests that `next` produces until it returns false or the time is up. `check` returns an error text if
+  // a reply is wrong.
   void Run(double seconds, const std::function<bool(Request&)>& next,
            const std::function<std::string(const std::string& reply)>& check) {
     const auto begin = Clock::now();
@@ -203,8 +204,8 @@ class Load {
   const size_t open_max_;
   std::mutex mutex_;
   std::condition_variable changed_;
-  size_t open_ = 0;            // The mutex guards this member and the next.
-  std::vector<float> millis_;  // These are the latencies, which Run sorts when it ends.
+  size_t open_ = 0;            // `mutex_` guards `open_` and `millis_`.
+  std::vector<float> millis_;  // Holds the latency of each request. Run sorts them when it ends.
   double seconds_ = 0;
 };
 
@@ -258,7 +259,7 @@ class Bench {
   }
 
  private:
-  // Runs the load, and prints its rate in `what` per second.
+  // Runs the load, and prints its rate under the label `what`. Every request counts as `each` operations.
   void Measure(Load& load, const std::string& what, uint64_t each, double seconds,
                const std::function<bool(Request&)>& next, const std::function<std::string(const std::string&)>& check) {
     const Usage before = masters_.usage();

@@ -14,7 +14,7 @@ using lockstep::runtime::SnapshotSource;
 // Numbers are big-endian, so that keys sort in numeric order. An id and its directory flag are packed into one number.
 constexpr size_t kInodes = 0;  // id -> parent and kind, name
 constexpr size_t kEdges = 1;   // parent, name -> id and kind
-// Counters have their own table, so that the files of new inodes do not overlap older ones and need no compaction.
+// Counters have their own table, so that the SST files of new inodes do not overlap older ones and need no compaction.
 constexpr size_t kNumbers = 2;
 constexpr std::string_view kLastId = "last id";
 constexpr size_t kNumberBytes = 8;

@@ -15,7 +15,7 @@
 
 namespace inodes {
 
-// PathModel maps every existing path to its id and its kind, without the machine's two tables.
+// PathModel maps every existing path directly to its id and its kind. It has no inode table or edge table.
 class PathModel {
  public:
   std::string Apply(const lockstep::sim::Operation& operation) {

@@ -26,7 +26,7 @@ inline constexpr InodeId kRoot = 1;
 
 // Entry is the target of an edge.
 struct Entry {
-  InodeId id = 0;  // This is 0 if there is no such edge.
+  InodeId id = 0;  // The id is 0 if there is no such edge.
   bool is_directory = false;
 };
 
@@ -44,9 +44,9 @@ class InodeStore {
   // Expect announces that Find will be called for these edges, so that a store can read them in parallel.
   using Edge = std::pair<InodeId, std::string_view>;
   virtual void Expect(const std::vector<Edge>& /*edges*/) {}
-  // Returns nothing for the root, which has no edge.
+  // Returns the inode `id`. Returns nullopt for the root, which has no edge.
   virtual std::optional<Inode> Get(InodeId id) = 0;
-  // A listing visits a directory's entries in the byte order of their names, until the visitor returns false.
+  // Scan visits a directory's entries in the byte order of their names, until the visitor returns false.
   using Visitor = std::function<bool(std::string_view name, const Entry& entry)>;
   virtual void Scan(InodeId parent, const Visitor& visitor) = 0;
 
@@ -55,7 +55,7 @@ class InodeStore {
   virtual void Remove(InodeId parent, std::string_view name, const Entry& entry) = 0;
   // Allocates `count` consecutive ids that were never used, and returns the first.
   virtual InodeId TakeIds(uint64_t count) = 0;
-  // Called at the end of each batch of commands.
+  // The state machine calls this at the end of each batch of commands.
   virtual void EndBatch() {}
 
   // A snapshot has the last allocated id, and then one line for each edge in order: parent, child, directory flag and

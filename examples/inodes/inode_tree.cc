@@ -78,8 +78,8 @@ absl::Status InodeTree::CreateMany(std::string_view directory, const std::vector
   if (!parent.ok()) return parent.status();
   std::vector<std::pair<std::string_view, Entry>> entries;
   entries.reserve(names.size());
-  // In an empty directory no name can exist yet, and names in ascending order cannot repeat, so these checks can be
-  // skipped.
+  // No name can already exist in an empty directory, and names in ascending order cannot repeat. In those cases the
+  // checks for duplicates are skipped.
   const bool is_empty = IsEmpty(*parent);
   bool in_order = true;
   for (const std::string_view each : names) {

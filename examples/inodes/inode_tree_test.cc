@@ -120,8 +120,8 @@ TEST_P(InodeTreeTest, WhatIsNoSnapshotIsRefused) {
   }
 }
 
-// ---- Both machines get the same commands. Each is sometimes restarted from a snapshot, and the disk machine is also
-// restarted from its own files.
+// ---- An in-memory machine and an on-disk machine get the same commands. Each is sometimes restarted from a snapshot,
+// and the on-disk machine is also restarted from its own files.
 
 class Drawn {
  public:
@@ -196,7 +196,7 @@ TEST(InodeMachineTest, InMemoryAndOnDiskItIsTheSameMachine) {
                                                             "path " + std::to_string(drawn.Below(50))}[drawn.Below(4)];
       const auto answer = on_disk->Lookup(question);
       ASSERT_EQ(answer, in_memory->Lookup(question)) << question;
-      // The states must also agree while applied commands are not yet committed to disk.
+      // The states must also agree while some applied commands have not been written to disk yet.
       const std::string state = *runtime::ReadToEnd(*in_memory->Freeze());
       ASSERT_EQ(*runtime::ReadToEnd(*on_disk->Freeze()), state);
       ASSERT_TRUE(on_disk->durable()->Commit({log.size(), 1}, {}).ok());

@@ -35,9 +35,9 @@ class MemoryStore::Frozen {
  private:
   std::string text_;
   const std::shared_ptr<const Edges> edges_;
-  Edges left_;              // These are the saved values of unread edges. An id of 0 means that the edge did not exist.
-  Key last_;                // This is the last key that was read.
-  bool has_begun_ = false;  // It is true once a key has been read.
+  Edges left_;  // Holds the old values of changed edges not yet read. An id of 0 means that the edge did not exist.
+  Key last_;    // Holds the last key that the snapshot has read.
+  bool has_begun_ = false;  // This is true once the snapshot has read a key.
 };
 
 void MemoryStore::Leave(const Key& key) {

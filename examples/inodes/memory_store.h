@@ -44,7 +44,7 @@ class MemoryStore final : public InodeStore {
   void Leave(const Key& key);
 
   std::shared_ptr<Edges> edges_ = std::make_shared<Edges>();
-  std::vector<std::weak_ptr<Frozen>> frozen_;  // These are the snapshots that are being read.
+  std::vector<std::weak_ptr<Frozen>> frozen_;  // Lists the snapshots that are still being read.
   std::map<InodeId, Edges::const_iterator> inodes_;
   InodeId last_id_ = kRoot;
 };

@@ -1,5 +1,5 @@
-// Lockstep::kv_client: the typed client of a key-value cluster of Lockstep or etcd. It needs what Lockstep::node needs,
-// and nghttp2.
+// Lockstep::kv_client is the typed client for a Lockstep or etcd key-value cluster. It needs nghttp2 and the
+// dependencies of Lockstep::node.
 #ifndef LOCKSTEP_INCLUDE_LOCKSTEP_KV_CLIENT_H_
 #define LOCKSTEP_INCLUDE_LOCKSTEP_KV_CLIENT_H_
 

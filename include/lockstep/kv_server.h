@@ -1,5 +1,5 @@
-// Lockstep::kv_server: the whole key-value server inside a program. It needs what Lockstep::kv_client needs, and
-// RocksDB, libcrypt, Snappy and zlib.
+// Lockstep::kv_server embeds the whole key-value server in a program. It needs RocksDB, libcrypt, Snappy, zlib and the
+// dependencies of Lockstep::kv_client.
 #ifndef LOCKSTEP_INCLUDE_LOCKSTEP_KV_SERVER_H_
 #define LOCKSTEP_INCLUDE_LOCKSTEP_KV_SERVER_H_
 

@@ -24,7 +24,7 @@ check() {
   fi
 }
 
-# ---- Into an empty folder.
+# ---- These checks use an installation in an empty directory.
 
 pkg_config() { PKG_CONFIG_PATH="$folder/installed/lib/pkgconfig" pkg-config "$@"; }
 
@@ -96,7 +96,7 @@ check 'the example in README.md' readme_example_runs
 check 'lockstep-kv_client needs no RocksDB' needs_no_rocksdb lockstep-kv_client
 check 'the programs run from there' programs_run
 
-# ---- The quick start, exactly as documented.
+# ---- These checks run the quick start exactly as it is documented.
 
 # Prints the commands under the given headings of examples/README.md.
 commands() {
@@ -108,13 +108,13 @@ commands() {
       END { exit !found }' examples/README.md || { echo "no commands under '$title'" >&2; return 1; }
   done
 }
-# Builds and runs a program as one section of the page says, and kills its leader. It works on an overlay of the root.
+# Follows the quick start with the build section $1, and kills the leader, on an overlay of the root file system.
 with_packages() {
   local home
   home="$(mktemp -d "$folder/home-XXX")"
   {
     echo "set -euo pipefail; export HOME='$home'; cd '$root/.build/packages'"
-    # A reader would answer the prompts of sudo and apt, and may have a faster machine.
+    # The stand-in for sudo answers apt's prompts as a user would, and sleeps are tripled for slow machines.
     # shellcheck disable=SC2016
     echo 'sudo() { DEBIAN_FRONTEND=noninteractive "$@" < <(yes); }; sleep() { command sleep "$((3 * $1))"; }'
     commands Install Write "$1" Run 'Kill the leader'
@@ -122,7 +122,7 @@ with_packages() {
   } >"$folder/page.sh"
   unshare --mount --pid --fork --kill-child "$here/throwaway.sh" "$folder" bash "$folder/page.sh"
 }
-# This shares the disk cache, because the objects of @lockstep do not depend on its location.
+# This build shares the project's disk cache, because the object files of @lockstep do not depend on its location.
 with_bazel() {
   local title="$1" lockstep="$2"
   mkdir -p "$folder/bazel"

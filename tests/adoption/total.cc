@@ -11,7 +11,7 @@
 namespace runtime = lockstep::runtime;
 namespace sim = lockstep::sim;
 
-// Adds up the numbers that it is given. The reply is the total.
+// Total adds up the numbers in its commands, and replies with the sum.
 class Total final : public runtime::StateMachine {
  public:
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {

@@ -21,7 +21,7 @@ from servers import Addresses, Cluster, Failure, Json, Server, encode, is_indefi
 from workload import ALL_KEYS, KEYS_MIN, PUTS_PER_TXN, Workload
 
 ATTEMPTS_MAX = 20
-# These requests take effect without creating a revision. If one has been applied, its retry fails with this error.
+# These requests take effect without creating a revision. Retrying one that was applied fails with the given error.
 ERRORS_OF_REPEATS = {
     "lease/grant": "etcdserver: lease already exists",
     "lease/revoke": "etcdserver: requested lease not found",
@@ -65,7 +65,7 @@ class Run:
         first: Optional[tuple[Server, Json]] = None
         for member in self._cluster.running():
             if path != "kv/range" or request.get("serializable"):
-                member.revision()  # The request may be answered from the member's local state.
+                member.revision()  # Let the member catch up, because it may answer from its local state.
             actual = comparable(path, member.call_until_answered(path, request))
             self._expect_as_etcd(request, expected, actual, member)
             first = first or (member, actual)
@@ -80,7 +80,7 @@ class Run:
             self._workload.compacted = request["revision"]
         member = self._pick(self._cluster.running())
         if path == "kv/txn":
-            member.revision()  # A transaction that happens to hold only serializable ranges is answered locally.
+            member.revision()  # Let the member catch up, because it answers locally if all ranges are serializable.
         for attempt in range(ATTEMPTS_MAX):
             actual = member.call(path, request, meanwhile) if attempt == 0 else member.call(path, request)
             if not is_indefinite(actual):
@@ -152,7 +152,7 @@ class Run:
         for member, actual in zip(members, hashes):
             self._expect({}, hashes[0], actual, member, members[0])
 
-    # ---- Faults. Each begins with all members running.
+    # ---- Each of these faults begins with all members running.
 
     def _during_write(self, fault: Callable[[], None]) -> None:
         delay = self._random.uniform(0, 0.004)

@@ -40,7 +40,7 @@ class MemoryCapTest(unittest.TestCase):
         self.addCleanup(self.cluster.kill_all)
         for member in self.cluster.members:
             member.memory_bytes = CAP_BYTES
-            # Without snapshots, a restart replays the whole log. The long timeout keeps the leader in place.
+            # Without snapshots, a restart replays the whole log. The long election timeout prevents leader changes.
             member.flags.update({"snapshot-count": "100000", "election-timeout": "3000", **flags})
         self.cluster.start_all()
         self.leader = self.cluster.leader()

@@ -18,8 +18,8 @@ from typing import Any, Optional
 Json = dict[str, Any]
 
 # Only a hang reaches this deadline, even on a heavily loaded machine.
-PATIENCE_SECONDS = 120
-# These gRPC codes (cancelled, deadline exceeded, unavailable) leave open whether a write took effect.
+DEADLINE_SECONDS = 120
+# INDEFINITE_CODES (cancelled, deadline exceeded, unavailable) leave it unknown whether a write took effect.
 UNAVAILABLE = 14
 INDEFINITE_CODES = (1, 4, UNAVAILABLE)
 
@@ -37,7 +37,7 @@ def is_indefinite(response: Json) -> bool:
 
 
 def wait_until(what: str, condition: Callable[[], object]) -> None:
-    deadline = time.monotonic() + PATIENCE_SECONDS
+    deadline = time.monotonic() + DEADLINE_SECONDS
     while not condition():
         if time.monotonic() > deadline:
             raise Failure(f"timed out waiting until {what}")
@@ -82,7 +82,7 @@ class Server:
         return f"{self.name} ({self.flags['storage-engine']})" if "storage-engine" in self.flags else self.name
 
     def connect(self) -> http.client.HTTPConnection:
-        return http.client.HTTPConnection(self.host, self.port, timeout=PATIENCE_SECONDS)
+        return http.client.HTTPConnection(self.host, self.port, timeout=DEADLINE_SECONDS)
 
     @property
     def is_started(self) -> bool:
@@ -152,7 +152,7 @@ class Server:
 
     def call_until_answered(self, path: str, request: Json) -> Json:
         """Repeats an idempotent request until its outcome is definite."""
-        deadline = time.monotonic() + PATIENCE_SECONDS
+        deadline = time.monotonic() + DEADLINE_SECONDS
         while is_indefinite(response := self.call(path, request)):
             if time.monotonic() > deadline:
                 raise Failure(f"{self} does not answer {path}: {response}")

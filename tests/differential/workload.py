@@ -23,8 +23,8 @@ class Workload:
     def __init__(self, seed: int) -> None:
         self._random = random.Random(seed)
         self._values = 0
-        self._focus = 0  # Most single keys are drawn near this index, so that requests meet each other.
-        # The caller keeps these up to date from etcd's answers.
+        self._focus = 0  # Most single keys are drawn near this index, so that requests touch the same keys.
+        # The caller updates these two revisions from etcd's responses.
         self.revision = 1
         self.compacted = 0
 

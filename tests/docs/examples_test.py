@@ -17,7 +17,7 @@ import page
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PAGES_WITH_EXAMPLES = ["campaigns", "histories", "replay", "scenarios", "simulation", "verification"]
-LOCKSTEP = None  # The program under test.
+LOCKSTEP = None  # Holds the path of the program under test.
 
 
 def read_page(name):
@@ -87,7 +87,7 @@ class ExamplesTest(unittest.TestCase):
 
     def test_scenario_reference_lists_every_directive(self):
         spans = [span.text + " " for span in read_page("scenarios").spans]
-        # The error for an unknown word lists the known ones.
+        # The error for an unknown scenario keyword lists the known keywords.
         for prefix in ["", "expect "]:
             with tempfile.TemporaryDirectory() as directory:
                 pathlib.Path(directory, "unknown.scenario").write_text(f"nodes 1\n{prefix}unknown\n")

@@ -7,16 +7,16 @@ import re
 
 from markdown_it import MarkdownIt
 
-# A piece of a page, with the line at which its paragraph, table row or code block starts.
+# An Item is a piece of a page's text, with the line at which its paragraph, table row or code block starts.
 Item = collections.namedtuple("Item", "line text")
-# A code block. `info` has the words after the opening fence, and is empty for an indented block.
+# A Block is a code block. `info` has the words after the opening fence, and is empty for an indented block.
 Block = collections.namedtuple("Block", "line info text")
 
 
 @dataclasses.dataclass
 class Page:
-    links: list = dataclasses.field(default_factory=list)  # The targets of links and images.
-    spans: list = dataclasses.field(default_factory=list)  # Inline code.
+    links: list = dataclasses.field(default_factory=list)  # Lists the targets of links and images.
+    spans: list = dataclasses.field(default_factory=list)  # Lists the spans of inline code.
     blocks: list = dataclasses.field(default_factory=list)
     anchors: set = dataclasses.field(default_factory=set)
 

@@ -1,4 +1,4 @@
-// Tests of NodeThread and Client with their default options.
+// Tests NodeThread and Client with their default options.
 #include <arpa/inet.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -104,7 +104,7 @@ class NodeApiTest : public testing::Test {
     if (number == 1) options.founding.emplace().voters.insert(options.id);
     return options;
   }
-  // Starts a node. Node 1 founds the cluster alone.
+  // Starts a node. Node 1 bootstraps the cluster as its only member.
   NodeThread& Start(uint32_t number, NodeObserver* observer = nullptr) {
     members_.erase(number);
     Member& member = members_[number];

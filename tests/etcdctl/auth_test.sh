@@ -20,7 +20,7 @@ finish() {
 trap finish EXIT
 export ETCDCTL_API=3
 # A busy machine needs these long timeouts. They also determine the minimum lease TTL.
-patience=(--heartbeat-interval=100 --election-timeout=1000 --bcrypt-cost=4)
+timing_flags=(--heartbeat-interval=100 --election-timeout=1000 --bcrypt-cost=4)
 
 # Masks the values that differ between runs, and drops etcdctl's own log lines.
 plain() {
@@ -125,15 +125,15 @@ series() {
 }
 
 mkdir -p "$folder"
-start_cluster "$lockstepd" "$folder/ours" 3 "${patience[@]}"
+start_cluster "$lockstepd" "$folder/ours" 3 "${timing_flags[@]}"
 series >"$folder/ours.out" 2>&1
 stop_cluster
-start_cluster "$(command -v etcd)" "$folder/etcds" 3 "${patience[@]}"
+start_cluster "$(command -v etcd)" "$folder/etcds" 3 "${timing_flags[@]}"
 series >"$folder/etcds.out" 2>&1
 stop_cluster
 expect_equal_outputs "$folder" '^\[status 0\]' 40 commands
 
-# ---- Behaviour that is specific to lockstepd, or that Debian's etcdctl does not show.
+# ---- The following behaviour is specific to lockstepd, or Debian's etcdctl does not show it.
 ctl() { etcdctl --endpoints="${client_url[1]}" --command-timeout=5s "$@"; }
 as_root() { ctl --user=root:secret "$@"; }
 as_ann() { ctl --user=ann:hers "$@"; }
@@ -147,7 +147,7 @@ enable_users() {
   ctl auth enable
 } >/dev/null
 
-start_cluster "$lockstepd" "$folder/one" 1 "${patience[@]}"
+start_cluster "$lockstepd" "$folder/one" 1 "${timing_flags[@]}"
 url="${client_url[1]}"
 enable_users
 etcdctl --endpoints="$url" --user=ann:hers watch k/ --prefix >"$folder/watched" 2>&1 &
@@ -184,7 +184,7 @@ stop_cluster
 openssl ecparam -name prime256v1 -genkey -noout -out "$folder/token.key"
 expect 'a key that does not fit' 'holds no key for RS256' \
   timeout 5 "$lockstepd" --data-dir="$folder/none" --auth-token="jwt,sign-method=RS256,priv-key=$folder/token.key"
-start_cluster "$lockstepd" "$folder/signed" 3 "${patience[@]}" \
+start_cluster "$lockstepd" "$folder/signed" 3 "${timing_flags[@]}" \
   --auth-token="jwt,sign-method=ES256,priv-key=$folder/token.key,ttl=1m"
 enable_users
 url="${client_url[2]}"
@@ -195,7 +195,7 @@ expect 'of somebody who may not' '"code":7' post kv/put '{"key":"eg=="}' -H "Aut
 expect 'and etcdctl' OK as_ann put k/2 x
 stop_cluster
 
-# ---- Certificates name users.
+# ---- A client certificate identifies a user.
 pki="$folder/pki"
 make_authority "$pki"
 for name in server root ann eve; do
@@ -205,7 +205,7 @@ shown() { # WHO COMMAND...
   etcdctl --endpoints="$url" --cacert="$pki/ca.pem" --cert="$pki/$1.pem" --key="$pki/$1.key" --command-timeout=5s "${@:2}"
 }
 ctl() { shown root "$@"; }
-cluster_flags=("${patience[@]}")
+cluster_flags=("${timing_flags[@]}")
 cluster_folder="$folder/certified"
 mkdir -p "$cluster_folder"
 assign_urls 1

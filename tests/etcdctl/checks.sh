@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Assertions on the output of commands. Source this file.
+# These functions make assertions on the output of commands. Source this file.
 #
 #   expect WHAT WANTED COMMAND...    the output contains WANTED; 'not WANTED': it does not
 #   await WHAT WANTED COMMAND...     the same, but retries the command for up to 30 s

@@ -27,7 +27,7 @@ done
 make_authority "$folder/others"
 make_certificate "$folder/others" stranger
 
-# WHO COMMAND...: runs etcdctl with the certificate of WHO.
+# `as WHO COMMAND...` runs etcdctl with the certificate of WHO.
 as() {
   etcdctl --endpoints="$url" --cacert="$pki/ca.pem" --cert="$pki/$1.pem" --key="$pki/$1.key" --dial-timeout=2s \
     --command-timeout=2s "${@:2}"
@@ -58,7 +58,7 @@ expect 'whose it was' "the certificate of 'stranger'" log
 expect 'nothing came of them' 1 as friend get a --print-value-only
 
 # ---- A client can resume its TLS session, and each connection is shut down cleanly.
-# PROTOCOL SESSION-FILE FLAGS...: fetches a page with openssl s_client, which reports an unclean shutdown.
+# `visit PROTOCOL SESSION-FILE FLAGS...` fetches a page with openssl s_client, which reports an unclean shutdown.
 visit() {
   local host="${url#https://}"
   (

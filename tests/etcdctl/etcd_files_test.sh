@@ -36,13 +36,13 @@ described() {
   ctl user get reader
   ctl role get reading
 }
-# WHAT: checks that the store equals the original one.
+# Checks that the store equals the original one. $1 names the check.
 compare() {
   described >"$folder/now"
   diff "$folder/before" "$folder/now" >"$folder/difference" || fail "$1: $(head -c 2000 "$folder/difference")"
   echo "ok $1"
 }
-# NAME: starts a member on its restored data directory.
+# Starts member 1 with the program $1 on its restored data directory.
 start_restored() {
   cluster_program="$1"
   start_member 1

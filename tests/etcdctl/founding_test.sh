@@ -12,7 +12,7 @@ source "$here/cluster.sh"
 cluster_ports_from=14000
 trap stop_cluster EXIT
 export ETCDCTL_API=3
-patience=(--heartbeat-interval=100 --election-timeout=1000)
+timing_flags=(--heartbeat-interval=100 --election-timeout=1000)
 
 fail() {
   echo "FAIL: $*" >&2
@@ -49,9 +49,9 @@ put() { # NUMBER KEY VALUE
 }
 takes_no_writes() { ! etcdctl --endpoints="${client_url[$1]}" --command-timeout=3s put x y >/dev/null 2>&1; }
 
-# ---- An emptied disk with the old flags: two members acknowledge a write while the third is down. One of the two then loses
-# its disk, and is started together with the member that was down.
-start_cluster "$lockstepd" "$folder/emptied" 3 "${patience[@]}"
+# ---- A member restarts with its old flags on an emptied disk. Two members acknowledge a write while the third is down.
+# One of the two then loses its disk, and is started together with the member that was down.
+start_cluster "$lockstepd" "$folder/emptied" 3 "${timing_flags[@]}"
 put 1 key before
 stop_member 3 KILL
 put 1 key acknowledged
@@ -87,7 +87,7 @@ takes_no_writes 2 || fail 'the new members form a cluster of their own'
 echo 'ok there is one cluster'
 stop_cluster
 
-# ---- Members wait for a missing founder, and wrong flags can be corrected.
+# ---- During bootstrap, members wait for a missing initial member, and wrong flags can be corrected.
 cluster_folder="$folder/corrected"
 mkdir -p "$cluster_folder"
 for number in 1 2 3; do assign_urls "$number"; done

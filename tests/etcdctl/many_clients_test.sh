@@ -26,7 +26,7 @@ clients=250
 mkdir -p "$folder"
 printf '#!/bin/sh\nulimit -n %s\nexec "%s" "$@"\n' "$files" "$lockstepd" >"$folder/limited"
 chmod +x "$folder/limited"
-# Frequent snapshots make the members need file descriptors.
+# Frequent snapshots force the members to open new files.
 start_cluster "$folder/limited" "$folder" 3 --snapshot-count=50
 
 # An existing client keeps writing on one connection. Its key and value are "a" and "b" in base64.

@@ -40,7 +40,7 @@ for number in 1 2 3; do start "$number" "m$number"; done
 for number in 1 2 3; do await_ready "$number"; done
 expect 'members with certificates for their addresses' OK ctl put a 1
 
-# ---- The HTTP endpoints on the peer port.
+# ---- These checks cover the HTTP endpoints on the peer port.
 page() { # CERTIFICATE
   curl -s --max-time 5 --cacert "$pki/ca.pem" --cert "$pki/$1.pem" --key "$pki/$1.key" "${peer_url[1]}/members"
 }

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Network namespaces for tests. Source this file.
+# These functions run a test in its own network namespace. Source this file.
 #
 #   enter_namespaces "$@"    restarts the script as root in new namespaces, with an empty /run and only a loopback
 #                            interface. They are destroyed however the script ends. If namespaces are unavailable,

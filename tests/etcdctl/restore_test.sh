@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Restores with real processes: cluster identity, several members, etcdutl's flags, interruptions, and a migration.
+# Tests restores with real processes: cluster identity, several members, etcdutl's flags, interruptions and migration.
 #
 #   restore_test.sh LOCKSTEPD [FOLDER]
 #
-# PARTS selects some of the parts that the last lines run.
+# PARTS selects a subset of the test functions that are listed at the end of this file.
 # shellcheck disable=SC1091,SC2034,SC2154  # cluster.sh, checks.sh and certificates.sh are sourced.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
@@ -15,12 +15,12 @@ source "$here/certificates.sh"
 cluster_ports_from=4000
 trap stop_cluster EXIT
 export ETCDCTL_API=3
-patience=(--heartbeat-interval=100 --election-timeout=1000)
+timing_flags=(--heartbeat-interval=100 --election-timeout=1000)
 
 ctl() { etcdctl --endpoints="${client_url[$1]}" --dial-timeout=20s --command-timeout=20s "${@:2}"; }
 header() { ctl "$1" get none -w json | sed -E "s/.*\"$2\":([0-9]+).*/\1/"; } # NUMBER FIELD
 log_of() { cat "$cluster_folder/m$1.log"; }
-# NUMBER BACKUP [FLAGS...]: replaces the data directory of a stopped member, with the flags that the member starts with.
+# `restore NUMBER BACKUP [FLAGS...]` replaces a stopped member's data directory, using the member's usual start flags.
 restore() {
   rm -rf "$cluster_folder/m$1"
   "$lockstepd" restore "$2" --name="m$1" --data-dir="$cluster_folder/m$1" --initial-cluster="$cluster_initial" \
@@ -32,14 +32,14 @@ start() {
   for number; do start_member "$number"; done
   for number; do await_ready "$number"; done
 }
-# NUMBER WANTED: the member must exit with this message instead of serving.
+# Checks that member $1 exits with the message $2 instead of serving.
 expect_refusal() {
   start_member "$1"
   await 'the start is refused' "$2" log_of "$1"
   if wait "${member_pid[$1]}"; then fail 'the refused start exits with status 0'; fi
   unset "member_pid[$1]"
 }
-# Fails unless the three members are one cluster, which grants a compare-and-swap once.
+# Fails unless the three members have the same cluster id, and exactly one of them grants the same compare-and-swap.
 expect_one_cluster() {
   local number granted=0
   for number in 1 2 3; do
@@ -57,7 +57,7 @@ identity() {
   ctl 1 put key value >/dev/null
   ctl 1 snapshot save "$top/first" >/dev/null 2>&1
   local ids=("$(header 1 cluster_id)") backup
-  # The same backup is restored twice with the original flags, and then a backup of the restored cluster.
+  # The test restores one backup twice with the original flags, and then restores a backup of the restored cluster.
   for backup in first first again; do
     stop_member 1
     restore_ok 1 "$top/$backup"
@@ -70,7 +70,7 @@ identity() {
 }
 
 members() {
-  start_cluster "$lockstepd" "$top/members" 3 "${patience[@]}"
+  start_cluster "$lockstepd" "$top/members" 3 "${timing_flags[@]}"
   ctl 1 put owner nobody >/dev/null
   ctl 1 snapshot save "$top/early" >/dev/null 2>&1
   ctl 1 put later write >/dev/null
@@ -123,7 +123,7 @@ peer_tls() {
   cluster_program="$lockstepd"
   cluster_folder="$top/tls"
   cluster_flags=(--peer-cert-file="$pki/member.pem" --peer-key-file="$pki/member.key" --peer-client-cert-auth
-    --peer-trusted-ca-file="$pki/ca.pem" "${patience[@]}")
+    --peer-trusted-ca-file="$pki/ca.pem" "${timing_flags[@]}")
   for number in 1 2; do
     assign_urls "$number"
     # shellcheck disable=SC2004  # The array is associative.
@@ -207,7 +207,7 @@ interrupted() {
 }
 
 migration() {
-  start_cluster "$(command -v etcd)" "$top/migration" 3 "${patience[@]}"
+  start_cluster "$(command -v etcd)" "$top/migration" 3 "${timing_flags[@]}"
   ctl 1 put owner nobody >/dev/null
   local number command
   for number in 1 2 3; do expect "m$number has the write" nobody ctl "$number" get owner; done
@@ -226,7 +226,7 @@ migration() {
   expect_one_cluster
 }
 
-# Restores a backup in each format that is larger than the memory that the restore may use.
+# Restores a backup in each format. Each backup is larger than the memory that the restore may use.
 memory_cap() {
   if grep -qE '__[at]san_init' "$lockstepd"; then
     echo 'skipped memory_cap: sanitizers reserve more address space than the cap allows'

@@ -36,7 +36,7 @@ for number in 1 2 3 4; do
   if [[ $(metric "$number" etcd_server_is_leader) == 1 ]]; then leader="$number"; else others+=("$number"); fi
 done
 [[ -n $leader ]] || fail 'nobody leads'
-# The entry that raises the cluster version must not be among the open ones below.
+# Wait for the entry that raises the cluster version, so that it is not counted as an uncommitted entry below.
 await 'the cluster version is raised' "$("$lockstepd" --version | sed -n 's/^Cluster Version: //p')" \
   metric "$leader" lockstep_cluster_version
 await 'the log is committed' 'open: 0' open_entries "$leader"

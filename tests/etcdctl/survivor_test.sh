@@ -82,7 +82,7 @@ start_member "$left" --force-new-cluster
 await_ready "$left"
 alone del --prefix large >/dev/null
 
-# ---- If the flag stays on the command line, it has no further effect.
+# ---- If --force-new-cluster stays on the command line, it has no further effect.
 cluster_id() { alone endpoint status -w json | grep -o '"cluster_id":[0-9]*'; }
 before="$(cluster_id)"
 stop_member "$left" KILL
@@ -92,7 +92,7 @@ expect 'it is done once' 'has been carried out by an earlier start' "$(cat "$fol
 expect 'and stays the same cluster' "$before" "$(cluster_id)"
 expect 'what was written since is there' 1 "$(alone get after --print-value-only)"
 
-# ---- After an interruption at any point, the member restarts with or without the flag.
+# ---- After an interruption at any point, the member restarts with or without --force-new-cluster.
 for ((round = 0; round < 4; round++)); do
   stop_member "$left" KILL
   start_member "$left" # After a start without the flag, it takes effect again.
@@ -118,7 +118,7 @@ await_ready 1
 [[ $(keys ctl) == 200 ]] || fail 'the new member has not the keys'
 echo 'ok another member joins'
 
-# ---- The flag is refused for a member without data.
+# ---- A member without data refuses --force-new-cluster.
 cluster_initial="m2=${peer_url[2]}"
 start_member 2 --force-new-cluster
 wait "${member_pid[2]}" && fail 'an empty folder is taken for a survivor'

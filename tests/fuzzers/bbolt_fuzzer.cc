@@ -1,4 +1,4 @@
-// Fuzzes the reader of bbolt files, and the conversion of the etcd database in them into an image.
+// Fuzzes the reader of bbolt files, and the conversion of the etcd database in them into a state machine snapshot.
 #include <google/protobuf/stubs/logging.h>
 
 #include <memory>
@@ -29,7 +29,7 @@ std::vector<std::string> KeysOf(BboltReader::Cursor cursor) {
   return keys;
 }
 
-// Returns true if the database converts into an image that a machine can load.
+// Returns true if the database converts into a snapshot that the state machine can load.
 bool Restores(std::string_view database) {
   const auto state = runtime::EtcdState::Open(std::string(database));
   if (!state.ok()) return false;
@@ -62,7 +62,7 @@ std::vector<std::string> FuzzSeeds() {
   grant.set_ttl(60);
   apply(CommandKind::kLeaseGrant, grant);
   std::vector<std::string> seeds;
-  // The second seed has a compacted base, and enough versions for a branch page.
+  // The second seed input has been compacted, and has enough key versions to need a bbolt branch page.
   for (int i = 0; i < 80; ++i) {
     etcdserverpb::PutRequest put;
     put.set_key("key" + std::to_string(i % 60));

@@ -18,12 +18,12 @@
 namespace lockstep::tests {
 namespace {
 
-// The types of etcd's records.
+// These constants are the record types of etcd's WAL.
 constexpr char kMetadata = 1;
 constexpr char kEntry = 2;
 constexpr char kHardState = 3;
 constexpr char kSnapshot = 5;
-// The index of the last entry that the database has applied.
+// The database has applied all entries up to this index.
 constexpr uint64_t kApplied = 2;
 
 std::string Record(char type, const std::string& data) {

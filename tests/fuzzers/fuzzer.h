@@ -1,4 +1,4 @@
-// The two functions that each fuzz target in this directory defines.
+// Each fuzz target in this directory defines these two functions.
 #ifndef LOCKSTEP_TESTS_FUZZERS_FUZZER_H_
 #define LOCKSTEP_TESTS_FUZZERS_FUZZER_H_
 

@@ -31,7 +31,7 @@ std::string Post(const char* path, const std::string& body) {
   return absl::StrCat("POST ", path, " HTTP/1.1\r\nContent-Length: ", body.size(), "\r\n\r\n", body);
 }
 
-// Answers each request with an event for the key that it names.
+// EchoWatch answers each request with an event for the key that the request names.
 class EchoWatch final : public runtime::RpcStream {
  public:
   EchoWatch(std::shared_ptr<RpcCall> call, int& served) : call_(std::move(call)), served_(served) {}
@@ -53,7 +53,7 @@ class EchoWatch final : public runtime::RpcStream {
 
 struct Outcome {
   std::string output;
-  int served = 0;  // The number of valid requests that reached the service.
+  int served = 0;  // Counts the valid requests that reached the service.
 };
 
 Outcome Serve(std::string_view bytes, size_t piece_bytes) {
@@ -122,7 +122,7 @@ std::vector<std::string> FuzzSeeds() {
       seed(kRaw,
            "POST /v3beta/watch HTTP/1.1\r\nExpect: 100-continue\r\nTransfer-Encoding: chunked\r\n\r\n"
            "1;a=\"b\"\r\n{\r\n1\r\n}\r\n0\r\nTrailer: c\r\n\r\nOPTIONS * HTTP/1.1\r\nConnection: close\r\n\r\n"),
-      // This one arrives byte by byte.
+      // This request arrives one byte at a time.
       static_cast<char>(kRaw) + std::string("POST /v3/watch HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n"),
       seed(kRaw, kHandshake + WebSocketFrame(0x81, watch)),
       seed(kWebSocket, WebSocketFrame(0x01, watch.substr(0, 9)) + WebSocketFrame(0x89, "ping") +
@@ -144,8 +144,8 @@ bool FuzzOne(std::string_view input) {
   if (choice % kModes == kWebSocket) bytes = kHandshake + bytes;
   const Outcome whole = Serve(bytes, bytes.size() + 1);
   const Outcome in_pieces = Serve(bytes, 1 + choice / kModes);
-  // HTTP/1 responses must not depend on how the bytes arrive. That does not hold for the order of multiplexed frames,
-  // or for the limit on chunk headers, which applies only to incomplete ones.
+  // HTTP/1 responses must not depend on how the input is split into chunks. The exceptions are the order of multiplexed
+  // frames, and the size limit on chunk headers, which applies only to incomplete headers.
   const bool is_multiplexed =
       bytes.starts_with("PRI") || absl::AsciiStrToLower(bytes).find("websocket") != std::string::npos;
   if (!is_multiplexed && bytes.size() < 4096) LOCKSTEP_CHECK(whole.output == in_pieces.output);

@@ -32,7 +32,7 @@ std::string ToPem(EVP_PKEY* key) {
   return pem;
 }
 
-// Returns a verifier of each family. The first is HS256.
+// Returns one verifier for each family of signature algorithms. The first is HS256.
 const std::vector<std::shared_ptr<const Jwt>>& Verifiers() {
   static const auto* const verifiers = [] {
     const std::string rsa = ToPem(EVP_PKEY_Q_keygen(nullptr, nullptr, "RSA", size_t{1024}));
@@ -75,7 +75,7 @@ bool FuzzOne(std::string_view input) {
     bool is_accepted = false;
     for (const auto& jwt : Verifiers()) {
       const auto claims = jwt->Verify(rest, kNow);
-      // No mutation of a seed may change what a valid token says.
+      // No mutated input may yield a valid token with different claims.
       if (claims.has_value()) LOCKSTEP_CHECK(claims->user == "root" && claims->revision == 7);
       is_accepted = is_accepted || claims.has_value();
     }

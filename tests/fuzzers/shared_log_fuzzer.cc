@@ -95,7 +95,7 @@ std::vector<Index> UseReplicas(Process& process, SharedLog& log) {
       const auto is_this = [index](const auto& outside) { return outside.position.index == index; };
       LOCKSTEP_CHECK(std::ranges::any_of(replica->stored.outside, is_this) || replica->log->Read(index, index).ok());
     }
-    if (entries.last_index() > UINT64_MAX / 4) continue;  // No log gets there by appending.
+    if (entries.last_index() > UINT64_MAX / 4) continue;  // A real log never reaches such an index.
     lasts.push_back(entries.last_index());
     AppendCommand(*replica->log, entries.last_index() + 1, "new");
     process.Commit(*replica->log);
@@ -110,7 +110,8 @@ std::string SeedOf(const Process& process) {
   for (uint32_t number = first; process.disk.Exists(process.PathOf(number)); ++number) {
     const std::string& content = process.disk.Content(process.PathOf(number));
     const auto header = format::DecodeFileHeader(content);
-    // Correcting the checksums would revive the stale frames of a reused file, so the seeds reuse none.
+    // Correcting the checksums would make the stale frames of a recycled segment valid, so the seed inputs recycle
+    // none.
     LOCKSTEP_CHECK(!header.ok() || header->segment == number);
     segments += content;
   }

@@ -1,8 +1,8 @@
 // Fuzzes the readers of ZooKeeper's snapshots and logs, the replay, and the conversion to rows.
 //
-// The first byte selects what the rest is: a snapshot file, a log file, a snapshot without its seal, or a series of
-// transactions that each start with their size in one byte. For the last two, the target adds the checksums, so that
-// mutations get past them.
+// The first byte selects what the rest is: a snapshot file, a log file, a snapshot without its checksum trailer, or a
+// series of transactions that each start with their size in one byte. For the last two, the target adds the checksums,
+// so that mutations get past them.
 #include <random>
 
 #include "core/check.h"

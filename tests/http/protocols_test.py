@@ -39,7 +39,7 @@ class WebSocketTest(unittest.TestCase):
         for value in 'short', 'medium' * 100, 'long' * 10000:
             member.put('a', value)
             receive(watch)
-        # A second watch on the open stream, in two fragments with a ping between them.
+        # The client creates a second watch on the open stream, in two fragments with a ping between them.
         create = json.dumps({'create_request': {'key': b64('b' * 300)}}).encode()
         watch.socket.sendall(watch.frame(create[:9], final=False) + watch.frame(b'hello', watch.PING) +
                              watch.frame(create[9:], opcode=0))

@@ -10,7 +10,7 @@ import subprocess
 import tempfile
 import time
 
-TIMEOUT = 120  # Seconds. Generous, because tests share the machine.
+TIMEOUT = 120  # The timeout is in seconds. It is generous because tests share the machine.
 
 
 def b64(data):

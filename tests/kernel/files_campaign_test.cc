@@ -44,7 +44,7 @@ const std::vector<CallFault>& FaultsOfFiles() {
   return faults;
 }
 
-// The part of a log's state that this test writes.
+// Content is the part of a log's state that this test writes.
 struct Content {
   Term term = 0;
   NodeId voted_for;
@@ -178,7 +178,7 @@ class LogCampaign {
   std::unique_ptr<EventLoop> loop_;
   std::unique_ptr<PosixFiles> files_;
   std::unique_ptr<WriteAheadLog> log_;
-  std::vector<Content> asked_{Content{}};  // The acknowledged state, then the state after each pending write.
+  std::vector<Content> asked_{Content{}};  // Holds the acknowledged state, then the state after each pending write.
   std::vector<Content> found_after_failure_;
 };
 

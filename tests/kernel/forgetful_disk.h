@@ -35,9 +35,9 @@ class ForgetfulDisk final : public runtime::FaultyCalls {
  private:
   struct Device {
     std::string content;
-    std::vector<std::pair<off_t, size_t>> dirty;  // The ranges written since the last sync attempt.
+    std::vector<std::pair<off_t, size_t>> dirty;  // Lists the ranges written since the last sync attempt.
   };
-  Device& DeviceOf(int fd);  // Requires: mutex_.
+  Device& DeviceOf(int fd);  // The caller must hold `mutex_`.
   void Note(int fd, off_t offset, ssize_t written);
   int Sync(int fd, bool fails);
   static void Keep(int fd, Device& device, off_t offset, size_t bytes);

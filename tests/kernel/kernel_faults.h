@@ -19,12 +19,12 @@
 
 namespace lockstep::tests {
 
-// Describes one kind of system call fault.
+// A CallFault describes one kind of system call fault.
 struct CallFault {
   std::set<std::string, std::less<>> calls;
-  std::vector<int> errors;  // The possible errno values. If empty, the call completes partially.
-  uint32_t ppm = 0;         // The probability of the fault, in parts per million.
-  uint32_t in_a_row = 1;    // The number of consecutive calls that share one decision.
+  std::vector<int> errors;  // Lists the possible errno values. If it is empty, the call completes partially.
+  uint32_t ppm = 0;         // Gives the probability of the fault, in parts per million.
+  uint32_t in_a_row = 1;    // One decision to fail or succeed applies to this many consecutive calls.
 };
 
 class KernelFaults {

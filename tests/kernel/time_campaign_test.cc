@@ -14,7 +14,7 @@
 namespace lockstep::tests {
 namespace {
 
-// Simulates a machine that is suspended at random times without notice.
+// SleepyMachine simulates a machine that is suspended at random times without notice.
 class SleepyMachine final : public runtime::FaultyCalls {
  public:
   SleepyMachine(sim::Choices& choices, Decide decide) : FaultyCalls(std::move(decide)), choices_(choices) {}
@@ -52,7 +52,7 @@ TEST(TimeCampaignTest, TimersNeverEndEarlyNorOutOfOrderNorTwice) {
     SleepyMachine machine(choices,
                           [&faults](std::string_view call, const std::string& path) { return faults(call, path); });
     runtime::EventLoop loop(machine);
-    std::vector<int64_t> ended;  // The earliest due time of each timer, in firing order.
+    std::vector<int64_t> ended;  // Lists the earliest due time of each timer, in firing order.
     std::map<int, int> runs;
     int64_t last_seen = 0;
     constexpr int kTimers = 60;

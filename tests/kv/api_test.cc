@@ -1,4 +1,4 @@
-// Every operation of the typed API, with the same expectations in process, against lockstepd and against etcd.
+// Tests every operation of the typed API with the same expectations in process, against lockstepd and against etcd.
 #include <gmock/gmock.h>
 
 #include <filesystem>
@@ -51,7 +51,7 @@ TEST_P(ApiTest, ReadsAndWritesKeys) {
   EXPECT_EQ(ValueOf(store(), binary), binary);
   EXPECT_EQ(ValueOf(store(), "missing"), "(none)");
 
-  // Concurrent reads take another path in process.
+  // The in-process client serves concurrent reads by a different code path.
   Future<GetResponse> reads[] = {store().GetAsync("a"), store().GetAsync("missing"), store().GetAsync("a")};
   EXPECT_EQ(Must(reads[2].Get()).record, (Record{"a", "2", 2, 5, 2, 0}));
   EXPECT_EQ(Must(reads[1].Get()).record, std::nullopt);
@@ -87,7 +87,7 @@ TEST_P(ApiTest, ReadsAndWritesKeys) {
   EXPECT_FALSE(Must(store().Txn({.when = {Compare::Exists("c")}, .otherwise = {PutOp{"d", "4"}}})).succeeded);
   EXPECT_EQ(ValueOf(store(), "d"), "4");
 
-  // None of these has any effect.
+  // None of the following calls changes the store.
   EXPECT_EQ(store().Put("", "1").outcome(), Outcome::kRefused);
   EXPECT_EQ(store().Put("e", "1", {.lease = 12345}).outcome(), Outcome::kRefused);
   EXPECT_EQ(store().Put("e", std::string(3 << 20, 'x')).outcome(), Outcome::kRefused);

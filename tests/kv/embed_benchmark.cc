@@ -49,7 +49,7 @@ void RunBatch(int count, const Start& start) {
 
 struct Rate {
   double per_second = 0;
-  double cpu_micros = 0;  // This covers all threads of the client and the server.
+  double cpu_micros = 0;  // The CPU time covers all threads of the client and the server.
 };
 
 template <typename Start>
@@ -69,7 +69,7 @@ double Median(const std::vector<Rate>& rates, double Rate::*field) {
   return values[values.size() / 2];
 }
 
-// The two clients take turns, so that other load on the machine affects both alike. Returns the ratio of their rates.
+// Returns the ratio of the two clients' rates. They alternate, so that other load on the machine affects both alike.
 template <typename Call>
 double CompareClients(const char* name, int open_calls, Client& local, Client& remote, const Call& call) {
   std::vector<Rate> locals;

@@ -1,4 +1,4 @@
-// The remote client against clusters of real processes: failover, TLS and login.
+// Tests failover, TLS and login of the remote client against clusters of real processes.
 #include <gmock/gmock.h>
 #include <signal.h>
 
@@ -31,7 +31,7 @@ TEST_P(RemoteTest, AWatchMissesNothingWhileEachMemberFails) {
     }
   };
   write(5);
-  // A stopped process keeps its connections open, so only silence shows that it has failed.
+  // A stopped process keeps its connections open, so the client can detect the failure only by a timeout.
   cluster.Signal(0, SIGSTOP);
   write(5);
   std::vector<std::string> events = TakeEvents(watcher, 10);

@@ -1,4 +1,4 @@
-// The embedded server: its options, its life cycle, and its behavior as a guest in a process.
+// Tests the embedded server's options, its life cycle, and how it coexists with the rest of its process.
 #include <gmock/gmock.h>
 #include <signal.h>
 #include <sys/resource.h>
@@ -25,7 +25,7 @@ std::vector<std::unique_ptr<Server>> StartAll(const std::vector<ServerOptions>& 
   return servers;
 }
 
-// Repeats `attempt` until it returns true, for at most kPatience.
+// Repeats `attempt` until it returns true, for at most kTimeout.
 bool Eventually(const std::function<bool()>& attempt) {
   for (auto left = milliseconds(kTimeout); left.count() > 0; left -= milliseconds(50)) {
     if (attempt()) return true;
@@ -147,7 +147,7 @@ TEST(ServerTest, ThreeMembersWithTlsServeOnEveryMemberAndAreRestored) {
   const std::string backup = NewDirectory() + "/backup";
   Must(servers[1]->client().Backup(backup));
 
-  // A member that has lost its directory must not take part again, although it has no client URL.
+  // A member that has lost its data directory must not rejoin, even if it has no client URL.
   servers[0].reset();
   ServerOptions forgetful = cluster[0];
   forgetful.data_dir = NewDirectory();

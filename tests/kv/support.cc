@@ -68,7 +68,7 @@ std::vector<ServerOptions> ClusterOptions(size_t members) {
     options.name = name;
     options.peer_url = url;
     options.initial_cluster = peers;
-    // A loaded machine should cause no election.
+    // The long timeout prevents elections on a loaded machine.
     options.election_timeout = std::chrono::milliseconds(1000);
   }
   return cluster;

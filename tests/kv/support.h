@@ -1,4 +1,4 @@
-// Helpers for the tests of the typed key-value API.
+// The tests of the typed key-value API share these helpers.
 #ifndef LOCKSTEP_TESTS_KV_SUPPORT_H_
 #define LOCKSTEP_TESTS_KV_SUPPORT_H_
 
@@ -13,7 +13,7 @@
 
 namespace lockstep::kv {
 
-// A call that is expected to succeed gets this long, because the machine may be loaded.
+// Calls that are expected to succeed use this long timeout, because the machine may be loaded.
 inline constexpr std::chrono::seconds kTimeout(60);
 
 // Returns the value of a result, and throws with the status if there is none. GoogleTest reports that as a failure.
@@ -30,19 +30,19 @@ std::vector<std::string> TakeEvents(Watcher& watcher, size_t count);
 
 // Returns a new empty directory that is removed when the program ends. Its path is short enough for Unix sockets.
 std::string NewDirectory();
-// Returns `count` URLs with unused ports of the loopback.
+// Returns `count` URLs with unused ports on the loopback interface.
 std::vector<std::string> FreeUrls(size_t count);
 // Returns options with a new directory, long timeouts and no log.
 ServerOptions QuietOptions();
-// Returns such options for the members of a new cluster.
+// Returns options like those of QuietOptions for each member of a new cluster.
 std::vector<ServerOptions> ClusterOptions(size_t members);
 
 // Runs a shell command, and returns what it prints to standard output and standard error.
 std::string Shell(const std::string& command);
-// Creates an authority, and a certificate for 127.0.0.1 with the common name "root" that both sides can use.
+// Creates a CA, and a certificate for 127.0.0.1 with the common name "root" that both client and server can use.
 TlsOptions NewCertificates();
 
-// Members of lockstepd or etcd as processes, which have the same flags.
+// DaemonCluster runs each member as a process of lockstepd or etcd, which accept the same flags.
 class DaemonCluster {
  public:
   // `program` is an absolute path. If `tls` is set, the client ports use it without asking for certificates.

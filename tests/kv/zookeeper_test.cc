@@ -1,4 +1,4 @@
-// The embedded server's ZooKeeper ports, with real sockets and TLS.
+// Tests the embedded server's ZooKeeper ports, with real sockets and TLS.
 #include <gmock/gmock.h>
 
 #include <array>
@@ -23,7 +23,7 @@ using znodes::OpCode;
 // ZooKeeperClient has one session, and one request in flight.
 class ZooKeeperClient final : private runtime::ConnectionHandler {
  public:
-  // It uses TLS if `tls.ca_file` is set, and shows a certificate if `tls.cert_file` is.
+  // The client uses TLS if `tls.ca_file` is set, and presents a certificate if `tls.cert_file` is set.
   explicit ZooKeeperClient(const std::string& address, const TlsOptions& tls = {})
       : network_(loop_, LoadContext(tls)), connection_(network_.Connect(address, *this)) {
     std::string handshake;
@@ -66,7 +66,7 @@ class ZooKeeperClient final : private runtime::ConnectionHandler {
  private:
   static std::shared_ptr<runtime::TlsContext> LoadContext(const TlsOptions& tls) {
     if (tls.ca_file.empty()) return nullptr;
-    // Only a gRPC client may lack a certificate. It offers HTTP/2, which the port must ignore.
+    // TlsContext lets only a gRPC client omit its certificate. Such a client offers HTTP/2, which the port must ignore.
     return Must(runtime::TlsContext::Load({tls.cert_file, tls.key_file, tls.ca_file, ""},
                                           {.checks_host = true, .is_grpc_client = tls.cert_file.empty()}));
   }
@@ -110,7 +110,7 @@ class ZooKeeperClient final : private runtime::ConnectionHandler {
   bool has_session_ = false;
 };
 
-// Retries for at most kPatience, because a new cluster refuses sessions until it has agreed on its version.
+// Retries for at most kTimeout, because a new cluster refuses sessions until it has agreed on its version.
 std::unique_ptr<ZooKeeperClient> OpenSession(const std::string& address, const TlsOptions& tls = {}) {
   constexpr std::chrono::milliseconds kPause(50);
   for (std::chrono::milliseconds left = kTimeout; left.count() > 0; left -= kPause) {
@@ -124,7 +124,7 @@ std::unique_ptr<ZooKeeperClient> OpenSession(const std::string& address, const T
 ServerOptions WithZooKeeperPort() {
   ServerOptions options = QuietOptions();
   options.zookeeper_address = "127.0.0.1:0";
-  // A loaded machine should not close connections.
+  // The long timeout keeps connections from being closed on a loaded machine.
   options.election_timeout = std::chrono::seconds(2);
   return options;
 }

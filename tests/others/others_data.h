@@ -1,4 +1,4 @@
-// Locates third-party test inputs. See README.md.
+// These functions locate third-party test inputs. See README.md.
 #ifndef LOCKSTEP_TESTS_OTHERS_OTHERS_DATA_H_
 #define LOCKSTEP_TESTS_OTHERS_OTHERS_DATA_H_
 
@@ -13,7 +13,7 @@ inline std::string FolderOf(const std::string& set) { return "../others_data/" +
 // Returns true if the data set is available on this machine.
 inline bool IsHere(const std::string& set) { return std::filesystem::exists(FolderOf(set)); }
 
-// The message for a test that is skipped because its data set is missing.
+// A test prints this message when it is skipped because its data set is missing.
 inline constexpr char kNotHere[] =
     "what others wrote is not here: name its folder in LOCKSTEP_TEST_DATA (tests/others/README.md)";
 

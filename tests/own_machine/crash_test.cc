@@ -1,4 +1,5 @@
-// A crash, an exception or an endless loop in a user's code reports its seed, and its trace replays and shrinks.
+// Tests that a crash, an exception or an endless loop in a user's code reports its seed, and that its trace replays and
+// shrinks.
 #include <unistd.h>
 
 #include <cassert>
@@ -33,10 +34,10 @@ void Spin() {
 
 struct Defect {
   std::string name;
-  std::string function;  // The defect is in this function.
+  std::string function;  // Names the function that has the defect.
   std::function<void()> strike;
   std::string property;
-  std::string text;  // The report contains it.
+  std::string text;  // The failure report must contain this text.
 
   friend std::ostream& operator<<(std::ostream& out, const Defect& defect) { return out << defect.name; }
 };
@@ -57,7 +58,7 @@ std::vector<Defect> Defects() {
   };
 }
 
-// The defect strikes once the machine has applied five commands.
+// DefectiveMachine triggers its defect once it has applied five commands.
 class DefectiveMachine final : public TicketMachine {
  public:
   explicit DefectiveMachine(Defect defect) : defect_(std::move(defect)) {}

@@ -1,4 +1,4 @@
-// The manual's machines pass, and each mistake that a new user might make in them is found within 200 seeds.
+// Tests that the manual's state machines pass, and that each typical mistake in them is found within 200 seeds.
 #include <cstdlib>
 #include <memory>
 #include <string>
@@ -66,7 +66,7 @@ TEST(MistakesTest, ARestoreThatIgnoresAnError) {
   EXPECT_THAT(FailureOf(TicketsOn<IgnoresReadErrors>()), HasSubstr("RestoreReportsErrorsProp"));
 }
 
-// A source that calls `read`.
+// FunctionSource is a snapshot source that gets its bytes from the function `read`.
 class FunctionSource final : public SnapshotSource {
  public:
   explicit FunctionSource(std::function<std::string(size_t)> read) : read_(std::move(read)) {}
@@ -150,7 +150,7 @@ TEST(MistakesTest, ACommandThatIsReadAsACString) {
   EXPECT_THAT(FailureOf(TicketsOn<ExpectsAZeroByte>()), FindsAnotherReply());
 }
 
-// Each command takes two slices. If `kLeaks`, the first one has a visible effect.
+// Each command takes two calls of ApplySome. If `kLeaks` is true, queries can see the effect of the first call.
 template <bool kLeaks>
 class Sliced final : public TicketMachine {
   size_t ApplySome(std::span<const Command> commands, std::vector<std::string>& replies) override {

@@ -1,4 +1,4 @@
-// Workloads see the replies to earlier operations, and models see what the log adds to a command.
+// Tests that workloads see the replies to earlier operations, and that models see each command's log index and time.
 #include <map>
 #include <memory>
 #include <string>
@@ -49,7 +49,7 @@ TEST(WorkloadTest, AClientUsesTheReplyToItsLastOperation) {
   EXPECT_EQ(tally["unknown"], 0);
 }
 
-// It replies with the index and the time of each command.
+// ClockMachine replies with the index and the time of each command.
 class ClockMachine final : public TicketMachine {
   void Apply(std::span<const lockstep::Command> commands, std::vector<std::string>& replies) override {
     for (const lockstep::Command& command : commands) {

@@ -72,8 +72,8 @@ class InodesTest : public testing::Test {
   }
 
   const std::string root_;
-  std::vector<std::string> masters_;  // The masters' command-line addresses.
-  std::vector<std::string> clients_;  // The masters' client addresses.
+  std::vector<std::string> masters_;  // Lists each master's addresses as they appear on the command line.
+  std::vector<std::string> clients_;  // Lists the address on which each master serves clients.
   std::unique_ptr<Process> processes_[kCount];
   uint64_t term_ = 0;
   int primary_ = 0;
@@ -97,7 +97,7 @@ TEST_F(InodesTest, ClientsMakeMoveListAndDelete) {
   EXPECT_EQ(ask("path 4"), "/old/b");
 }
 
-// Creates files concurrently, each exactly once.
+// Creator creates files concurrently, each exactly once.
 class Creator {
  public:
   Creator(Client& client, int number) : client_(client), number_(number) {
@@ -141,7 +141,7 @@ class Creator {
   std::atomic<int> open_{0};
   std::atomic<int> count_{0};
   std::mutex mutex_;
-  std::map<std::string, Outcome> outcomes_;  // The mutex guards this member and the following ones.
+  std::map<std::string, Outcome> outcomes_;  // `mutex_` guards this field and the following ones.
   double longest_pause_ = 0;
   Clock::time_point last_ = Clock::now();
 };

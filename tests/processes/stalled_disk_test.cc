@@ -60,15 +60,15 @@ class StalledDiskTest : public testing::Test {
  protected:
   void SetUp() override {
     signal(SIGPIPE, SIG_IGN);
-    folder_ = testing::TempDir() + "/stalled_disk";
+    directory_ = testing::TempDir() + "/stalled_disk";
     // A private mount namespace hides these mounts from other processes, and removes them when the test ends.
     if (unshare(CLONE_NEWNS) != 0 || mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0) {
       GTEST_SKIP() << "no file system can be mounted here";
     }
     replicas_ = std::make_unique<Replicas>(
-        Replicas::Options{BuiltProgram("tests/processes/chaos"), folder_, 500'000, 1 << 20, nullptr});
+        Replicas::Options{BuiltProgram("tests/processes/chaos"), directory_, 500'000, 1 << 20, nullptr});
     for (uint32_t number = 1; number <= Replicas::kCount; ++number) {
-      const std::string name = folder_ + "/" + std::to_string(number);
+      const std::string name = directory_ + "/" + std::to_string(number);
       volumes_[number - 1] = std::make_unique<Volume>(name + ".img", name);
       if (!volumes_[number - 1]->mounted()) GTEST_SKIP() << "no file system in a file can be mounted here";
     }
@@ -81,7 +81,7 @@ class StalledDiskTest : public testing::Test {
     }
     replicas_.reset();
     for (auto& volume : volumes_) volume.reset();
-    std::filesystem::remove_all(folder_);
+    std::filesystem::remove_all(directory_);
   }
 
   // Writes `value` on any node that accepts it. Returns that leader, or 0 if the test's deadline passes first.
@@ -97,7 +97,7 @@ class StalledDiskTest : public testing::Test {
 
   // This deadline precedes the test runner's, because a frozen file system would block its processes forever.
   const std::chrono::steady_clock::time_point end_ = std::chrono::steady_clock::now() + std::chrono::minutes(2);
-  std::string folder_;
+  std::string directory_;
   std::unique_ptr<Replicas> replicas_;
   std::unique_ptr<Volume> volumes_[Replicas::kCount];
 };

@@ -15,7 +15,7 @@ namespace {
 
 using sim::MomentKind;
 
-// Returns the state of each start in a recording, oldest first.
+// Returns the state in which the member started, for each of its starts in a recording, oldest first.
 absl::StatusOr<std::deque<State>> ReadStarts(const std::string& path) {
   absl::StatusOr<sim::Member> member = sim::Member::Open(path);
   if (!member.ok()) return member.status();
@@ -50,7 +50,7 @@ absl::StatusOr<std::vector<sim::Member>> OpenMembers(const std::vector<std::stri
 }
 
 // Replays `members` to their end, or to the first point from which the run cannot be followed, and ends the run.
-// `starts` holds the starts of each member that are still to come.
+// `starts` holds, for each member, the initial states of its remaining restarts.
 void Replay(std::vector<sim::Member>& members, std::vector<std::deque<State>> starts, StepWriter& writer) {
   sim::Order order(members);
   std::vector<bool> is_running(members.size());

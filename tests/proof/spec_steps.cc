@@ -50,7 +50,7 @@ uint32_t WeightOf(std::string_view action) {
 
 // The specification renumbers a node's writes after every step. A walk gives each write a stable id, and stores it in
 // the write's snapshot field, which only installations use.
-WriteId& LastingId(model::Pending& write) { return write.snapshot.position.index; }
+WriteId& StableId(model::Pending& write) { return write.snapshot.position.index; }
 
 class Walk {
  public:
@@ -90,7 +90,7 @@ class Walk {
 
   void Act(model::Local& local) {
     std::vector<model::LocalStep> steps = model::Transitions(bounds_, local, next_read_, /*only_settle=*/false);
-    uint32_t total = 12;  // The node may also do nothing.
+    uint32_t total = 12;  // The initial 12 is the weight of taking no step.
     for (const model::LocalStep& step : steps) total += WeightOf(step.action);
     uint32_t draw = choices_.Below(total);
     for (model::LocalStep& step : steps) {
@@ -102,16 +102,16 @@ class Walk {
     }
   }
 
-  // Returns the input of the core that corresponds to `step`. The checker ignores all inputs but these.
+  // Returns the input of the core that corresponds to `step`. The checker ignores all kinds of input not handled here.
   Event EventOf(model::Local& local, model::LocalStep& step) {
     const std::string_view action = step.action;
     if (step.reads) return input::Read{next_read_++};
     if (action == "SnapshotInstalled") return input::SnapshotInstalled{{}, step.detail.empty()};
     if (action != "WriteDone" && action != "WriteFailed") return input::HeartbeatTimeout{};
     model::Pending& write = local.writes[std::stoul(step.detail) - 1];
-    if (action == "WriteFailed") return input::WriteFailed{LastingId(write)};
+    if (action == "WriteFailed") return input::WriteFailed{StableId(write)};
     released_ = write.held.size();
-    return input::WriteDone{LastingId(write)};
+    return input::WriteDone{StableId(write)};
   }
 
   void Take(model::Local& local, model::LocalStep step, const Event& event) {
@@ -135,9 +135,9 @@ class Walk {
         if (!before.node.Installing()) effects.Add(ToCore(write, 0));
         continue;
       }
-      if (LastingId(write) == 0) effects.Add(ToCore(write, LastingId(write) = ++writes_));
-      for (size_t& printed = held_printed_[LastingId(write)]; printed < write.held.size(); ++printed) {
-        effects.Add(effect::Send{ToCore(write.held[printed]), LastingId(write)});
+      if (StableId(write) == 0) effects.Add(ToCore(write, StableId(write) = ++writes_));
+      for (size_t& printed = held_printed_[StableId(write)]; printed < write.held.size(); ++printed) {
+        effects.Add(effect::Send{ToCore(write.held[printed]), StableId(write)});
       }
     }
     for (size_t at = released; at < step.result.sent.size(); ++at)
@@ -154,8 +154,8 @@ class Walk {
   StepWriter writer_;
   std::vector<model::Local> locals_;
   std::vector<model::Message> network_;
-  std::map<WriteId, size_t> held_printed_;  // How many of the messages that wait for each write have been printed.
-  size_t released_ = 0;                     // How many messages the step that is being taken releases.
+  std::map<WriteId, size_t> held_printed_;  // Counts, for each write, the waiting messages that have been printed.
+  size_t released_ = 0;                     // Counts the waiting messages that the current step releases.
   uint64_t steps_ = 0;
   WriteId writes_ = 0;
   uint32_t next_read_ = 1;

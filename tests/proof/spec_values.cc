@@ -7,7 +7,7 @@ namespace {
 
 LogPosition ToCore(model::Position position) { return {position.index, position.term}; }
 
-// A command's value takes the place of its size, which is what the checker compares.
+// The entry stores the command's value in its size field, because the checker compares commands by size.
 EntryMeta ToCore(const model::Entry& entry) { return {entry.term, entry.value, entry.kind}; }
 
 Configuration ToCore(const model::Configuration& from) {

@@ -1,4 +1,4 @@
-// Converts values of the specification (spec/model) to those of the core, so that StepWriter can print them.
+// These functions convert values of the specification (spec/model) to those of the core, so StepWriter can print them.
 #ifndef LOCKSTEP_TESTS_PROOF_SPEC_VALUES_H_
 #define LOCKSTEP_TESTS_PROOF_SPEC_VALUES_H_
 

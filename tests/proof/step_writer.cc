@@ -11,7 +11,7 @@ namespace {
 
 constexpr size_t kFlushBytes = 1 << 15;
 
-// The kinds of messages, as spec/proof/checker/reader.ml numbers them.
+// These message kinds are numbered as in spec/proof/checker/reader.ml.
 enum Kind : uint64_t {
   kOther,  // Pre-votes, rejections, snapshot progress and TimeoutNow can at most raise a term.
   kRequestVote,

@@ -19,7 +19,7 @@
 
 namespace lockstep::proof {
 
-// One writer covers one run.
+// Each run needs its own StepWriter.
 class StepWriter final : public sim::Observer {
  public:
   // Begins a run called `name` on `out`. If `may_have_gaps` is true, Gap() may be called.
@@ -40,7 +40,7 @@ class StepWriter final : public sim::Observer {
   void End();
   // Ends a run that something other than the proof's checker has stopped early.
   void EndStopped(std::string_view reason);
-  // Ends a run that breaks an assumption of the proof from here on.
+  // Ends a run that has violated an assumption of the proof, so that its later steps cannot be checked.
   void EndOutside(std::string_view reason);
 
  private:
@@ -67,7 +67,7 @@ class StepWriter final : public sim::Observer {
 
   std::FILE* const out_;
   std::string buffer_;
-  std::map<NodeId, Index> commit_indexes_;  // The commit index of each node after its previous step.
+  std::map<NodeId, Index> commit_indexes_;  // Holds the commit index of each node after its previous step.
 };
 
 }  // namespace lockstep::proof

@@ -9,7 +9,7 @@
 
 namespace lockstep::sim {
 
-AnsweredRun RunWithAnswers(uint64_t seed, const std::string& folder, const Checks& checks,
+AnsweredRun RunWithAnswers(uint64_t seed, const std::string& directory, const Checks& checks,
                            std::function<void(traces::proto::Told& told)> plant) {
   Scenario scenario = DrawScenario(seed, {.stack = Stack::kService});
   // The check relies on the members' clocks, so clock faults are disabled.
@@ -23,7 +23,7 @@ AnsweredRun RunWithAnswers(uint64_t seed, const std::string& folder, const Check
   const RunResult result = Run(scenario, choices, &recording, checks);
   if (result.violation.has_value()) answered.violation = result.violation->property + ": " + result.violation->evidence;
   const auto report =
-      CheckAnswers(recording.Save(folder), {.clock_error_micros = 0}, [&](const auto& so_far, const auto& found) {
+      CheckAnswers(recording.Save(directory), {.clock_error_micros = 0}, [&](const auto& so_far, const auto& found) {
         if (answered.wrong.empty()) {
           answered.wrong =
               InWords(so_far, found.later, "") + ", " + found.words + ": " + InWords(so_far, found.earlier, "");

@@ -37,11 +37,11 @@ double ProcessorSeconds() {
 }
 
 struct Result {
-  double rate = 0;    // Commands per second.
-  double micros = 0;  // CPU time per command, summed over all nodes.
+  double rate = 0;    // The rate is in commands per second.
+  double micros = 0;  // Holds the CPU time per command, summed over all nodes.
 };
 
-// Keeps `window` proposals in flight, on the leader's thread.
+// Load keeps `window` proposals in flight, on the leader's thread.
 class Load {
  public:
   explicit Load(runtime::NodeThread& leader) : leader_(leader) {}
@@ -76,8 +76,8 @@ class Load {
   std::atomic<bool> ending_{false};
 };
 
-Result Measure(const std::string& folder, uint64_t recording_bytes, int window, double seconds) {
-  std::filesystem::remove_all(folder);
+Result Measure(const std::string& directory, uint64_t recording_bytes, int window, double seconds) {
+  std::filesystem::remove_all(directory);
   const int port = 26000 + std::rand() % 4000;
   std::vector<std::unique_ptr<runtime::MapMachine>> machines;
   std::vector<std::unique_ptr<runtime::NodeThread>> nodes;
@@ -85,7 +85,7 @@ Result Measure(const std::string& folder, uint64_t recording_bytes, int window, 
     runtime::NodeOptions options;
     options.cluster = 42;
     options.id = {number, 0};
-    options.directory = folder + "/" + std::to_string(number);
+    options.directory = directory + "/" + std::to_string(number);
     options.recording_bytes = recording_bytes;
     Configuration founding;
     for (uint32_t other = 1; other <= kNodes; ++other) {
@@ -111,12 +111,12 @@ Result Measure(const std::string& folder, uint64_t recording_bytes, int window, 
 }
 
 int Main(int rounds, double seconds, int window) {
-  const std::string folder = std::filesystem::temp_directory_path() / "lockstep_recording_cost";
+  const std::string directory = std::filesystem::temp_directory_path() / "lockstep_recording_cost";
   Result sum[2];
   for (int round = 0; round < 2 * rounds; ++round) {
     // The order off, on, on, off cancels out a gradual change in the machine's speed.
     const int on = (round % 4 == 1 || round % 4 == 2) ? 1 : 0;
-    const Result result = Measure(folder, on == 1 ? 256 << 20 : 0, window, seconds);
+    const Result result = Measure(directory, on == 1 ? 256 << 20 : 0, window, seconds);
     std::printf("%-17s %8.0f commands/s  %6.2f us of processor time each\n", on == 1 ? "with recording" : "without",
                 result.rate, result.micros);
     sum[on].rate += result.rate;
@@ -124,7 +124,7 @@ int Main(int rounds, double seconds, int window) {
   }
   std::printf("recording costs %.1f %% of commands/s and %.1f %% more processor time\n",
               100 * (1 - sum[1].rate / sum[0].rate), 100 * (sum[1].micros / sum[0].micros - 1));
-  std::filesystem::remove_all(folder);
+  std::filesystem::remove_all(directory);
   return 0;
 }
 

@@ -13,7 +13,7 @@
 namespace lockstep::sim {
 namespace {
 
-const std::string kFolder = "tests/recording/kept/";
+const std::string kDirectory = "tests/recording/kept/";
 
 // Reads the whole recording, and returns its number of steps.
 uint64_t StepsIn(const std::string& path) {
@@ -35,10 +35,10 @@ uint64_t StepsIn(const std::string& path) {
 }
 
 TEST(KeptRecordings, AreReadWhole) {
-  EXPECT_EQ(StepsIn(kFolder + "night1.recording"), 215u);
-  EXPECT_EQ(StepsIn(kFolder + "night2.recording"), 173u);
-  EXPECT_EQ(StepsIn(kFolder + "night3.recording"), 349u);
-  EXPECT_EQ(StepsIn(kFolder + "joined.recording"), 871u);
+  EXPECT_EQ(StepsIn(kDirectory + "night1.recording"), 215u);
+  EXPECT_EQ(StepsIn(kDirectory + "night2.recording"), 173u);
+  EXPECT_EQ(StepsIn(kDirectory + "night3.recording"), 349u);
+  EXPECT_EQ(StepsIn(kDirectory + "joined.recording"), 871u);
 }
 
 class Lost final : public IncidentObserver {
@@ -52,9 +52,9 @@ class Lost final : public IncidentObserver {
 // A later core may take different steps. The replay then reports a difference, but no data is lost.
 TEST(KeptRecordings, CanBeReplayed) {
   for (const std::vector<std::string>& members :
-       {std::vector<std::string>{kFolder + "night1.recording", kFolder + "night2.recording",
-                                 kFolder + "night3.recording"},
-        {kFolder + "joined.recording"}}) {
+       {std::vector<std::string>{kDirectory + "night1.recording", kDirectory + "night2.recording",
+                                 kDirectory + "night3.recording"},
+        {kDirectory + "joined.recording"}}) {
     auto incident = Incident::Open(members);
     ASSERT_TRUE(incident.ok()) << incident.status();
     Lost lost;

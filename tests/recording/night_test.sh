@@ -12,7 +12,7 @@ program="$(readlink -f "$2")"
 manual="$(readlink -f "$3")"
 folder="${TEST_TMPDIR:-$(mktemp -d)}/night"
 source "$here/../etcdctl/cluster.sh"
-# Read by cluster.sh.
+# cluster.sh reads this variable.
 # shellcheck disable=SC2034
 cluster_ports_from=18000
 trap stop_cluster EXIT

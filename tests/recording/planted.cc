@@ -44,8 +44,8 @@ class First final : public IncidentObserver {
 };
 
 // Returns true if the finding can be exported as a scenario file that also violates a property.
-bool BecomesAScenario(const std::vector<std::string>& folders, const First& first) {
-  auto incident = Incident::Open(folders);
+bool BecomesAScenario(const std::vector<std::string>& directories, const First& first) {
+  auto incident = Incident::Open(directories);
   if (!incident.ok()) return false;
   Schedules schedules(*incident, first.time_micros, kScheduleMicros);
   incident->Run(schedules);
@@ -56,14 +56,14 @@ bool BecomesAScenario(const std::vector<std::string>& folders, const First& firs
 
 int Main(const std::vector<std::string>& wanted) {
   const char* const temporary = std::getenv("TEST_TMPDIR");
-  const std::string folder = std::string(temporary == nullptr ? "/tmp" : temporary) + "/planted";
+  const std::string directory = std::string(temporary == nullptr ? "/tmp" : temporary) + "/planted";
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     Choices choices = Choices::Seeded(seed);
     RecordedRun run(256 << 20);
     Run(DrawScenario(seed), choices, &run,
         {.properties = false, .refinement = false, .history = false, .liveness = false});
-    const std::vector<std::string> folders = run.Save(folder);
-    auto incident = Incident::Open(folders);
+    const std::vector<std::string> directories = run.Save(directory);
+    auto incident = Incident::Open(directories);
     if (!incident.ok()) continue;
     First first;
     incident->Run(first);
@@ -71,7 +71,7 @@ int Main(const std::vector<std::string>& wanted) {
     std::printf("seed %llu: %s: %s\n", static_cast<unsigned long long>(seed), first.property.c_str(),
                 first.evidence.c_str());
     if (std::find(wanted.begin(), wanted.end(), first.property) == wanted.end()) return 1;
-    if (BecomesAScenario(folders, first)) return 0;
+    if (BecomesAScenario(directories, first)) return 0;
   }
   std::printf("no more is found in %llu seeds\n", static_cast<unsigned long long>(kSeeds));
   return wanted.empty() ? 0 : 1;

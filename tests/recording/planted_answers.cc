@@ -11,11 +11,11 @@
 
 int main(int argc, char** argv) {
   const char* const temporary = std::getenv("TEST_TMPDIR");
-  const std::string folder = std::string(temporary == nullptr ? "/tmp" : temporary) + "/planted-answers";
+  const std::string directory = std::string(temporary == nullptr ? "/tmp" : temporary) + "/planted-answers";
   const unsigned long long seeds = argc == 2 ? std::strtoull(argv[1], nullptr, 10) : 0;
   for (unsigned long long seed = 1; seed <= seeds; ++seed) {
     const auto run = lockstep::sim::RunWithAnswers(
-        seed, folder, {.properties = false, .refinement = false, .history = false, .liveness = false});
+        seed, directory, {.properties = false, .refinement = false, .history = false, .liveness = false});
     if (run.totals.contradictions == 0) continue;
     std::printf("seed %llu: %s\n", seed, run.wrong.c_str());
     return 0;

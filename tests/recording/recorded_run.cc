@@ -48,19 +48,19 @@ void RecordedRun::OnAnswer(NodeId node, const traces::proto::Told& told) {
   at->second.recorder->Keep(kept);
 }
 
-std::vector<std::string> RecordedRun::Save(const std::string& folder) {
-  std::vector<std::string> folders;
+std::vector<std::string> RecordedRun::Save(const std::string& directory) {
+  std::vector<std::string> directories;
   for (auto& [number, member] : members_) {
     member.recorder.reset();
     member.files.reset();
-    folders.push_back(folder + "/" + std::to_string(number));
-    std::filesystem::remove_all(folders.back());
-    std::filesystem::create_directories(folders.back() + "/recording");
+    directories.push_back(directory + "/" + std::to_string(number));
+    std::filesystem::remove_all(directories.back());
+    std::filesystem::create_directories(directories.back() + "/recording");
     for (const std::string& path : member.disk.Paths()) {
-      std::ofstream(folders.back() + "/" + path, std::ios::binary) << member.disk.Content(path);
+      std::ofstream(directories.back() + "/" + path, std::ios::binary) << member.disk.Content(path);
     }
   }
-  return folders;
+  return directories;
 }
 
 }  // namespace lockstep::sim

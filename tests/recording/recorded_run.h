@@ -1,4 +1,4 @@
-// Records a simulated run with the production recorder (runtime/recording), on a separate disk for each member.
+// This file records a simulated run with the production recorder (runtime/recording), on one disk for each member.
 #ifndef LOCKSTEP_TESTS_RECORDING_RECORDED_RUN_H_
 #define LOCKSTEP_TESTS_RECORDING_RECORDED_RUN_H_
 
@@ -17,10 +17,10 @@
 
 namespace lockstep::sim {
 
-// The fingerprint of each step's result.
+// Steps holds the fingerprint of each step's result.
 using Steps = std::vector<Fingerprint>;
 
-// Observes a run and records it. As in production, a crash loses the records that were not written yet.
+// RecordedRun observes a run and records it. As in production, a crash loses the records that were not written yet.
 class RecordedRun final : public Observer {
  public:
   // `bytes_max` limits each member's recording.
@@ -35,8 +35,8 @@ class RecordedRun final : public Observer {
   // If set, this function corrupts responses before they are recorded.
   std::function<void(traces::proto::Told& told)> plant;
 
-  // Stops the recorders, writes the recordings below `folder`, and returns the members' directories.
-  std::vector<std::string> Save(const std::string& folder);
+  // Stops the recorders, writes the recordings below `directory`, and returns the members' directories.
+  std::vector<std::string> Save(const std::string& directory);
   const Steps& StepsOf(uint32_t number) const { return members_.at(number).steps; }
 
  private:

@@ -29,13 +29,13 @@ absl::StatusOr<Script> ScheduleOf(uint64_t seed) {
   Choices choices = Choices::Seeded(seed);
   RecordedRun recording(256 << 20);
   Run(scenario, choices, &recording);
-  const std::vector<std::string> folders = recording.Save(::testing::TempDir() + "/schedule");
-  auto incident = Incident::Open(folders);
+  const std::vector<std::string> directories = recording.Save(::testing::TempDir() + "/schedule");
+  auto incident = Incident::Open(directories);
   if (!incident.ok()) return incident.status();
   Story story([](const StoryLine&) {});
   Finder finder(story);
   incident->Run(finder);
-  incident = Incident::Open(folders);
+  incident = Incident::Open(directories);
   Schedules schedules(*incident, finder.micros(), 1'000'000);
   incident->Run(schedules);
   const auto written = schedules.Write({});

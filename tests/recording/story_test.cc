@@ -18,10 +18,11 @@
 namespace lockstep::sim {
 namespace {
 
-// A crash cuts up to 250 ms off a recording, and one heartbeat later the followers have received all earlier events.
+// The tolerance is the 250 ms that a crash can cut off a recording, plus one heartbeat interval, after which the
+// followers have received all earlier events.
 constexpr int64_t kSlackMicros = 350'000;
 
-// Records a run as real members do, and also collects the ground truth that only the simulator knows.
+// Truth records a run as real members do, and also collects the ground truth that only the simulator knows.
 class Truth final : public Observer {
  public:
   struct Span {
@@ -60,11 +61,11 @@ class Truth final : public Observer {
   RecordedRun recording;
   std::map<Term, Span> leaders;
   std::vector<Span> commits, crashes, transfers;
-  std::vector<Span> stops;   // All pauses.
-  std::vector<Span> pauses;  // Those that a crash does not cut short.
+  std::vector<Span> stops;   // Lists all pauses of members.
+  std::vector<Span> pauses;  // Lists the pauses that no crash cuts short.
   int64_t healed = 0;
   int64_t end = 0;
-  std::string faults;  // A description for failure messages.
+  std::string faults;  // Describes the injected faults, for failure messages.
 
  private:
   Index committed_ = 0;
@@ -148,7 +149,7 @@ TEST(StoryTest, LeadersOutagesAndCausesMatchTheSimulator) {
     scenario.options.check_quorum = true;
     scenario.options.lease_micros = 100'000;  // Without leases, a bare core has no clock for its recording.
     scenario.safety_micros = 20'000'000;
-    scenario.clients = 10;  // So that they do not all wait for the same paused member.
+    scenario.clients = 10;  // With many clients, they do not all wait for the same paused member.
     scenario.think_time_max_micros = 300'000;
     scenario.fault_interval_micros = 1'000'000;
     scenario.fault_duration_max_micros = 4'000'000;
@@ -186,8 +187,9 @@ TEST(StoryTest, LeadersOutagesAndCausesMatchTheSimulator) {
   }
 }
 
-// The release 3eb15a3 wrote these. All members were killed and restarted after 5 s; the leader, member 2, was paused
-// for 2 s; member 1 was stopped; three puts followed; members 2 and 3 were killed; member 1 was forced to go on alone.
+// Returns recordings that release 3eb15a3 wrote. All members were killed and restarted after 5 s; the leader, member 2,
+// was paused for 2 s; member 1 was stopped; three puts followed; members 2 and 3 were killed; member 1 was forced to
+// form a new cluster alone.
 std::vector<std::string> RealRun() {
   const std::string prefix = "tests/recording/kept/forced";
   return {prefix + "1-early.recording", prefix + "2.recording", prefix + "1.recording", prefix + "3.recording",
@@ -220,7 +222,8 @@ TEST(StoryTest, ThePageShowsAKilledLeaderAsDownBeforeItsSuccessorLeads) {
     const std::string prefix = std::string("tests/recording/kept/") + run;
     auto incident = Incident::Open({prefix + "1.recording", prefix + "2.recording", prefix + "3.recording"});
     ASSERT_TRUE(incident.ok()) << incident.status();
-    std::map<uint32_t, bool> leads;  // As the page draws each lane. A paused leader is marked as such.
+    // Tracks which members the page draws as leaders. A paused leader is drawn as paused.
+    std::map<uint32_t, bool> leads;
     int elections = 0;
     Window window(0, INT64_MAX, [&](const traces::proto::Record& record) {
       if (record.has_crash()) leads[record.crash().node().number()] = false;

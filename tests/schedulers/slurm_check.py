@@ -38,7 +38,7 @@ PartitionName=main Nodes=localhost Default=YES
 
 
 def start_cluster(directory):
-    directory.chmod(0o755)  # munged requires that of the directory of its socket.
+    directory.chmod(0o755)  # munged requires this mode for the directory of its socket.
     run("mungekey", "--create", f"--keyfile={directory}/munge.key")
     start("munged", "munged", "--foreground", f"--key-file={directory}/munge.key",
           f"--socket={directory}/munge.socket", f"--pid-file={directory}/munged.pid",

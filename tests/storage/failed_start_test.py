@@ -9,7 +9,7 @@ import unittest
 
 from members import BEYOND_THE_LOG, EXHAUSTIVE, HOST, MemberTest, digests, files_below, sample, wait_for
 
-# Each damage maps the size of a file to its new size. None removes the file.
+# Each kind of damage is a function from a file's size to its new size. None removes the file.
 DAMAGES = {'remove': None, 'keep 200 bytes': lambda size: min(size // 2, 200)}
 if EXHAUSTIVE:
     DAMAGES.update({'empty': lambda size: 0, 'halve': lambda size: size // 2,
@@ -166,7 +166,7 @@ class FailedStartTest(StartTest):
         self.assertEqual(digests(member.directory / 'keys'), before)
 
     def test_the_keys_of_another_cluster_are_refused(self):
-        # Both clusters reach the same log position, so only the identity tells their states apart.
+        # Both clusters reach the same log position, so only the cluster identity distinguishes their states.
         ours, theirs = (self.member('disk', number=number).start() for number in (1, 2))
         for member in ours, theirs:
             member.fill(10, prefix=f'of-{member.number}-')
@@ -232,7 +232,7 @@ class InjectedFaultsTest(StartTest):
                 self.assert_serves(member, expected)
                 member.engine = target
                 self.start_with_fault(member, call, 'signal=KILL')
-                # The next start may complete the switch or go back.
+                # The next start may use either the old storage engine or the new one.
                 member.engine = (source, target)[number % 2]
                 self.assert_serves(member, expected)
             member.engine = target

@@ -191,7 +191,7 @@ class MemberTest(unittest.TestCase):
         """Returns the only member of a cluster, whose state has arrived as the files of another member."""
         first = self.member('disk', flags=['--election-timeout=1000']).start()
         first.fill(BEYOND_THE_LOG + 500)
-        # The second member joins as a learner, because as a voter it would be sent an image instead of a checkpoint.
+        # The second member joins as a learner, because a voter would be sent a full snapshot instead of a checkpoint.
         second = self.add_member(first, 'disk', 2, [1, 2], is_learner=True)
         wait_for(lambda: 'header' in first.call('cluster/member/promote', ID=second.id()), 'member promote')
         leaving = first.id()

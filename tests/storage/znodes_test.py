@@ -36,7 +36,7 @@ class ZnodesTest(MemberTest):
         identity = member.directory / 'member.json'
         self.assertIn('cluster_id', json.loads(identity.read_text()))
         handshake, expected = self.fill(member)
-        # The released programs require this key.
+        # Earlier releases require `cluster_id`, so its absence keeps them from opening a directory with znodes.
         self.assertNotIn('cluster_id', json.loads(identity.read_text()))
         for engine in 'memory', 'disk', 'disk', 'memory', 'disk':
             member.kill()
@@ -52,7 +52,7 @@ class ZnodesTest(MemberTest):
         first = self.start('disk', flags=['--election-timeout=1000'])
         handshake, expected = self.fill(first)
         first.fill(BEYOND_THE_LOG + 500)
-        # The first learner is sent a checkpoint, and the second an image.
+        # The first learner is sent a RocksDB checkpoint, and the second a full snapshot.
         for number, engine in (2, 'disk'), (3, 'memory'):
             request = {'peerURLs': [peer_url(number)], 'isLearner': True}
             wait_for(lambda: 'header' in first.call('cluster/member/add', **request), 'member add')

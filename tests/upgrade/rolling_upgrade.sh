@@ -141,7 +141,7 @@ for release in "$first" "$second"; do
 done
 roll 'upgraded again' "$current" 3
 
-# Under the released daemons, m3 skips every authenticated write. The upgrade must find that.
+# Under the released daemons, m3 skips every authenticated write. The upgrade must detect that divergence.
 begin already-diverged "$first"
 roll 'second release' "$second" 1 2
 replace 3 "$first"

@@ -10,7 +10,7 @@ for commit in 88e9bd0 3eb15a3; do
   release="$LOCKSTEP_RELEASES/$commit"
   [[ -x $release/lockstepd ]] && continue
   echo "Building the daemon of $commit (this takes several minutes, once)" >&2
-  # The sources must lie outside this workspace, where Bazel would take them for its own packages.
+  # The sources must be outside this workspace, because Bazel would otherwise treat them as its own packages.
   source="$(mktemp -d)"
   mkdir -p "$release"
   git -C "$here/../.." archive "$commit" | tar -x -C "$source"

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 import ensemble
-from ensemble import JARS, JVM_OPTIONS, PATIENCE_SECONDS, wait_until
+from ensemble import JARS, JVM_OPTIONS, DEADLINE_SECONDS, wait_until
 
 HERE = Path(__file__).resolve().parent
 # The packages clickhouse-server and patroni are unpacked below this directory.
@@ -33,7 +33,7 @@ class Dialogue:
 
     def ask(self, line, is_last):
         """Sends a line, and returns the output up to the line for which `is_last` returns true."""
-        watchdog = threading.Timer(PATIENCE_SECONDS, self._child.kill)
+        watchdog = threading.Timer(DEADLINE_SECONDS, self._child.kill)
         watchdog.start()
         try:
             print(line, file=self._child.stdin, flush=True)
@@ -56,7 +56,7 @@ def run_steps(cluster, command):
     with converse(command) as child:
         cluster.run_through_leader_kills(lambda: Dialogue(child).ask("step", lambda line: line == "ok\n"))
         child.stdin.close()
-        assert child.wait(PATIENCE_SECONDS) == 0
+        assert child.wait(DEADLINE_SECONDS) == 0
 
 
 def test_curator(cluster):
@@ -105,7 +105,7 @@ def test_zkcli(cluster):
             assert "[/held]" in command(shell, "getEphemerals")
 
         cluster.run_through_leader_kills(step)
-        shell.communicate("quit\n", PATIENCE_SECONDS)
+        shell.communicate("quit\n", DEADLINE_SECONDS)
 
 
 def test_zkcli_with_tls():
@@ -120,7 +120,7 @@ def test_zkcli_with_tls():
             assert "x509: CN=ann" in command(shell, "whoami")
             assert "Created /a" in command(shell, "create /a data auth::cdrwa")
             assert "'x509,'CN=ann" in command(shell, "getAcl /a")
-            shell.communicate("quit\n", PATIENCE_SECONDS)
+            shell.communicate("quit\n", DEADLINE_SECONDS)
 
 
 def test_patroni(cluster):
@@ -178,7 +178,7 @@ def test_clickhouse(cluster, tmp_path):
     def query(text):
         """Returns None if the query has failed, as it does while ClickHouse opens a new session."""
         try:
-            with opener.open(f"http://{cluster.host}:{port}", text.encode(), PATIENCE_SECONDS) as response:
+            with opener.open(f"http://{cluster.host}:{port}", text.encode(), DEADLINE_SECONDS) as response:
                 return response.read().decode()
         except urllib.error.URLError as error:
             print(error.read().decode() if isinstance(error, urllib.error.HTTPError) else error)

@@ -38,7 +38,7 @@ ODD_ACLS = [
 TTL_MAX = (1 << 40) - 1
 LONG_TTL = 86_400_000
 MODES = [-1, *range(8), 256]
-# Each kind of node that `fixture` creates, and two missing ones.
+# NODES has one node of each kind that `fixture` creates, and two paths that do not exist.
 NODES = ["/a", "/a/b", "/ephemeral", "/locked", "/locked/b", "/missing", "/missing/b"]
 LOCKED_ACL = [(31, "digest", digest("nobody:0"))]
 

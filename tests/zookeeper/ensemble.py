@@ -16,7 +16,7 @@ from wire import Address, Connection, digest, four_letter_word
 
 TESTS = Path(__file__).resolve().parents[1]
 sys.path.append(str(TESTS / "differential"))
-from servers import PATIENCE_SECONDS, Addresses, Cluster, Failure, Server, wait_until  # noqa: E402
+from servers import DEADLINE_SECONDS, Addresses, Cluster, Failure, Server, wait_until  # noqa: E402
 
 # kazoo's tests expect this password.
 SUPER_LOGIN = "super:test"
@@ -47,9 +47,9 @@ def open_session(address: Address, **fields: Any) -> Connection:
 
 @contextlib.contextmanager
 def kazoo(hosts: str, timeout: float = 40, **options: Any) -> Iterator[KazooClient]:
-    retry = {"max_tries": -1, "max_delay": 0.5, "deadline": PATIENCE_SECONDS}
+    retry = {"max_tries": -1, "max_delay": 0.5, "deadline": DEADLINE_SECONDS}
     client = KazooClient(hosts, timeout, connection_retry=retry, command_retry=retry, **options)
-    client.start(PATIENCE_SECONDS)
+    client.start(DEADLINE_SECONDS)
     try:
         yield client
     finally:
@@ -81,7 +81,7 @@ class Ensemble(Cluster):
                 "zookeeper-4lw-commands-whitelist": "*",
                 "zookeeper-super-digest": digest(SUPER_LOGIN),
                 "snapshot-count": "2000",
-                # etcd's timeouts prevent needless elections on a loaded machine.
+                # These are etcd's default timeouts, which prevent needless elections on a loaded machine.
                 "heartbeat-interval": "100",
                 "election-timeout": "1000",
                 **flags,

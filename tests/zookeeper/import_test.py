@@ -19,7 +19,7 @@ def restore(member, path, *flags):
                f"--initial-cluster={member.flags['initial-cluster']}",
                f"--initial-advertise-peer-urls={member.peer_url}"]
     result = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False,
-                            timeout=ensemble.PATIENCE_SECONDS)
+                            timeout=ensemble.DEADLINE_SECONDS)
     return result.returncode, result.stdout
 
 

@@ -10,7 +10,7 @@ import sys
 import unittest
 
 import ensemble
-from ensemble import PATIENCE_SECONDS, TESTS, wait_until
+from ensemble import DEADLINE_SECONDS, TESTS, wait_until
 from wire import digest, four_letter_word
 
 sys.path.append(str(TESTS / "docs"))
@@ -77,7 +77,7 @@ class RecipesTest(unittest.TestCase):
         return self.executor.submit(self.recipes[recipe], self.clients[client], self.path, *arguments)
 
     def results(self, futures):
-        return [future.result(PATIENCE_SECONDS) for future in list(futures)]
+        return [future.result(DEADLINE_SECONDS) for future in list(futures)]
 
     def wait_for_watches(self, *counts):
         """Waits until the watched nodes below the test's path have these numbers of watchers."""
@@ -136,7 +136,7 @@ class RecipesTest(unittest.TestCase):
         for votes, has_coordinator, outcome in [([True, True], True, b"commit"), ([True, False], True, b"abort"),
                                                 ([True, True], False, b"abort")]:
             self.path += "x"
-            timeout = PATIENCE_SECONDS if has_coordinator else 0.1
+            timeout = DEADLINE_SECONDS if has_coordinator else 0.1
             parties = [self.start("participate", n, str(n), vote, timeout) for n, vote in enumerate(votes)]
             parties += [self.start("coordinate", 3, ["0", "1"], timeout)] if has_coordinator else []
             self.assertEqual(set(self.results(parties)), {outcome})

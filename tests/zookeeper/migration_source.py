@@ -10,7 +10,7 @@ from kazoo.exceptions import KazooException
 from kazoo.protocol import serialization
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl, make_digest_acl
 
-from ensemble import JARS, JVM_OPTIONS, PATIENCE_SECONDS, SUPER_LOGIN, is_serving, wait_until
+from ensemble import JARS, JVM_OPTIONS, DEADLINE_SECONDS, SUPER_LOGIN, is_serving, wait_until
 from wire import digest, four_letter_word
 
 # kazoo warns about every attempt to reconnect.
@@ -64,7 +64,7 @@ def make_ensemble(home, addresses, next_port):
 def connect(addresses):
     client = KazooClient(",".join("%s:%d" % address for address in addresses), timeout=40,
                          auth_data=[("digest", SUPER_LOGIN)], connection_retry={"max_tries": -1, "max_delay": 0.5})
-    client.start(PATIENCE_SECONDS)
+    client.start(DEADLINE_SECONDS)
     return client
 
 
@@ -87,7 +87,7 @@ def create_extended(client, path, ttl_millis=0):
     """Creates a TTL node, or a container if there is no TTL."""
     result = client.handler.async_result()
     client._call(ExtendedCreate(21, path, 5, ttl_millis) if ttl_millis else ExtendedCreate(19, path, 4, 0), result)
-    result.get(PATIENCE_SECONDS)
+    result.get(DEADLINE_SECONDS)
 
 
 def fill(client):
@@ -137,7 +137,7 @@ def churn(client, seed, count):
         else:
             results.append(client.set_acls_async(path, acl))
     for result in results:
-        result.wait(PATIENCE_SECONDS)
+        result.wait(DEADLINE_SECONDS)
         if not result.successful() and not isinstance(result.exception, KazooException):
             raise RuntimeError(f"a write failed: {result.exception!r}")
 

@@ -7,7 +7,7 @@ from kazoo.protocol.states import KazooState
 
 import ensemble
 import migration_source as source
-from ensemble import PATIENCE_SECONDS, open_session, wait_until
+from ensemble import DEADLINE_SECONDS, open_session, wait_until
 from import_test import restore
 from wire import EPHEMERAL, Op
 
@@ -29,7 +29,7 @@ def test_nodes_and_sessions_survive_a_migration():
         session, states, values = client.client_id, [], queue.Queue()
         client.add_listener(states.append)
         client.DataWatch("/empty", lambda data, _: values.put(data))
-        assert values.get(timeout=PATIENCE_SECONDS) == b""
+        assert values.get(timeout=DEADLINE_SECONDS) == b""
         with open_session(cluster.addresses[0], timeout=30_000) as abandoned:
             assert abandoned.call(Op.CREATE, "/abandoned", mode=EPHEMERAL).error == 0
         for address in cluster.addresses:
@@ -53,7 +53,7 @@ def test_nodes_and_sessions_survive_a_migration():
             with ensemble.kazoo(cluster.hosts(member), auth_data=[("digest", ensemble.SUPER_LOGIN)]) as other:
                 assert source.dump(other) == served
         assert client.set("/empty", b"after").mzxid >> 32 > client.exists("/held").czxid >> 32
-        assert values.get(timeout=PATIENCE_SECONDS) == b"after"
+        assert values.get(timeout=DEADLINE_SECONDS) == b"after"
 
         wait_until("the session without a client has expired", lambda: not client.exists("/abandoned"))
         cluster.kill_all()

@@ -12,7 +12,7 @@ from kazoo.security import make_acl
 
 import ensemble
 import pipelines
-from ensemble import PATIENCE_SECONDS, open_session, wait_until
+from ensemble import DEADLINE_SECONDS, open_session, wait_until
 from wire import (AUTH_FAILED, BAD_ARGUMENTS, CHILDREN_CHANGED, CREATED, DATA_CHANGED, EPHEMERAL, NO_AUTH, NO_NODE,
                   NO_WATCHER, RECONFIG_DISABLED, Connection, Op, Request, digest, four_letter_word)
 
@@ -43,7 +43,7 @@ class ClusterTest(unittest.TestCase):
         self.assertRaises(NoAuthError, other.retry, other.set, "/private", b"3")
         self.assertEqual(len(other.retry(other.get_children, "/lock")), 1)
         lock.release()
-        self.assertTrue(other.Lock("/lock").acquire(timeout=PATIENCE_SECONDS))
+        self.assertTrue(other.Lock("/lock").acquire(timeout=DEADLINE_SECONDS))
         self.cluster.start_all()
 
     def test_config_lists_the_members(self):
@@ -78,7 +78,7 @@ class MemberTest(unittest.TestCase):
             transaction.check("/", version)
             self.assertEqual([type(result) for result in transaction.commit()], expected)
         self.assertEqual(client.get_children("/"), ["n-0000000000"])
-        self.assertEqual(events.get(timeout=PATIENCE_SECONDS).type, "CHILD")
+        self.assertEqual(events.get(timeout=DEADLINE_SECONDS).type, "CHILD")
 
     def test_restart_keeps_nodes_and_sessions(self):
         created = self.client.call(Op.CREATE2, f"{self.path}/e", data=b"kept", mode=EPHEMERAL).value

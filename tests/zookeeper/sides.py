@@ -181,7 +181,7 @@ class Reference(Side):
             if request.op == Op.CLOSE or replies[-1].error in (UNIMPLEMENTED, AUTH_FAILED):
                 # ZooKeeper closes the connection shortly afterwards, and may answer another request until then.
                 connection.socket.recv(1, socket.MSG_PEEK)
-            # checkWatches ignores other connections' watches (ZOOKEEPER-4472), so it agrees with removeWatches.
+            # Since ZOOKEEPER-4472, checkWatches ignores other connections' watches, so it agrees with removeWatches.
             if request.op == Op.REMOVE_WATCHES and len(replies) > 1:
                 if replies[-2].request == dataclasses.replace(request, op=Op.CHECK_WATCHES):
                     replies[-2].error = replies[-1].error

@@ -111,7 +111,7 @@ class Request:
     zxid: int = 0
     lists: Sequence[Optional[Sequence[Optional[str]]]] = ()
     cut: int = 0  # This many bytes are removed from the end of the body.
-    extra: bytes = b""  # These bytes are then appended.
+    extra: bytes = b""  # These bytes are appended to the body after `cut` is applied.
 
     def body(self) -> bytes:
         body = b"".join(PACKERS[name](getattr(self, name)) for name in LAYOUTS.get(self.op, "").split())
@@ -197,7 +197,7 @@ class Connection:
         self.socket = socket.create_connection(address, TIMEOUT_SECONDS)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.handshake: Optional[Handshake] = None
-        self.events: list[tuple[int, str]] = []  # These are the types and paths of the events that `call` has seen.
+        self.events: list[tuple[int, str]] = []  # Lists the type and path of each event that `call` has seen.
         self._file = self.socket.makefile("rb")
         self._xid = 0
         self._pending: list[tuple[int, Request]] = []

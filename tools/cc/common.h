@@ -1,4 +1,4 @@
-// What most sources include: compiled once, and taken from there by all of them (defs.bzl).
+// This precompiled header holds the headers that most sources include. defs.bzl adds it to every library and program.
 #ifndef LOCKSTEP_TOOLS_CC_COMMON_H_
 #define LOCKSTEP_TOOLS_CC_COMMON_H_
 

@@ -1,4 +1,4 @@
-// The same for tests.
+// This precompiled header adds the headers that most tests include to common.h. defs.bzl adds it to every test.
 #ifndef LOCKSTEP_TOOLS_CC_COMMON_TEST_H_
 #define LOCKSTEP_TOOLS_CC_COMMON_TEST_H_
 

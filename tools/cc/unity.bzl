@@ -5,7 +5,7 @@ Declare targets with unity_library and unity_test, and end the BUILD file with u
 
 load(":defs.bzl", "cc_binary", "cc_library")
 
-# Larger parts save little more, and make every edit slower to rebuild.
+# A unity source combines at most this many files. More would save little, and make every edit slower to rebuild.
 _SOURCES_PER_PART = 10
 
 _GROUP_TAG = "unity_group="
@@ -131,7 +131,7 @@ def unity_build(extra_parts = {}):
     for i in range(count):
         _build_tests("tests%d" % i, tests[i * len(tests) // count:(i + 1) * len(tests) // count])
 
-    # A mutant replaces single files, so it needs one object per file.
+    # A mutation test replaces single source files, so it needs one object file per source.
     shipped = [library for libraries in groups.values() for library in libraries if not library.get("testonly")]
     cc_library(
         name = "separate_objects",

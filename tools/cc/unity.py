@@ -61,7 +61,7 @@ def isolate(path: str, text: str) -> str:
 def join(texts: dict[str, str], paths: list[str]) -> str:
     """Concatenates sources. Diagnostics, __FILE__ and coverage still name the original files."""
     joined = "".join(f'#line 1 "{path}"\n{texts[path]}\n' for path in paths)
-    # g++ takes a file that #line names for a header, and warns if a class in it has a member of a file-local type.
+    # g++ treats a file that #line names as a header, and warns if a class in it has a member of a file-local type.
     return '#pragma GCC diagnostic ignored "-Wsubobject-linkage"\n' + joined
 
 

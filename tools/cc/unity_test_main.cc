@@ -1,5 +1,5 @@
-// The main function of a program that contains the tests of several sources (unity.bzl). Each --source=PATH selects the
-// test cases of one source. Without that flag, the program runs all of them.
+// This is the main function of a program that contains the tests of several sources (unity.bzl). Each --source=PATH
+// selects the test cases of one source. Without that flag, the program runs all of them.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

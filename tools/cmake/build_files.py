@@ -9,10 +9,10 @@ from typing import Any
 # These rules declare targets that a library or program can depend on.
 RULES = ("alias", "cc_binary", "cc_library", "cc_proto_library", "component", "filegroup", "genrule", "proto_library",
          "unity_library")
-# These declare nothing that a CMake build needs. Any other function is an error, so that none is skipped by mistake.
+# These functions declare nothing that CMake needs. Any unlisted function is an error, so none is skipped by mistake.
 IGNORED = ("cc_test", "config_setting", "exports_files", "load", "package", "package_group", "precompiled_header",
            "sh_binary", "sh_test", "test_suite", "unity_test")
-# The conditions with these names select a processor. Every other condition is false.
+# The select() conditions with these names choose a processor. Every other condition is false.
 PROCESSORS = ("x86_64", "aarch64")
 
 

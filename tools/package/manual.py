@@ -13,7 +13,7 @@ import shutil
 import sys
 
 CODE = re.compile(r"```.*?```|`[^`\n]*`", re.DOTALL)
-# The group is the path of a relative link, without its fragment. URLs do not match, because they contain a colon.
+# The capture group is the path of a relative link, without its fragment. URLs do not match, as they contain a colon.
 LINK = re.compile(r"\]\(([^)#:\s]+)(?:#[^)\s]*)?\)")
 
 

@@ -30,7 +30,7 @@ FORMER_PREFIXES = {
 def write(target: pathlib.Path, text: str) -> None:
     """Writes a file, and creates its directory if necessary."""
     target.parent.mkdir(parents=True, exist_ok=True)
-    # An unchanged file keeps its time, so that a CMake build does not recompile its users.
+    # An unchanged file keeps its modification time, so that CMake does not recompile the sources that include it.
     if not target.exists() or target.read_text() != text:
         target.write_text(text)
 

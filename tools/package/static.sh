@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# ./run package, second half: a tarball of the static programs and an OCI image, in $LOCKSTEP_PACKAGES.
+# This second half of ./run package writes a tarball of the static programs and an OCI image to $LOCKSTEP_PACKAGES.
 #
 #   static.sh VERSION
 set -euo pipefail

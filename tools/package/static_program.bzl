@@ -3,7 +3,7 @@
 load("@bazel_tools//tools/cpp:toolchain_utils.bzl", "find_cpp_toolchain")
 load(":component.bzl", "link_inputs")
 
-# The static archives of RocksDB and protobuf need these, and their pkg-config files do not say so.
+# The static archives of RocksDB and protobuf need these libraries, which their pkg-config files omit.
 _COMPRESSION_LIBRARIES = ["-lsnappy", "-llz4", "-lzstd", "-lbz2", "-lz"]
 
 _LinkInputsInfo = provider(fields = ["files", "flags"])
@@ -26,7 +26,8 @@ def _static_program_impl(ctx):
     arguments.add_all([flag.replace(".so.4", ".a") for flag in inputs.flags] + _COMPRESSION_LIBRARIES)
     arguments.add_all(["-Wl,--end-group", "-lstdc++", "-lm"])
 
-    # glibc warns that getaddrinfo and dlopen may load shared libraries. Since 2.34, files and DNS are built in.
+    # glibc warns that getaddrinfo and dlopen may load shared libraries. Since 2.34, its `files` and `dns` resolvers are
+    # built in.
     ctx.actions.run_shell(
         command = 'log=$("$@" 2>&1) || { echo "$log" >&2; exit 1; }',
         arguments = [find_cpp_toolchain(ctx).compiler_executable, arguments],
