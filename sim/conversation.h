@@ -17,15 +17,15 @@ class Conversation {
  public:
   using Verdict = Workload::Verdict;
 
-  // Restricts the kind of operation that Begin draws.
+  // Wish restricts the kind of operation that Begin draws.
   enum class Wish : uint8_t { kAnything, kWrite, kRead };
 
-  // The parts of an operation that a client needs in order to send it.
+  // Asked holds the parts of an operation that a client needs in order to send it.
   struct Asked {
     bool reads = false;
-    uint32_t key = 0;     // For a read: the key.
-    bool lease = false;   // For a read: true if it is a lease read.
-    Payload payload = 0;  // For a write: the command.
+    uint32_t key = 0;     // A read looks up this key.
+    bool lease = false;   // If this is true, a read is served under the leader's lease.
+    Payload payload = 0;  // A write proposes this command.
   };
 
   virtual ~Conversation() = default;

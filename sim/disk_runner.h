@@ -1,5 +1,5 @@
-// Runs in which servers keep their state in RocksDB on their simulated disks: the service stack in kvsm/disk, and
-// the full stack in DiskTables.
+// This file runs scenarios whose servers keep their state in RocksDB on their simulated disks. The service stack uses
+// kvsm/disk for that, and the full stack uses DiskTables.
 //
 // This header is separate from run.h, so that only the programs that need RocksDB link it.
 #ifndef LOCKSTEP_SIM_DISK_RUNNER_H_
@@ -9,7 +9,7 @@
 
 namespace lockstep::sim {
 
-// Like Run, but uses RocksDB if the scenario sets `disk_engine`.
+// Runs a scenario as Run does, but uses RocksDB if the scenario sets `disk_engine`.
 RunResult RunWithDiskEngine(const Scenario& scenario, Choices& choices, Observer* observer = nullptr,
                             const Checks& checks = {});
 

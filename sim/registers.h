@@ -24,7 +24,7 @@ class Registers final : public Conversation {
  private:
   struct Client {
     Command operation;
-    std::vector<uint64_t> believed;  // The last value that the client saw for each key.
+    std::vector<uint64_t> believed;  // Holds the last value that the client saw for each key.
   };
 
   // Draws the client's next operation. Returns true if it is a lease read.

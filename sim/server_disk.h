@@ -21,7 +21,7 @@ namespace lockstep::sim {
 struct ServerDisk {
   runtime::MemoryDisk& disk;
   runtime::DiskFaults& faults;
-  runtime::Scheduler& scheduler;  // It runs the engine's background work.
+  runtime::Scheduler& scheduler;  // The scheduler runs the engine's background work.
   // No two processes of a run may have the same id. The engine derives the unique ids of its files from it.
   uint64_t process_id = 0;
   // Returns true once the process has ended. From then on the engine uses neither the disk, the faults nor the

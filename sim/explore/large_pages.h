@@ -13,7 +13,7 @@ namespace lockstep::sim::explore {
 
 inline constexpr size_t kLargePageBytes = size_t{2} << 20;
 
-// An allocator for containers that are at least about as large as a huge page.
+// This allocator suits containers that are at least about as large as a huge page.
 template <typename T>
 struct LargePages {
   using value_type = T;

@@ -40,7 +40,7 @@ class ClientScheduler final : public runtime::Scheduler {
       if (!task.empty()) task.mapped()();
     }
   }
-  // The tasks that become due within `micros` run afterwards, in their order.
+  // Suspends the client for `micros`. Tasks that become due meanwhile run afterwards, in their original order.
   void Sleep(int64_t micros) {
     asleep_until_ = std::max(asleep_until_, world_.now + micros);
     RunAfter(micros, [] {});
@@ -55,7 +55,7 @@ class ClientScheduler final : public runtime::Scheduler {
   std::vector<runtime::TaskId> due_;
 };
 
-// Resolves the second name under which a server may announce its client port.
+// ClientNetwork resolves the alias under which a server may announce its client port.
 class ClientNetwork final : public runtime::Network {
  public:
   ClientNetwork(World& world, runtime::Network& inner) : world_(world), inner_(inner) {}
@@ -133,7 +133,7 @@ struct CallingClients::Process {
   size_t open_calls = 0;
   const std::vector<std::string> addresses;
   const client::CallerOptions options;
-  std::vector<std::unique_ptr<client::Caller>> callers;  // The last one is in use, and the others are being closed.
+  std::vector<std::unique_ptr<client::Caller>> callers;  // The last caller is in use, and the others are being closed.
 };
 
 CallingClients::CallingClients(World& world, Servers& servers, runtime::MemoryNetwork& network,
@@ -171,8 +171,8 @@ void CallingClients::RestartAny() {
   });
 }
 
-// The value of a stale read is not checked. The nodes check that they may serve it, and this checks that it meets its
-// deadline.
+// Issues a stale read, and checks only that the call meets its deadline. The returned value is not checked, and the
+// nodes themselves check that they may serve the read.
 void CallingClients::ReadStale(Process& process, uint32_t key) {
   const int64_t timeout = world_.choices.Between(1, world_.scenario.request_timeout_micros);
   const auto check = [this, deadline = world_.now + timeout](const lockstep::Answer&) {

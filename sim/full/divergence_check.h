@@ -1,8 +1,8 @@
 // DivergenceCheck checks the comparison of states (runtime/group/state_comparison.h) in runs with the fault
 // `divergence`.
 //
-// A replica that really diverged would break every other property. So in half of these runs, one server only appears
-// to: while faults strike, the state that it freezes for a comparison has one byte more.
+// A replica that really diverged would break every other property. So in half of these runs, one server only appears to
+// diverge: while faults are injected, the state that it freezes for a comparison has one extra byte.
 #ifndef LOCKSTEP_SIM_FULL_DIVERGENCE_CHECK_H_
 #define LOCKSTEP_SIM_FULL_DIVERGENCE_CHECK_H_
 
@@ -27,18 +27,19 @@ class DivergenceCheck {
   std::unique_ptr<runtime::SnapshotSource> Wrap(NodeId node, std::unique_ptr<runtime::SnapshotSource> source,
                                                 std::function<bool()> must_be_true);
 
-  // The node with the state `reporter` has told its observer that `accused`, which may be kNoNode, has diverged.
+  // Checks a node's report that `accused`, which may be kNoNode, has diverged. `reporter` is the reporting node's
+  // state.
   void OnDiverged(const State& reporter, NodeId accused);
-  // A call of CompareStates on `leader` has been answered. `members` were the members throughout.
+  // Checks the answer to a CompareStates call on `leader`. `members` were members throughout the call.
   void OnCompared(NodeId leader, const NodeSet& members, const absl::Status& answer);
 
  private:
   class Source;
 
   World& world_;
-  uint32_t server_ = 0;  // This server appears to diverge, unless it is 0.
+  uint32_t server_ = 0;  // The server with this number appears to diverge; 0 means that none does.
   bool has_differed_ = false;
-  bool has_agreed_ = false;  // One of its sources has yielded the true state.
+  bool has_agreed_ = false;  // Becomes true once that server has yielded an unaltered state.
 };
 
 }  // namespace lockstep::sim

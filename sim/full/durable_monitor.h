@@ -64,7 +64,7 @@ class DurableMonitor final : public runtime::DurableMachine {
   runtime::DurableMachine& machine_;
   const std::function<void(Index)> reached_;
   const std::function<void()> restored_;
-  Index last_ = 0;  // This is the index of the latest Open, Commit or Restore.
+  Index last_ = 0;  // Holds the log index of the latest Open, Commit or Restore.
 };
 
 }  // namespace lockstep::sim

@@ -32,7 +32,7 @@ void EmbedderFaults::StallMachine(StackNode& node) {
   node.StallMachine(world_.now + duration);
 }
 
-// The servers are upgraded one after the other, beginning anywhere.
+// Upgrades one randomly chosen server that still runs the old release.
 void EmbedderFaults::Upgrade() {
   const size_t first = world_.choices.Below(nodes_.size());
   for (size_t i = 0; i < nodes_.size(); ++i) {

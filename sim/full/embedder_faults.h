@@ -17,11 +17,11 @@ class EmbedderFaults {
   EmbedderFaults(World& world, Application& application, ClusterChecks& checks, const std::vector<StackNode*>& nodes)
       : world_(world), application_(application), checks_(checks), nodes_(nodes) {}
 
-  // The nemesis calls this at each of its intervals.
+  // Draws and injects the faults of one fault interval. The nemesis calls it once per interval.
   void Strike();
 
  private:
-  // Returns a leader in half of the draws, if there is one.
+  // Returns a random node. In half of the calls it returns a leader, if there is one.
   StackNode& DrawNode();
   void StallMachine(StackNode& node);
   void Upgrade();

@@ -1,4 +1,5 @@
-// The situations that a campaign of whole nodes must reach, in addition to those of spec/properties/goals.h.
+// This file lists the situations that a campaign of the full stack must reach, in addition to those of
+// spec/properties/goals.h.
 #ifndef LOCKSTEP_SIM_FULL_GOALS_H_
 #define LOCKSTEP_SIM_FULL_GOALS_H_
 

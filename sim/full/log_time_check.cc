@@ -22,7 +22,8 @@ void LogTimeCheck::OnApplied(NodeId node, LogPosition last, int64_t millis) {
   if (millis > highest_millis_) CheckRate(node, last.term, millis);
 }
 
-// The comparison is by index, so it covers other nodes, restarts and snapshots.
+// Checks that log time never decreases with the log index. Comparing by index covers other nodes, restarts and
+// snapshots.
 void LogTimeCheck::CheckMonotonic(NodeId node, Index index, int64_t millis) {
   const auto at = times_.try_emplace(index, millis).first;
   const auto differs = [&](const auto& other) {

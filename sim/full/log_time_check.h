@@ -17,13 +17,13 @@ class LogTimeCheck {
  public:
   explicit LogTimeCheck(World& world) : world_(world) {}
 
-  // A node writes `millis` into a command now.
+  // Records that a node is writing the log time `millis` into a command now.
   void OnStamped(int64_t millis);
-  // The state machine of `node` has the time `millis` after the entry at `last`.
+  // Checks the log time `millis` that the state machine of `node` has after applying the entry at `last`.
   void OnApplied(NodeId node, LogPosition last, int64_t millis);
 
  private:
-  // These are the true times at which a value was first and last written into a command.
+  // Stamp holds the true times at which one log time was first and last written into a command.
   struct Stamp {
     int64_t first_micros = 0;
     int64_t last_micros = 0;
@@ -37,7 +37,7 @@ class LogTimeCheck {
   std::map<Index, int64_t> times_;
   int64_t highest_millis_ = 0;
   Term highest_term_ = 0;          // This is the term in which the log reached `highest_millis_`.
-  int64_t least_lead_micros_ = 0;  // This is the minimum so far of log time minus true time.
+  int64_t least_lead_micros_ = 0;  // Holds the minimum so far of log time minus true time.
 };
 
 }  // namespace lockstep::sim

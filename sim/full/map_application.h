@@ -1,4 +1,4 @@
-// The map of registers on a storage engine that the simulator's library does not link.
+// This file lets the map of registers run on a storage engine that the simulator's library does not link.
 #ifndef LOCKSTEP_SIM_FULL_MAP_APPLICATION_H_
 #define LOCKSTEP_SIM_FULL_MAP_APPLICATION_H_
 

@@ -18,7 +18,7 @@
 
 namespace lockstep::sim {
 
-// An object serves one run of one node's process.
+// A MemberOperator belongs to one process of one node, and does not survive a restart.
 class MemberOperator {
  public:
   // `ended` returns true once the process has ended. Everything outlives this object, and this object outlives the
@@ -35,7 +35,7 @@ class MemberOperator {
   size_t open_requests() const { return open_.size(); }
 
  private:
-  // A check gets the answer, and the configurations before and after the change if that succeeded.
+  // A Check receives the answer to a change, and, if it succeeded, the configurations before and after it.
   using Check = std::function<void(const runtime::Answer&, const Configuration* before, const Configuration* after)>;
 
   void Promote(NodeId node);
@@ -51,11 +51,11 @@ class MemberOperator {
   const std::function<bool()> ended_;
   std::set<uint64_t> open_;
   uint64_t last_request_ = 0;
-  Index configuration_index_ = 0;  // This is where the configuration of the latest step stands.
+  Index configuration_index_ = 0;  // Holds the log index of the configuration as of the latest step.
   // These times are readings of the node's own clock.
   int64_t stepped_micros_ = 0;
   std::map<NodeId, int64_t> heard_micros_;
-  std::multimap<NodeId, int64_t> removals_;  // It holds the open calls of Remove, oldest first.
+  std::multimap<NodeId, int64_t> removals_;  // Maps a node to the times of its pending Remove calls, oldest first.
 };
 
 }  // namespace lockstep::sim

@@ -1,4 +1,4 @@
-// What an embedding program does with a StackNode besides clients' requests, and the checks of the results.
+// This file implements and checks what an embedding program does with a StackNode, other than client requests.
 #include <memory>
 #include <string>
 #include <utility>

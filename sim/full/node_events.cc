@@ -1,4 +1,4 @@
-// A StackNode's event loop, and the pauses that interrupt it.
+// This file implements a StackNode's event loop, and the pauses that interrupt it.
 #include <algorithm>
 #include <array>
 #include <span>

@@ -75,14 +75,14 @@ TEST(SuspendTest, LeasesAreSafeIfTheLeadersClockCountsTheSuspend) {
   EXPECT_EQ(ViolationsOfSuspends(140'000, false), "");
 }
 
-// This is a limit of all leases, which the manual states.
+// This test shows a limitation that all leases have, and that the manual documents.
 TEST(SuspendTest, ALeaseOutlivesItsTermIfTheLeadersClockStops) {
   EXPECT_NE(ViolationsOfSuspends(140'000, true).find("OneActsAsLeaderProp"), std::string::npos);
 }
 
 class ChecksTest : public testing::Test {
  protected:
-  // At the true time `true_millis`, a leader gives the entry at `index` the time `log_millis`.
+  // Simulates a leader that gives the entry at `index` the log time `log_millis`, at the true time `true_millis`.
   void Apply(Index index, int64_t true_millis, int64_t log_millis) {
     world_.now = true_millis * 1000;
     log_time_.OnStamped(log_millis);

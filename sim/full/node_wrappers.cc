@@ -97,7 +97,7 @@ size_t StackNode::Machine::ApplySome(std::span<const runtime::Command> commands,
     node_.world_.Fail("ExceptionStopsNodeProp", node_.id_, "applies commands after Apply has thrown");
   }
   if (!Throws()) return ApplyAndCheck(commands, replies);
-  // The exception leaves a part of the batch applied.
+  // The injected exception is thrown after a random prefix of the batch has been applied.
   const size_t wanted = node_.world_.choices.Below(commands.size());
   const size_t applied = wanted == 0 ? 0 : ApplyAndCheck(commands.first(wanted), replies);
   node_.thrown_at_ = commands[applied].index;

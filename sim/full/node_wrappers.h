@@ -1,5 +1,5 @@
-// The wrappers by which StackNode sees what its Group does. Each forwards to the real object, and calls the node's
-// checks on the way. They are private parts of StackNode.
+// StackNode observes its Group through these wrappers. Each forwards to the real object, and calls the node's checks on
+// the way. They are private parts of StackNode.
 #ifndef LOCKSTEP_SIM_FULL_NODE_WRAPPERS_H_
 #define LOCKSTEP_SIM_FULL_NODE_WRAPPERS_H_
 

@@ -1,6 +1,6 @@
-// Checks of the procedures by which an embedding program recovers or migrates its data. Each runs production nodes on
-// copies (solo_node.h), interrupts the procedure once by a power loss, and repeats it. `seed` varies the circumstances.
-// Each returns what is wrong, or an empty string.
+// These functions check the procedures by which an embedding program recovers or migrates its data. Each runs
+// production nodes on copies of the disks (solo_node.h), interrupts the procedure once by a power loss, and repeats it.
+// `seed` varies the circumstances. Each returns a description of the violation, or an empty string.
 #ifndef LOCKSTEP_SIM_FULL_RECOVERY_CHECKS_H_
 #define LOCKSTEP_SIM_FULL_RECOVERY_CHECKS_H_
 

@@ -16,14 +16,15 @@ class RemovalCheck {
  public:
   explicit RemovalCheck(World& world) : world_(world) {}
 
-  // A node has this state after its start or after a step.
+  // Records a node's state after its start or after a step.
   void OnState(const State& state);
   void OnRemoved(NodeId node);
 
  private:
   World& world_;
-  std::map<Index, NodeSet> committed_;  // These are the members of each committed configuration.
-  std::map<NodeId, Index> joined_;      // This is the first configuration in a node's own log that included it.
+  std::map<Index, NodeSet> committed_;  // Maps the index of each committed configuration to its members.
+  // Maps a node to the index of the first configuration in its own log that included it.
+  std::map<NodeId, Index> joined_;
 };
 
 }  // namespace lockstep::sim

@@ -13,7 +13,7 @@
 namespace lockstep::sim {
 namespace {
 
-// A server's log may refer to commands outside it, which this wrapper lets the driver find.
+// WithDataStore gives the driver a data store, because a server's log may refer to commands stored outside the log.
 class WithDataStore final : public runtime::ForwardingMachine {
  public:
   WithDataStore(runtime::StateMachine& inner, runtime::Files& files)
@@ -24,7 +24,7 @@ class WithDataStore final : public runtime::ForwardingMachine {
   size_t ApplySome(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     return inner_.ApplySome(commands, replies);
   }
-  // The state is then there as soon as the group has started.
+  // Returning false makes the machine's state available as soon as the group has started.
   bool takes_long() const override { return false; }
   runtime::DataStore* data() override { return &store_; }
 
@@ -65,7 +65,7 @@ SoloNode::~SoloNode() {
 absl::Status SoloNode::Start(const runtime::GroupOptions& options, const MachineMaker& make, runtime::MachineKind kind,
                              uint32_t version) {
   try {
-    // Servers' processes have ids from 2^48 on.
+    // These process ids cannot collide with those of the servers, which start at 2^48.
     plain_ = make({disk_, faults_, laboratory_.clock, ++laboratory_.processes, [this] { return faults_.has_ended(); },
                    [this] { faults_.End(); }});
     if (plain_ == nullptr) return absl::UnimplementedError("the application has no such machine");

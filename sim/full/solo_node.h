@@ -43,10 +43,10 @@ class EndingFaults final : public runtime::DiskFaults {
   bool has_ended_ = false;
 };
 
-// Simulates a power loss, in which `seed` decides what stays of the unsynced writes.
+// Simulates a power loss. `seed` decides which unsynced writes survive.
 void CutPower(runtime::MemoryDisk& disk, uint64_t seed);
 
-// Returns the options of a node in an experiment. The node founds no cluster.
+// Returns the options of a node in an experiment. The node does not bootstrap a cluster.
 runtime::GroupOptions SoloOptions(runtime::ClusterId cluster, NodeId id);
 
 // Laboratory holds what the nodes of one experiment share.
@@ -62,24 +62,25 @@ struct Laboratory {
 
 class SoloNode {
  public:
-  // It returns a machine without sessions, which may keep its state on the disk. It may throw ProcessExit.
+  // A MachineMaker returns a machine without sessions, which may keep its state on the disk. It may throw ProcessExit.
   using MachineMaker = std::function<std::unique_ptr<runtime::StateMachine>(const ServerDisk&)>;
 
-  // `laboratory` and `disk` outlive this object. The process ends after `operations` changes of files.
+  // `laboratory` and `disk` outlive this object. The process dies after `operations` file-modifying operations.
   SoloNode(Laboratory& laboratory, runtime::MemoryDisk& disk, uint64_t operations = EndingFaults::kNever);
   ~SoloNode();
 
   // Opens and starts the group. With sessions, the node supports `version`. Call it once.
   absl::Status Start(const runtime::GroupOptions& options, const MachineMaker& make, runtime::MachineKind kind,
                      uint32_t version = 0);
-  // Runs the laboratory until `done` returns true. Errors: DeadlineExceeded; the reason if the process ends.
+  // Runs the experiment until `done` returns true. Returns DeadlineExceeded on a timeout, or the reason why the process
+  // ended.
   absl::Status RunUntil(absl::FunctionRef<bool()> done);
-  // Runs the laboratory until the node leads and has applied its whole log.
+  // Runs the experiment until the node is the leader and has applied its whole log.
   absl::Status Lead();
-  // Calls `request` with a callback, and runs the laboratory until that has been called.
+  // Calls `request` with a callback, and runs the experiment until the callback has been called.
   runtime::Answer Await(absl::FunctionRef<void(runtime::AnswerDone)> request);
 
-  // These require a successful Start.
+  // These accessors require a successful Start.
   runtime::Group& group() { return *group_; }
   runtime::StateMachine& machine() { return *outer_; }
   runtime::StateMachine& plain_machine() { return *plain_; }

@@ -10,7 +10,7 @@
 namespace lockstep::sim {
 namespace {
 
-// Inputs that were queued before the backlog filled up are taken within this time, unless the process stands still.
+// Inputs that were queued before the backlog filled up are processed within this time, unless the process is paused.
 constexpr int64_t kQueuedMicrosMax = 10;
 
 }  // namespace

@@ -1,6 +1,6 @@
 // StallCheck checks what one process does while its state machine does not keep up (the fault `apply-stall`).
 //
-// That a stalled leader hands over is checked by the liveness phase, in which a server's machine may stall for good.
+// The liveness phase checks that a stalled leader transfers its leadership, by stalling a state machine permanently.
 #ifndef LOCKSTEP_SIM_FULL_STALL_CHECK_H_
 #define LOCKSTEP_SIM_FULL_STALL_CHECK_H_
 
@@ -21,7 +21,7 @@ class StallCheck {
   struct Condition {
     bool is_machine_held = false;  // The fault keeps the machine's thread from running work that is due.
     bool is_disk_held = false;
-    bool was_paused = false;  // The process has stood still since its previous step.
+    bool was_paused = false;  // The process has been paused since its previous step.
   };
 
   // `started` is the node's state at the start of the process.

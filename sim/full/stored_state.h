@@ -1,4 +1,4 @@
-// Checks that open the state of a durable machine on a copy of its server's disk.
+// These checks open the state of a durable machine on a copy of its server's disk.
 #ifndef LOCKSTEP_SIM_FULL_STORED_STATE_H_
 #define LOCKSTEP_SIM_FULL_STORED_STATE_H_
 

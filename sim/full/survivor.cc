@@ -137,7 +137,7 @@ std::string CheckSurvivor(runtime::MemoryDisk disk, const runtime::LogIdentity& 
   runtime::MemoryDisk copy = disk.Durable();
   const auto held = Read(copy, options);
   if (!held.ok()) return absl::StrCat("its disk cannot be read: ", std::string(held.status().message()));
-  if (held->term == 0) return "";  // The node has never heard from another.
+  if (held->term == 0) return "";  // The node has never heard from another node.
   ++options.identity.cluster;
   options.former = {identity.cluster, {kLast}};
   runtime::MemoryClock clock;

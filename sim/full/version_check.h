@@ -28,7 +28,7 @@ class VersionCheck {
   // is not a member. If it is added later, it may stop or be refused.
   bool IsOutdated(uint32_t server) const { return ReleaseOf(server) < highest_proposed_; }
 
-  // The node with this state is about to propose `command`.
+  // Reports that the node with `state` is about to propose `command`.
   void OnProposed(const State& state, std::string_view command);
   // Reports that `command` has reached the machine that the SessionMachine of `node` wraps.
   void OnCommand(NodeId node, const runtime::Command& command);

@@ -19,7 +19,8 @@ namespace {
 using linearizability::RevisionedAnswer;
 namespace proto = traces::proto;
 
-// A larger jump means that the wall clock was set. Smaller ones come from rounding to milliseconds.
+// A larger change of the clock offset means that the wall clock was set. Smaller ones come from rounding to
+// milliseconds.
 constexpr int64_t kClockSetMicros = 5'000;
 
 const char* InWords(uint32_t kind) {
@@ -35,20 +36,20 @@ const char* InWords(uint32_t kind) {
   }
 }
 
-// Iterates over the responses in one recording.
+// Stream iterates over the client responses in one recording.
 class Stream {
  public:
   explicit Stream(std::vector<traces::RecordingPiece> pieces)
       : reader_(traces::RecordingReader::OfPieces(std::move(pieces))) {}
 
-  // Returns the next response, or null at the end. `header` is the header of its file.
-  const proto::Told* next() const { return told_; }
+  // Returns the next response, or null at the end. header() returns the header of that response's file.
+  const proto::Told* next() const { return response_; }
   const proto::Recording& header() const { return header_; }
   int64_t WallMicros(int64_t now_micros) const { return now_micros + wall_offset_; }
 
   // Advances to the next response. Appends a description of any unreadable part to `lost`.
   void Advance(std::vector<std::string>& lost) {
-    told_ = nullptr;
+    response_ = nullptr;
     while (at_ == record_.answers().told_size()) {
       at_ = 0;
       const auto more = reader_.Next(&record_);
@@ -64,39 +65,39 @@ class Stream {
         if (std::llabs(offset - wall_offset_) > kClockSetMicros) wall_offset_ = offset;
       }
     }
-    told_ = &record_.answers().told(at_++);
+    response_ = &record_.answers().told(at_++);
   }
 
  private:
   traces::RecordingReader reader_;
   proto::Record record_;
   int at_ = 0;
-  const proto::Told* told_ = nullptr;
+  const proto::Told* response_ = nullptr;
   proto::Recording header_;
-  int64_t wall_offset_ = 0;  // Converts the member's clock to Unix time.
+  int64_t wall_offset_ = 0;  // Adding this to the member's clock gives Unix time.
 };
 
 RevisionedAnswer AnswerOf(const Stream& stream, uint32_t server) {
-  const proto::Told& told = *stream.next();
+  const proto::Told& response = *stream.next();
   RevisionedAnswer answer;
   answer.name = {server,
-                 static_cast<uint32_t>(told.kind()),
-                 stream.WallMicros(told.begin_micros()),
-                 stream.WallMicros(told.end_micros()),
-                 told.revision(),
-                 told.facts().empty() ? 0 : told.facts(0).key()};
-  answer.changes = told.changes();
-  answer.changes_more = told.changes_more();
-  answer.may_be_old = told.may_be_old();
-  answer.facts.reserve(static_cast<size_t>(told.facts_size()));
-  for (const proto::KeyFact& fact : told.facts()) {
+                 static_cast<uint32_t>(response.kind()),
+                 stream.WallMicros(response.begin_micros()),
+                 stream.WallMicros(response.end_micros()),
+                 response.revision(),
+                 response.facts().empty() ? 0 : response.facts(0).key()};
+  answer.changes = response.changes();
+  answer.changes_more = response.changes_more();
+  answer.may_be_old = response.may_be_old();
+  answer.facts.reserve(static_cast<size_t>(response.facts_size()));
+  for (const proto::KeyFact& fact : response.facts()) {
     answer.facts.push_back({fact.key(),
                             fact.value(),
                             fact.mod_revision(),
                             fact.changed(),
                             {fact.prefixes().begin(), fact.prefixes().end()}});
   }
-  for (const proto::RangeFact& range : told.ranges()) {
+  for (const proto::RangeFact& range : response.ranges()) {
     answer.ranges.push_back({range.range(), range.count(), {range.keys().begin(), range.keys().end()}});
   }
   return answer;
@@ -106,7 +107,8 @@ RevisionedAnswer AnswerOf(const Stream& stream, uint32_t server) {
 
 absl::StatusOr<AnswersReport> CheckAnswers(
     const std::vector<std::string>& paths, const linearizability::RevisionOptions& options,
-    const std::function<void(const AnswersReport& report, const linearizability::Contradiction& found)>& tell) {
+    const std::function<void(const AnswersReport& report, const linearizability::Contradiction& found)>&
+        on_contradiction) {
   AnswersReport report;
   std::vector<std::unique_ptr<Stream>> streams;
   auto recordings = traces::MergeRecordings(paths);
@@ -115,7 +117,7 @@ absl::StatusOr<AnswersReport> CheckAnswers(
     streams.push_back(std::make_unique<Stream>(std::move(recording.pieces)));
     streams.back()->Advance(report.lost);
   }
-  // A cluster that was forced out of another one may have lost revisions, so each cluster is checked alone.
+  // A cluster created by --force-new-cluster may have lost revisions, so each cluster is checked separately.
   std::map<uint64_t, linearizability::RevisionCheck> checks;
   while (true) {
     Stream* first = nullptr;
@@ -131,7 +133,8 @@ absl::StatusOr<AnswersReport> CheckAnswers(
     if (first == nullptr) break;
     report.cluster = first->header().cluster();
     auto& check =
-        checks.try_emplace(report.cluster, options, [&](const auto& found) { tell(report, found); }).first->second;
+        checks.try_emplace(report.cluster, options, [&](const auto& found) { on_contradiction(report, found); })
+            .first->second;
     const NodeId node = traces::FromProto(first->header().node());
     const auto known = std::find(report.members.begin(), report.members.end(), node);
     const auto server = static_cast<uint32_t>(known - report.members.begin());

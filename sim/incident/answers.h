@@ -18,19 +18,20 @@ namespace lockstep::sim {
 
 struct AnswersReport {
   linearizability::RevisionTotals totals;
-  uint64_t cluster = 0;           // The cluster whose responses are being checked.
-  size_t clusters = 0;            // The number of clusters; above 1 after --force-new-cluster.
-  std::vector<NodeId> members;    // The responding members, indexed by AnswerName::server.
-  std::vector<std::string> lost;  // Descriptions of the unreadable parts.
-  int64_t first_micros = 0;       // The Unix time of the first response.
-  int64_t last_micros = 0;        // The Unix time of the last response.
+  uint64_t cluster = 0;           // Identifies the cluster whose responses are being checked.
+  size_t clusters = 0;            // Counts the clusters. There are several after --force-new-cluster.
+  std::vector<NodeId> members;    // Maps AnswerName::server to the id of the responding member.
+  std::vector<std::string> lost;  // Describes each unreadable part of the recordings.
+  int64_t first_micros = 0;       // Holds the Unix time of the first response.
+  int64_t last_micros = 0;        // Holds the Unix time of the last response.
 };
 
-// Calls `tell` for each contradiction. Its `report` is current at that point, except for the totals. Errors: NotFound
-// if a recording is missing; InvalidArgument for members of unrelated clusters.
+// Calls `on_contradiction` for each contradiction. The `report` that it receives is up to date, except for the totals.
+// Returns NotFound if a recording is missing, and InvalidArgument for members of unrelated clusters.
 absl::StatusOr<AnswersReport> CheckAnswers(
     const std::vector<std::string>& paths, const linearizability::RevisionOptions& options,
-    const std::function<void(const AnswersReport& report, const linearizability::Contradiction& found)>& tell);
+    const std::function<void(const AnswersReport& report, const linearizability::Contradiction& found)>&
+        on_contradiction);
 
 // Returns text like "a put of KEY at member 2, asked 2026-12-19 03:12:04.123456, answered 03:12:04.125000".
 std::string InWords(const AnswersReport& report, const linearizability::AnswerName& name, const std::string& key);

@@ -1,5 +1,5 @@
-// Finder selects the most interesting moment of an incident: the first violation or difference, or else the longest
-// outage, or else the end.
+// Finder selects the most interesting time in an incident: that of the first violation or replay difference, or else
+// that of the longest outage, or else the end.
 #ifndef LOCKSTEP_SIM_INCIDENT_FINDER_H_
 #define LOCKSTEP_SIM_INCIDENT_FINDER_H_
 
@@ -12,7 +12,7 @@
 
 namespace lockstep::sim {
 
-// Forwards all events to a Story.
+// Finder forwards all events to a Story, which detects the outages.
 class Finder final : public IncidentObserver {
  public:
   explicit Finder(Story& story) : story_(story) {}
@@ -30,7 +30,7 @@ class Finder final : public IncidentObserver {
     story_.OnFinding(finding);
   }
   void OnEnd() override { story_.OnEnd(); }
-  // Returns the Unix time of the selected moment.
+  // Returns the selected time as a Unix time.
   int64_t micros() const {
     if (wrong_micros_ != 0) return wrong_micros_;
     return story_.longest_pause().has_value() ? story_.longest_pause()->campaign_micros : last_micros_;

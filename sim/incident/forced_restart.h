@@ -15,9 +15,9 @@ struct ForcedRestart {
   NodeId member;
   int64_t time_micros = 0;
   uint64_t former_cluster = 0;
-  Index last_index = 0;       // The end of the log that the member took over.
-  Index kept_index = 0;       // Up to here that log agrees with what the former cluster committed.
-  Index committed_index = 0;  // What the former cluster had committed, as far as the recordings show.
+  Index last_index = 0;       // The member's log ended at this index when it was restarted.
+  Index kept_index = 0;       // Up to this index, the member's log agrees with what the former cluster committed.
+  Index committed_index = 0;  // The former cluster had committed up to this index, as far as the recordings show.
 
   // Returns the number of committed entries that the new cluster lacks.
   Index lost_entries() const { return committed_index > kept_index ? committed_index - kept_index : 0; }
@@ -25,20 +25,20 @@ struct ForcedRestart {
 
 class ForcedRestarts {
  public:
-  // Processes the next moment of the incident. Returns a value if that moment is a forced restart.
+  // Processes the next event of the incident. Returns a value if that event is a forced restart.
   std::optional<ForcedRestart> Take(const Happened& happened);
 
-  // Returns true if some member has left this cluster by force.
+  // Returns true if some member of `cluster` has been restarted with --force-new-cluster.
   bool IsAbandoned(uint64_t cluster) const;
 
  private:
   struct Cluster {
     Index committed_index = 0;
-    std::map<Term, Index> first_committed;  // The lowest index that is known to be committed with each term.
+    std::map<Term, Index> first_committed;  // Maps each term to the lowest index known to be committed with that term.
     bool is_abandoned = false;
   };
   std::map<uint64_t, Cluster> clusters_;
-  std::map<size_t, uint64_t> cluster_of_;  // The key is the member's index.
+  std::map<size_t, uint64_t> cluster_of_;  // Maps a member's index in the incident to its cluster id.
 };
 
 }  // namespace lockstep::sim

@@ -9,9 +9,9 @@ namespace lockstep::sim {
 
 namespace {
 
-// Returns the time between `moment` and `next` if the member must have been paused in between, and otherwise 0.
-// Timers bound the silence of a running member: a leader has a heartbeat timer, and any other voter times out
-// within two election timeouts.
+// Returns the time between the events `moment` and `next` if the member must have been paused in between, and otherwise
+// 0. Timers bound the silence of a running member: a leader has a heartbeat timer, and any other voter times out within
+// two election timeouts.
 int64_t PauseAfter(const Moment& moment, const State& state, const Moment& next) {
   const auto is_running = [](const Moment& m) { return m.kind == MomentKind::kStep || m.kind == MomentKind::kNote; };
   if (!is_running(moment) || !is_running(next) || state.halted ||
@@ -79,7 +79,7 @@ void Incident::Begin(size_t at, const Moment& moment) {
   if (moment.kind == MomentKind::kStart && is_known) {
     const auto violation = checks.laws->Restarted(state, moment.is_whole);
     if (violation.has_value()) {
-      Tell(*violation, at, moment.time_micros);
+      Report(*violation, at, moment.time_micros);
       checks.laws.emplace(state);
     }
   } else {
@@ -88,11 +88,11 @@ void Incident::Begin(size_t at, const Moment& moment) {
   checks.refinement.emplace();
   if (moment.kind == MomentKind::kStart) {
     const auto mismatch = checks.refinement->Start(state);
-    if (mismatch.has_value()) Tell({"Refinement", state.id, 0, moment.time_micros, ToString(*mismatch)});
+    if (mismatch.has_value()) Report({"Refinement", state.id, 0, moment.time_micros, ToString(*mismatch)});
   }
   checks.refinement->Begin(state);
   const auto contradiction = facts_[checks.cluster].Began(state);
-  if (contradiction.has_value()) Tell(*contradiction, at, moment.time_micros);
+  if (contradiction.has_value()) Report(*contradiction, at, moment.time_micros);
 }
 
 void Incident::Check(size_t at, const Moment& moment) {
@@ -101,24 +101,24 @@ void Incident::Check(size_t at, const Moment& moment) {
   Checks& checks = checks_[at];
   const auto violation = checks.laws->Stepped(member.step(), moment.input, member.effects(), state);
   if (violation.has_value()) {
-    Tell(*violation, at, moment.time_micros);
+    Report(*violation, at, moment.time_micros);
     checks.laws.emplace(state);
   }
   const auto mismatch = checks.refinement->Step(moment.input, member.effects(), state);
   if (mismatch.has_value()) {
-    Tell({"Refinement", state.id, member.step(), moment.time_micros, ToString(*mismatch)});
+    Report({"Refinement", state.id, member.step(), moment.time_micros, ToString(*mismatch)});
     checks.refinement->Begin(state);
   }
   const auto contradiction = facts_[checks.cluster].Stepped(member.step(), moment.input, state, checks.commit_index);
-  if (contradiction.has_value()) Tell(*contradiction, at, moment.time_micros);
+  if (contradiction.has_value()) Report(*contradiction, at, moment.time_micros);
   checks.commit_index = state.commit_index;
 }
 
-void Incident::Tell(const spec::Violation& violation, size_t at, int64_t time_micros) {
-  Tell({Name(violation.property), violation.node, (*members_)[at].step(), time_micros, violation.evidence});
+void Incident::Report(const spec::Violation& violation, size_t at, int64_t time_micros) {
+  Report({Name(violation.property), violation.node, (*members_)[at].step(), time_micros, violation.evidence});
 }
 
-void Incident::Tell(Finding finding) {
+void Incident::Report(Finding finding) {
   ++totals_.findings;
   observer_->OnFinding(finding);
 }

@@ -23,16 +23,16 @@
 
 namespace lockstep::sim {
 
-// A property that does not hold, or a step that the specification does not allow.
+// A Finding is a violated property, or a step that the specification does not allow.
 struct Finding {
-  std::string property;  // It is "Refinement" for a step that the specification does not allow.
+  std::string property;  // The name is "Refinement" for a step that the specification does not allow.
   NodeId node;
-  uint64_t step = 0;  // Counted from the node's start.
+  uint64_t step = 0;  // Steps are counted from the node's start.
   int64_t time_micros = 0;
   std::string evidence;
 };
 
-// One recorded event of a member, with the member's state after it.
+// Happened describes one recorded event of a member, together with the member's state after that event.
 struct Happened {
   size_t member = 0;
   const Moment& moment;
@@ -41,8 +41,9 @@ struct Happened {
   Role role_before = Role::kFollower;
   Term term_before = 0;
   Index commit_before = 0;
-  const Moment* next = nullptr;  // The member's next moment.
-  // How long the member will not run after this moment, if that is longer than its timers allow; otherwise 0.
+  const Moment* next = nullptr;  // Points to the member's next recorded event.
+  // Holds how long the member does not run after this event, if that is longer than its timers allow. Otherwise it is
+  // 0.
   int64_t pause_micros = 0;
 };
 
@@ -52,7 +53,7 @@ class IncidentObserver {
   virtual void OnMoment(const Happened&) {}
   virtual void OnDifference(size_t /*member*/, const Difference&) {}
   virtual void OnFinding(const Finding&) {}
-  // Called after the last moment.
+  // Incident::Run calls this after the last event.
   virtual void OnEnd() {}
 };
 
@@ -65,8 +66,8 @@ struct IncidentTotals {
 
 class Incident {
  public:
-  // Opens the recordings of one cluster's members. Several saves of one member are merged.
-  // Errors: those of traces::MergeRecordings and Member::Open.
+  // Opens the recordings of one cluster's members. Several saved recordings of one member are merged. Returns the
+  // errors of traces::MergeRecordings and Member::Open.
   static absl::StatusOr<Incident> Open(const std::vector<std::string>& paths);
 
   const std::vector<Member>& members() const { return *members_; }
@@ -87,8 +88,8 @@ class Incident {
 
   void Begin(size_t at, const Moment& moment);
   void Check(size_t at, const Moment& moment);
-  void Tell(Finding finding);
-  void Tell(const spec::Violation& violation, size_t at, int64_t time_micros);
+  void Report(Finding finding);
+  void Report(const spec::Violation& violation, size_t at, int64_t time_micros);
 
   std::unique_ptr<std::vector<Member>> members_;  // The address must be stable, because Order refers to it.
   std::vector<Checks> checks_;

@@ -9,10 +9,11 @@ namespace {
 
 namespace proto = traces::proto;
 
-// A crash cuts less than this off the end of a recording.
+// A crash loses less than this much time from the end of a recording.
 constexpr int64_t kLostTailMicros = 2'000'000;
 
-// Returns the message that the step received in the node's current term, unless it asks for a vote.
+// Returns the message that the step received, if it is of the node's current term and is not a vote request. Otherwise
+// returns null.
 const Message* ReceivedInTerm(const Happened& happened) {
   if (happened.moment.kind != MomentKind::kStep) return nullptr;
   const auto* receive = std::get_if<input::Receive>(&happened.moment.input.event);

@@ -20,10 +20,10 @@ struct Reign {
   NodeId leader;
   Term term = 0;
   int64_t from_micros = 0;
-  int64_t until_micros = 0;  // The last time at which it is known to have led.
+  int64_t until_micros = 0;  // This is the latest time at which the node is known to have been the leader.
 };
 
-// What happened to the leader at the beginning of an outage.
+// OutageCause says what happened to the leader at the beginning of an outage.
 enum class OutageCause : uint8_t {
   kUnknown,  // The leader's recording does not cover that time.
   kCrashed,  // The leader's recording ends abruptly.
@@ -38,25 +38,26 @@ enum class OutageCause : uint8_t {
 // Returns a machine-readable name, such as "noMajority".
 const char* ToString(OutageCause cause);
 
-// An outage.
+// A Pause describes one outage: an interval in which no leader was serving.
 struct Pause {
-  NodeId old_leader, new_leader;  // The new one is kNoNode if the recordings end first.
-  int64_t heard_micros = 0;       // The old leader's last contact with a majority.
-  int64_t campaign_micros = 0;    // When the next leader asked for votes.
-  int64_t elected_micros = 0;     // When it won the election.
-  int64_t commit_micros = 0;      // When service resumed, or when the recordings end.
+  NodeId old_leader, new_leader;  // `new_leader` is kNoNode if the recordings end during the outage.
+  int64_t heard_micros = 0;       // The old leader last heard from a majority at this time.
+  int64_t campaign_micros = 0;    // The new leader asked for votes at this time.
+  int64_t elected_micros = 0;     // The new leader won the election at this time.
+  int64_t commit_micros = 0;      // Service resumed, or the recordings end, at this time.
   OutageCause cause = OutageCause::kUnknown;
-  bool has_election = false;    // The election is recorded. Otherwise its two times equal heard_micros.
+  // If this is false, the election is not recorded, and campaign_micros and elected_micros equal heard_micros.
+  bool has_election = false;
   bool is_upper_bound = false;  // Recordings are missing, so the cluster may have served for a part of this time.
-  std::vector<NodeId> absent;   // The members that were down or paused for most of it.
+  std::vector<NodeId> absent;   // Lists the members that were down or paused for most of the outage.
   int64_t micros() const { return commit_micros - heard_micros; }
 };
 
 class Leadership {
  public:
-  // Processes the next moment of the incident. Returns the outage that this moment ends, if any.
+  // Processes the next event of the incident. Returns the outage that this event ends, or null.
   const Pause* Take(const Happened& happened);
-  // Call it after the last moment. Returns the outage that was still going on, if any.
+  // Returns the outage that is still in progress, or null. Call it after the last event.
   const Pause* Finish();
   // Forgets the terms of the former cluster, because a member was forced into a new one.
   void BeginNewCluster();
@@ -71,12 +72,13 @@ class Leadership {
   };
   struct View {
     NodeId id;
-    bool is_recorded = false;  // True if no restart or gap precedes its next moment.
+    bool is_recorded = false;  // Is true if no restart or gap precedes the member's next event.
     int64_t last_micros = 0;
     int64_t campaign_micros = 0, elected_micros = 0;
     Term elected_term = 0;
-    std::map<NodeId, int64_t> answered_micros;  // When each member last responded to this leader.
-    std::vector<Absence> absences;              // The absences since the last contact.
+    std::map<NodeId, int64_t> answered_micros;  // Maps each member to the time of its last response to this leader.
+    // Lists when the member was down or paused since a leader last heard from a majority.
+    std::vector<Absence> absences;
   };
 
   void NoteReign(NodeId leader, Term term);
@@ -92,15 +94,15 @@ class Leadership {
   int64_t now_ = 0;
   int64_t timeout_micros_ = 1'000'000;
   size_t voters_ = 0;
-  std::map<Term, size_t> reign_of_;  // Indices into reigns_.
+  std::map<Term, size_t> reign_of_;  // Maps each term to its index in reigns_.
 
-  // The leader that served last.
+  // These fields describe the leader that served last.
   NodeId leader_;
   Term term_ = 0;
   int64_t contact_micros_ = 0;
   OutageCause cause_ = OutageCause::kUnknown;
   int64_t cause_micros_ = 0;
-  bool has_gap_ = false;  // True if a recording has skipped steps since the last contact.
+  bool has_gap_ = false;  // Is true if a recording has skipped steps since `contact_micros_`.
 
   std::vector<Reign> reigns_;
   std::vector<Pause> outages_;

@@ -13,7 +13,8 @@
 namespace lockstep::sim {
 namespace {
 
-// A larger jump means that the wall clock was set. Smaller ones come from rounding to milliseconds.
+// A larger change of the clock offset means that the wall clock was set. Smaller ones come from rounding to
+// milliseconds.
 constexpr int64_t kClockSetMicros = 5'000;
 
 // Returns true if the batch's wall time can be taken as the time of its last step. A batch without a digest was
@@ -63,7 +64,7 @@ void Member::FindNext() {
   next_.election_timeout_micros = file_.election_timeout_micros();
 }
 
-// Reads one record. Returns true if it produced the next moment.
+// Reads one record. Returns true if it produced the next event, which is then in next_.
 bool Member::ReadRecord() {
   at_ = 0;
   const auto more = reader_.Next(&record_);
@@ -105,7 +106,7 @@ bool Member::ReadRecord() {
       if (std::llabs(offset - wall_offset_) > kClockSetMicros) wall_offset_ = offset;
     }
   }
-  return false;  // Other records, including those of later versions, produce no moment.
+  return false;  // Other records, including those of later versions, produce no event.
 }
 
 void Member::TakeHeader() {

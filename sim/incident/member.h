@@ -21,7 +21,7 @@
 
 namespace lockstep::sim {
 
-// The kind of an event in a recording.
+// MomentKind is the kind of a Moment, which is one event in a member's recording.
 enum class MomentKind : uint8_t {
   kStep,    // The core processes `input`.
   kStart,   // The node starts. Take sets its state.
@@ -33,20 +33,20 @@ enum class MomentKind : uint8_t {
 
 struct Moment {
   MomentKind kind = MomentKind::kEnd;
-  int64_t time_micros = 0;  // Unix time, by this member's clock.
+  int64_t time_micros = 0;  // This is a Unix time, read from this member's clock.
   Input input;
   traces::proto::Note note;
   std::string words;
-  bool is_whole = false;   // For kStart: true if no earlier step is missing.
-  bool is_damage = false;  // For kLost: true if more may be missing than a crash explains.
-  // These describe the member's current process, and are set for every kind.
+  bool is_whole = false;   // Is true for a kStart if no earlier step is missing.
+  bool is_damage = false;  // Is true for a kLost if more may be missing than a crash explains.
+  // These two fields describe the member's current process, and are set for every kind of event.
   uint64_t cluster = 0;
-  int64_t election_timeout_micros = 0;  // It is 0 if the recording does not have it.
+  int64_t election_timeout_micros = 0;  // The timeout is 0 if the recording does not state it.
 };
 
-// Describes where the replayed core differs from the recording.
+// A Difference describes where the replayed core differs from the recording.
 struct Difference {
-  uint64_t first_step = 0;  // The difference is between these steps, counted from the node's start.
+  uint64_t first_step = 0;  // The difference arose between this step and `last_step`, counted from the node's start.
   uint64_t last_step = 0;
   int64_t time_micros = 0;
   std::string words;
@@ -54,7 +54,8 @@ struct Difference {
 
 class Member {
  public:
-  // Errors: those of traces::RecordingFiles; InvalidArgument if the recording has no readable header.
+  // Opens the recording at `path`. Returns the errors of traces::RecordingFiles, or InvalidArgument if the recording
+  // has no readable header.
   static absl::StatusOr<Member> Open(const std::string& path);
   static absl::StatusOr<Member> OpenMerged(traces::MemberRecording recording);
 
@@ -64,15 +65,15 @@ class Member {
   NodeId id() const { return state_.id; }
 
   const Moment& next() const { return next_; }
-  const Moment& taken() const { return taken_; }  // Returns the moment that was replayed last.
-  // Replays the next moment, and reads the one after it. Returns the difference, if there is one; the steps up to the
-  // next complete state are then skipped.
+  const Moment& taken() const { return taken_; }  // Returns the event that the last call of Take replayed.
+  // Replays the next event, and reads the one after it. If the result differs from the recording, returns the
+  // difference and skips the steps up to the next complete state.
   std::optional<Difference> Take();
 
   // Returns the state after the last call of Take.
   const State& state() const { return state_; }
   const EffectSink& effects() const { return effects_; }  // Returns the last step's effects.
-  uint64_t step() const { return step_; }                 // Counts from the node's start.
+  uint64_t step() const { return step_; }                 // Returns the number of steps since the node's start.
 
  private:
   explicit Member(traces::MemberRecording recording)
@@ -94,19 +95,19 @@ class Member {
   bool has_header_ = false;
 
   traces::proto::Record record_;
-  int at_ = 0;  // The index of the next input in record_.
+  int at_ = 0;  // Holds the index of the next input in record_.
   Moment next_, taken_;
 
   State state_;
-  std::optional<State> coming_;  // The state that the next kStart or kResume sets.
+  std::optional<State> coming_;  // Holds the state that the next kStart or kResume sets.
   uint64_t coming_step_ = 0;
-  traces::proto::Recording file_;  // The Recording of the latest header.
+  traces::proto::Recording file_;  // Holds the Recording message of the latest file header.
   EffectSink effects_;
   uint64_t step_ = 0;
-  int64_t wall_offset_ = 0;            // Converts the inputs' clock to Unix time.
-  bool is_lost_ = true;                // True while the node's state is unknown.
-  bool is_stopped_ = false;            // True after a clean shutdown, which loses no steps.
-  std::optional<Difference> pending_;  // A difference that FindNext has found.
+  int64_t wall_offset_ = 0;            // Adding this to an input's timestamp gives Unix time.
+  bool is_lost_ = true;                // Is true while the node's state is unknown.
+  bool is_stopped_ = false;            // Is true after a clean shutdown, which loses no steps.
+  std::optional<Difference> pending_;  // Holds a difference that FindNext has found, until Take returns it.
 };
 
 }  // namespace lockstep::sim

@@ -7,7 +7,7 @@
 namespace lockstep::sim {
 namespace {
 
-// An upper bound on the skew between members' clocks, and on the delay of a message.
+// The skew between members' clocks, and the delay of a message, are assumed to be at most this long.
 constexpr int64_t kSkewMicros = 5'000'000;
 constexpr size_t kSentMax = 1 << 18;
 
@@ -22,8 +22,8 @@ const Member* Order::Find(NodeId id) const {
   return nullptr;
 }
 
-// Returns true if `moment` receives a message that its sender has not sent yet. Sets `*message` to the message's key,
-// or to 0 if the moment receives no message from a recorded member.
+// Returns true if the event `moment` receives a message that its sender has not sent yet. Sets `*message` to the
+// message's key, or to 0 if the event receives no message from a recorded member.
 bool Order::IsEarly(const Moment& moment, uint64_t* message) const {
   *message = 0;
   if (moment.kind != MomentKind::kStep) return false;

@@ -20,9 +20,10 @@ class Order {
  public:
   explicit Order(const std::vector<Member>& members) : members_(members), waiting_(members.size()) {}
 
-  // Returns the index of the member whose moment comes next, or nothing after all recordings have ended.
+  // Returns the index of the member whose event comes next, or nothing after all recordings have ended.
   std::optional<size_t> Next();
-  // Reports that member `at` has taken a step. Its messages can be received now, or after the write that they wait for.
+  // Reports that member `at` has taken a step. The step's messages can be received now, or after the disk write that
+  // they wait for.
   void Sent(size_t at);
 
   // Returns the number of messages between these members whose send was not recorded.
@@ -33,8 +34,10 @@ class Order {
   const Member* Find(NodeId id) const;
 
   const std::vector<Member>& members_;
-  std::vector<std::multimap<WriteId, uint64_t>> waiting_;  // Each member's messages that wait for a write.
-  // These count the messages in flight, by content. Old entries, which belong to lost messages, are eventually dropped.
+  // Holds each member's outgoing messages that wait for a disk write.
+  std::vector<std::multimap<WriteId, uint64_t>> waiting_;
+  // These maps count the messages in flight, by content. Old entries belong to lost messages, and are eventually
+  // dropped.
   std::unordered_map<uint64_t, uint32_t> sent_, sent_before_;
   uint64_t unexplained_ = 0;
 };

@@ -14,10 +14,10 @@ namespace lockstep::sim {
 namespace {
 
 constexpr uint32_t kServersOfAFile = 7;
-// A scenario is about leaders and logs, so it keeps only the first client requests, and then one per interval.
+// A scenario is about leaders and logs, so it keeps only this many client requests, and then one per kRequestMicros.
 constexpr uint64_t kRequestsMin = 100;
 constexpr int64_t kRequestMicros = 10'000;
-// The id of a write that is not in any recording.
+// This id stands for a disk write that is not in any recording.
 constexpr WriteId kUnrecorded = UINT64_MAX;
 // The interval is halved until it is this many times shorter than the requested one.
 constexpr int64_t kShortest = 8;
@@ -139,7 +139,7 @@ Event Schedule::Named(const Event& event) {
 // Sets up the initial cluster. It does nothing until some member knows the configuration.
 void Schedule::Begin() {
   const State* newest = nullptr;
-  const State* led = nullptr;  // The state with the latest term that has a known leader.
+  const State* led = nullptr;  // Points to the state with the latest term that has a known leader.
   for (const Member& member : incident_.members()) {
     const State& state = member.state();
     if (state.id == kNoNode || state.configuration().voters.empty()) continue;
@@ -196,12 +196,12 @@ void Schedule::OnMoment(const Happened& happened) {
   } else if (moment.kind == MomentKind::kStep) {
     TakeStep(happened);
   }
-  // OnFinding is called before OnMoment for the same step. So if there is a finding, this moment caused it, and the
+  // OnFinding is called before OnMoment for the same step. So if there is a finding, this event caused it, and the
   // scenario ends here.
   is_over_ = finding_.has_value();
 }
 
-// Returns true if the moment is a client request that can be omitted.
+// Returns true if the event is a client request that can be omitted.
 bool Schedule::IsOneOfMany(const Happened& happened) {
   const Event& event = happened.moment.input.event;
   if (std::holds_alternative<input::Cancel>(event)) return true;
@@ -324,7 +324,7 @@ void Schedule::FindBrokenProperty(const Script& script) {
 // Adds an `expect leader` line after each line that elects a leader.
 Script Schedule::WithExpectations(const Script& script) const {
   Milestones milestones;
-  std::vector<size_t> before;  // The number of milestones before each line.
+  std::vector<size_t> before;  // Holds the number of milestones before each line.
   if (!Play(script, &milestones, [&](const Directive&) { before.push_back(milestones.all().size()); }).ok())
     return script;
   before.push_back(milestones.all().size());

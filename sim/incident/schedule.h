@@ -32,7 +32,7 @@ struct Milestone {
   enum class Kind : uint8_t { kLeads, kLeadsNoMore, kStartsAgain, kChangesMembers };
   Kind kind = Kind::kLeads;
   uint32_t server = 0;
-  Term term = 0;  // The term in which the server leads or led.
+  Term term = 0;  // The server leads, or led, in this term.
   friend bool operator==(const Milestone&, const Milestone&) = default;
 };
 std::string ToString(const std::vector<Milestone>& milestones);
@@ -60,8 +60,9 @@ class Schedule final : public IncidentObserver {
   void OnMoment(const Happened& happened) override;
   void OnFinding(const Finding& finding) override;
 
-  // Returns the scenario, minimized within the budget of `options`. Call it after the incident has run. Errors:
-  // NotFound if the interval has no events; FailedPrecondition, with both outcomes, if the simulator's outcome differs.
+  // Returns the scenario, minimized within the budget of `options`. Call it after the incident has run. Returns
+  // NotFound if the interval has no events, and FailedPrecondition, with both outcomes, if the simulator's outcome
+  // differs.
   absl::StatusOr<Script> Write(const ShrinkOptions& options);
   // These return the incident's first finding, and the property that the scenario violates because of it.
   const std::optional<Finding>& finding() const { return finding_; }
@@ -71,10 +72,10 @@ class Schedule final : public IncidentObserver {
 
  private:
   struct Server {
-    uint32_t number = 0;       // The server's number in the scenario.
-    uint32_t incarnation = 0;  // The real incarnation that is 0 in the scenario.
+    uint32_t number = 0;       // The server has this number in the scenario.
+    uint32_t incarnation = 0;  // This incarnation of the real member becomes incarnation 0 in the scenario.
     bool has_begun = false;
-    std::optional<State> state;  // The initial state, if it is known.
+    std::optional<State> state;  // Holds the server's initial state, if it is known.
   };
 
   void Begin();
@@ -99,15 +100,15 @@ class Schedule final : public IncidentObserver {
   const int64_t until_micros_;
   Transcriber transcriber_;
   bool has_begun_ = false;
-  bool is_over_ = false;                // True once the violating step is transcribed.
-  std::map<uint32_t, Server> servers_;  // The key is the member's real number.
+  bool is_over_ = false;                // Becomes true once the violating step is transcribed.
+  std::map<uint32_t, Server> servers_;  // The key is the member's number in the real cluster.
   uint32_t founders_ = 0;
   uint32_t learners_ = 0;
-  uint32_t leader_ = 0;  // The initial leader, or 0 if there was none.
-  Term term_ = 0;        // The initial term.
+  uint32_t leader_ = 0;  // Holds the initial leader's number, or 0 if there was none.
+  Term term_ = 0;        // The scenario starts in this term.
   Options options_;
   uint64_t arrivals_ = 0;
-  std::unordered_set<uint64_t> sent_;  // The fingerprints of the sent messages.
+  std::unordered_set<uint64_t> sent_;  // Holds the fingerprints of the sent messages.
   uint64_t requests_ = 0;
   int64_t last_request_micros_ = 0;
   Milestones milestones_;
@@ -115,7 +116,7 @@ class Schedule final : public IncidentObserver {
   std::string broken_;
 };
 
-// Schedules tries ever shorter intervals around a moment, and keeps the longest one that the simulator reproduces.
+// Schedules tries ever shorter intervals around a given time, and keeps the longest one that the simulator reproduces.
 class Schedules final : public IncidentObserver {
  public:
   Schedules(const Incident& incident, int64_t micros, int64_t length_micros);
@@ -127,11 +128,12 @@ class Schedules final : public IncidentObserver {
     Script script;
     const Schedule& schedule;
   };
-  // Errors: those of Schedule::Write for the full interval.
+  // Returns the scenario of the longest reproducible interval. If there is none, returns the error of Schedule::Write
+  // for the full interval.
   absl::StatusOr<Written> Write(const ShrinkOptions& options);
 
  private:
-  std::vector<std::unique_ptr<Schedule>> schedules_;  // Longest first.
+  std::vector<std::unique_ptr<Schedule>> schedules_;  // The longest interval comes first.
 };
 
 }  // namespace lockstep::sim

@@ -79,7 +79,7 @@ std::string LossText(const ForcedRestart& restart) {
                       restart.kept_index + 1, " to ", restart.committed_index, ")");
 }
 
-void Story::Say(const char* kind, const std::string& words) { tell_({now_, view_->id, kind, words}); }
+void Story::AddLine(const char* kind, const std::string& words) { emit_({now_, view_->id, kind, words}); }
 
 void Story::OnMoment(const Happened& happened) {
   view_ = &views_[happened.member];
@@ -87,35 +87,36 @@ void Story::OnMoment(const Happened& happened) {
   if (happened.moment.time_micros != 0) now_ = happened.moment.time_micros;
   switch (happened.moment.kind) {
     case MomentKind::kStep:
-      Hear(happened);
-      TellStep(happened);
+      NoteLeaderContact(happened);
+      ReportStep(happened);
       break;
     case MomentKind::kStart:
-      TellStart(happened);
+      ReportStart(happened);
       break;
     case MomentKind::kResume:
-      Say("resumed", absl::StrCat("is recorded from here on: ", ToString(happened.state.role), " of term ",
-                                  happened.state.current_term, ", log up to ", happened.state.log.last_index()));
+      AddLine("resumed", absl::StrCat("is recorded from here on: ", ToString(happened.state.role), " of term ",
+                                      happened.state.current_term, ", log up to ", happened.state.log.last_index()));
       break;
     case MomentKind::kNote:
-      TellNote(happened.moment.note);
+      ReportNote(happened.moment.note);
       break;
     case MomentKind::kLost:
-      Say("unknown", "something is not known here: " + happened.moment.words);
+      AddLine("unknown", "something is not known here: " + happened.moment.words);
       break;
     case MomentKind::kEnd:
       break;
   }
-  if (const std::optional<ForcedRestart> restart = forced_.Take(happened)) TellForced(*restart);
+  if (const std::optional<ForcedRestart> restart = forced_.Take(happened)) ReportForced(*restart);
   if (!forced_.IsAbandoned(happened.moment.cluster)) {
-    if (const Pause* outage = leadership_.Take(happened)) TellOutage(*outage);
+    if (const Pause* outage = leadership_.Take(happened)) ReportOutage(*outage);
   } else if (happened.moment.kind == MomentKind::kStep && happened.state.role == Role::kLeader &&
-             happened.state.commit_index > happened.commit_before && !std::exchange(told_of_former_cluster_, true)) {
-    Say("formerCluster", "STILL COMMITS in the former cluster: the new cluster will never have these entries");
+             happened.state.commit_index > happened.commit_before &&
+             !std::exchange(has_reported_former_cluster_, true)) {
+    AddLine("formerCluster", "STILL COMMITS in the former cluster: the new cluster will never have these entries");
   }
   if (happened.pause_micros > 0) {
-    Say("paused", absl::StrCat("is paused: it does not run for ", DurationText(happened.pause_micros),
-                               " (or its clock is set forward)"));
+    AddLine("paused", absl::StrCat("is paused: it does not run for ", DurationText(happened.pause_micros),
+                                   " (or its clock is set forward)"));
   }
   if (happened.moment.kind == MomentKind::kLost) return;
   view_->last_micros = now_;
@@ -123,21 +124,21 @@ void Story::OnMoment(const Happened& happened) {
 }
 
 void Story::OnEnd() {
-  if (const Pause* outage = leadership_.Finish()) TellOutage(*outage);
+  if (const Pause* outage = leadership_.Finish()) ReportOutage(*outage);
 }
 
-void Story::TellOutage(const Pause& outage) {
+void Story::ReportOutage(const Pause& outage) {
   const bool has_ended = outage.new_leader != kNoNode;
-  tell_({outage.commit_micros, has_ended ? outage.new_leader : outage.old_leader, "outage",
+  emit_({outage.commit_micros, has_ended ? outage.new_leader : outage.old_leader, "outage",
          absl::StrCat(has_ended ? "serves, after " : "has no successor when the recordings end, after ",
                       outage.is_upper_bound ? "at most " : "", DurationText(outage.micros()),
                       " without a leader: ", CauseText(outage))});
 }
 
-void Story::TellForced(const ForcedRestart& restart) {
+void Story::ReportForced(const ForcedRestart& restart) {
   forced_restarts_.push_back(restart);
   leadership_.BeginNewCluster();
-  Say("forcedNewCluster", LossText(restart));
+  AddLine("forcedNewCluster", LossText(restart));
 }
 
 void Story::OnDifference(size_t member, const Difference& difference) {
@@ -146,15 +147,15 @@ void Story::OnDifference(size_t member, const Difference& difference) {
   const std::string steps = difference.first_step == difference.last_step
                                 ? absl::StrCat("step ", difference.last_step)
                                 : absl::StrCat("one of the steps ", difference.first_step, "..", difference.last_step);
-  Say("difference", absl::StrCat("DID SOMETHING ELSE than this program does, at ", steps, ": ", difference.words));
+  AddLine("difference", absl::StrCat("DID SOMETHING ELSE than this program does, at ", steps, ": ", difference.words));
 }
 
 void Story::OnFinding(const Finding& finding) {
-  tell_({finding.time_micros, finding.node, "violation",
+  emit_({finding.time_micros, finding.node, "violation",
          absl::StrCat("VIOLATION of ", finding.property, " at step ", finding.step, ": ", finding.evidence)});
 }
 
-void Story::TellStart(const Happened& happened) {
+void Story::ReportStart(const Happened& happened) {
   const State& state = happened.state;
   std::string words =
       absl::StrCat("starts in term ", state.current_term, " with its log up to ", state.log.last_index());
@@ -167,121 +168,124 @@ void Story::TellStart(const Happened& happened) {
       unknown_requests_ += view_->open_proposals;
     }
   }
-  Say("started", words);
+  AddLine("started", words);
   const NodeId id = view_->id;
   *view_ = {};
   view_->id = id;
 }
 
 // Records when the member last heard from a leader.
-void Story::Hear(const Happened& happened) {
+void Story::NoteLeaderContact(const Happened& happened) {
   const auto* receive = std::get_if<input::Receive>(&happened.moment.input.event);
   if (receive == nullptr || happened.state.leader != receive->message.source) return;
   if (!view_->heard.number || view_->heard != happened.state.leader) view_->heard = happened.state.leader;
   view_->heard_micros = now_;
 }
 
-void Story::TellStep(const Happened& happened) {
+void Story::ReportStep(const Happened& happened) {
   const State& state = happened.state;
   const Role before = happened.role_before;
   const bool campaigns = state.role == Role::kPreCandidate || state.role == Role::kCandidate;
-  if (before == Role::kLeader && state.role != Role::kLeader) TellDeposed(happened);
-  if (campaigns && (before == Role::kFollower || before == Role::kLeader)) TellCampaign(happened);
+  if (before == Role::kLeader && state.role != Role::kLeader) ReportDeposed(happened);
+  if (campaigns && (before == Role::kFollower || before == Role::kLeader)) ReportCampaign(happened);
   if (state.role == Role::kLeader && (before != Role::kLeader || happened.term_before != state.current_term)) {
     if (before == Role::kFollower) view_->campaign_micros = now_;
-    TellElected(happened);
+    ReportElected(happened);
   }
   if (const auto* transfer = std::get_if<input::TransferLeadership>(&happened.moment.input.event)) {
-    if (before == Role::kLeader) Say("transfer", "is asked to hand leadership over to " + Name(transfer->target));
+    if (before == Role::kLeader) AddLine("transfer", "is asked to hand leadership over to " + Name(transfer->target));
   }
-  TellOutcomes(happened);
+  ReportOutcomes(happened);
 }
 
-void Story::TellCampaign(const Happened& happened) {
+void Story::ReportCampaign(const Happened& happened) {
   view_->campaign_micros = now_;
   if (Body<TimeoutNow>(happened.moment) != nullptr) {
-    return Say("campaign", "asks for votes, because the leader, " + Name(view_->heard) + ", told it to take over");
+    return AddLine("campaign", "asks for votes, because the leader, " + Name(view_->heard) + ", told it to take over");
   }
   if (Body<RequestVote>(happened.moment) != nullptr) {
-    return Say("campaign", "asks for votes although it is a learner: a candidate needs its vote and has an older log");
+    return AddLine("campaign",
+                   "asks for votes although it is a learner: a candidate needs its vote and has an older log");
   }
   if (view_->led_micros > view_->heard_micros) {
-    return Say("campaign", absl::StrCat("asks for votes: it has heard of no leader since it stopped leading, ",
-                                        DurationText(now_ - view_->led_micros), " ago"));
+    return AddLine("campaign", absl::StrCat("asks for votes: it has heard of no leader since it stopped leading, ",
+                                            DurationText(now_ - view_->led_micros), " ago"));
   }
-  if (view_->heard_micros == 0) return Say("campaign", "asks for votes: it has not heard of a leader since it started");
-  Say("campaign", absl::StrCat("asks for votes: no word from its leader, ", Name(view_->heard), ", for ",
-                               DurationText(now_ - view_->heard_micros)));
+  if (view_->heard_micros == 0)
+    return AddLine("campaign", "asks for votes: it has not heard of a leader since it started");
+  AddLine("campaign", absl::StrCat("asks for votes: no word from its leader, ", Name(view_->heard), ", for ",
+                                   DurationText(now_ - view_->heard_micros)));
 }
 
-void Story::TellElected(const Happened& happened) {
+void Story::ReportElected(const Happened& happened) {
   const State& state = happened.state;
-  Say("elected", absl::StrCat("leads from now on, in term ", state.current_term, "; its election took ",
-                              DurationText(now_ - view_->campaign_micros)));
+  AddLine("elected", absl::StrCat("leads from now on, in term ", state.current_term, "; its election took ",
+                                  DurationText(now_ - view_->campaign_micros)));
 }
 
-void Story::TellDeposed(const Happened& happened) {
+void Story::ReportDeposed(const Happened& happened) {
   view_->led_micros = now_;
   const auto* receive = std::get_if<input::Receive>(&happened.moment.input.event);
   if (receive != nullptr && receive->message.term > happened.term_before) {
-    return Say("deposed",
-               absl::StrCat("no longer leads: ", Name(receive->message.source), " is in term ", receive->message.term));
+    return AddLine("deposed", absl::StrCat("no longer leads: ", Name(receive->message.source), " is in term ",
+                                           receive->message.term));
   }
   if (Is<input::QuorumCheckTimeout>(happened.moment)) {
-    return Say("deposed",
-               happened.state.storage.failing
-                   ? "no longer leads: its disk stood still"
-                   : "no longer leads: no majority answered it for an election timeout, or none stored its entries");
+    return AddLine(
+        "deposed",
+        happened.state.storage.failing
+            ? "no longer leads: its disk stood still"
+            : "no longer leads: no majority answered it for an election timeout, or none stored its entries");
   }
-  Say("deposed", absl::StrCat("no longer leads: ", lockstep::ToString(happened.moment.input.event)));
+  AddLine("deposed", absl::StrCat("no longer leads: ", lockstep::ToString(happened.moment.input.event)));
 }
 
-void Story::TellOutcomes(const Happened& happened) {
+void Story::ReportOutcomes(const Happened& happened) {
   std::map<effect::Reason, uint64_t> unknown;
   for (const Effect& effect : happened.effects) {
     if (const auto* outcome = std::get_if<effect::Outcome>(&effect)) {
       if (outcome->kind == effect::OutcomeKind::kUnknown) ++unknown[outcome->reason];
     } else if (const auto* send = std::get_if<effect::Send>(&effect)) {
       if (!std::holds_alternative<TimeoutNow>(send->message.body)) continue;
-      Say("handOver", absl::StrCat("hands leadership over to ", Name(send->message.dest),
-                                   happened.state.storage.failing ? ": its disk stands still" : ""));
+      AddLine("handOver", absl::StrCat("hands leadership over to ", Name(send->message.dest),
+                                       happened.state.storage.failing ? ": its disk stands still" : ""));
     } else if (const auto* changed = std::get_if<effect::ConfigurationChanged>(&effect)) {
       if (happened.state.role == Role::kLeader) {
-        Say("members", "changes the members to " + ToString(changed->configuration.configuration));
+        AddLine("members", "changes the members to " + ToString(changed->configuration.configuration));
       }
     } else if (std::holds_alternative<effect::Halt>(effect)) {
-      Say("halted", "STOPS FOR GOOD: " + lockstep::ToString(effect));
+      AddLine("halted", "STOPS FOR GOOD: " + lockstep::ToString(effect));
     }
   }
   for (const auto& [reason, count] : unknown) {
     unknown_requests_ += count;
-    Say("unknownRequests", absl::StrCat("tells ", count, count == 1 ? " client" : " clients",
-                                        " that a request may have happened or not: ", InWords(reason)));
+    AddLine("unknownRequests", absl::StrCat("tells ", count, count == 1 ? " client" : " clients",
+                                            " that a request may have happened or not: ", InWords(reason)));
   }
 }
 
-void Story::TellNote(const traces::proto::Note& note) {
+void Story::ReportNote(const traces::proto::Note& note) {
   const std::string peer = Name(traces::FromProto(note.peer()));
   const std::string why = note.words().empty() ? "" : ": " + note.words();
   switch (note.kind()) {
     case traces::proto::NOTE_KIND_STARTED:
-      return;  // The member's state already reports this.
+      return;  // The kStart event already reports the start.
     case traces::proto::NOTE_KIND_STOPPED:
-      return Say("stopped", "is stopped");
+      return AddLine("stopped", "is stopped");
     case traces::proto::NOTE_KIND_FAILED:
-      return Say("failed", "STOPS FOR GOOD" + why);
+      return AddLine("failed", "STOPS FOR GOOD" + why);
     case traces::proto::NOTE_KIND_DISK_FAILED:
-      return Say("diskFailed", "has trouble with its disk" + why);
+      return AddLine("diskFailed", "has trouble with its disk" + why);
     case traces::proto::NOTE_KIND_DISK_WORKS:
-      return Say("diskWorks", "can write to its disk again");
+      return AddLine("diskWorks", "can write to its disk again");
     case traces::proto::NOTE_KIND_CONNECTED:
-      return Say("connected", "is connected to " + peer);
+      return AddLine("connected", "is connected to " + peer);
     case traces::proto::NOTE_KIND_DISCONNECTED:
-      return Say("disconnected", "lost its connection to " + peer + why);
+      return AddLine("disconnected", "lost its connection to " + peer + why);
     case traces::proto::NOTE_KIND_RECORDING_LOST:
-      return Say("unknown", "was not recorded for a while before this" + why);
+      return AddLine("unknown", "was not recorded for a while before this" + why);
     default:
-      return Say("note", note.words());
+      return AddLine("note", note.words());
   }
 }
 

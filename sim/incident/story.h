@@ -18,15 +18,15 @@
 namespace lockstep::sim {
 
 struct StoryLine {
-  int64_t time_micros = 0;  // Unix time.
+  int64_t time_micros = 0;  // This is a Unix time.
   NodeId member;
-  const char* kind = "";  // A machine-readable name, such as "elected" or "unknownRequests".
+  const char* kind = "";  // Holds a machine-readable name, such as "elected" or "unknownRequests".
   std::string words;
 };
 
 class Story final : public IncidentObserver {
  public:
-  explicit Story(std::function<void(const StoryLine&)> tell) : tell_(std::move(tell)) {}
+  explicit Story(std::function<void(const StoryLine&)> emit) : emit_(std::move(emit)) {}
 
   void OnMoment(const Happened& happened) override;
   void OnDifference(size_t member, const Difference& difference) override;
@@ -42,34 +42,34 @@ class Story final : public IncidentObserver {
  private:
   struct View {
     NodeId id;
-    int64_t last_micros = 0;   // The time of the member's last event.
-    NodeId heard;              // The leader that it last heard from.
-    int64_t heard_micros = 0;  // When it last heard from that leader.
+    int64_t last_micros = 0;   // Holds the time of the member's last event.
+    NodeId heard;              // The member last heard from this leader.
+    int64_t heard_micros = 0;  // The member last heard from a leader at this time.
     int64_t campaign_micros = 0;
     size_t open_proposals = 0;
-    int64_t led_micros = 0;  // When it last stopped leading.
+    int64_t led_micros = 0;  // The member last stopped being the leader at this time.
   };
 
-  void Say(const char* kind, const std::string& words);
-  void Hear(const Happened& happened);
-  void TellStart(const Happened& happened);
-  void TellStep(const Happened& happened);
-  void TellCampaign(const Happened& happened);
-  void TellElected(const Happened& happened);
-  void TellDeposed(const Happened& happened);
-  void TellOutcomes(const Happened& happened);
-  void TellOutage(const Pause& outage);
-  void TellForced(const ForcedRestart& restart);
-  void TellNote(const traces::proto::Note& note);
+  void AddLine(const char* kind, const std::string& words);
+  void NoteLeaderContact(const Happened& happened);
+  void ReportStart(const Happened& happened);
+  void ReportStep(const Happened& happened);
+  void ReportCampaign(const Happened& happened);
+  void ReportElected(const Happened& happened);
+  void ReportDeposed(const Happened& happened);
+  void ReportOutcomes(const Happened& happened);
+  void ReportOutage(const Pause& outage);
+  void ReportForced(const ForcedRestart& restart);
+  void ReportNote(const traces::proto::Note& note);
 
-  const std::function<void(const StoryLine&)> tell_;
+  const std::function<void(const StoryLine&)> emit_;
   std::map<size_t, View> views_;
-  View* view_ = nullptr;  // The member of the moment that is being reported.
+  View* view_ = nullptr;  // Points to the member whose event is being reported.
   int64_t now_ = 0;
   Leadership leadership_;
   ForcedRestarts forced_;
   std::vector<ForcedRestart> forced_restarts_;
-  bool told_of_former_cluster_ = false;
+  bool has_reported_former_cluster_ = false;
   uint64_t unknown_requests_ = 0;
 };
 

@@ -35,7 +35,8 @@ void Window::OnMoment(const Happened& happened) {
   if (next == MomentKind::kEnd || next == MomentKind::kLost) silent_[state.id] = time - from_micros_;
 }
 
-// A recording also ends when it is saved. Its member is drawn as down once the others go on without it.
+// A recording also ends when it is saved, so a member is drawn as down only once the other recordings continue past its
+// end.
 void Window::EndSilentLanes(const Happened& happened, int64_t time_micros) {
   const bool elects = happened.state.role != happened.role_before;
   std::erase_if(silent_, [&](const auto& silent) {

@@ -17,7 +17,7 @@ namespace {
 
 namespace pb = etcdserverpb;
 
-// The name of both the user and the role.
+// The user and the role both have this name.
 constexpr const char* kVisitor = "visitor";
 
 template <typename Request>
@@ -230,7 +230,8 @@ void Administrator::ChangeRole(const Host& host) {
   }
 }
 
-// The request and its response are large enough for flow control, and for the gateway's conversion on another thread.
+// Makes a call whose request and response are large enough to trigger flow control, and to make the gateway convert
+// them on another thread.
 void Administrator::ReadMuch(const Host& host) {
   constexpr int kRanges = 100;
   pb::TxnRequest txn;

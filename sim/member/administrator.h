@@ -46,7 +46,8 @@ class Administrator {
   Fleet& fleet_;
   Api& api_;
   std::set<int64_t> lease_ids_;
-  // The key consists of a cluster's number, a revision and a compaction revision.
+  // Maps a cluster's number, a revision and a compaction revision to the key-value hash that a member reported for
+  // them.
   std::map<std::tuple<uint32_t, int64_t, int64_t>, uint32_t> hashes_;
 };
 

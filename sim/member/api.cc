@@ -31,7 +31,8 @@ bool IsInjectedIoError(const World& world, const RpcStatus& status) {
          (faults[Fault::kSyncFailure] != 0 && mentions("cannot sync: Input/output error"));
 }
 
-// Browsers cannot set Authorization on a WebSocket, so it has two more places for a token.
+// Adds `token` to `call`. Browsers cannot set Authorization on a WebSocket, so a WebSocket has two more places for a
+// token.
 void AddToken(const std::string& token, Choices& choices, HttpCall& call) {
   if (token.empty()) return;
   const uint64_t place = choices.Below(call.protocol == Protocol::kWebSocket ? 4 : 2);
@@ -46,7 +47,7 @@ void AddToken(const std::string& token, Choices& choices, HttpCall& call) {
 bool Is(const RpcStatus& status, kvsm::Error error) { return status.text == kvsm::InfoOf(error).text; }
 
 bool HadNoEffect(const RpcStatus& status) {
-  // The last text is MemoryNetwork's for a refused connection.
+  // MemoryNetwork reports a refused connection as "nobody answers there".
   return status.code == RpcCode::kInvalidArgument || status.code == RpcCode::kPermissionDenied ||
          status.code == RpcCode::kUnauthenticated || Is(status, kvsm::Error::kNotSupportedForLearner) ||
          Is(status, kvsm::Error::kDiskFull) || status.text.ends_with("nobody answers there");
@@ -127,7 +128,7 @@ void Api::CallOnChannel(const Host& host, const std::string& user, const Method&
                        [this, id, key, add_response = std::move(add_response), finish = std::move(finish)](
                            const RpcStatus& status, const std::string& message) {
                          const std::shared_ptr<Channel> used = std::move(channel_calls_.extract(id).mapped());
-                         // The connection may be half open, so later calls make another.
+                         // The connection may be half open, so later calls open a new one.
                          if (status.code == RpcCode::kDeadlineExceeded && channels_[key] == used) channels_.erase(key);
                          if (status.ok()) {
                            LOCKSTEP_CHECK(add_response().ParseFromString(message));

@@ -29,12 +29,12 @@ struct Method {
   enum class Kind : uint8_t {
     kUnary,
     kWholeStream,    // The server ends the stream.
-    kFirstOfStream,  // The client ends it after the first message.
-    kOpenStream,     // It ends at the client's timeout.
+    kFirstOfStream,  // The client ends the stream after the first message.
+    kOpenStream,     // The stream ends at the client's timeout.
   };
 
   const char* grpc_name;
-  const char* json_path;  // Null if the gateway does not have the method.
+  const char* json_path;  // The path is null if the gateway does not have the method.
   Kind kind = Kind::kUnary;
 };
 
@@ -51,8 +51,8 @@ bool HadNoEffect(const runtime::RpcStatus& status);
 
 class Api {
  public:
-  // If the status is OK, `responses` has one element for a unary method. A stream that has failed keeps those that had
-  // arrived.
+  // If the status is OK, `responses` has one element for a unary method. For a failed stream, it holds the responses
+  // that arrived before the failure.
   template <typename Response>
   using Done = std::function<void(const runtime::RpcStatus& status, const std::vector<Response>& responses)>;
 
@@ -74,7 +74,7 @@ class Api {
   void Fetch(HttpCall call, int64_t timeout_micros, std::function<void(const HttpResult&)> done,
              std::function<bool(const HttpResult&)> is_enough = nullptr);
 
-  // Returns an empty string if the user has not logged in.
+  // Returns the auth token of `user`, or an empty string if the user has not logged in.
   std::string token(const ClusterRecord& cluster, const std::string& user) const;
 
  private:
@@ -82,7 +82,7 @@ class Api {
   struct OpenFetch;
   using AddResponse = std::function<google::protobuf::Message&()>;
   using Finish = std::function<void(const runtime::RpcStatus&)>;
-  using Login = std::pair<uint32_t, std::string>;  // A cluster's number and a user name.
+  using Login = std::pair<uint32_t, std::string>;  // A Login is a cluster's number and a user name.
 
   void Start(const Host& host, const std::string& user, const Method& method, const google::protobuf::Message& request,
              AddResponse add_response, Finish done);

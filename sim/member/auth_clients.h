@@ -49,7 +49,7 @@ class AuthClients {
   Procedure procedure_;
   Stage stage_ = Stage::kOpen;
   bool is_stopped_ = false;
-  // Maps a host and a user to the host's generation in which it refused that user.
+  // Maps a host and a user to the Host::generation in which that host refused that user.
   std::map<std::pair<uint32_t, std::string>, uint64_t> refused_in_;
 };
 

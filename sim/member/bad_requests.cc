@@ -60,7 +60,8 @@ HttpCall DrawMalformedJson(Context& context) {
 
 HttpCall DrawMalformedFrame(Context& context) {
   using std::string_literals::operator""s;
-  // The frames are: unmasked; of a reserved type; a continuation of nothing; a fragmented ping; too long.
+  // The frames are, in order: an unmasked one, one of a reserved type, a continuation without a first frame, a
+  // fragmented ping, and one that is too long.
   return {.protocol = Protocol::kWebSocket,
           .target = "/v3/watch",
           .raw = context.Pick<std::string>(
@@ -96,7 +97,7 @@ bool IsServed(const HttpResult& result, bool is_grpc) {
   return !response.messages.empty() || (response.status.has_value() && response.status->ok());
 }
 
-// Returns 0 if the page lacks the metric.
+// Returns the value of the metric `name`, or 0 if the page lacks it.
 double ReadMetric(const std::string& page, const std::string& name) {
   const size_t at = page.find("\n" + name + " ");
   return at == std::string::npos ? 0 : std::stod(page.substr(at + name.size() + 2, 32));

@@ -1,4 +1,4 @@
-// The requests of faulty clients: malformed ones, and floods whose responses are never read.
+// These functions act as faulty clients. They send malformed requests, and floods whose responses are never read.
 #ifndef LOCKSTEP_SIM_MEMBER_BAD_REQUESTS_H_
 #define LOCKSTEP_SIM_MEMBER_BAD_REQUESTS_H_
 

@@ -1,4 +1,4 @@
-// The flags with which the operator starts a simulated member, and the settings that they stand for.
+// This file defines the flags with which the operator starts a simulated member, and the settings that they stand for.
 #ifndef LOCKSTEP_SIM_MEMBER_COMMAND_LINE_H_
 #define LOCKSTEP_SIM_MEMBER_COMMAND_LINE_H_
 
@@ -17,7 +17,7 @@ inline constexpr const char* kJwtKeyPath = "/etc/jwt.pem";
 inline constexpr const char* kTrustedOrigin = "http://console.example";
 
 struct CommandLine {
-  std::vector<uint32_t> initial_cluster;  // The numbers of the initial servers.
+  std::vector<uint32_t> initial_cluster;  // Lists the numbers of the initial servers.
   bool joins = false;
   bool uses_disk_engine = false;
   bool forces_new_cluster = false;

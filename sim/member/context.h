@@ -31,7 +31,7 @@ namespace lockstep::sim::member {
 // ClusterRecord holds the known facts about one cluster id. A restore and --force-new-cluster each create a new one.
 struct ClusterRecord {
   uint32_t number = 0;  // Clusters are numbered from 0 in the order of their creation.
-  uint64_t id = 0;      // Zero until a member has started.
+  uint64_t id = 0;      // The id is 0 until a member has started.
   // The cluster must hold all writes of `parent` up to `inherited_revision`.
   const ClusterRecord* parent = nullptr;
   int64_t inherited_revision = 0;
@@ -40,15 +40,15 @@ struct ClusterRecord {
   std::shared_ptr<const znodes::model::Model> imported_znodes;
 
   History history{0};
-  int64_t newest_revision = 0;  // The highest revision that a client has seen.
-  int64_t newest_zxid = 0;      // The highest zxid that a member has applied.
-  // The values that clients have seen, by key and by the revision that wrote them.
+  int64_t newest_revision = 0;  // Holds the highest revision that a client has seen.
+  int64_t newest_zxid = 0;      // Holds the highest zxid that a member has applied.
+  // Holds the values that clients have seen, by key and by the revision that wrote them.
   std::map<uint32_t, std::map<int64_t, uint64_t>> versions;
 };
 
-// The parameters that a run draws at its start, in addition to its Scenario.
+// Tuning holds the parameters that a run draws at its start, in addition to its Scenario.
 struct Tuning {
-  uint32_t disk_engine_ppm = 0;  // The probability that a new member uses the disk engine.
+  uint32_t disk_engine_ppm = 0;  // A new member uses the disk engine with this probability.
   uint64_t engine_variant = 0;
   bool links_checkpoints = false;
   bool backups_are_images = false;
@@ -58,7 +58,7 @@ struct Tuning {
   const char* jwt_method = nullptr;  // Null selects simple tokens.
   bool restricts_hosts = false;      // If true, members have --host-whitelist and --cors.
   bool compacts_by_time = false;
-  bool logs_everything = false;  // If false, only a run that is observed formats its log lines.
+  bool logs_everything = false;  // If this is false, log lines are formatted only in a run that has an Observer.
   uint64_t recording_bytes = 0;
   // The checks of the typed clients assume that all clocks run at the same rate, so their runs have no clock drift.
   bool has_typed_clients = false;
@@ -80,7 +80,7 @@ struct Context {
   void Log(uint32_t server, std::string_view text) const;
   // Returns how long a fault or a delay of the operator lasts.
   int64_t DrawDuration() { return world.choices.Between(1000, 1000 + world.scenario.fault_duration_max_micros); }
-  // Requires: `items` is not empty.
+  // Returns a random element of `items`, which must not be empty.
   template <typename T>
   T Pick(const std::vector<T>& items) {
     return items[world.choices.Below(items.size())];

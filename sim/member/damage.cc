@@ -11,7 +11,7 @@ namespace {
 
 using runtime::MemoryDisk;
 
-// Returns one of the three parts of a data directory.
+// Returns one of the three parts of a data directory at random: member.json, member/ or keys/.
 std::string DrawPart(Context& context) {
   return kDataDirectory + context.Pick<std::string>({"/member.json", "/member", "/keys"});
 }

@@ -50,13 +50,14 @@ class WalWriter {
   uint32_t crc_ = 0;
 };
 
-// The effect of an entry on the keys. An empty key means none, and a missing value means a deletion.
+// KeyChange is the effect of a log entry. An empty key means no effect, and a missing value means a deletion.
 struct KeyChange {
   std::string key;
   std::optional<std::string> value;
 };
 
-// All of these messages have a user's or a role's name as their first field, and ignore or default the others.
+// Draws one of etcd's auth requests. Each has a user's or a role's name as its first field, and its other fields are
+// ignored or have defaults.
 void DrawAuthCommand(Choices& choices, EtcdCommand& command) {
   using Field = std::string* (EtcdCommand::*)();
   constexpr Field kFields[] = {&EtcdCommand::mutable_auth_user_add,

@@ -9,17 +9,18 @@
 
 namespace lockstep::sim::member {
 
-// Every file has a record with this content.
+// Every WAL file has a metadata record with this content.
 inline constexpr const char* kEtcdWalMetadata = "metadata";
 
 struct EtcdWal {
   std::map<std::string, std::string> files;  // The key is the file's name.
-  // The keys and values that result from the member's Raft log. The files also hold entries that Raft has truncated,
-  // and may end within a record.
+  // Holds the keys and values that result from the member's Raft log. `files` also contains entries that Raft has
+  // truncated, and may end within a record.
   std::map<std::string, std::string> keys;
 };
 
-// The first entry has index 1. The entries change only keys that begin with `prefix`, and none may exist yet.
+// Draws a WAL whose first entry has index 1. The entries change only keys that begin with `prefix`, and no such key may
+// exist yet.
 EtcdWal DrawEtcdWal(Choices& choices, const std::string& prefix);
 
 }  // namespace lockstep::sim::member

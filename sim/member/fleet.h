@@ -23,7 +23,7 @@ class Fleet {
   Host& stranger() { return hosts_.back(); }
   std::deque<Host>& all() { return hosts_; }
 
-  // Returns the hosts, without the stranger, that satisfy `wanted`.
+  // Returns the hosts that satisfy `wanted`, excluding stranger().
   std::vector<Host*> Select(const std::function<bool(const Host&)>& wanted) {
     std::vector<Host*> selected;
     for (Host& host : hosts_) {
@@ -31,7 +31,7 @@ class Fleet {
     }
     return selected;
   }
-  // Returns one of them at random, or null if there is none.
+  // Returns a random host among those that Select returns, or null if there is none.
   Host* Pick(const std::function<bool(const Host&)>& wanted) {
     const std::vector<Host*> selected = Select(wanted);
     return selected.empty() ? nullptr : context_.Pick(selected);

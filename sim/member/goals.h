@@ -1,4 +1,4 @@
-// The situations that a campaign of the member stack must reach. Counters::service counts them.
+// This file lists the situations that a campaign of the member stack must reach. Counters::service counts them.
 #ifndef LOCKSTEP_SIM_MEMBER_GOALS_H_
 #define LOCKSTEP_SIM_MEMBER_GOALS_H_
 

@@ -27,7 +27,7 @@ std::string_view MessageOf(std::string_view line) {
 
 }  // namespace
 
-// What runs in a process.
+// Program holds the objects that live in one process.
 struct Host::Program {
   Program(Context& context, uint32_t number, runtime::Settings given)
       : settings(std::move(given)),
@@ -41,7 +41,7 @@ struct Host::Program {
   const runtime::Settings settings;
   std::string last_error;
   const runtime::LogLines log;
-  std::optional<runtime::MemberServer> server;  // It is empty while the restore command runs.
+  std::optional<runtime::MemberServer> server;  // The server is absent while the restore command runs.
   std::unique_ptr<Guest> guest;
 };
 
@@ -107,7 +107,7 @@ void Host::Crash() {
 }
 
 void Host::Shutdown() {
-  // As lockstepd, a process that has not started exits at once.
+  // Like lockstepd, a process that has not finished starting exits at once.
   if (state() == nullptr) return Crash();
   if (std::exchange(is_stopping_, true)) return;
   process_->tasks().RunAfter(0, [this] {
@@ -128,7 +128,7 @@ void Host::SetGuest(std::unique_ptr<Guest> guest) { program_->guest = std::move(
 
 bool Host::has_guest() const { return program_->guest != nullptr; }
 
-// ---- The life of a process.
+// ---- Starting and ending processes.
 
 void Host::StartSoon(int64_t delay_micros) {
   restart_timer_.Set(delay_micros, [this] { Start(); });
@@ -194,7 +194,7 @@ void Host::OnStarted() {
   restore_.End();
   if (std::exchange(is_forcing_, false)) {
     context_.Reach(Goal::kForced);
-    // Operators sometimes forget to take the flag out again.
+    // Operators sometimes forget to remove --force-new-cluster afterwards.
     line_.forces_new_cluster = world_.choices.Below(2) != 0;
   }
   was_started_with_force_ = settings.forces_new_cluster;

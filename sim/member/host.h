@@ -1,7 +1,8 @@
 // Host is one simulated machine: a disk, and a supervisor that keeps a MemberServer running on it.
 //
-// It checks the properties that concern a single member: a start or a process fails only for a reason that the run has
-// given it, a restart loses no committed entry, and a member has the identity of the cluster that it is meant for.
+// It checks the properties that concern a single member: a start or a process fails only for a reason that the
+// simulator has caused, a restart loses no committed entry, and a member has the identity of the cluster that it is
+// meant for.
 #ifndef LOCKSTEP_SIM_MEMBER_HOST_H_
 #define LOCKSTEP_SIM_MEMBER_HOST_H_
 
@@ -35,14 +36,14 @@ class Host {
  public:
   using DamageMaker = std::function<std::optional<Damage>(runtime::MemoryDisk&)>;
 
-  // What the operator expects of the member, besides running.
+  // Expectation says whether the operator expects the member to exit, and why.
   enum class Expectation : uint8_t {
     kNone,
-    kRemoval,  // It may exit because it has been removed.
-    kRefusal,  // It may exit for any reason, and must not become ready.
+    kRemoval,  // The member may exit because it has been removed.
+    kRefusal,  // The member may exit for any reason, and must not become ready.
   };
 
-  // A part of the program that embeds the member. It ends with the process, before the server does.
+  // A Guest is a part of the program that embeds the member. It is destroyed with the process, before the server is.
   class Guest {
    public:
     virtual ~Guest() = default;
@@ -62,14 +63,14 @@ class Host {
   void ForceNewCluster(ClusterRecord& cluster);
   // Kills the process and starts the next one on `disk`. Returns the previous disk.
   std::shared_ptr<runtime::MemoryDisk> SwapDisk(std::shared_ptr<runtime::MemoryDisk> disk);
-  // The supervisor restarts the member after either of these. Requires: can_be_stopped().
+  // The supervisor restarts the member after Crash or Shutdown. Both require can_be_stopped().
   void Crash();
   void Shutdown();
   // Damages the directory before the next start. After two failed starts the damage is undone.
   void DamageNextStart(DamageMaker make) { next_damage_ = std::move(make); }
   // The supervisor does not restart a member that has exited as expected.
   void Expect(Expectation expectation) { expectation_ = expectation; }
-  // Changes apply from the next start on.
+  // Changes to the command line apply from the next start on.
   CommandLine& command_line() { return line_; }
   const CommandLine& command_line() const { return line_; }
   // Calls `started` in a task of its own whenever a process begins to listen.
@@ -77,9 +78,9 @@ class Host {
 
   // ---- The embedding program.
 
-  // Returns null unless a process runs the server, which need not have started yet.
+  // Returns the server, which need not have started yet, or null if no process runs one.
   const runtime::MemberServer* server() const;
-  // These two require that server() is not null.
+  // SetGuest and has_guest require that server() is not null.
   void SetGuest(std::unique_ptr<Guest> guest);
   bool has_guest() const;
 
@@ -93,14 +94,14 @@ class Host {
   // ---- Status.
 
   uint32_t number() const { return number_; }
-  // Returns null if the host is unused.
+  // Returns the cluster of the installed member, or null if the host is unused.
   ClusterRecord* cluster() const { return cluster_; }
   // Returns a number that changes whenever the member gets another directory or cluster.
   uint64_t generation() const { return generation_; }
   // Returns null if no process runs.
   Process* process() const { return process_.get(); }
   bool can_be_stopped() const { return process_ != nullptr && !damage_.has_value(); }
-  // These two return null unless a member has started.
+  // state() and store() return null unless a member has started.
   const State* state() const;
   std::shared_ptr<kvsm::Machine> store() const;
   bool is_listening() const { return state() != nullptr && !is_stopping_; }
@@ -111,9 +112,9 @@ class Host {
   Expectation expectation() const { return expectation_; }
   // Returns true if the last successful start had --force-new-cluster. The next start would then ignore that flag.
   bool was_started_with_force() const { return was_started_with_force_; }
-  // Requires: was_ready().
+  // Returns the member's Raft id. Requires: was_ready().
   NodeId node_id() const { return node_id_; }
-  // The log holds all entries up to this index durably, and they are committed.
+  // Returns an index up to which all entries are committed, and durable in this member's log.
   Index stable_index() const { return stable_index_; }
   const runtime::MemoryDisk& disk() const { return *disk_; }
 
@@ -138,17 +139,17 @@ class Host {
   std::function<void()> started_callback_;
   uint64_t generation_ = 0;
 
-  // These describe the installed member.
+  // These fields describe the installed member.
   ClusterRecord* cluster_ = nullptr;
   CommandLine line_;
   std::shared_ptr<runtime::MemoryDisk> disk_;
   RestoreCommand restore_;
   DamageMaker next_damage_;
   std::optional<Damage> damage_;
-  int failed_starts_ = 0;  // These are the starts with `damage_`.
+  int failed_starts_ = 0;  // Counts the starts that have failed since `damage_` was applied.
   Expectation expectation_ = Expectation::kNone;
   bool has_exited_as_expected_ = false;
-  std::optional<bool> used_disk_engine_;  // It is set by the first successful start.
+  std::optional<bool> used_disk_engine_;  // The first successful start sets this.
   bool was_ready_ = false;
   bool is_forcing_ = false;
   bool was_started_with_force_ = false;
@@ -157,7 +158,7 @@ class Host {
   int64_t stable_revision_ = 0;
   int64_t stable_zxid_ = 0;
 
-  // These describe the current process.
+  // These fields describe the current process.
   std::unique_ptr<Process> process_;
   std::unique_ptr<Program> program_;
   bool is_ready_ = false;

@@ -1,4 +1,4 @@
-// The HttpExchanges for HTTP/1.1 and for WebSockets.
+// This file implements HttpExchange for HTTP/1.1 and for WebSockets.
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -60,18 +60,18 @@ class Http1Exchange : public HttpExchange {
   }
 
   const uint64_t variant_;
-  std::string withheld_body_;  // Sent after "100 Continue" arrives.
+  std::string withheld_body_;  // This body is sent after "100 Continue" arrives.
   std::unique_ptr<runtime::Http1Parser> parser_ = MakeParser();
 };
 
-// The framing is written from RFC 6455 here, and shares no code with the server's.
+// WebSocketExchange implements the framing of RFC 6455 itself, and shares no code with the server.
 class WebSocketExchange final : public Http1Exchange {
  public:
   using Http1Exchange::Http1Exchange;
 
  private:
   static constexpr uint8_t kFinal = 0x80, kContinuation = 0, kText = 1, kClose = 8, kPing = 9, kPong = 10;
-  // The sample key and its digest from section 1.3 of the RFC.
+  // The sample key and its digest come from section 1.3 of RFC 6455.
   static constexpr const char* kKey = "dGhlIHNhbXBsZSBub25jZQ==";
   static constexpr const char* kAccept = "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=";
 

@@ -1,4 +1,4 @@
-// The HttpExchange for HTTP/2, on nghttp2's client.
+// This file implements HttpExchange for HTTP/2, using nghttp2's client.
 #include <nghttp2/nghttp2.h>
 
 #include <utility>
@@ -76,7 +76,7 @@ class Http2Exchange final : public HttpExchange {
     nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, &window, 1);
     std::map<std::string, std::string> fields = call_.headers;
     const auto host = fields.extract("host");
-    // The map puts these names first, as the protocol requires.
+    // Pseudo-headers sort first in the map, which is the order that HTTP/2 requires.
     fields.insert({{":method", call_.method},
                    {":scheme", "http"},
                    {":path", call_.target},
@@ -113,7 +113,7 @@ class Http2Exchange final : public HttpExchange {
     Write(std::move(out));
   }
 
-  std::vector<size_t> sent_;  // The number of body bytes that each stream has sent.
+  std::vector<size_t> sent_;  // Counts the body bytes that each stream has sent.
   nghttp2_session* session_ = nullptr;
 };
 

@@ -20,10 +20,10 @@ enum class Protocol : uint8_t { kHttp1, kHttp2, kWebSocket };
 struct HttpCall {
   Protocol protocol = Protocol::kHttp1;
   std::string address;
-  std::string method = "POST";  // A WebSocket ignores it.
+  std::string method = "POST";  // A WebSocket ignores the method.
   std::string target;
-  std::map<std::string, std::string> headers;  // The names are in lower case.
-  std::string body;                            // A WebSocket sends it as one message.
+  std::map<std::string, std::string> headers;  // Header names are in lower case.
+  std::string body;                            // A WebSocket sends the body as one message.
   // If this is not empty, it is sent in place of an HTTP/1 request, or of a WebSocket's frames.
   std::string raw;
   // These two fields apply to HTTP/2. `keeps_sending` keeps the request stream open. `unread_copies` repeats the
@@ -33,13 +33,13 @@ struct HttpCall {
 };
 
 struct HttpResult {
-  int status = 0;                              // 0 until the headers arrive; 200 for an accepted WebSocket.
-  std::map<std::string, std::string> headers;  // Includes HTTP/2's trailers.
+  int status = 0;  // The status is 0 until the headers arrive, and 200 for an accepted WebSocket.
+  std::map<std::string, std::string> headers;  // HTTP/2's trailers are included.
   std::string body;                            // Each message of a WebSocket is one line.
-  int close_code = 0;                          // The code of a WebSocket's Close frame.
+  int close_code = 0;                          // Holds the status code of a WebSocket's Close frame.
   bool is_complete = false;
-  std::string error;  // The reason why the response will never be complete.
-  // True if the server has violated the protocol.
+  std::string error;  // Says why the response will never be complete.
+  // Is true if the server has violated the protocol.
   bool is_malformed = false;
 
   bool has_ended() const { return is_complete || !error.empty(); }
@@ -82,7 +82,7 @@ class HttpExchange : private runtime::ConnectionHandler {
   std::unique_ptr<runtime::Connection> connection_;
 };
 
-// HttpExchange::Start uses these.
+// HttpExchange::Start calls one of these factories, depending on the protocol.
 std::unique_ptr<HttpExchange> MakeHttp1Exchange(Choices& choices, HttpCall call);
 std::unique_ptr<HttpExchange> MakeHttp2Exchange(HttpCall call);
 std::unique_ptr<HttpExchange> MakeWebSocketExchange(Choices& choices, HttpCall call);

@@ -26,7 +26,7 @@ HttpCall PageRequest(Context& context, const Host& host, std::string target) {
           .target = std::move(target)};
 }
 
-// A load balancer sends clients to a member that passes these checks, so it must not be behind.
+// Calls a health check. A load balancer sends clients to a member that passes, so such a member must not be behind.
 void CheckHealth(Context& context, Api& api, const Host& host) {
   const char* const target =
       context.Pick<const char*>({"/health", "/readyz", "/readyz?verbose", "/readyz/linearizable_read"});
@@ -65,7 +65,7 @@ void CheckMetrics(Context& context, Api& api, const Host& host) {
   });
 }
 
-// These pages have the same status in every state of the cluster.
+// Fetches one of the pages whose HTTP status does not depend on the state of the cluster, and checks it.
 void CheckPage(Context& context, Api& api, const Host& host) {
   struct Page {
     const char* method;

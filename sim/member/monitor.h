@@ -1,4 +1,4 @@
-// The requests of monitoring tools: HTTP pages, and the health check and reflection of gRPC.
+// This file simulates monitoring tools, which fetch HTTP pages and call gRPC's health check and reflection.
 #ifndef LOCKSTEP_SIM_MEMBER_MONITOR_H_
 #define LOCKSTEP_SIM_MEMBER_MONITOR_H_
 
@@ -8,7 +8,7 @@
 
 namespace lockstep::sim::member {
 
-// Sends one such request to `host`, and checks the response. The arguments must outlive the run.
+// Sends one monitoring request to `host`, and checks the response. The arguments must outlive the run.
 void SendMonitoringRequest(Context& context, Api& api, const Host& host);
 
 }  // namespace lockstep::sim::member

@@ -27,7 +27,7 @@ class Nemesis {
   void Tick();
   void StrikeNetwork();
   void StrikeProcesses();
-  // `fault` is kPause or kSuspend.
+  // Draws whether to pause or suspend a process. `fault` is kPause or kSuspend.
   void MaybePause(Fault fault);
   void MaybeSetWallClock();
   void StrikeDirectories();
@@ -37,7 +37,7 @@ class Nemesis {
   // Returns a host whose process can be stopped if `fault` is injected now, and otherwise null.
   Host* Victim(Fault fault);
   Host* Leader();
-  // Stops a member in one of the two ways. The supervisor starts it again.
+  // Stops a member by a crash or by a clean shutdown. The supervisor starts it again.
   void Restart(Host& host);
 
   Context& context_;

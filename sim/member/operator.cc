@@ -32,7 +32,7 @@ constexpr int64_t kLateAdditionMicrosMax = 5'000'000;
 constexpr size_t kMembersMax = 5;
 constexpr size_t kClustersMax = 3;
 // A leader samples its peers' acknowledged positions once per second.
-constexpr int64_t kWitnessMicros = 1'200'000;
+constexpr int64_t kPositionSampleMicros = 1'200'000;
 
 bool HasStored(const Host& host, const NodeSet& voters) {
   if (host.state() == nullptr) return false;
@@ -204,7 +204,7 @@ void Operator::Restore() {
   if (context_.clusters.size() == kClustersMax) return;
   world_.Inject(Fault::kRestore, FaultPhase::kOnce, kNoNode);
   Choices& choices = world_.choices;
-  // The same servers and flags as before are what an operator is most likely to use.
+  // An operator is most likely to restore onto the same servers, with the same flags.
   std::vector<uint32_t> servers = MemberNumbers();
   if (choices.Below(2) != 0) {
     std::set<uint32_t> drawn;
@@ -258,7 +258,7 @@ void Operator::InstallRestored(const std::vector<uint32_t>& servers,
   if (begins_wrong) InstallDifferently(servers, backups.back());
   for (size_t i = 0; i < servers.size(); ++i) {
     const uint32_t server = servers[i];
-    // The member that was restored differently comes last, so that the others meet it first.
+    // The member that was restored with other data or flags comes last, so that the others meet it first.
     if (begins_wrong && server == servers.back()) procedure_.Sleep(kRefusalReportMicros);
     procedure_.Do([this, server, servers, backup = backups[i]] {
       Host& host = fleet_[server];
@@ -328,7 +328,7 @@ void Operator::CopyDirectory() {
   context_.Log(host->number(), "the directory is copied");
 }
 
-bool Operator::IsWitnessed(const OlderCopy& copy) {
+bool Operator::LeaderKnowsNewerState(const OlderCopy& copy) {
   if (copy.host == nullptr || copy.host->generation() != copy.generation || !fleet_.IsMember(*copy.host)) return false;
   const auto knows_more = [&copy](const Host* leader) {
     const State* const state = leader->state();
@@ -341,12 +341,12 @@ bool Operator::IsWitnessed(const OlderCopy& copy) {
 }
 
 void Operator::TryOlderCopy() {
-  if (!IsWitnessed(copy_)) return;
+  if (!LeaderKnowsNewerState(copy_)) return;
   const Term term = copy_.host->state() == nullptr ? 0 : copy_.host->state()->current_term;
-  procedure_.Sleep(kWitnessMicros);
+  procedure_.Sleep(kPositionSampleMicros);
   procedure_.Do([this, term] {
     Host& host = *copy_.host;
-    if (!IsWitnessed(copy_) || host.state() == nullptr || host.state()->current_term != term) return;
+    if (!LeaderKnowsNewerState(copy_) || host.state() == nullptr || host.state()->current_term != term) return;
     world_.Inject(Fault::kOlderCopy, FaultPhase::kOnce, {host.number(), 0});
     const std::shared_ptr<runtime::MemoryDisk> newest = host.SwapDisk(copy_.disk);
     host.Expect(Host::Expectation::kRefusal);

@@ -22,7 +22,7 @@ class Operator {
   Operator(Context& context, Fleet& fleet, Api& api)
       : context_(context), world_(context.world), fleet_(fleet), api_(api), procedure_(context, fleet, api) {}
 
-  // Starts the founders.
+  // Bootstraps the first cluster by starting its initial members.
   void Found();
 
   // Each of these begins a procedure if the cluster allows it. Requires: procedure().is_idle().
@@ -33,9 +33,9 @@ class Operator {
 
   // Keeps a copy of a member's directory.
   void CopyDirectory();
-  // Appends steps that start that member on the copy, and require that it is refused. The manual promises this only if
-  // a member that has seen the newer state is reachable, so call it after the faults have ended. Requires:
-  // procedure().is_idle().
+  // Appends steps that restart a member on the copy made by CopyDirectory, and require that it is refused. The manual
+  // promises this only if a member that has seen the newer state is reachable, so call it after the faults have ended.
+  // Requires: procedure().is_idle().
   void TryOlderCopy();
 
   Procedure& procedure() { return procedure_; }
@@ -65,7 +65,7 @@ class Operator {
   void CheckImportedKeys(const std::string& prefix, const std::map<std::string, std::string>& expected);
   // Waits until every member has been ready, and has stored a committed configuration of exactly these members.
   void Settle();
-  bool IsWitnessed(const OlderCopy& copy);
+  bool LeaderKnowsNewerState(const OlderCopy& copy);
 
   Context& context_;
   World& world_;

@@ -22,7 +22,7 @@ class Procedure : public StepQueue {
 
   // Makes each attempt on a randomly chosen member of the newest cluster that accepts connections.
   void RetryOnMember(std::string what, std::function<void(const Host&, Done)> attempt);
-  // Sends a request as root to any such member, until it succeeds or fails with `already_done`.
+  // Sends a request as root through RetryOnMember, until it succeeds or fails with `already_done`.
   template <typename Response, typename Request>
   void Send(const Method& method, Request request, kvsm::Error already_done) {
     RetryOnMember(method.json_path, [=, this](const Host& host, Done done) {

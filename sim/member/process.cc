@@ -82,7 +82,7 @@ void Process::DrawStartupFaults(bool rewrites_directory) {
   // A plain start has a few operations, and an engine switch or a restore has hundreds.
   const bool may_die = world_.faults_on && world_.scenario.fault_ppm[Fault::kCrashAtStartup] != 0;
   const bool dies = rewrites_directory && may_die ? choices.Below(3) != 0 : world_.Strikes(Fault::kCrashAtStartup);
-  // A start commits each stage by replacing a small file. A death just before that leaves the most to repair.
+  // A start commits each stage by replacing a small file. A crash just before that leaves the most to repair.
   if (dies && choices.Below(3) == 2) {
     replacements_until_death_ = 1 + choices.Below(3);
   } else if (dies) {

@@ -41,7 +41,7 @@ class Process final : public runtime::MemberEnvironment, private runtime::DiskFa
   // Cancels the death and the stat failure drawn for the startup. The process may die at any later file operation.
   void EndStartup();
   void SlowDiskUntil(int64_t micros) { slow_until_ = micros; }
-  // The disk has almost no free space until that time. The next process finds it with space again.
+  // Leaves the disk almost no free space until the time `micros`. The next process finds it with space again.
   void FillDiskUntil(int64_t micros);
   void FailSyncsUntil(int64_t micros) { syncs_fail_until_ = micros; }
   void Kill();
@@ -55,7 +55,8 @@ class Process final : public runtime::MemberEnvironment, private runtime::DiskFa
 
   // Call this before destroying what runs in the process.
   void BeginTeardown();
-  // Call this afterwards. It returns the disk as the process has left it, with its unsynced writes.
+  // Call this after destroying what ran in the process. It returns the disk as the process left it, with its unsynced
+  // writes.
   std::shared_ptr<runtime::MemoryDisk> EndTeardown();
 
   // ---- MemberEnvironment.

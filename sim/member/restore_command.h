@@ -1,6 +1,7 @@
 // RestoreCommand runs `lockstepd restore` on one host, repeatedly if a crash or a fault interrupts it.
 //
-// It checks that a damaged backup is refused, and that the command fails only for a reason that the run has given it.
+// It checks that a damaged backup is refused, and that the command fails only for a reason that the simulator has
+// caused.
 #ifndef LOCKSTEP_SIM_MEMBER_RESTORE_COMMAND_H_
 #define LOCKSTEP_SIM_MEMBER_RESTORE_COMMAND_H_
 
@@ -35,12 +36,12 @@ class RestoreCommand {
   // `context` outlives this object.
   RestoreCommand(Context& context, uint32_t server) : context_(context), server_(server) {}
 
-  // Makes the command due, with `backup` as its input.
+  // Makes the next process run the restore, with `backup` as its input.
   void Begin(Backup backup) {
     backup_ = std::move(backup);
     stage_ = Stage::kDue;
   }
-  // Makes the command due again, after a server has refused the directory of an interrupted one.
+  // Makes the next process run the restore again, after a server has refused the directory of an interrupted restore.
   void Repeat() { stage_ = Stage::kDue; }
   void End() { stage_ = Stage::kDone; }
   // Draws whether the operator repeats an interrupted command, or starts the server on what it has left on `disk`.

@@ -13,12 +13,13 @@ namespace lockstep::sim::member {
 
 struct RpcResponse {
   std::vector<std::string> messages;
-  std::optional<runtime::RpcStatus> status;  // Empty until the call has ended.
+  std::optional<runtime::RpcStatus> status;  // The status is empty until the call has ended.
 };
 
-// The messages are serialized protocol buffers.
+// Decodes a gRPC response. The resulting messages are serialized protocol buffers.
 RpcResponse DecodeGrpcResponse(const HttpResult& result);
-// The messages are JSON. `streams` is true if the method has a stream of responses.
+// Decodes a response of the gateway, whose messages are JSON. `streams` is true if the method has a stream of
+// responses.
 RpcResponse DecodeGatewayResponse(const HttpResult& result, bool streams);
 
 }  // namespace lockstep::sim::member

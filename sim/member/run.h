@@ -8,7 +8,7 @@
 
 namespace lockstep::sim {
 
-// Runs a scenario of any stack. Those without a run loop of their own go to RunWithDiskEngine.
+// Runs a scenario of any stack. Stacks without a run loop of their own are passed to RunWithDiskEngine.
 RunResult RunAnyStack(const Scenario& scenario, Choices& choices, Observer* observer = nullptr,
                       const Checks& checks = {});
 

@@ -46,7 +46,7 @@ class Simulation {
         zookeeper_(context_, fleet_),
         nemesis_(context_, fleet_, api_, operator_, auth_, zookeeper_),
         recovery_(context_, fleet_, api_) {}
-  // The processes end first, because they call the clients' connections.
+  // The processes are destroyed first, because they call into the clients' connections.
   ~Simulation() {
     for (Host& host : fleet_.all()) host.Retire();
   }

@@ -19,9 +19,9 @@ constexpr size_t kBytesPerRound = 32 << 10;
 constexpr int64_t kRoundMicros = 2'000;
 constexpr int kPausedRoundsMax = 20;
 
-// The state that the client and the member's end of the connection share.
+// Pipe holds the state that the client and the member's end of the connection share.
 struct Pipe {
-  runtime::ConnectionHandler* handler = nullptr;  // It is null once the member has closed the connection.
+  runtime::ConnectionHandler* handler = nullptr;  // The handler is null once the member has closed the connection.
   bool is_paused = false;
   int paused_rounds = 0;
   size_t request_bytes = 0;

@@ -1,4 +1,4 @@
-// A client that pipelines requests on one connection and never reads a response.
+// A stalled client pipelines requests on one connection, and never reads a response.
 //
 // MemoryNetwork has no flow control, so this client is its own Connection. What the member has written to it, plus the
 // requests that the member has read and not answered, must stay within kClientBufferBytes.
@@ -10,7 +10,7 @@
 
 namespace lockstep::sim::member {
 
-// The client lives in the host's process, and leaves soon after the member has stopped reading.
+// Starts a stalled client, which runs in the host's process and disconnects soon after the member has stopped reading.
 // Requires: host.is_listening().
 void StartStalledClient(Context& context, const Host& host);
 

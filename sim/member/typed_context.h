@@ -1,4 +1,4 @@
-// What the simulated users of the typed C++ API (server/kv) share.
+// This file holds what the simulated users of the typed C++ API (server/kv) share.
 #ifndef LOCKSTEP_SIM_MEMBER_TYPED_CONTEXT_H_
 #define LOCKSTEP_SIM_MEMBER_TYPED_CONTEXT_H_
 
@@ -16,23 +16,24 @@
 
 namespace lockstep::sim::member {
 
-// What the typed clients of one cluster have seen.
+// TypedLedger records what the typed clients of one cluster have seen.
 struct TypedLedger {
   std::set<uint64_t> refused_values;
   std::map<uint64_t, int64_t> revisions_of_values;
   int64_t last_token = 0;
-  // This points to the time until which the holder of the lock relies on it. It expires when the holder gives it up.
+  // Points to the time until which the lock's holder relies on the lock. The pointer expires when the holder gives the
+  // lock up.
   std::weak_ptr<const int64_t> lock_expiry;
 };
 
-// One client and its surroundings.
+// TypedContext gives one typed client access to its cluster and to the run.
 struct TypedContext {
   kv::internal::Caller& caller() const { return core->caller; }
   Choices& choices() const { return context.world.choices; }
   // Returns a key that no other kind of client uses.
   std::string Key(const std::string& name) const { return "t/" + std::to_string(cluster.number) + "/" + name; }
   int64_t DrawDeadline() const { return caller().now() + context.Pick<int64_t>({2'000'000, 300'000, 5'000}); }
-  // A process that has died finishes its task, but what it sees then means nothing.
+  // Returns true if the client's process has died. A dead process finishes its task, but its results are not checked.
   bool is_dead() const { return process != nullptr && process->is_dead(); }
   void Require(bool condition, const std::string& property, const std::string& evidence) const {
     if (!condition && !is_dead()) context.world.Fail(property, kNoNode, "typed client: " + evidence);
@@ -59,7 +60,7 @@ struct TypedContext {
   Context& context;
   ClusterRecord& cluster;
   TypedLedger& ledger;
-  const Process* const process;  // It is null for a remote client.
+  const Process* const process;  // The process is null for a remote client.
   std::unique_ptr<kv::internal::ClientCore> core;
   runtime::Lifetime lifetime = {};
 };

@@ -55,7 +55,7 @@ void RunNestedTxn(const TypedContext& client, int64_t deadline) {
 }
 
 void DeleteScratch(const TypedContext& client, int64_t deadline) {
-  // Half of these ranges are empty.
+  // Half of the deletions use an empty key range.
   const bool is_empty = client.choices().Below(2) != 0;
   const KeyRange keys = KeyRange::Between(client.Key("s"), is_empty ? "" : client.Key("t"));
   const auto check = [&client, is_empty](const Result<kv::DeleteResponse>& response) {

@@ -1,4 +1,4 @@
-// Simulated uses of the typed API's remaining operations: ranges, deletions, compaction, members and backups.
+// This file exercises the typed API's ranges, deletions, compaction, membership calls and backups.
 #ifndef LOCKSTEP_SIM_MEMBER_TYPED_ERRANDS_H_
 #define LOCKSTEP_SIM_MEMBER_TYPED_ERRANDS_H_
 
@@ -7,7 +7,7 @@
 
 namespace lockstep::sim::member {
 
-// Makes one such call, and checks its result.
+// Makes one randomly chosen call, and checks its result.
 void RunTypedErrand(const TypedContext& client, Fleet& fleet);
 
 }  // namespace lockstep::sim::member

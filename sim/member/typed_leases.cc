@@ -12,7 +12,7 @@ using kv::Empty;
 using kv::Result;
 using kv::internal::Ownership;
 
-// Returns events that keep `expiry` at the time until which the lease can be relied on.
+// Returns callbacks that keep `expiry` at the time until which the lease can be relied on.
 kv::internal::LeaseEvents TrackExpiry(const std::shared_ptr<int64_t>& expiry) {
   return {.renewed = [expiry](int64_t micros) { *expiry = micros; },
           .lost = [expiry](const absl::Status&) { *expiry = 0; }};

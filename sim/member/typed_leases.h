@@ -1,4 +1,4 @@
-// Simulated uses of the typed API's locks, elections and leases.
+// This file exercises the typed API's locks, elections and leases.
 #ifndef LOCKSTEP_SIM_MEMBER_TYPED_LEASES_H_
 #define LOCKSTEP_SIM_MEMBER_TYPED_LEASES_H_
 
@@ -10,7 +10,7 @@ namespace lockstep::sim::member {
 // fencing tokens must grow, and a holder that has released the lock must not be able to write under it.
 void UseLock(const TypedContext& client);
 
-// Waits for a holder of that lock, as the observer of an election does.
+// Waits until the cluster's lock has a holder, as the observer of an election does.
 void ObserveElection(const TypedContext& client);
 
 // Grants a lease, keeps it alive for a while, and revokes it. The lease must exist while its keeper relies on it.

@@ -19,7 +19,7 @@ class TypedRegisters {
  public:
   // The arguments outlive this object.
   TypedRegisters(const TypedContext& client, Workload& workload) : client_(client), workload_(workload) {}
-  // The operations that are open get an unknown outcome.
+  // Pending operations get an unknown outcome.
   ~TypedRegisters();
 
   // Starts a few operations at once, and a watch if there is none.
@@ -35,11 +35,11 @@ class TypedRegisters {
 
   const TypedContext& client_;
   Workload& workload_;
-  std::map<uint32_t, Command> open_;  // The key is the client's number in the history.
+  std::map<uint32_t, Command> open_;  // Maps a client's number in the history to its pending operation.
   bool is_watching_ = false;
   int64_t first_revision_ = 0;
   int64_t watched_revision_ = 0;
-  std::map<int64_t, uint64_t> events_;  // These are the values by revision.
+  std::map<int64_t, uint64_t> events_;  // Maps each revision that the watch has delivered to its value.
 };
 
 }  // namespace lockstep::sim::member

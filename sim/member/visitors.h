@@ -16,7 +16,7 @@ class Visitors {
   Visitors(Context& context, Fleet& fleet, Api& api)
       : context_(context), fleet_(fleet), api_(api), administrator_(context, fleet, api), timer_(context.tasks) {}
 
-  // Visitors come from Start until Stop.
+  // Visitors make calls from Start until Stop.
   void Start();
   void Stop() { timer_.Stop(); }
 

@@ -44,7 +44,7 @@ class Workload {
   void Start();
   void Stop() { is_stopped_ = true; }
 
-  // Makes one call besides those of the clients. Only one such call may be open.
+  // Makes one call in addition to those of the regular clients. Only one such call may be pending.
   void CallOnce(const Host& host, OperationKind kind, uint32_t key, Done done);
   // Reads and checks the keys that the cluster of `host` has inherited. Requires: it has a parent.
   void ReadInherited(const Host& host, Done done);
@@ -52,12 +52,13 @@ class Workload {
   // Draws an operation for a client of another kind, and adds its invocation to the history. The operation gets a
   // client number that no open operation has.
   Command BeginGuest(ClusterRecord& cluster);
-  // `revision` is that of the write that the operation made or saw, and 0 if there is none.
+  // Completes an operation of BeginGuest. `revision` is that of the write that the operation made or saw, or 0 if there
+  // is none.
   void EndGuest(ClusterRecord& cluster, const Command& operation, Answer answer, uint64_t result, int64_t revision);
   // Returns the stored value that stands for a register's value.
   std::string TextOf(uint64_t value) const;
 
-  // Decides the histories of all clusters.
+  // Checks the histories of all clusters for linearizability.
   HistoryVerdict Finish();
 
  private:
@@ -79,8 +80,8 @@ class Workload {
   Fleet& fleet_;
   Api& api_;
   const uint32_t clients_;
-  std::vector<uint64_t> last_seen_;  // This is the value that a compare-and-set of each key expects.
-  std::set<uint32_t> guests_;        // These are the client numbers of the open operations of BeginGuest.
+  std::vector<uint64_t> last_seen_;  // Holds the last value seen for each key, which a compare-and-set expects.
+  std::set<uint32_t> guests_;        // Holds the client numbers of the pending operations of BeginGuest.
   uint64_t next_value_ = 1;
   uint64_t next_sequence_ = 1;
   bool is_stopped_ = false;

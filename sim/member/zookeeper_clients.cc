@@ -112,7 +112,7 @@ std::optional<zk::Target> ZooKeeperClients::Parts::PickTarget(const zk::Ledger* 
 }
 
 void ZooKeeperClients::Parts::BeforeApply(const Host& host, std::span<const runtime::Command> commands) {
-  // A process has no effect after its death, and a member that must be refused has a state of its own.
+  // A dead process has no effect, and a member that must be refused does not share the cluster's state.
   if (world_.over || &host == &fleet_.stranger() || host.cluster() == nullptr || host.process()->is_dead() ||
       host.expectation() == Host::Expectation::kRefusal) {
     return;

@@ -25,10 +25,10 @@ class ZooKeeperClients {
   // Requires: HasPort(host).
   void StartStalledClient(const Host& host);
 
-  // Appends steps to `recovery`: every port serves a new session, and all sessions, emptied
+  // Appends steps to `recovery`, which check that every port serves a new session, and that all sessions, emptied
   // containers and TTL nodes disappear.
   void PlanRecovery(Procedure& recovery);
-  // Checks that all members have the model's znodes. Requires: they have applied the whole log.
+  // Checks that all members have the model's znodes. Requires: the members have applied the whole log.
   void CheckFinalState();
 
  private:

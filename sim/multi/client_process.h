@@ -23,7 +23,7 @@ class Operation {
   // `done` receives true if the operation has succeeded.
   Operation(Context& context, GroupRecord& group, const Command& command, std::function<void(bool)> done);
 
-  // Only the first call has an effect.
+  // Records the operation's outcome. Only the first call has an effect.
   void End(Answer answer, uint64_t result, const absl::Status& status);
 
   GroupRecord& group() const { return group_; }
@@ -56,7 +56,7 @@ class ClientProcess final : private runtime::Entropy {
   uint64_t Draw() override { return random_.Bits(); }
 
   Choices random_;
-  std::map<uint32_t, std::shared_ptr<Operation>> operations_;  // The key is the client.
+  std::map<uint32_t, std::shared_ptr<Operation>> operations_;  // Maps each client to its latest operation.
   runtime::MemoryHost network_;
   std::optional<client::MultiCaller> caller_;
   std::optional<client::ObjectCaller> objects_;

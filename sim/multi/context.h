@@ -31,7 +31,7 @@ struct Context {
   int64_t election_micros() const { return world.scenario.election_timeout_micros; }
   // Returns the groups that clients may use and that no operator is destroying.
   std::vector<GroupRecord*> OpenGroups();
-  // Requires: `items` is not empty.
+  // Returns a random element of `items`, which must not be empty.
   template <typename T>
   T Pick(const std::vector<T>& items) {
     return items[world.choices.Below(items.size())];
@@ -42,7 +42,7 @@ struct Context {
   TaskList tasks;  // Runs the clients, the operator and the faults.
   StackWires wires;
   std::map<GroupId, GroupRecord> groups;
-  std::vector<NodeId> processes;  // It has the present id of each server's process, from server 1 on.
+  std::vector<NodeId> processes;  // Holds the current id of each server's process. Server n is at index n - 1.
   uint64_t processes_started = 0;
   // This is false once a process runs on an older copy of its directory, which breaks the assumptions of Raft.
   bool checks_steps = true;

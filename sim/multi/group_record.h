@@ -17,7 +17,7 @@ namespace lockstep::sim::multi {
 
 using runtime::GroupId;
 
-// These are the kinds that the machine factory knows.
+// MakeCheckedMachine accepts these kinds of state machine.
 inline constexpr char kRegistersKind[] = "registers";
 inline constexpr char kThreadedRegistersKind[] = "registers on a worker";
 inline constexpr char kObjectsKind[] = "objects";
@@ -28,10 +28,10 @@ inline std::string KeyName(uint32_t key) { return "key" + std::to_string(key); }
 struct ReplicaRecord {
   bool has_started = false;  // The replica has run, so its creation is durable.
   bool may_go = false;       // An operator has begun to remove the replica from its group or its process.
-  bool is_removed = false;   // Its process has reported a durable tombstone.
-  bool is_lost = false;      // Its data is gone or unusable, and an operator must replace it.
-  bool is_damaged = false;   // A bit of one of its files has been flipped.
-  bool has_thrown = false;   // Its state machine has thrown an injected exception.
+  bool is_removed = false;   // The replica's process has reported a durable tombstone.
+  bool is_lost = false;      // The replica's data is gone or unusable, and an operator must replace it.
+  bool is_damaged = false;   // A bit has been flipped in one of the replica's files.
+  bool has_thrown = false;   // The replica's state machine has thrown an injected exception.
 };
 
 struct GroupRecord {
@@ -43,16 +43,16 @@ struct GroupRecord {
   bool is_written = false;
   bool is_restored = false;
   bool is_open = false;       // Clients may use the group.
-  bool is_destroyed = false;  // An operator has begun to destroy it.
+  bool is_destroyed = false;  // An operator has begun to destroy the group.
   Configuration founders;
   NodeSet voters;  // These are the voters as of the operator's last completed procedure.
   std::map<NodeId, ReplicaRecord> replicas;
 
   spec::Monitor monitor;
   spec::RefinementChecker refinement;
-  absl::flat_hash_set<uint64_t> sent;  // It has the fingerprints of the messages that the replicas have sent.
+  absl::flat_hash_set<uint64_t> sent;  // Holds the fingerprints of the messages that the replicas have sent.
   History history{0};
-  std::map<Index, std::string> executed;  // It has the commands that the registers have executed.
+  std::map<Index, std::string> executed;  // Holds the commands that a register group has executed, by log index.
 };
 
 }  // namespace lockstep::sim::multi

@@ -31,7 +31,7 @@ class PendingCall {
 
 }  // namespace
 
-// What runs in a process. Each member may use those before it.
+// Program holds the objects that live in one process. Each field may use the fields declared before it.
 struct Host::Program {
   struct Mounted {
     std::shared_ptr<runtime::MemoryDisk> disk;
@@ -129,7 +129,7 @@ void Host::Retire() {
   start_timer_.Stop();
 }
 
-// ---- The life of a process.
+// ---- Starting and ending processes.
 
 void Host::StartSoon(int64_t delay_micros) {
   start_timer_.Set(delay_micros, [this] {
@@ -143,7 +143,8 @@ void Host::StartSoon(int64_t delay_micros) {
   });
 }
 
-// A process is told the ids that the others have at its start. It learns of later ones from them.
+// A process is configured with the ids that the other processes have when it starts. It learns later ids from its
+// peers.
 runtime::GroupSetOptions Host::MakeOptions() const {
   runtime::GroupSetOptions options = context_.tuning.process;
   options.id = id();

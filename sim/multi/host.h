@@ -25,9 +25,9 @@ class Host {
   uint32_t number() const { return number_; }
   NodeId id() const { return context_.processes[number_ - 1]; }
   runtime::MemoryDisk& disk() { return *disk_; }
-  // This is null while the machine has no process.
+  // Returns null while the machine has no process.
   Process* process() { return process_.get(); }
-  // These two are null unless the process is running.
+  // groups() and placement() return null unless the process is running.
   runtime::GroupSet* groups();
   runtime::Placement* placement();
   // Returns the replica of `group` if it has a driver that has not stopped, and null otherwise.
@@ -40,12 +40,12 @@ class Host {
   void Call(std::function<void(runtime::Completion)> action, runtime::Completion done);
   // Returns the running process's view of a disk for backups, which has no faults.
   runtime::Files& Mount(std::shared_ptr<runtime::MemoryDisk> disk);
-  // These two require a process.
+  // Crash and Shutdown require that the host has a process.
   void Crash();
   void Shutdown();
   // Ends the process, and starts the next one on `disk`.
   void ReplaceDisk(std::shared_ptr<runtime::MemoryDisk> disk);
-  // Ends the process for good.
+  // Ends the process, and never starts another.
   void Retire();
 
   // ---- The run loop.

@@ -1,4 +1,4 @@
-// The state machines of the simulated groups, with the checks of what they apply.
+// This file has the state machines of the simulated groups, and the checks of the commands that they apply.
 #ifndef LOCKSTEP_SIM_MULTI_MACHINES_H_
 #define LOCKSTEP_SIM_MULTI_MACHINES_H_
 
@@ -22,12 +22,12 @@ inline constexpr char kInjectedException[] = "an injected exception";
 // A register group is a MapMachine. Each value has a number that is unique in the run, and names the group that it was
 // written to. The value 0 is the empty string, which a register has at first.
 std::string EncodeRegisterValue(uint64_t value, GroupId group, size_t padding_bytes);
-// Returns nullopt if `text` is not such a value.
+// Returns the number in a result of EncodeRegisterValue, or nullopt if `text` is malformed.
 std::optional<uint64_t> DecodeRegisterValue(std::string_view text);
 
 class CheckedMachine : public runtime::ReplicaMachine {
  public:
-  // Returns null for a register group.
+  // Returns the object store's replica, or null for a register group.
   virtual runtime::objects::ObjectReplica* objects() = 0;
 };
 

@@ -18,7 +18,7 @@ Nemesis::Nemesis(Context& context, Hosts& hosts, Operator& person, Workload& wor
       tick_timer_(context.tasks),
       cut_timer_(context.tasks) {}
 
-// Founding needs all founders, so the first groups get a moment without periodic faults.
+// Bootstrap needs all initial members, so the first groups get a short time without periodic faults.
 void Nemesis::Start() {
   tick_timer_.Set(world_.choices.Between(1, 4 * context_.election_micros()), [this] { Tick(); });
 }
@@ -96,7 +96,7 @@ void Nemesis::StrikeDisks() {
   if (Host* host = Victim(Fault::kSyncFailure)) {
     host->process()->FailSyncsUntil(world_.now + context_.DrawDuration() / 4);
   }
-  // Bit rot has little to aim at in a short run, so each interval has several chances.
+  // A short run has few files that bit rot can damage, so each interval makes several attempts.
   for (int chance = 0; chance < 4; ++chance) {
     if (world_.Strikes(Fault::kDamagedBlock)) DamageFile();
   }
@@ -106,7 +106,7 @@ void Nemesis::StrikeDisks() {
   }
 }
 
-// This flips a bit of a pack or of a snapshot. Only a replica whose whole log is committed is damaged, so that another
+// Flips a bit of a pack or of a snapshot. Only a replica whose whole log is committed is damaged, so that another
 // replica has had each of its chunks.
 void Nemesis::DamageFile() {
   Host& host = hosts_[context_.tuning.rotting_server - 1];

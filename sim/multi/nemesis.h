@@ -14,7 +14,7 @@
 
 namespace lockstep::sim::multi {
 
-// This is a copy of a server's disk, which the last phase of the run puts back.
+// OlderCopy is a copy of a server's disk, which the last phase of the run puts back.
 struct OlderCopy {
   NodeId process;
   std::shared_ptr<runtime::MemoryDisk> disk;
@@ -26,7 +26,7 @@ class Nemesis {
   Nemesis(Context& context, Hosts& hosts, Operator& person, Workload& workload);
 
   void Start();
-  // Ends all faults for good. The operator keeps replacing lost replicas.
+  // Ends all faults permanently. The operator keeps replacing lost replicas.
   void Heal();
   const std::optional<OlderCopy>& older_copy() const { return older_copy_; }
 

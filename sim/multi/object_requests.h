@@ -23,17 +23,18 @@ class ObjectRequests {
 
   // Puts or deletes an object.
   void Write(ClientProcess& process, const std::shared_ptr<Operation>& operation);
-  // Reads an object in one of several ways. Once the faults have ended, it always reads all of it.
+  // Reads an object in one of several ways. Once the faults have ended, it always reads the whole object.
   void Read(ClientProcess& process, const std::shared_ptr<Operation>& operation);
 
-  // Returns the content of the object that `info` describes. Reports a violation and returns null if no client has
-  // written such an object under that key to `group`.
+  // Content describes an object that a client has written.
   struct Content {
     GroupId group = 0;
     std::string key;
     uint64_t value = 0;
     std::string bytes;
   };
+  // Returns the content of the object that `info` describes. Reports a violation and returns null if no client has
+  // written such an object under that key to `group`.
   const Content* Identify(const GroupRecord& group, const ObjectInfo& info);
 
  private:
@@ -49,7 +50,7 @@ class ObjectRequests {
   std::map<std::pair<uint64_t, uint32_t>, Content> contents_;  // The key is the length and the checksum.
 };
 
-// All empty objects have this value. Those of other objects are higher.
+// All empty objects have this register value. All other objects have higher values.
 inline constexpr uint64_t kEmptyObject = 1;
 
 }  // namespace lockstep::sim::multi

@@ -157,7 +157,7 @@ bool Operator::MoveReplica() {
   if (can_lose) servers.push_back(replica.number);
   if (servers.empty()) return false;
   const uint32_t server = context_.Pick(servers);
-  // The operator deletes a voter by force.
+  // In half of the replacements on the same server, the operator deletes the voter by force.
   if (server == replica.number && world_.choices.Below(2) == 0) group.replicas[replica].is_lost = true;
   Replace(*procedure, replica, server);
   return true;
@@ -296,7 +296,7 @@ void Operator::ReuseDestroyedId(Procedure& procedure) {
   });
 }
 
-// This is what a start script does that creates its groups at every start.
+// Simulates a start script that creates its groups at every start, and so reuses the id of a removed replica.
 void Operator::ReuseRemovedId(Procedure& procedure, NodeId founder) {
   const GroupRecord& group = procedure.group();
   const auto reuse = [&group](Host& host, runtime::Completion done) {
@@ -308,7 +308,8 @@ void Operator::ReuseRemovedId(Procedure& procedure, NodeId founder) {
   });
 }
 
-// The host reports a violation if the replica is deleted. One that lags may not know yet that it is a voter.
+// Tries to delete a voter, which must be refused: the host reports a violation otherwise. A lagging replica may not
+// know yet that it is a voter.
 void Operator::RemoveVoter(Procedure& procedure) {
   const GroupRecord& group = procedure.group();
   const NodeId voter = context_.Pick(VotersOf(group));

@@ -31,10 +31,10 @@ class Operator {
   bool MakeMistake();
   // Gives a random server an empty disk and its process the next incarnation.
   bool WipeServer();
-  // Begins to replace the lost replicas of the groups that have no procedure under way.
+  // Begins to replace the lost replicas of the groups that have no procedure in progress.
   void ReplaceLostReplicas();
 
-  // Returns true if `group` could do without the data of `replica`, and no procedure is about to change that.
+  // Returns true if `group` can survive losing the data of `replica`, and no procedure is about to change that.
   bool CanLose(const GroupRecord& group, NodeId replica) const;
   // Describes a step that has not been completed, or returns nullopt if no work is left.
   std::optional<std::string> DescribePending() const;
@@ -55,7 +55,7 @@ class Operator {
   World& world_;
   Hosts& hosts_;
   std::map<GroupId, Procedure> procedures_;
-  std::map<GroupId, ServerSet> tombstones_;  // These servers must refuse the id of a destroyed group.
+  std::map<GroupId, ServerSet> tombstones_;  // Maps each destroyed group to the servers that must refuse its id.
 };
 
 }  // namespace lockstep::sim::multi

@@ -83,7 +83,7 @@ Procedure::FutureId Procedure::AddReplica(uint32_t server) {
   return id;
 }
 
-// A deposed leader may not know the newest configuration, and the monitor does.
+// A deposed leader may lack the newest committed configuration, so its own is compared with the one the monitor knows.
 bool Procedure::IsSettled(const State& leader) const {
   const ConfigurationEntry& newest = leader.log.configuration();
   return newest.index <= leader.commit_index && newest.index >= group_.monitor.committed_configuration_index() &&

@@ -15,7 +15,7 @@
 
 namespace lockstep::sim::multi {
 
-// These return callbacks that pass only the status on.
+// These adapters return a callback that passes only the status of its result to `done`.
 runtime::AnswerDone StatusOfAnswer(runtime::Completion done);
 runtime::GroupSet::ReplicaDone StatusOfReplica(runtime::Completion done);
 
@@ -30,7 +30,7 @@ class Procedure : public StepQueue {
   Procedure(Context& context, Hosts& hosts, GroupRecord& group);
 
   GroupRecord& group() { return group_; }
-  // Returns the servers on which the steps that were added since the queue was last idle make calls.
+  // Returns the servers that are called by the steps added since the queue was last idle.
   ServerSet servers() const { return is_idle() ? 0 : servers_; }
 
   // ---- Each of the following appends steps.

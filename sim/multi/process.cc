@@ -34,7 +34,7 @@ std::string DirectoryOfReplica(const Tuning& tuning, DiskRole disk, GroupId grou
   return PathOn(tuning, disk, absl::StrCat(parent, group, "-", replica.incarnation));
 }
 
-// ViewFaults injects the faults of the views that one replica, or the process itself, has of one disk.
+// ViewFaults injects faults into the file operations that one replica, or the process itself, makes on one disk.
 class Process::ViewFaults final : public runtime::DiskFaults {
  public:
   ViewFaults(Process& process, DiskRole disk, GroupId group) : process_(process), disk_(disk), group_(group) {}

@@ -1,4 +1,5 @@
-// Process provides the seams of one simulated process that hosts many groups, and injects the faults of its disks.
+// Process provides the environment of one simulated process that hosts many groups, and injects the faults of its
+// disks.
 //
 // A process can die at any file operation. At that moment its disk is cloned, and the clone is what the next process
 // finds. The dead process finishes its current task on the original disk with a muted network, and is then destroyed.
@@ -28,7 +29,7 @@ std::string DirectoryOfReplica(const Tuning& tuning, runtime::DiskRole disk, Gro
 
 class Process final : public runtime::ReplicaDisks, public runtime::Entropy {
  public:
-  // These say which kinds of cleanup are under way. The fault `crash-at-cleanup` aims at their file operations.
+  // Cleanups says which kinds of cleanup are in progress. The fault `crash-at-cleanup` targets their file operations.
   struct Cleanups {
     bool rewrites_log = false;
     bool removes_replica = false;
@@ -44,16 +45,16 @@ class Process final : public runtime::ReplicaDisks, public runtime::Entropy {
   runtime::Files& files() { return *files_; }
   Cleanups& cleanups() { return cleanups_; }
 
-  // ---- Faults. Each time is a time of the run, and 0 ends the fault.
+  // ---- Faults. Each `micros` is an absolute simulated time, and 0 ends the fault.
 
-  // Ends the faults that only a start has, and lets reads be damaged.
+  // Ends the faults that occur only during startup, and allows reads to be damaged from now on.
   void EndStartup();
   void SlowDiskUntil(int64_t micros) { slow_until_ = micros; }
-  // No write or background work that begins before that time ends before it.
+  // Delays the completion of all writes and background work until the time `micros`.
   void StallDiskUntil(int64_t micros) { stalled_until_ = micros; }
-  // This does the same to the workers of one replica: its machine, its snapshots and its data.
+  // Stalls only the workers of one replica until `micros`: those of its state machine, its snapshots and its data.
   void StallReplicaUntil(GroupId group, int64_t micros) { replicas_stalled_until_[group] = micros; }
-  // One disk, or both, has almost no free space until that time. The next process finds space again.
+  // Leaves one disk, or both, almost no free space until the time `micros`. The next process finds space again.
   void FillDiskUntil(int64_t micros);
   void FailSyncsUntil(int64_t micros) { syncs_fail_until_ = micros; }
   void Kill();
@@ -64,7 +65,8 @@ class Process final : public runtime::ReplicaDisks, public runtime::Entropy {
 
   // Kills the process and breaks its connections. Call this before destroying what runs in it.
   void BeginTeardown();
-  // Call this afterwards. It returns the disk as the process has left it, with its unsynced writes.
+  // Call this after destroying what ran in the process. It returns the disk as the process left it, with its unsynced
+  // writes.
   std::shared_ptr<runtime::MemoryDisk> EndTeardown();
 
   // ---- ReplicaDisks and Entropy.
@@ -103,7 +105,7 @@ class Process final : public runtime::ReplicaDisks, public runtime::Entropy {
   int64_t syncs_fail_until_ = 0;
   int64_t full_until_ = 0;
   uint64_t full_bytes_ = 0;
-  std::optional<runtime::DiskRole> full_disk_;  // It is empty if both are full.
+  std::optional<runtime::DiskRole> full_disk_;  // Names the disk that is full, or is empty if both disks are full.
   std::map<std::pair<runtime::DiskRole, GroupId>, std::unique_ptr<ViewFaults>> view_faults_;
   TaskList tasks_;
   ProcessNetwork network_;

@@ -11,7 +11,8 @@
 namespace lockstep::sim::multi {
 namespace {
 
-// A group that has lost its turn may still receive a chunk that was on its way, but not in this many rounds.
+// A group that has lost its catch-up slot may still receive a chunk that was in flight, but not in this many rounds
+// (see OnSnapshotChunk).
 constexpr size_t kRoundsMax = 4;
 
 }  // namespace
@@ -42,15 +43,16 @@ void ProcessChecker::OnStep(GroupRecord& group, NodeId replica, const Input& inp
     if (std::holds_alternative<effect::StoreSnapshotChunk>(effect)) OnSnapshotChunk(group, replica);
   }
   if (const auto* installed = std::get_if<input::SnapshotInstalled>(&input.event)) {
-    // The group that gets this one's slot may complete a round without any overlap.
+    // The next group takes over this group's catch-up slot, which can complete a round although their transfers never
+    // overlapped.
     if (!round_ends_.empty()) round_ends_.pop_back();
     if (installed->ok) context_.Reach(Goal::kSnapshotInstalled);
   }
 }
 
-// This check does not rely on the transport's own count. A round ends when more groups than the limit have each stored
-// a chunk. Groups that take turns complete few rounds within one turn, and groups that are served at once complete
-// many.
+// Checks the limit on concurrent snapshot transfers, without relying on the transport's own count. A round ends when
+// more groups than the limit have each stored a chunk. Groups that are served one after another complete few rounds in
+// a short time, and groups that are served at once complete many.
 void ProcessChecker::OnSnapshotChunk(GroupRecord& group, NodeId replica) {
   const runtime::CatchUpOptions& limits = context_.tuning.process.catch_up;
   const int64_t now = context_.world.now;

@@ -44,7 +44,7 @@ class ProcessChecker {
   std::set<GroupId> round_;  // These groups have stored a chunk of a snapshot in the current round.
   std::vector<int64_t> round_ends_;
   std::set<GroupId> stepped_;  // These groups have taken a step in the current task.
-  // The following are the statistics after the previous task.
+  // The following fields hold the statistics as of the end of the previous task.
   runtime::SharedLogStats log_;
   runtime::MultiTransportStatistics transport_;
   std::map<GroupId, runtime::objects::ObjectStatus> objects_;

@@ -19,7 +19,7 @@ namespace {
 constexpr int64_t kStallTimeouts = 60;
 // A leader notes what its followers have acknowledged about once a second.
 constexpr int64_t kAcknowledgementsNotedMicros = 1'200'000;
-// The packs of a rotting replica get a flipped bit at this distance.
+// In a replica with bit rot, one bit is flipped in every this many bytes of each pack.
 constexpr size_t kRotStride = 37;
 
 bool ContainsEntry(std::string_view bytes, const runtime::DataReference& entry) {
@@ -153,8 +153,8 @@ bool Recovery::Serve() {
 
 // ---- Objects and space.
 
-// Objects are replaced so often that random bit rot seldom hits one that lasts. This phase damages all of a replica's
-// chunks, and leaves their repair either to a scrub or to the reads that follow.
+// Objects are replaced so often that random bit rot seldom hits one that survives. This phase damages all of a
+// replica's chunks, and leaves their repair either to a scrub or to the reads that follow.
 bool Recovery::RepairRottenPacks() {
   if (!context_.has_fault(Fault::kDamagedBlock)) return true;
   Host& host = hosts_[context_.tuning.rotting_server - 1];
@@ -169,7 +169,7 @@ bool Recovery::RepairRottenPacks() {
       for (size_t at = 0; at < host.disk().Content(path).size(); at += kRotStride) host.disk().Damage(path, at, 1);
     }
     if (world_.choices.Below(2) == 0) continue;
-    // A pass that is under way may have passed some chunks already.
+    // A scrub pass that is in progress may already be past some damaged chunks, so one more is needed.
     const uint64_t passes = FindObjects(*host.groups(), group->id)->status().scrub_passes + 2;
     steps_.Retry(absl::StrCat("group ", group->id, ": a scrub repairs all chunks"),
                  [=, this, &host](StepQueue::Done done) {
@@ -255,7 +255,7 @@ bool Recovery::ReturnSpace() {
 
 // ---- A stalled group.
 
-// Proposes to a group until it refuses.
+// Sends proposals to a group until the group refuses one.
 void Recovery::Flood(Host& host, const GroupRecord& group) {
   const std::string command = "flood=" + EncodeRegisterValue(1, group.id, 0);
   runtime::Group* const replica = host.FindWorking(group.id);

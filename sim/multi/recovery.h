@@ -26,7 +26,7 @@ class Recovery {
   void Run(const std::optional<OlderCopy>& older_copy);
 
  private:
-  // Returns an empty string if it holds, and otherwise what is wrong.
+  // A Condition returns an empty string if it holds, and otherwise describes what is wrong.
   using Condition = std::function<std::string()>;
 
   // Runs the steps in the queue. If they take longer than `bound_micros`, `property` is violated.
@@ -34,7 +34,7 @@ class Recovery {
   bool Finish(const char* property) { return Finish(property, world_.scenario.liveness_bound_micros); }
   void Await(const std::string& what, Condition condition);
   void AwaitOnAllHosts(const std::string& what, std::string (*find)(const Context&, Host&));
-  // Returns a completion that ends the current attempt, and keeps its error.
+  // Returns a completion that ends the current attempt of a step, and records the attempt's error.
   runtime::Completion Conclude(StepQueue::Done done);
   void PlanWriteAndRead(GroupRecord& group);
 

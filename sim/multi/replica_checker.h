@@ -53,7 +53,7 @@ class ReplicaChecker final : public runtime::NodeObserver, private runtime::Mess
   runtime::MessageSender* sender_ = nullptr;
 };
 
-// Makes the first violation that the monitor of `group` has found, if any, that of the run.
+// Fails the run with the first violation that the monitor of `group` has found, if there is one.
 void ReportMonitor(Context& context, const GroupRecord& group);
 
 }  // namespace lockstep::sim::multi

@@ -23,7 +23,7 @@ class Simulation {
         recovery_(context_, hosts_, operator_, workload_, [this] { RunNextTask(); }) {
     for (const NodeId process : context_.processes) hosts_.emplace_back(context_, process.number);
   }
-  // The processes end first, because their callbacks refer to the operator and the clients.
+  // The processes are destroyed first, because their callbacks refer to the operator and the clients.
   ~Simulation() {
     for (Host& host : hosts_) host.Retire();
   }

@@ -1,4 +1,5 @@
-// The run loop of the multi stack: processes that host many groups, with their operator and clients.
+// This file has the run loop of the multi stack, which simulates processes that host many groups, their operator and
+// their clients.
 #ifndef LOCKSTEP_SIM_MULTI_SIMULATION_H_
 #define LOCKSTEP_SIM_MULTI_SIMULATION_H_
 

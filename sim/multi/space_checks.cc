@@ -15,7 +15,8 @@ using runtime::DiskRole;
 // These are generous bounds on the size of an entry's record without its command, and of a group's other records.
 constexpr uint64_t kEntryRecordBytes = 64;
 constexpr uint64_t kGroupRecordBytes = 512;
-// The log tolerates two segments of garbage, counts an almost empty segment by half, and has a current and a next one.
+// The shared log may have this many segments beyond its live data: it tolerates two segments of garbage, counts an
+// almost empty segment as half a segment, and has a current and a next segment.
 constexpr uint64_t kExtraSegments = 6;
 
 uint64_t BytesAt(Host& host, const std::string& directory) {
@@ -37,7 +38,7 @@ std::string FindOversizedLog(const Context& context, Host& host) {
       live_bytes += kEntryRecordBytes + (group.stores_objects() ? 0 : log.At(index).bytes);
     }
   }
-  // Segments grow for large commits, so the largest one is the unit.
+  // Segments grow for large commits, so the bound uses the size of the largest segment.
   const std::string directory = PathOn(context.tuning, DiskRole::kLog, "shared-log");
   uint64_t segment_bytes = 0;
   for (const std::string& path : FilesAt(host.disk(), directory)) {

@@ -1,4 +1,4 @@
-// The checks that a quiet process has returned the space that it no longer needs. They measure the disk itself.
+// These checks verify that an idle process has freed the space that it no longer needs. They measure the disk itself.
 #ifndef LOCKSTEP_SIM_MULTI_SPACE_CHECKS_H_
 #define LOCKSTEP_SIM_MULTI_SPACE_CHECKS_H_
 
@@ -9,13 +9,13 @@
 
 namespace lockstep::sim::multi {
 
-// Each of these returns an empty string if its condition holds, and otherwise what it has found. The host is running.
+// Each check returns an empty string if it passes, and otherwise what it has found. The host must be running.
 
-// The shared log is at most a constant factor larger than the entries that the replicas have, plus a few segments.
+// Checks that the shared log is at most a constant factor larger than the replicas' entries, plus a few segments.
 std::string FindOversizedLog(const Context& context, Host& host);
-// No file or directory of a replica that is gone is left.
+// Checks that no file or directory of a removed replica remains.
 std::string FindLeftovers(const Context& context, Host& host);
-// Object groups take almost no space on the data disk. Requires: all objects have been deleted.
+// Checks that object groups take almost no space on the data disk. Requires: all objects have been deleted.
 std::string FindUnreturnedPacks(const Context& context, Host& host);
 
 }  // namespace lockstep::sim::multi

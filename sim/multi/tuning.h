@@ -1,4 +1,5 @@
-// The options of the production code in one run. All sizes are tiny, so that a short run reaches every limit.
+// Tuning holds the options of the production code in one run. All sizes are tiny, so that a short run reaches every
+// limit.
 #ifndef LOCKSTEP_SIM_MULTI_TUNING_H_
 #define LOCKSTEP_SIM_MULTI_TUNING_H_
 
@@ -19,7 +20,7 @@ inline constexpr uint32_t kObjectBytesMax = 1500;
 
 // A run draws these parameters at its start, in addition to its Scenario.
 struct Tuning {
-  runtime::GroupSetOptions process;  // It lacks the identity and the addresses.
+  runtime::GroupSetOptions process;  // Each host adds its own identity and the addresses to these options.
   runtime::PlacementOptions placement;
   runtime::objects::ObjectOptions objects;
   client::MultiCallerOptions caller;

@@ -14,7 +14,7 @@ constexpr uint32_t kPaddingFactor = 3;
 
 }  // namespace
 
-// The scenario's number of clients is meant for one group.
+// The scenario's number of clients is meant for one group, so this workload adds two more.
 Workload::Workload(Context& context)
     : context_(context), world_(context.world), objects_(context), next_client_(world_.scenario.clients + 2) {
   for (uint32_t client = 0; client < next_client_; client += kClientsPerProcess) {
@@ -45,7 +45,7 @@ void Workload::Think(uint32_t client) {
   });
 }
 
-// Clients seldom use a group that has been destroyed.
+// Returns a random open group, or null. Destroyed groups are candidates in one call out of 16.
 GroupRecord* Workload::DrawGroup() {
   const bool includes_destroyed = world_.choices.Below(16) == 15;
   std::vector<GroupRecord*> groups;

@@ -29,7 +29,8 @@ class Workload {
   // Kills a client's program, and starts it again.
   void RestartProcess();
 
-  // These carry out one operation beside the clients, and pass true to `done` if it succeeds.
+  // Each of these runs one operation in addition to those of the regular clients, and passes true to `done` if it
+  // succeeds.
   void Read(GroupRecord& group, uint32_t key, Done done);
   void Write(GroupRecord& group, uint32_t key, Done done);
   void DeleteObject(GroupRecord& group, uint32_t key, Done done);
@@ -50,8 +51,9 @@ class Workload {
   ObjectRequests objects_;
   uint64_t last_value_ = kEmptyObject;
   std::map<uint64_t, std::string> register_values_;
-  std::map<std::pair<GroupId, uint32_t>, uint64_t> seen_;  // It has the value of each register that was read last.
-  uint32_t next_client_;                                   // Each single operation counts as a client of its own.
+  // Maps each register to the value that was last read from it.
+  std::map<std::pair<GroupId, uint32_t>, uint64_t> seen_;
+  uint32_t next_client_;  // Each call of Read, Write or DeleteObject takes a new client number from this counter.
   uint32_t busy_clients_ = 0;
   bool is_stopped_ = false;
   std::vector<std::unique_ptr<ClientProcess>> processes_;

@@ -23,10 +23,10 @@ class BatchingReplica {
  public:
   // Applied describes a command as a node has applied it.
   struct Applied {
-    runtime::Command command;  // Its `bytes` are ignored.
+    runtime::Command command;  // `command.bytes` is ignored.
     std::string bytes;
     std::string reply;
-    std::optional<uint64_t> state;  // This is the hash of the node's state afterwards, if it was taken.
+    std::optional<uint64_t> state;  // Holds the hash of the node's state after the command, if one was computed.
   };
 
   BatchingReplica(std::unique_ptr<runtime::StateMachine> machine, MachineContext context);

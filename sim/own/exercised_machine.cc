@@ -129,7 +129,7 @@ void ExercisedMachine::ReadHeldState() {
   const bool reads_all = choices_.Below(3) == 0;
   do {
     if (choices_.Below(2) == 0) held_->source->Seek();
-    // The sizes grow with what has been read, so that a large state takes few reads.
+    // The read sizes grow with the bytes read so far, so that a large state takes few reads.
     const uint64_t scale = (uint64_t{1} << choices_.Below(8)) + held_->read.size() / 8;
     const absl::StatusOr<std::string> piece = held_->source->Read(1 + choices_.Below(scale));
     if (piece.ok() && !piece->empty()) {

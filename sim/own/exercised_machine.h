@@ -31,7 +31,7 @@ class ExercisedMachine final : public runtime::ForwardingMachine {
   // `machine` outlives this object.
   explicit ExercisedMachine(UserMachine& machine);
 
-  // Adds exactly one reply for each command. If the machine does not, the run has failed.
+  // Adds exactly one reply for each command. If the user's machine does not, the run fails.
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override;
   size_t ApplySome(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     Apply(commands, replies);
@@ -52,7 +52,7 @@ class ExercisedMachine final : public runtime::ForwardingMachine {
     void Overwrite();
 
    private:
-    std::deque<std::string> blocks_;  // The last one is in use. Each is at least twice as large as the one before.
+    std::deque<std::string> blocks_;  // The last block is in use. Each is at least twice as large as the one before.
     size_t used_ = 0;
   };
 
@@ -61,7 +61,7 @@ class ExercisedMachine final : public runtime::ForwardingMachine {
     std::unique_ptr<runtime::SnapshotSource> source;
     std::string expected;
     std::string read;
-    Index before = 0;  // This is the first command that was applied after Freeze.
+    Index before = 0;  // Holds the index of the first command that was applied after Freeze.
   };
 
   void ApplyBatch(std::span<const runtime::Command> commands, std::vector<std::string>& replies);

@@ -31,10 +31,10 @@ namespace lockstep::sim {
 
 // Carried is the result of applying a command on one node.
 struct Carried {
-  runtime::Command command;  // Its `bytes` are empty.
-  Payload number = 0;        // This is the operation's number.
+  runtime::Command command;  // `command.bytes` is empty.
+  Payload number = 0;        // Identifies the client operation that the command belongs to.
   std::string reply;
-  std::optional<uint64_t> state;  // This is the hash of the state afterwards, if it was taken.
+  std::optional<uint64_t> state;  // Holds the hash of the state after the command, if one was computed.
 };
 
 class ModelJudge final : public Conversation, public SessionCodec {
@@ -83,9 +83,9 @@ class ModelJudge final : public Conversation, public SessionCodec {
     uint64_t sequence = 0;
     Index asked_after = 0;  // This was the highest applied index on any node when the client called.
     bool refused = false;
-    Carried carried;                 // This is a command's result. Its index is 0 until it has been applied.
+    Carried carried;                 // Holds a command's result. Its index is 0 until the command is applied.
     NodeId node;                     // This node applied the command first.
-    std::vector<uint64_t> possible;  // These are the results that a query has had in the model since its call.
+    std::vector<uint64_t> possible;  // Lists the results that a query has had in the model since its call.
   };
 
   Operation Draw(Wish wish);
@@ -113,10 +113,10 @@ class ModelJudge final : public Conversation, public SessionCodec {
   Model model_;
   std::vector<Exchange> exchanges_;                              // The operation with number n is at position n - 1.
   std::vector<Payload> open_;                                    // This holds each client's pending operation, or 0.
-  std::map<std::string, uint64_t, std::less<>> answer_numbers_;  // The numbers start at 1.
+  std::map<std::string, uint64_t, std::less<>> answer_numbers_;  // Numbers each distinct reply, starting at 1.
   std::vector<std::string> answers_;
-  Payload last_ = 0;        // This is the last command that any node has applied.
-  Payload last_equal_ = 0;  // This is the last command after which two nodes had equal states.
+  Payload last_ = 0;        // Identifies the latest command that any node has applied.
+  Payload last_equal_ = 0;  // Identifies the latest command after which two nodes had equal states.
   bool failed_ = false;
   uint32_t drawing_client_ = 0;
   StateImages images_;

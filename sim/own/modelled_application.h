@@ -26,8 +26,8 @@ namespace lockstep::sim {
 struct Operation {
   bool is_question = false;
   std::string bytes;
-  // When the model gets a command, these are the values of the runtime::Command that the machine got. Otherwise they
-  // are 0.
+  // When the model receives a command, these fields are copied from the runtime::Command that the machine received.
+  // Otherwise they are 0.
   Index index = 0;
   int64_t log_millis = 0;
   uint32_t cluster_version = 0;
@@ -47,7 +47,7 @@ struct CompletedOperation {
   uint32_t client = 0;
   Operation operation;
   Outcome outcome = Outcome::kUnknown;
-  std::string reply;  // If it is done, this is the reply of Apply, or TextOf the answer of Lookup.
+  std::string reply;  // For a completed operation, this is the reply of Apply, or TextOf(the result of Lookup).
 
   bool done() const { return outcome == Outcome::kDone; }
 };
@@ -129,7 +129,7 @@ class ModelledApplication : public Application {
   std::string DescribeDifference(uint64_t here, uint64_t there) const final;
 
  private:
-  std::shared_ptr<ModelJudge> judge_;  // It is null before Join, so that copies share nothing.
+  std::shared_ptr<ModelJudge> judge_;  // The judge is null before Join, so that copies share nothing.
   bool has_durable_machines_ = false;
 };
 

@@ -18,7 +18,7 @@ enum class Mistake {
   kNone,
   kRepliesLate,    // The reply is the previous value.
   kRepliesByNode,  // The reply sometimes differs between nodes.
-  kCountsByNode,   // The reply is right, and the state is not.
+  kCountsByNode,   // The reply is right, but the state differs between nodes.
   kForgets,        // A restored counter begins at 0.
   kLooksUpLate,    // Queries see the previous state.
   kTwoReplies,     // One command gets two replies.

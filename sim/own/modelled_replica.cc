@@ -97,7 +97,7 @@ class NumberedMachine final : public UnjudgedMachine {
   UserMachine& user_;
   ModelJudge& judge_;
   const std::function<void(const runtime::Command&)> on_command_;
-  std::deque<Carried> carried_;  // They are in the order of their indexes.
+  std::deque<Carried> carried_;  // The results are in log order.
 };
 
 class ModelledReplica final : public Replica {

@@ -1,4 +1,4 @@
-// The stack of wrappers in which a user's machine runs on a simulated node, from the outside in:
+// On a simulated node, a user's machine runs inside these wrappers, listed from the outside in:
 //
 //     SessionMachine    as in production
 //     NumberedMachine   removes the operations' numbers from commands, and reports replies and states to the judge

@@ -19,7 +19,8 @@ class StateImages {
  public:
   // Returns HashOf(machine), and keeps the bytes that the UserMachine within `machine` has contributed.
   uint64_t Hash(runtime::StateMachine& machine);
-  // UserMachine::Freeze calls this. If the result is not null, the source must append what it yields to it.
+  // UserMachine::Freeze calls this. If the result is not null, the snapshot source must append all bytes that it yields
+  // to the result.
   std::shared_ptr<std::string> TakeCopy() { return std::move(copy_); }
 
   // Returns lines that show where the states with these hashes differ. Each begins with a newline.

@@ -19,7 +19,7 @@ class World;
 
 struct UserCall {
   const char* function = "";
-  NodeId node;  // It is kNoNode for the model and the workload.
+  NodeId node;  // The node is kNoNode for calls into the model and the workload.
   // A call has at most one of these two arguments.
   std::optional<std::string_view> bytes;
   std::span<const runtime::Command> commands;
@@ -31,7 +31,7 @@ std::string ToString(const UserCall& call);
 class UserCallListener {
  public:
   virtual ~UserCallListener() = default;
-  // `call` lives until the matching OnLeave.
+  // Reports that a call begins. `call` lives until the matching OnLeave.
   virtual void OnEnter(const World& world, const UserCall& call) = 0;
   virtual void OnLeave(const World& world) = 0;
 };

@@ -58,7 +58,7 @@ class UserSource final : public runtime::SnapshotSource {
 };
 
 // ShortReads yields a source in pieces of random sizes, whatever size is asked for. If `error` is not OK, one of the
-// reads returns it, at the latest the one that would have reported the end.
+// reads returns it, no later than the read that would have reported the end.
 class ShortReads final : public runtime::SnapshotSource {
  public:
   ShortReads(runtime::SnapshotSource& source, Choices& choices, absl::Status error)

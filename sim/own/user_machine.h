@@ -28,9 +28,11 @@ struct MachineContext {
   NodeId node;
   uint32_t life = 0;
   std::function<bool()> ended;
-  std::function<absl::Status()> restore_error;  // It is as in ReplicaHost, or null.
+  // This is null, or returns the error, if any, to inject into the snapshot that is about to be restored.
+  std::function<absl::Status()> restore_error;
 
-  // Fails the run, unless the process has ended: its disk fails then, and nobody sees what the machine does.
+  // Fails the run, unless the process has ended. The disk of an ended process fails, and nobody sees what its machine
+  // does.
   void Fail(const char* property, std::string evidence) const;
   // Returns random numbers that depend only on the scenario's seed, the process and `purpose`. They are not among the
   // run's draws, so that shrinking, which replaces draws by 0, does not have to find them again.

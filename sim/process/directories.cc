@@ -45,10 +45,10 @@ class Subdirectory final : public runtime::Files {
 
   runtime::MemoryFiles files_;
   const std::string root_;
-  std::optional<runtime::MemoryFiles> completions_;  // Its queue delays completions, and keeps their order.
+  std::optional<runtime::MemoryFiles> completions_;  // This view's queue delays completions, and keeps their order.
 };
 
-// A view of a disk that never fails.
+// OperatorView accesses a disk without injected faults.
 struct OperatorView {
   explicit OperatorView(MemoryDisk& disk) : files(disk, clock, faults) {}
 

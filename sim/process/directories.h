@@ -1,4 +1,4 @@
-// Operations on whole directories of a simulated disk.
+// These functions operate on whole directories of a simulated disk.
 #ifndef LOCKSTEP_SIM_PROCESS_DIRECTORIES_H_
 #define LOCKSTEP_SIM_PROCESS_DIRECTORIES_H_
 
@@ -14,7 +14,8 @@
 
 namespace lockstep::sim {
 
-// Says whether other tasks, and the next background work, can run between background work and its completion.
+// Completions says whether other tasks, and the next background work, can run between background work and its
+// completion.
 enum class Completions : uint8_t { kImmediate, kDelayed };
 
 // Returns a process's view of the existing directory `root`, with background queues of its own.
@@ -31,7 +32,7 @@ absl::Status RemoveTree(runtime::MemoryFiles& files, const runtime::MemoryDisk& 
 // The following are an operator's actions on a disk that no process uses. Their results are durable.
 void SyncAll(runtime::MemoryDisk& disk);
 void Erase(runtime::MemoryDisk& disk, const std::string& path);
-// Copies the files at `path` over those of `to`, and leaves its other files alone.
+// Copies the files at `path` from `from` to `to`, overwriting those that exist. Other files of `to` are left alone.
 void Copy(const runtime::MemoryDisk& from, runtime::MemoryDisk& to, const std::string& path);
 
 }  // namespace lockstep::sim

@@ -1,4 +1,4 @@
-// The network as one simulated process sees it.
+// ProcessNetwork is one simulated process's view of the network.
 #ifndef LOCKSTEP_SIM_PROCESS_PROCESS_NETWORK_H_
 #define LOCKSTEP_SIM_PROCESS_PROCESS_NETWORK_H_
 
@@ -17,7 +17,7 @@ class ProcessNetwork {
   // Nothing that the process writes is sent once `is_dead` is true. All arguments outlive this object.
   ProcessNetwork(runtime::MemoryNetwork& network, runtime::Scheduler& scheduler, std::string name, const bool& is_dead);
 
-  // Returns a handle, which must not outlive this object.
+  // Returns a handle to the network. The handle must not outlive this object.
   std::unique_ptr<runtime::Network> Open();
   // Hands `connection` to the listener at `address`. Requires: that listener exists.
   void Inject(const std::string& address, std::unique_ptr<runtime::Connection> connection);

@@ -9,7 +9,7 @@
 
 namespace lockstep::sim {
 
-// Calls `run`, and reports a failed assertion or an exception in it as a violation. The world is over afterwards.
+// Calls `run`, and reports a failed assertion or an exception in it as a violation. Sets `world.over` afterwards.
 RunResult RunToResult(World& world, const std::function<HistoryVerdict()>& run);
 
 }  // namespace lockstep::sim

@@ -1,4 +1,4 @@
-// StepQueue holds the steps that a simulated person carries out one after the other, retrying each until it works.
+// StepQueue holds the steps that a simulated operator carries out one after the other, retrying each until it succeeds.
 #ifndef LOCKSTEP_SIM_PROCESS_STEP_QUEUE_H_
 #define LOCKSTEP_SIM_PROCESS_STEP_QUEUE_H_
 

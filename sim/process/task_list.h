@@ -38,7 +38,7 @@ class TaskList final : public runtime::Scheduler, public runtime::Clock {
   }
   // Runs no task until the given time.
   void PauseUntil(int64_t micros) { paused_until_ = micros; }
-  // Also stops the monotonic clock until that time.
+  // Runs no task until the given time, and also stops the monotonic clock until then.
   void SuspendUntil(int64_t micros) {
     PauseUntil(micros);
     Rebase(micros);
@@ -57,7 +57,7 @@ class TaskList final : public runtime::Scheduler, public runtime::Clock {
         rate_ppm_ == kMillion ? own_micros : (own_micros * kMillion + rate_ppm_ - 1) / rate_ppm_;
     return std::max({true_base_ + true_micros, paused_until_, now_});
   }
-  // Requires: next_due() has a value.
+  // Runs the task that is due first. Requires: next_due() has a value.
   void RunNext() { tasks_.TakeFirst()(); }
   // Drops all tasks one by one, because destroying a task may cancel another.
   void Clear() {
@@ -77,7 +77,7 @@ class TaskList final : public runtime::Scheduler, public runtime::Clock {
   }
 
   const int64_t& now_;
-  // The tasks are ordered by the own time, which is `own_base_` at the true time `true_base_`.
+  // Tasks are ordered by the process's monotonic clock, which reads `own_base_` at the true time `true_base_`.
   int64_t own_base_ = 0;
   int64_t true_base_ = 0;
   int64_t rate_ppm_ = kMillion;

@@ -83,10 +83,11 @@ class Checker {
     }
   }
 
-  std::map<NodeId, proto::NodeState> before_;  // This is each node's previous state since its last start.
+  std::map<NodeId, proto::NodeState> before_;  // Holds each node's previous state since its last start.
   std::map<uint64_t, NodeId> leaders_;
-  std::map<uint64_t, uint64_t> committed_terms_;    // This maps each committed index to its term.
-  std::map<uint64_t, uint64_t> committed_by_term_;  // This is the highest commit index of any node in each term.
+  std::map<uint64_t, uint64_t> committed_terms_;  // This maps each committed index to its term.
+  // Maps each term to the highest commit index of any node in that term.
+  std::map<uint64_t, uint64_t> committed_by_term_;
   History history_{0};
   std::set<uint32_t> open_;  // These clients are waiting for a response.
   bool has_registers_ = true;

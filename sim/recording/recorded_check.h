@@ -20,11 +20,11 @@ struct RecordedCheck {
     std::string evidence;
   };
   uint64_t steps = 0;
-  bool history_is_checked = false;     // It is false unless the clients operate on registers.
-  std::optional<Violation> violation;  // This is the first violation.
+  bool history_is_checked = false;     // The history is checked only if the clients operate on registers.
+  std::optional<Violation> violation;  // Only the first violation is kept.
 };
 
-// Errors: those of traces::Reader.
+// Checks the trace at `path`. Returns the errors of traces::Reader.
 absl::StatusOr<RecordedCheck> CheckRecordedSteps(const std::string& path);
 
 }  // namespace lockstep::sim

@@ -1,4 +1,4 @@
-// The options with which the key-value store's disk engine (kvsm/disk) runs on a simulated disk.
+// This file configures the key-value store's disk engine (kvsm/disk) for a simulated disk.
 #ifndef LOCKSTEP_SIM_ROCKS_DISK_ENGINE_OPTIONS_H_
 #define LOCKSTEP_SIM_ROCKS_DISK_ENGINE_OPTIONS_H_
 

@@ -1,4 +1,4 @@
-// The options with which DiskTables run on a simulated disk.
+// This file configures DiskTables for a simulated disk.
 #ifndef LOCKSTEP_SIM_ROCKS_DISK_TABLES_OPTIONS_H_
 #define LOCKSTEP_SIM_ROCKS_DISK_TABLES_OPTIONS_H_
 
@@ -7,7 +7,7 @@
 
 namespace lockstep::sim {
 
-// Returns options with a folder on `disk`, a simulated `environment`, small thresholds, and a `failed` callback that
+// Returns options with a directory on `disk`, a simulated `environment`, small thresholds, and a `failed` callback that
 // throws ProcessExit. The caller adds the tables and the callbacks that load them, and changes nothing else.
 runtime::DiskTablesOptions SimulatedTablesOptions(const ServerDisk& disk);
 

@@ -50,7 +50,7 @@ StackMemory TakeStack() {
   void* const stack =
       mmap(nullptr, kStackBytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK, -1, 0);
   LOCKSTEP_CHECK(stack != MAP_FAILED);
-  // An overflow hits the lowest page.
+  // The lowest page is a guard page, so that a stack overflow faults.
   LOCKSTEP_CHECK(mprotect(stack, static_cast<size_t>(sysconf(_SC_PAGESIZE)), PROT_NONE) == 0);
   return StackMemory(stack);
 }

@@ -1,4 +1,5 @@
-// DiskTables on the simulated disk, without a cluster: seeded sequences of commits, syncs and restores under faults.
+// These tests run DiskTables on the simulated disk, without a cluster. They run seeded sequences of commits, syncs and
+// restores under faults.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -93,8 +94,8 @@ class Host final : public runtime::DiskFaults {
   uint32_t crash_ppm = 0;
   uint32_t error_ppm = 0;
   uint64_t operations = 0;
-  uint64_t error_at = 0;  // These two are numbers of operations; 0 means never.
-  uint64_t crash_at = 0;
+  uint64_t error_at = 0;  // The operation with this number fails; 0 means none.
+  uint64_t crash_at = 0;  // The process crashes at the operation with this number; 0 means never.
   uint64_t capacity = UINT64_MAX;
   bool has_ended = false;
   bool has_failed = false;  // An operation of this process has failed with an I/O error.

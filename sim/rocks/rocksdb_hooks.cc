@@ -23,7 +23,7 @@ const char* HookedClock::Name() const { return kName; }
 
 }  // namespace lockstep::sim
 
-// RocksDB does not install the headers of these classes. They are declared here as far as the hooks use them.
+// RocksDB does not install the headers of these classes, so the parts that the hooks use are declared here.
 namespace rocksdb {
 
 namespace port {

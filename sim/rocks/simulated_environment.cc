@@ -101,7 +101,7 @@ class SimulatedEnvironment final : public runtime::StorageEnvironment {
   std::unique_ptr<rocksdb::Env> MakeEnv(const std::shared_ptr<rocksdb::FileSystem>& files) override {
     return std::make_unique<SimulatedEnv>(files, threads_, clock_);
   }
-  // This is RocksDB's minimum, so that tables are closed and opened again.
+  // This is RocksDB's minimum, which forces it to close and reopen table files.
   int open_files_max() const override { return 20; }
   void LowerCompactionPriority() override {}
 

@@ -1,4 +1,4 @@
-// The simulated side of runtime::StorageEnvironment.
+// This file implements runtime::StorageEnvironment for the simulator.
 #ifndef LOCKSTEP_SIM_ROCKS_SIMULATED_ENVIRONMENT_H_
 #define LOCKSTEP_SIM_ROCKS_SIMULATED_ENVIRONMENT_H_
 

@@ -172,7 +172,7 @@ class SimulatedFileSystem final : public rocksdb::FileSystem {
     return IOStatus::OK();
   }
 
-  // ---- Names.
+  // ---- Operations on paths.
 
   IOStatus FileExists(const std::string& path, const IOOptions&, IODebugContext*) override {
     return AsNotFound(Operate(*process_, [&] { return Find(OnDisk(path)); }));

@@ -1,4 +1,4 @@
-// RocksDB's FileSystem interface on a simulated disk, with the behavior of POSIX files.
+// This file implements RocksDB's FileSystem interface on a simulated disk, with the behavior of POSIX files.
 #ifndef LOCKSTEP_SIM_ROCKS_SIMULATED_FILE_SYSTEM_H_
 #define LOCKSTEP_SIM_ROCKS_SIMULATED_FILE_SYSTEM_H_
 

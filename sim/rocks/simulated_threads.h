@@ -38,7 +38,7 @@ class SimulatedThreads final : public std::enable_shared_from_this<SimulatedThre
   // Removes the jobs with this tag that have not started, and returns their number.
   int Unschedule(Pool pool, const void* tag);
 
-  // These two are as in runtime::StorageEnvironment.
+  // WaitUntil and NotifyAll behave as in runtime::StorageEnvironment.
   bool WaitUntil(absl::FunctionRef<bool()> condition, int64_t timeout_micros);
   void NotifyAll();
   // Waits for a condition variable of RocksDB's. It may return spuriously.
@@ -52,7 +52,7 @@ class SimulatedThreads final : public std::enable_shared_from_this<SimulatedThre
   void NoteFullDisk() { is_disk_full_ = true; }
 
  private:
-  // This is what resumes a job before it is due.
+  // Wakes says what resumes a job before it is due.
   enum class Wakes : uint8_t { kNothing, kNotification, kEndOfAnyJob };
   struct Job {
     uint64_t id = 0;
@@ -60,8 +60,8 @@ class SimulatedThreads final : public std::enable_shared_from_this<SimulatedThre
     const void* tag = nullptr;
     std::function<void()> work;
     std::function<void()> cancelled;
-    std::unique_ptr<Fiber> fiber;  // It is null until the job starts.
-    std::optional<int64_t> due;    // It is empty while the job runs, or waits for its pool's thread.
+    std::unique_ptr<Fiber> fiber;  // The fiber is null until the job starts.
+    std::optional<int64_t> due;    // The due time is empty while the job runs, or waits for its pool's thread.
     Wakes wakes = Wakes::kNothing;
     runtime::TaskId task = 0;
   };

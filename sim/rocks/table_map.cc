@@ -19,7 +19,7 @@ void Set(runtime::MapMachine& map, std::string_view key, std::string_view value)
   map.Apply({&command, 1}, ignored);
 }
 
-// RowSource reads its rows as late as it can, when the tables have changed or have been replaced.
+// RowSource reads its rows as late as possible, by which time the tables may have changed or been replaced.
 class RowSource final : public runtime::SnapshotSource {
  public:
   explicit RowSource(runtime::DiskRows rows) : rows_(std::move(rows)) {}
@@ -38,7 +38,7 @@ class RowSource final : public runtime::SnapshotSource {
   std::unique_ptr<runtime::SnapshotSource> image_;
 };
 
-// TableMap keeps nothing in memory. It borrows the meaning of commands and snapshots from temporary MapMachines.
+// TableMap keeps nothing in memory. It uses temporary MapMachines to interpret commands and snapshots.
 class TableMap final : public runtime::StateMachine {
  public:
   explicit TableMap(const ServerDisk& disk) {

@@ -1,4 +1,4 @@
-// The full stack's map of registers, kept in DiskTables.
+// This file keeps the full stack's map of registers in DiskTables.
 #ifndef LOCKSTEP_SIM_ROCKS_TABLE_MAP_H_
 #define LOCKSTEP_SIM_ROCKS_TABLE_MAP_H_
 

@@ -24,7 +24,7 @@
 
 namespace lockstep::sim {
 
-// The outcome of a call, as the client sees it.
+// CallEnd is the outcome of a call, as the client sees it.
 enum class CallEnd : uint8_t {
   kOk,
   kError,    // The state machine returned an error, which is a definite result.
@@ -34,8 +34,8 @@ enum class CallEnd : uint8_t {
 struct CallOutcome {
   CallEnd end = CallEnd::kUnknown;
   kvsm::Error error = kvsm::Error::kNone;
-  std::string text;      // The error message.
-  std::string response;  // The serialized response, for kOk.
+  std::string text;      // Holds the error message of a failed call.
+  std::string response;  // Holds the serialized response if the call ended with kOk.
 };
 
 class ClientCalls {
@@ -104,7 +104,7 @@ class ClientCalls {
     uint64_t sequence = 0;
     bool open = false;
     OperationKind kind = OperationKind::kRead;
-    std::string words;  // A description of the operation.
+    std::string words;  // Describes the pending operation.
     int64_t invoked = 0;
     int64_t revision = 1;
     bool makes_room = false;
@@ -131,9 +131,9 @@ class ClientCalls {
   uint64_t next_value_ = 1;
   uint64_t last_mark_ = 0;
   bool wants_room_ = false;
-  bool room_made_ = false;  // True if space was freed and no put has succeeded since.
+  bool room_made_ = false;  // Is true if space was freed and no put has succeeded since.
   bool stopped_ = false;
-  ServerSet write_to_ = 0;  // Zero until the liveness phase.
+  ServerSet write_to_ = 0;  // This set is empty until the liveness phase.
   int64_t write_to_since_ = 0;
   std::optional<int64_t> first_write_at_;
 };

@@ -46,7 +46,7 @@ class KeyClients {
   ClientCalls& calls_;
   LeaseClients& leases_;
   PlainHistory plain_;
-  std::vector<std::map<std::string, std::string>> believed_;  // The last value that each client saw for each key.
+  std::vector<std::map<std::string, std::string>> believed_;  // Holds the last value that each client saw for each key.
 };
 
 }  // namespace lockstep::sim

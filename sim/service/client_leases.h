@@ -30,14 +30,14 @@ class LeaseClients {
   void Stop(uint32_t number);
 
  private:
-  // A lease that a client keeps alive, on a new stream if the old one breaks.
+  // Kept is a lease that a client keeps alive, on a new stream if the old one breaks.
   struct Kept {
     int64_t id = 0;
     int64_t ttl_micros = 0;
     uint32_t server = 0;
-    uint64_t call = 0;        // The keep-alive stream, or 0.
-    std::deque<Asked> asked;  // The renewals that await a response.
-    bool given_up = false;    // True if the lease is no longer renewed.
+    uint64_t call = 0;        // Identifies the keep-alive stream, or is 0 if there is none.
+    std::deque<Asked> asked;  // Holds the renewals that await a response.
+    bool given_up = false;    // Is true if the lease is no longer renewed.
   };
 
   void KeepAlive(uint32_t number, int64_t lease);
@@ -47,7 +47,7 @@ class LeaseClients {
   Connections& connections_;
   Judge& judge_;
   ClientCalls& calls_;
-  std::vector<std::map<int64_t, Kept>> leases_;  // Each client's leases, by id.
+  std::vector<std::map<int64_t, Kept>> leases_;  // Holds each client's leases, by id.
   int64_t next_lease_ = 1;
 };
 

@@ -40,7 +40,7 @@ class LineClients {
   Judge& judge_;
   ClientCalls& calls_;
   LeaseClients& leases_;
-  std::vector<uint64_t> observes_;  // Each client's Observe call, or 0.
+  std::vector<uint64_t> observes_;  // Identifies each client's Observe call, or is 0 if it has none.
 };
 
 }  // namespace lockstep::sim

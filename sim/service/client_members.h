@@ -35,11 +35,11 @@ class MemberClients final : public MemberPlans {
   bool LeadersLast() const;
 
  private:
-  // A membership change that was requested and may still take effect.
+  // A Plan is a membership change that was requested and may still take effect.
   struct Plan {
     Judge::Action action = kvsm::proto::ChangeMember::ADD;
-    etcdserverpb::Member member;  // For an addition, the requested member.
-    bool leads = false;           // True if the member was the leader at the time of the request.
+    etcdserverpb::Member member;  // An addition requests this member.
+    bool leads = false;           // Is true if the member was the leader at the time of the request.
   };
 
   void ListMembers(uint32_t number);

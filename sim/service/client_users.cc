@@ -18,7 +18,7 @@ constexpr char kGuest[] = "guest";
 constexpr char kRole[] = "some";
 constexpr std::array<const char*, 2> kPasswords = {"first", "second"};
 
-// Hashing is slow, so all runs share the hashes.
+// Hashing a password is slow, so all runs share the hashes.
 const std::string& HashOfPassword(size_t password) {
   static const std::array<std::string, kPasswords.size()> hashes = {
       runtime::HashPassword(kPasswords[0], runtime::kBcryptCostMin, {1, 2}),

@@ -44,10 +44,10 @@ class UserClients {
   Connections& connections_;
   Judge& judge_;
   ClientCalls& calls_;
-  size_t users_made_ = 0;             // The number of completed steps toward enabling authentication.
-  size_t password_ = 0;               // The password that the operator set last.
+  size_t users_made_ = 0;             // Counts the completed steps toward enabling authentication.
+  size_t password_ = 0;               // Identifies the password that the operator set last.
   std::map<uint32_t, Login> logins_;  // The key is the client's number.
-  std::vector<uint64_t> watches_;     // Each client's watch call as a guest, or 0.
+  std::vector<uint64_t> watches_;     // Identifies each client's watch call as a guest, or is 0 if it has none.
 };
 
 }  // namespace lockstep::sim

@@ -34,7 +34,7 @@ class WatchClients {
     uint64_t call = 0;
     struct One {
       Watched watched;
-      bool created = false;  // True once the watch is created on this stream.
+      bool created = false;  // Becomes true once the watch is created on this stream.
       bool progress = false;
     };
     std::map<int64_t, One> watches;  // The key is the watch id.
@@ -53,7 +53,7 @@ class WatchClients {
   Connections& connections_;
   Judge& judge_;
   ClientCalls& calls_;
-  std::vector<Stream> streams_;  // One stream per client.
+  std::vector<Stream> streams_;  // Each client has one stream.
 };
 
 }  // namespace lockstep::sim

@@ -14,7 +14,7 @@ using kvsm::Error;
 // The limit does not count a response's header.
 constexpr size_t kHeaderBytesMax = 46;
 
-// Returns what an error must say about a write that has this entry.
+// Returns the text by which a response-too-large error must describe the effect of the write in `entry`.
 std::string EffectOf(const Ledger::Entry& entry) {
   std::string effect = "the key was written";
   if (etcdserverpb::TxnResponse txn; entry.kind == CommandKind::kTxn && txn.ParseFromString(entry.response)) {

@@ -1,4 +1,4 @@
-// These functions measure the length of a run in events, which is its length for a reader.
+// These functions measure the length of a run in events, which reflects how much a person has to read.
 //
 // An event is something that a description of the run must mention: a client's operation, a timeout, the arrival of a
 // message, an operator's request, a disk failure, a crash or a restart. The normal work of disks and state machines,
@@ -14,7 +14,7 @@
 namespace lockstep::sim {
 
 uint64_t EventsOf(const RunResult& result);
-// Returns the number of events in a scenario file. Not each of its lines is an event.
+// Returns the number of events in a scenario file. Not every line is an event.
 uint64_t EventsOf(const Script& script);
 // Returns true if the directive is normal work of a healthy disk or state machine.
 bool WorksByItself(const Directive& directive);

@@ -24,13 +24,13 @@ class Connection {
     std::function<void(const Event&)> event;
     std::function<void()> closed;  // The server or the network has closed the connection.
   };
-  // It is not called if the connection closes first.
+  // A Done callback receives the response to a request. It is not called if the connection closes first.
   using Done = std::function<void(const Response&)>;
 
   // `client` selects the range of the connection's address. `context` outlives the connection.
   Connection(Context& context, uint32_t client, const Target& target, const Handshake& request, Callbacks callbacks);
 
-  // These two require is_established(). `done` may be null.
+  // Send and SendBadFrame require is_established(). `done` may be null.
   void Send(const znodes::Request& request, Done done);
   void SendBadFrame(int32_t xid, std::string bytes, bool is_fatal);
   void Close();

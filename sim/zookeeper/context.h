@@ -37,7 +37,7 @@ zookeeper::Options DrawOptions(Choices& choices, const Scenario& scenario);
 struct Target {
   uint32_t server = 0;
   std::string address;
-  Ledger* ledger = nullptr;  // This is the ledger of the member's cluster.
+  Ledger* ledger = nullptr;  // Points to the ledger of the member's cluster.
 };
 
 struct Context {
@@ -59,7 +59,7 @@ struct Context {
   runtime::Scheduler& tasks;
   runtime::MemoryNetwork& network;
   const zookeeper::Options& options;
-  const int64_t drift_ppm_max;  // This is 0 in a run without clock drift.
+  const int64_t drift_ppm_max;  // The bound is 0 in a run without clock drift.
   const size_t first_goal;      // The goals are counted in Counters::service from this index on.
   // Returns a random port of the cluster of `ledger`, or of any cluster if that is null.
   const std::function<std::optional<Target>(const Ledger* ledger)> pick_target;

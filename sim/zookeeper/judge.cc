@@ -17,7 +17,7 @@ using znodes::OpCode;
 using znodes::model::Model;
 using znodes::model::Outcome;
 
-// The request's strings point into `body`.
+// Decodes a request. The strings of the result point into `body`.
 znodes::Request Decoded(OpCode op, std::string_view body) {
   znodes::Request request;
   LOCKSTEP_CHECK(znodes::DecodeRequest(op, body, request) == Error::kOk);
@@ -197,7 +197,7 @@ void Judge::OnResponse(const Response& response) {
     context_.Reach(missed.empty() ? Goal::kWatchRestored : Goal::kWatchCaughtUp);
     expected.insert(expected.end(), missed.begin(), missed.end());
   }
-  // A closing session need not hear about its own ephemeral nodes.
+  // A closing session need not receive the events for its own ephemeral nodes.
   CheckEvents(expected, /*is_complete=*/request.op != OpCode::kCloseSession);
   if (response.error == Error::kNoAuth) context_.Reach(Goal::kPermissionDenied);
   if (znodes::IsWrite(request.op)) return CheckWrite(request, decoded, response);

@@ -37,7 +37,7 @@ class Judge {
   void OnClosed();
   void Fail(std::string property, const std::string& evidence);
 
-  // Returns the zxid of the last response, and the watches that the connection had then.
+  // These return the zxid of the last response, and the watches that the connection had then.
   znodes::Zxid zxid() const { return zxid_; }
   const WatchTable& watches() const { return watches_; }
   // Returns the time until which the responses guarantee that the session does not expire.
@@ -49,7 +49,7 @@ class Judge {
     znodes::OpCode op = znodes::OpCode::kError;  // This is kError for a bad frame.
     std::string body;
     int64_t sent_micros = 0;
-    znodes::Zxid committed_zxid = 0;  // This is the ledger's zxid when the request was sent.
+    znodes::Zxid committed_zxid = 0;  // Holds the ledger's zxid at the time when the request was sent.
     bool is_fatal = false;
   };
 
@@ -74,19 +74,19 @@ class Judge {
   const Handshake handshake_;
   const int64_t opened_micros_;
   const std::string address_;
-  WriteStream* stream_ = nullptr;  // It is set by a connect response that grants a session.
+  WriteStream* stream_ = nullptr;  // A connect response that grants a session sets this.
   int64_t timeout_micros_ = 0;
   int64_t safe_until_micros_ = 0;
   Term first_term_ = 0;
 
   std::deque<Pending> pending_;
-  std::vector<znodes::Id> sent_identities_;  // These include the logins that are not answered yet.
+  std::vector<znodes::Id> sent_identities_;  // These identities include logins that are not answered yet.
   std::vector<znodes::Id> identities_;
   size_t answered_writes_ = 0;
   bool is_after_bad_frame_ = false;
   znodes::Zxid zxid_;
   WatchTable watches_;
-  std::vector<Event> events_;  // These have arrived since the last response.
+  std::vector<Event> events_;  // Holds the events that have arrived since the last response.
 };
 
 }  // namespace lockstep::sim::zk

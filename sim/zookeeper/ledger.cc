@@ -31,7 +31,7 @@ bool HasSameContent(const Model& a, const Model& b) {
          });
 }
 
-// Requires: `command` holds a well-formed batch.
+// Returns the number of writes in `command`, which must hold a well-formed batch.
 size_t CountWrites(std::string_view command) {
   znodes::JuteReader in(kvsm::DecodeCommand(command)->body);
   znodes::TakeBatchHeader(in);
@@ -196,7 +196,7 @@ void Ledger::OnOpen(znodes::OwnerId /*owner*/, const znodes::Open& open, int64_t
   if (context_.is_observed()) {
     context_.Log(0, absl::StrCat("zk log: session ", absl::Hex(open.session), " gets epoch ", epoch));
   }
-  // The judge of the connection checks the outcome of a resumption.
+  // The connection's Judge checks the outcome of resuming a session.
   if (!open.is_new || epoch == 0) return;
   if (!sessions_.try_emplace(open.session, Session{.password = TextOf(open.password)}).second) {
     return Fail("SessionIdentity", absl::StrCat("session ", absl::Hex(open.session), " is created again"));

@@ -48,7 +48,7 @@ struct WriteStream {
   znodes::SessionId session = 0;
   std::string address;
   std::vector<Sent> sent;
-  std::vector<Applied> applied;  // These are the outcomes of a prefix of `sent`.
+  std::vector<Applied> applied;  // Holds the outcomes of a prefix of `sent`.
 };
 
 class Ledger final : private znodes::Observer {
@@ -64,16 +64,16 @@ class Ledger final : private znodes::Observer {
   explicit Ledger(Context& context);
   ~Ledger() override;
 
-  // ---- The cluster's start. `first` is the state of a member before the cluster's first command. One of these two
+  // ---- The cluster's start. `first` is the state of a member before the cluster's first command. Inherit or Import
   // must be called before Follow.
 
-  // Checks that `first` has the znodes that `parent` had at some zxid. `parent` is null for founders.
+  // Checks that `first` has the znodes that `parent` had at some zxid. `parent` is null for a bootstrapped cluster.
   void Inherit(const std::shared_ptr<kvsm::Machine>& first, const Ledger* parent);
   // Checks that `first` has the znodes of `imported`.
   void Import(const std::shared_ptr<kvsm::Machine>& first, const znodes::model::Model& imported);
   bool has_begun() const { return machine_ != nullptr; }
-  // Checks that the history includes the parent's up to `zxid_min`. A forced cluster first replays its survivor's log,
-  // so call this only once a member is ready.
+  // Checks that the history includes the parent's up to `zxid_min`. A cluster made by --force-new-cluster first replays
+  // the surviving member's log, so call this only once a member is ready.
   void CheckInheritedUpTo(znodes::Zxid zxid_min);
 
   // ---- The log.
@@ -82,8 +82,8 @@ class Ledger final : private znodes::Observer {
   void Follow(uint32_t server, const runtime::Command& command);
   // Returns when the member on `server` last applied a command. Requires: it has applied one.
   int64_t applied_micros(uint32_t server) const { return applied_micros_.at(server); }
-  // Checks that `replica` of the member on `server` has the model's znodes. Requires: it has applied the log up to the
-  // command at `next_index`, which Follow has seen, or all of it if that is 0.
+  // Checks that `replica` of the member on `server` has the model's znodes. Requires: the replica has applied the log
+  // up to the command at `next_index`, which Follow has seen, or the whole log if `next_index` is 0.
   void CheckReplica(uint32_t server, const kvsm::Machine& replica, Index next_index) const;
 
   // ---- The clients' reports.
@@ -110,7 +110,7 @@ class Ledger final : private znodes::Observer {
   bool HasRemovableNode() const;
 
  private:
-  // These are the changes of one transaction that no client has requested.
+  // Unrequested holds the changes of one transaction that no client has requested.
   struct Unrequested {
     znodes::Zxid zxid = 0;
     znodes::EventType type = znodes::EventType::kDeleted;
@@ -138,16 +138,17 @@ class Ledger final : private znodes::Observer {
 
   Context& context_;
   std::unique_ptr<kvsm::Machine> machine_;
-  const Ledger* parent_ = nullptr;  // It is null after CheckInheritedUpTo.
+  const Ledger* parent_ = nullptr;  // CheckInheritedUpTo resets this to null.
   znodes::Zxid parent_zxid_ = 0;    // The history starts with the parent's tree of this zxid.
   std::map<znodes::Zxid, Version> versions_;
-  std::map<Index, znodes::Zxid> zxids_before_;  // This is the zxid before each command.
+  std::map<Index, znodes::Zxid> zxids_before_;  // Maps each command's log index to the zxid before that command.
   std::map<znodes::SessionId, Session> sessions_;
   std::map<std::string, WriteStream, std::less<>> streams_;
-  // Each entry has a parent's path and czxid, and a number that one of its children has had.
+  // Records the sequence numbers in use. Each entry holds a parent's path, its czxid, and a number that one of its
+  // children has had.
   std::set<std::tuple<std::string, znodes::Zxid, std::string>> sequence_numbers_;
 
-  // These describe the current command.
+  // These fields describe the command that is being applied.
   Term term_ = 0;
   std::optional<znodes::BatchHeader> batch_;
   size_t applied_writes_ = 0;

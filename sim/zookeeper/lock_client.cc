@@ -65,7 +65,7 @@ void LockClient::OnContenders(const Response& response) {
   };
   if (response.error != Error::kOk) return Send({.op = OpCode::kCreate, .path = kLockPath, .acl = OpenAcl()}, again);
 
-  // The name contains the session, so that the client finds a node whose create was not answered.
+  // The node's name contains the session id, so that the client can find a node whose create was not answered.
   const std::string prefix = absl::StrCat(absl::Hex(session_.id()), "-");
   std::vector<std::string_view> names = znodes::JuteReader(response.body).Strings();
   std::ranges::sort(names, {}, SequenceOf);

@@ -16,7 +16,7 @@ namespace lockstep::sim::zk {
 class LockClient {
  public:
   // The client runs from its construction until Stop. `rivals` are all lock clients of the run. The references outlive
-  // it.
+  // this object.
   LockClient(Context& context, uint32_t number, const std::deque<LockClient>& rivals);
 
   void Stop();
@@ -27,7 +27,7 @@ class LockClient {
   void OnContenders(const Response& response);
   void Acquire(std::string path);
   void Release();
-  // Sends a request, and calls `done` unless the client cannot go on. Then it contends again later.
+  // Sends a request, and calls `done` with the response. If the client cannot continue, it calls Contend later instead.
   void Send(const znodes::Operation& request, Connection::Done done);
   bool relies_on_lock() const;
 
@@ -37,7 +37,7 @@ class LockClient {
   runtime::Timer timer_;
   std::string awaited_path_;
   std::string held_path_;
-  znodes::SessionId holder_ = 0;  // This is the session that has acquired the lock, or 0 after the release.
+  znodes::SessionId holder_ = 0;  // Identifies the session that has acquired the lock, or is 0 after the release.
 };
 
 }  // namespace lockstep::sim::zk

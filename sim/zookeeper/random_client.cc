@@ -50,7 +50,7 @@ void RandomClient::LeaveSoon() {
 
 void RandomClient::Act() {
   SendBurst();
-  // Each of these happens about once in four seconds.
+  // Each call of is_due returns true about once in four seconds of simulated time.
   const auto is_due = [&] { return context_.OneIn(static_cast<uint64_t>(12'000'000 / think_micros_max_)); };
   if (is_due()) {
     session_.LogIn(context_.Pick({kAlice, kAlice, kBob, kSuper}));

@@ -14,10 +14,10 @@ namespace lockstep::sim::zk {
 
 class RandomClient {
  public:
-  // The client runs from its construction until Stop. The references outlive it.
+  // The client runs from its construction until Stop. The references outlive this object.
   RandomClient(Context& context, uint32_t number, RequestGenerator& generator);
 
-  // The client either closes its session or leaves it to expire.
+  // Stops the client, which either closes its session or leaves it to expire.
   void Stop();
 
   const Session& session() const { return session_; }

@@ -26,7 +26,7 @@ class RequestGenerator {
   // `context` outlives this object.
   explicit RequestGenerator(Context& context) : context_(context), choices_(context.world.choices) {}
 
-  // Some paths are taken from `tree`. The strings of the result are valid until the next call.
+  // Draws a request, taking some paths from `tree`. The strings of the result are valid until the next call.
   znodes::Request Draw(const znodes::model::Model& tree);
 
  private:

@@ -6,7 +6,7 @@
 namespace lockstep::sim::zk {
 namespace {
 
-// A client gives up a session that it could not resume for this many timeouts.
+// A client abandons a session that it could not resume for this many session timeouts.
 constexpr int64_t kTimeoutsUntilGivingUp = 2;
 
 }  // namespace
@@ -58,8 +58,8 @@ void Session::Connect() {
       .event = callbacks_.event,
       .closed =
           [this] {
-            // Some clients back off for long, so that their sessions depend on the lease of a member that they have
-            // lost.
+            // Some clients back off for a long time, so that their sessions depend on the lease of a member that they
+            // are no longer connected to.
             if (id() != 0 && context_.OneIn(3)) FallSilent(world_.choices.Between(0, 2 * timeout_micros_));
             Disconnect();
           },

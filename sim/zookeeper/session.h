@@ -19,7 +19,8 @@ class Session {
  public:
   // Each callback may be null.
   struct Callbacks {
-    std::function<void()> connected;  // The requests of the previous connection will not be answered.
+    // Runs on each new connection. Requests sent on the previous one will not be answered.
+    std::function<void()> connected;
     std::function<void(const Event&)> event;
   };
 
@@ -27,7 +28,7 @@ class Session {
   // `context` outlives this object.
   Session(Context& context, uint32_t client, bool follows_clusters, Callbacks callbacks);
 
-  // These three require is_connected(). `done` may be null.
+  // Send, LogIn and Close require is_connected(). `done` may be null.
   void Send(const znodes::Request& request, Connection::Done done);
   void LogIn(const Login& login);
   // Sends closeSession. Nothing more is sent on this connection.
@@ -37,7 +38,7 @@ class Session {
   void Reconnect();
   // Sends nothing for the given time, as a client does during a long pause.
   void FallSilent(int64_t micros);
-  // Falls silent for ever. The connection stays open.
+  // Stops sending permanently. The connection stays open.
   void Stop() { silent_until_micros_ = INT64_MAX; }
 
   // Returns true if requests can be sent.
@@ -69,7 +70,7 @@ class Session {
   int64_t silent_until_micros_ = 0;
   std::vector<Login> logins_;
 
-  // These describe the session.
+  // These fields describe the session.
   Handshake handshake_;
   const Ledger* ledger_ = nullptr;
   uint32_t server_ = 0;
@@ -78,7 +79,7 @@ class Session {
   int64_t safe_until_micros_ = 0;
   WatchTable watches_;
 
-  // These describe the connection. A closed one is destroyed by the next Connect.
+  // These fields describe the connection. The next Connect destroys a closed connection.
   std::unique_ptr<Connection> connection_;
   bool has_restored_watches_ = false;
   bool is_closing_ = false;

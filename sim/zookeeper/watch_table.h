@@ -17,10 +17,10 @@ namespace lockstep::sim::zk {
 
 class WatchTable {
  public:
-  // kExists is a data watch on a missing node. Only setWatches distinguishes the two.
+  // kExists is a data watch on a missing node. Only setWatches distinguishes it from kData.
   enum class Kind : uint8_t { kData, kExists, kChildren, kPersistent, kRecursive };
 
-  // Says which kinds of watches an event has triggered.
+  // Triggered says which kinds of watches an event has triggered.
   struct Triggered {
     bool one_shot = false;
     bool persistent = false;

@@ -13,7 +13,7 @@ namespace lockstep::sim::zk {
 
 // A Handshake is a connect request or its response.
 struct Handshake {
-  znodes::Zxid last_zxid = 0;  // Only a request has it.
+  znodes::Zxid last_zxid = 0;  // Only a request has this field.
   int32_t timeout_millis = 0;
   znodes::SessionId session = 0;
   std::string password = std::string(sizeof(znodes::Password), '\0');
@@ -39,7 +39,7 @@ std::string RequestFrame(int32_t xid, znodes::OpCode op, std::string_view body);
 // Removes the first frame from `input`, and returns it without its length. Returns nothing if it is incomplete.
 std::optional<std::string> TakeFrame(std::string& input);
 
-// These return nothing if the input is malformed.
+// These parsers return nothing if the input is malformed.
 std::optional<Handshake> ParseConnectResponse(std::string_view frame);
 std::optional<Response> ParseResponse(std::string_view frame);
 std::optional<Event> ParseEvent(const Response& response);
