@@ -72,7 +72,7 @@ class Leadership {
   };
   struct View {
     NodeId id;
-    bool is_recorded = false;  // Is true if no restart or gap precedes the member's next event.
+    bool is_recorded = false;  // This is true if no restart or gap precedes the member's next event.
     int64_t last_micros = 0;
     int64_t campaign_micros = 0, elected_micros = 0;
     Term elected_term = 0;
@@ -102,7 +102,7 @@ class Leadership {
   int64_t contact_micros_ = 0;
   OutageCause cause_ = OutageCause::kUnknown;
   int64_t cause_micros_ = 0;
-  bool has_gap_ = false;  // Is true if a recording has skipped steps since `contact_micros_`.
+  bool has_gap_ = false;  // This is true if a recording has skipped steps since `contact_micros_`.
 
   std::vector<Reign> reigns_;
   std::vector<Pause> outages_;

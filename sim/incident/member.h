@@ -37,8 +37,8 @@ struct Moment {
   Input input;
   traces::proto::Note note;
   std::string words;
-  bool is_whole = false;   // Is true for a kStart if no earlier step is missing.
-  bool is_damage = false;  // Is true for a kLost if more may be missing than a crash explains.
+  bool is_whole = false;   // This is true for a kStart if no earlier step is missing.
+  bool is_damage = false;  // This is true for a kLost if more may be missing than a crash explains.
   // These two fields describe the member's current process, and are set for every kind of event.
   uint64_t cluster = 0;
   int64_t election_timeout_micros = 0;  // The timeout is 0 if the recording does not state it.
@@ -105,8 +105,8 @@ class Member {
   EffectSink effects_;
   uint64_t step_ = 0;
   int64_t wall_offset_ = 0;            // Adding this to an input's timestamp gives Unix time.
-  bool is_lost_ = true;                // Is true while the node's state is unknown.
-  bool is_stopped_ = false;            // Is true after a clean shutdown, which loses no steps.
+  bool is_lost_ = true;                // This is true while the node's state is unknown.
+  bool is_stopped_ = false;            // This is true after a clean shutdown, which loses no steps.
   std::optional<Difference> pending_;  // Holds a difference that FindNext has found, until Take returns it.
 };
 

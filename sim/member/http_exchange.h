@@ -39,7 +39,7 @@ struct HttpResult {
   int close_code = 0;                          // Holds the status code of a WebSocket's Close frame.
   bool is_complete = false;
   std::string error;  // Says why the response will never be complete.
-  // Is true if the server has violated the protocol.
+  // This is true if the server has violated the protocol.
   bool is_malformed = false;
 
   bool has_ended() const { return is_complete || !error.empty(); }

@@ -50,7 +50,7 @@ class Process final : public runtime::ReplicaDisks, public runtime::Entropy {
   // Ends the faults that occur only during startup, and allows reads to be damaged from now on.
   void EndStartup();
   void SlowDiskUntil(int64_t micros) { slow_until_ = micros; }
-  // Delays the completion of all writes and background work until the time `micros`.
+  // Writes and background work that begin before the time `micros` do not complete before it.
   void StallDiskUntil(int64_t micros) { stalled_until_ = micros; }
   // Stalls only the workers of one replica until `micros`: those of its state machine, its snapshots and its data.
   void StallReplicaUntil(GroupId group, int64_t micros) { replicas_stalled_until_[group] = micros; }

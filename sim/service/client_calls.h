@@ -131,7 +131,7 @@ class ClientCalls {
   uint64_t next_value_ = 1;
   uint64_t last_mark_ = 0;
   bool wants_room_ = false;
-  bool room_made_ = false;  // Is true if space was freed and no put has succeeded since.
+  bool room_made_ = false;  // This is true if space was freed and no put has succeeded since.
   bool stopped_ = false;
   ServerSet write_to_ = 0;  // This set is empty until the liveness phase.
   int64_t write_to_since_ = 0;

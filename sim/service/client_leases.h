@@ -37,7 +37,7 @@ class LeaseClients {
     uint32_t server = 0;
     uint64_t call = 0;        // Identifies the keep-alive stream, or is 0 if there is none.
     std::deque<Asked> asked;  // Holds the renewals that await a response.
-    bool given_up = false;    // Is true if the lease is no longer renewed.
+    bool given_up = false;    // This is true if the lease is no longer renewed.
   };
 
   void KeepAlive(uint32_t number, int64_t lease);

@@ -39,7 +39,7 @@ class MemberClients final : public MemberPlans {
   struct Plan {
     Judge::Action action = kvsm::proto::ChangeMember::ADD;
     etcdserverpb::Member member;  // An addition requests this member.
-    bool leads = false;           // Is true if the member was the leader at the time of the request.
+    bool leads = false;           // This is true if the member was the leader at the time of the request.
   };
 
   void ListMembers(uint32_t number);
