@@ -61,7 +61,8 @@ void Caller::Call(CallKind kind, std::string bytes, Done done, int64_t timeout_m
   if (ending_) return;
   const uint64_t id = ++last_id_;
   Open open{.kind = kind, .bytes = runtime::SharedBytes(std::move(bytes)), .done = std::move(done)};
-  constexpr int64_t kTimeoutMicrosMax = INT64_MAX / 4;  // Adding the time to it cannot overflow.
+  // Adding the current time to a timeout of this size cannot overflow.
+  constexpr int64_t kTimeoutMicrosMax = INT64_MAX / 4;
   open.timeout_micros =
       std::min(timeout_micros != 0 ? timeout_micros : options_.default_timeout_micros, kTimeoutMicrosMax);
   open.end_micros = host_.clock.ReadMonotonic().micros + open.timeout_micros;
@@ -305,7 +306,7 @@ void Caller::RequeueAttempts(const std::function<bool(const Attempt&)>& which) {
     }
     at = attempts_.erase(at);
     if (attempt.call == 0) {
-      session_attempt_ = 0;  // If the session was created, it will expire.
+      session_attempt_ = 0;  // If the lost attempt did create a session, that session will expire.
     } else {
       Requeue(attempt.call, open_.at(attempt.call), true);
     }

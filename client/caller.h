@@ -8,7 +8,8 @@
 // A request that times out is reported as refused if it certainly had no effect. Its sequence number is then abandoned,
 // so that a copy still in flight has no effect once a later command has arrived.
 //
-// Caller reaches the system only through the seams, so the simulator runs it unchanged. It is not thread-safe.
+// Caller accesses the system only through abstract interfaces (clock, entropy, network), so the simulator runs it
+// unchanged. It is not thread-safe.
 #ifndef LOCKSTEP_CLIENT_CALLER_H_
 #define LOCKSTEP_CLIENT_CALLER_H_
 
@@ -37,9 +38,9 @@ namespace lockstep::client {
 struct CallerOptions {
   MemberConnectionOptions connection;
   int64_t default_timeout_micros = 10'000'000;
-  size_t window = 256;  // Maximum number of requests in flight; at most kOpenCommandsMax.
+  size_t window = 256;  // At most this many requests are in flight. The value may not exceed kOpenCommandsMax.
   int64_t session_ttl_millis = 600'000;
-  int64_t retry_micros = 20'000;  // Backoff after a member has asked for a retry.
+  int64_t retry_micros = 20'000;  // The client backs off for about this long after a member has asked for a retry.
 };
 
 class Caller {
@@ -59,7 +60,7 @@ class Caller {
   // Creates a Caller that knows no member until AddMember is called. It creates its connections with `connect`.
   using Connect = std::function<std::unique_ptr<MemberConnection>(const std::string&, MemberConnection::Callbacks)>;
   Caller(const Host& host, Connect connect, const CallerOptions& options);
-  // Cancels all pending requests. Requests that their callbacks make are dropped.
+  // Cancels all pending requests. New requests that the callbacks of the cancelled ones submit are dropped.
   ~Caller();
 
   // Calls `done` exactly once, after this call has returned. A timeout of 0 means `default_timeout_micros`.
@@ -85,13 +86,13 @@ class Caller {
     Done done;
     int64_t timeout_micros = 0;
     int64_t end_micros = 0;
-    runtime::SessionId session = 0;  // Set once a command has a sequence number in this session.
+    runtime::SessionId session = 0;  // The session is set when the command is assigned a sequence number.
     uint64_t sequence = 0;
-    uint64_t attempt = 0;  // The id of the attempt in flight, or 0 while the request is queued.
+    uint64_t attempt = 0;  // Identifies the attempt in flight, and is 0 while the request is queued.
     bool may_have_happened = false;
   };
   struct Attempt {
-    uint64_t call = 0;  // The request's id, or 0 for a command that opens or ends the session.
+    uint64_t call = 0;  // Identifies the request, and is 0 for a command that opens or ends the session.
     MemberConnection* connection = nullptr;
   };
 
@@ -125,30 +126,31 @@ class Caller {
   const CallerOptions options_;
   const Connect connect_;
   std::set<std::string> initial_addresses_;
-  uint64_t cluster_ = 0;  // The cluster id, or 0 until a member has been reached.
-  std::map<std::string, std::unique_ptr<MemberConnection>> connections_;  // Keyed by address.
-  MemberConnection* leader_ = nullptr;  // The member that claims leadership in the highest term.
-  MemberConnection* stale_ = nullptr;   // The member that receives stale reads.
+  uint64_t cluster_ = 0;  // The cluster id is 0 until a member has been reached.
+  std::map<std::string, std::unique_ptr<MemberConnection>> connections_;  // The key is the member's address.
+  MemberConnection* leader_ = nullptr;  // Points to the member that claims leadership in the highest term.
+  MemberConnection* stale_ = nullptr;   // Points to the member that receives stale reads.
 
   uint64_t last_id_ = 0;
   std::map<uint64_t, Open> open_;
-  std::set<std::pair<int64_t, uint64_t>> deadlines_;  // The `end_micros` and the id of each pending request.
+  // Holds the deadline (`end_micros`) and the id of each pending request.
+  std::set<std::pair<int64_t, uint64_t>> deadlines_;
   std::array<std::set<uint64_t>, kQueues> waiting_;
   uint64_t last_attempt_ = 0;
   std::map<uint64_t, Attempt> attempts_;
 
-  runtime::SessionId session_ = 0;  // 0 if there is no session.
-  uint64_t session_attempt_ = 0;    // The attempt that opens or ends the session, or 0.
-  uint64_t last_sequence_ = 0;      // The last sequence number assigned in the session.
-  std::set<uint64_t> sequences_;    // The sequence numbers whose replies are still needed.
+  runtime::SessionId session_ = 0;  // The id is 0 while there is no session.
+  uint64_t session_attempt_ = 0;    // Identifies the attempt that opens or ends the session, or is 0.
+  uint64_t last_sequence_ = 0;      // Holds the last sequence number assigned in the session.
+  std::set<uint64_t> sequences_;    // Holds the sequence numbers whose replies are still needed.
 
   bool ending_ = false;
-  std::function<void()> closed_;  // Set while Close waits.
-  absl::Status last_error_;       // The most recent error, which timeouts report.
+  std::function<void()> closed_;  // This callback is set while Close waits for the leader.
+  absl::Status last_error_;       // A request that times out reports this most recent error.
   runtime::Timer pump_timer_;
   runtime::Timer backoff_timer_;
   runtime::Timer deadline_timer_;
-  int64_t timer_end_micros_ = 0;  // The time at which the deadline timer fires.
+  int64_t timer_end_micros_ = 0;  // The deadline timer fires at this time.
   runtime::Timer close_timer_;
 };
 

@@ -27,7 +27,8 @@ namespace {
 
 using runtime::ClientCallKind;
 
-// A list of words. A command appends a word and returns its position, counted from 1. A query returns the length.
+// ListMachine holds a list of words. A command appends a word and returns its position, counted from 1. A query returns
+// the length.
 class ListMachine final : public runtime::StateMachine {
  public:
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
@@ -60,7 +61,7 @@ class ListMachine final : public runtime::StateMachine {
   std::vector<std::string> words_;
 };
 
-// A ListMachine wrapped in a SessionMachine.
+// SessionList wraps a ListMachine in a SessionMachine.
 class SessionList final : public runtime::StateMachine {
  public:
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
@@ -180,7 +181,7 @@ class Members {
   std::map<uint32_t, Up> up_;
 };
 
-// A client process with its own host and Caller.
+// A Process models a client process, with its own host and Caller.
 struct Process {
   Process(Members& members, uint64_t number, const std::vector<std::string>& addresses, const CallerOptions& options)
       : entropy(number),
@@ -193,7 +194,7 @@ struct Process {
 
 Answer Await(Members& members, Caller& caller, ClientCallKind kind, const std::string& bytes) {
   std::optional<Answer> answer;
-  caller.Call(kind, bytes, [&answer](Answer told) { answer = std::move(told); });
+  caller.Call(kind, bytes, [&answer](Answer result) { answer = std::move(result); });
   EXPECT_FALSE(answer.has_value()) << "answered within the call";
   EXPECT_TRUE(members.clock().RunUntil([&answer] { return answer.has_value(); }));
   return answer.value_or(Answer{});

@@ -84,7 +84,7 @@ class Client::Impl {
 
   ~Impl() {
     if (!thread_.joinable()) return;
-    // This task runs after all requests that have been posted.
+    // The posted shutdown task runs after all requests that were posted before it.
     loop_.Post([this] {
       closing_callers_ = (caller_ != nullptr ? 1 : 0) + (multi_caller_ != nullptr ? 1 : 0);
       const auto closed = [this] {
@@ -128,10 +128,11 @@ class Client::Impl {
   }
 
   std::future<Answer> Begin(GroupId group, ClientCallKind kind, std::string bytes, int64_t timeout_micros) {
-    auto told = std::make_shared<std::promise<Answer>>();
-    auto answer = told->get_future();
+    auto promise = std::make_shared<std::promise<Answer>>();
+    auto answer = promise->get_future();
     Call(
-        group, kind, std::move(bytes), [told](Answer given) { told->set_value(std::move(given)); }, timeout_micros);
+        group, kind, std::move(bytes), [promise](Answer given) { promise->set_value(std::move(given)); },
+        timeout_micros);
     return answer;
   }
 

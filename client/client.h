@@ -34,24 +34,25 @@ class MultiCaller;
 
 class GroupClient;
 
-// Paths of PEM files. A client's certificate may have any name except a member's.
+// ClientTls holds the paths of PEM files. A client's certificate may have any name except a member's.
 struct ClientTls {
   std::string certificate;
   std::string key;
-  std::string authority;  // The CA certificate that signed the members' certificates and this one.
-  std::string revoked;    // The CA's certificate revocation list. Optional.
+  std::string authority;  // This CA certificate signed the members' certificates and the client's.
+  std::string revoked;    // The CA's certificate revocation list is optional.
 };
 
 struct ClientOptions {
-  uint64_t cluster = 0;  // The members' `NodeOptions::cluster`. If 0, the first member reached determines it.
+  // The cluster id must equal the members' `NodeOptions::cluster`. If it is 0, the first member reached determines it.
+  uint64_t cluster = 0;
   int64_t patience_micros = 10'000'000;
-  // Limits on the number and total size of pending requests; further requests are refused. At most `window` requests,
-  // which may not exceed 1024, are in flight to a group at a time.
+  // Requests beyond `requests_max` pending requests or `bytes_max` pending bytes are refused. At most `window`
+  // requests, which may not exceed 1024, are in flight to a group at a time.
   size_t requests_max = 100'000;
   uint64_t bytes_max = 256 << 20;
   size_t window = 256;
-  // The session timeout. After this long without a command, the members discard the replies that they keep to
-  // deduplicate this client's retries. It must be at least `patience_micros`, the default request timeout.
+  // A session times out after this long without a command. The members then discard the replies that they keep to
+  // deduplicate this client's retries. The value must be at least `patience_micros`, the default request timeout.
   int64_t session_micros = 600'000'000;
   std::optional<ClientTls> tls;  // If unset, connections are not encrypted.
   // If false, a member's certificate may have any name, but must be valid for the member's host.
@@ -73,19 +74,19 @@ class Client final {
   const absl::Status& status() const;
 
   using Done = std::function<void(Answer)>;
-  // These submit a request and call `done` exactly once with its answer.
+  // These methods submit a request and call `done` exactly once with its answer.
   void Propose(std::string command, Done done);
   void Read(std::string query, ReadLevel level, Done done);
-  // These block until the answer arrives. They are refused if called from a callback of this client.
+  // These methods block until the answer arrives. They are refused if called from a callback of this client.
   Answer Propose(std::string command);
   Answer Read(std::string query, ReadLevel level = ReadLevel::kLinearizable);
 
-  // These give up after `timeout_micros`. A timeout of 0 means ClientOptions::patience_micros.
+  // These overloads time out after `timeout_micros`. A timeout of 0 means ClientOptions::patience_micros.
   void Propose(std::string command, Done done, int64_t timeout_micros);
   void Read(std::string query, ReadLevel level, Done done, int64_t timeout_micros);
   Answer Propose(std::string command, int64_t timeout_micros);
   Answer Read(std::string query, ReadLevel level, int64_t timeout_micros);
-  // These return immediately. A callback of this client must not wait for the future.
+  // These methods return a future immediately. A callback of this client must not wait for the future.
   std::future<Answer> ProposeAsync(std::string command, int64_t timeout_micros = 0);
   std::future<Answer> ReadAsync(std::string query, ReadLevel level = ReadLevel::kLinearizable,
                                 int64_t timeout_micros = 0);

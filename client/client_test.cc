@@ -23,16 +23,16 @@
 namespace lockstep {
 namespace {
 
-// A member that serves clients, with the certificates in `tls` if given.
+// Member runs a node that serves clients, with the certificates in `tls` if given.
 class Member {
  public:
   explicit Member(const std::optional<runtime::TlsFiles>& tls = std::nullopt)
-      : folder_(testing::TempDir() + "/client_test") {
-    std::filesystem::remove_all(folder_);
+      : directory_(testing::TempDir() + "/client_test") {
+    std::filesystem::remove_all(directory_);
     runtime::NodeOptions options;
     options.cluster = 42;
     options.id = {1, 0};
-    options.directory = folder_;
+    options.directory = directory_;
     options.founding.emplace().voters.insert(options.id);
     options.segment_bytes = 1 << 20;
     options.tls = tls;
@@ -42,11 +42,11 @@ class Member {
   }
   ~Member() {
     node.reset();
-    std::filesystem::remove_all(folder_);
+    std::filesystem::remove_all(directory_);
   }
 
  private:
-  const std::string folder_;
+  const std::string directory_;
   runtime::MapMachine map_;
   runtime::SessionMachine machine_{map_};
 
@@ -55,7 +55,7 @@ class Member {
   std::string address;
 };
 
-ClientOptions Impatient() {
+ClientOptions ShortTimeoutOptions() {
   ClientOptions options;
   options.patience_micros = 1'000'000;
   return options;
@@ -164,7 +164,7 @@ TEST(ClientTest, TlsRequiresACertificateFromTheAuthority) {
   runtime::Certificates others(testing::TempDir() + "/client_others");
   Member member(ours.Make("lockstep-node-1"));
   const auto ask = [&member](const runtime::TlsFiles& files) {
-    ClientOptions options = Impatient();
+    ClientOptions options = ShortTimeoutOptions();
     options.tls = ClientTls{files.certificate, files.key, files.authority, ""};
     return Client({member.address}, options).Propose("a=1");
   };
@@ -175,14 +175,15 @@ TEST(ClientTest, TlsRequiresACertificateFromTheAuthority) {
   EXPECT_EQ(ask(strange).outcome, Outcome::kRefused);
   strange.authority = mine.authority;
   EXPECT_EQ(ask(strange).outcome, Outcome::kRefused);
-  EXPECT_EQ(Client({member.address}, Impatient()).Propose("a=1").outcome, Outcome::kRefused) << "in the clear";
+  EXPECT_EQ(Client({member.address}, ShortTimeoutOptions()).Propose("a=1").outcome, Outcome::kRefused)
+      << "in the clear";
 }
 
 TEST(ClientTest, ServerWithoutAMemberNameIsRejected) {
   runtime::Certificates ours(testing::TempDir() + "/client_ours");
   Member member(ours.Make("somebody-else"));
   const runtime::TlsFiles mine = ours.Make("somebody");
-  ClientOptions options = Impatient();
+  ClientOptions options = ShortTimeoutOptions();
   options.tls = ClientTls{mine.certificate, mine.key, mine.authority, ""};
   const Answer answer = Client({member.address}, options).Propose("a=1");
   EXPECT_EQ(answer.outcome, Outcome::kRefused);

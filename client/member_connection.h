@@ -16,7 +16,7 @@
 namespace lockstep::client {
 
 struct MemberConnectionOptions {
-  uint64_t cluster = 0;      // The cluster that the member must belong to; 0 accepts any.
+  uint64_t cluster = 0;      // The member must belong to this cluster. A value of 0 accepts any cluster.
   bool checks_names = true;  // If true, the member's certificate must carry its node name.
   int64_t reconnect_min_micros = 20'000;
   int64_t reconnect_max_micros = 1'000'000;
@@ -28,15 +28,17 @@ struct MemberConnectionOptions {
 class MemberConnection {
  public:
   struct Callbacks {
-    std::function<void()> member_status;  // Called when the connection is up, and when the member's status changes.
+    // This callback runs when the connection comes up, and whenever the member's status changes.
+    std::function<void()> member_status;
     std::function<void(const runtime::ClientReply&)> reply;
-    std::function<void(const absl::Status&)> lost;  // Called when the connection closes or cannot be established.
+    // This callback runs when the connection closes or cannot be established.
+    std::function<void(const absl::Status&)> lost;
   };
   virtual ~MemberConnection() = default;
 
   virtual bool is_up() const = 0;
   virtual const std::string& address() const = 0;
-  // These are valid only while is_up().
+  // The welcome message and the member's status are valid only while is_up().
   virtual const runtime::ClientWelcome& welcome() const = 0;
   virtual const runtime::ClientMemberStatus& member_status() const = 0;
   // Sends `call` with `prefix` in front of its bytes. Requires: is_up().

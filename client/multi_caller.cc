@@ -21,7 +21,7 @@ constexpr int kReasonsMax = 5;
 
 struct MultiCaller::Process {
   std::unique_ptr<PortConnection> connection;
-  // True if the process is connected, belongs to this cluster, and has been asked to watch all groups.
+  // A process is usable if it is connected, belongs to this cluster, and has been asked to watch all groups.
   bool is_usable = false;
   absl::Status trouble = absl::UnavailableError("not connected yet");
   int failures = 0;
@@ -32,8 +32,8 @@ struct MultiCaller::Group {
       : id(group), call_id_offset(sent_calls), refusal_timer(scheduler) {}
 
   const uint64_t id;
-  // This offset is added to call ids. A group can be forgotten and used again, and its new ids must differ from the
-  // old.
+  // This offset is added to call ids. A group can be forgotten and used again, and its new call ids must differ from
+  // its earlier ones.
   const uint64_t call_id_offset;
   std::unique_ptr<Caller> caller;
   // Both maps are keyed by process address. The Caller owns the connections.
@@ -44,7 +44,7 @@ struct MultiCaller::Group {
   runtime::Timer refusal_timer;
 };
 
-// One group's part of the connection to a process. It is up while that process serves the group.
+// GroupConnection is one group's share of the connection to a process. It is up while that process serves the group.
 class MultiCaller::GroupConnection final : public MemberConnection {
  public:
   GroupConnection(const Group& group, uint64_t& sent_calls, std::string address, Callbacks callbacks)
@@ -96,7 +96,7 @@ MultiCaller::MultiCaller(const Host& host, const std::vector<std::string>& proce
 
 MultiCaller::~MultiCaller() {
   ending_ = true;
-  // The callbacks of pending requests run here, and refer to their groups.
+  // The callbacks of pending requests run here, while the groups that they refer to still exist.
   for (const auto& [id, group] : groups_) group->caller.reset();
 }
 
@@ -249,7 +249,7 @@ void MultiCaller::ForgetIdleGroups() {
     if (group->pending == 0) idle.emplace_back(group->last_call, id);
   }
   std::ranges::sort(idle);
-  // Going a tenth below the limit spreads the cost of the scan over many new groups.
+  // Evicting down to 90% of the limit amortizes the cost of the scan over many new groups.
   const size_t excess = groups_.size() - (options_.groups_max - options_.groups_max / 10);
   idle.resize(std::min(idle.size(), excess));
   for (const auto& [last_call, id] : idle) {

@@ -7,7 +7,8 @@
 // use. It therefore follows changes of leader and replicas that move. Each group has its own Caller, and with it its
 // own session, window and backoff.
 //
-// MultiCaller reaches the system only through the seams, so the simulator runs it unchanged. It is not thread-safe.
+// MultiCaller accesses the system only through abstract interfaces (clock, entropy, network), so the simulator runs it
+// unchanged. It is not thread-safe.
 #ifndef LOCKSTEP_CLIENT_MULTI_CALLER_H_
 #define LOCKSTEP_CLIENT_MULTI_CALLER_H_
 
@@ -28,7 +29,7 @@
 namespace lockstep::client {
 
 struct MultiCallerOptions {
-  CallerOptions caller;  // These apply to each group.
+  CallerOptions caller;  // These options apply to the Caller of each group.
   // Requests are refused once no process has hosted their group for this long. The delay covers a group that is just
   // being created, and a process that has yet to be discovered.
   int64_t unknown_group_micros = 1'000'000;
@@ -46,7 +47,7 @@ class MultiCaller {
   // `processes` lists the client addresses of some processes; the others are discovered. The objects in `host` must
   // outlive this object.
   MultiCaller(const Host& host, const std::vector<std::string>& processes, const MultiCallerOptions& options);
-  // Cancels all pending requests. Requests that their callbacks make are dropped.
+  // Cancels all pending requests. New requests that the callbacks of the cancelled ones submit are dropped.
   ~MultiCaller();
 
   // Calls `done` exactly once, after this call has returned. A timeout of 0 means `default_timeout_micros`. The bytes
@@ -82,11 +83,11 @@ class MultiCaller {
   const Host host_;
   const MultiCallerOptions options_;
   const std::set<std::string> initial_addresses_;
-  uint64_t cluster_ = 0;                                       // The cluster id, or 0 until a process has been reached.
+  uint64_t cluster_ = 0;                                       // The cluster id is 0 until a process has been reached.
   std::map<std::string, std::unique_ptr<Process>> processes_;  // The key is the address.
   std::map<uint64_t, std::unique_ptr<Group>> groups_;
-  uint64_t calls_ = 0;       // The number of times that Call has been invoked.
-  uint64_t sent_calls_ = 0;  // The number of calls sent to processes, including retries.
+  uint64_t calls_ = 0;       // Counts the invocations of Call.
+  uint64_t sent_calls_ = 0;  // Counts the calls sent to processes, including retries.
   bool ending_ = false;
   size_t closing_groups_ = 0;
   runtime::Timer forget_timer_;

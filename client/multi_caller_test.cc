@@ -23,7 +23,7 @@ namespace {
 
 using Kind = runtime::ClientCallKind;
 
-// Five processes, and a client that is given the address of the first one.
+// GroupsAndClient runs five processes, and a client that is given only the address of the first one.
 class GroupsAndClient final : private runtime::LinkFaults {
  public:
   explicit GroupsAndClient(const MultiCallerOptions& options = {}, uint64_t seed = 1) : entropy(seed) {
@@ -164,8 +164,8 @@ TEST(MultiCallerTest, LateReplyDoesNotReachAGroupThatWasForgotten) {
   GroupsAndClient test({.groups_max = 0});
   test.groups.Place(7, {1});
   test.clock.Advance(100'000);
-  // The read times out while the process works on it, and the client forgets the group. The group's next call is then
-  // numbered as its first call again.
+  // The read times out while the process works on it, and the client forgets the group. The group's new Caller then
+  // numbers its calls from the start again.
   std::optional<Answer> read;
   test.caller->Call(
       7, Kind::kReadLinearizable, "", [&read](Answer answer) { read = std::move(answer); }, 700);

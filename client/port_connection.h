@@ -62,7 +62,7 @@ class PortConnection final : public MemberConnection, private runtime::Connectio
 
   Stage stage_ = Stage::kIdle;
   std::unique_ptr<runtime::Connection> connection_;
-  std::unique_ptr<runtime::Connection> ended_;  // A closed connection, kept until its own callback has returned.
+  std::unique_ptr<runtime::Connection> ended_;  // Keeps a closed connection alive until its own callback has returned.
   runtime::FrameReader reader_;
   runtime::ClientWelcome welcome_;
   runtime::ClientMemberStatus member_status_;

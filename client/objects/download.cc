@@ -31,8 +31,8 @@ bool IsGone(const Answer& answer, const absl::Status& status) {
   return answer.done() && (absl::IsNotFound(status) || absl::IsFailedPrecondition(status));
 }
 
-// The first read is linearizable and determines the version. A version never changes, so any replica that has it can
-// serve the other reads.
+// Download runs one get. Its first read is linearizable and determines the version. A version never changes, so any
+// replica that has it can serve the other reads.
 class Download : public std::enable_shared_from_this<Download> {
  public:
   Download(Target target, const ObjectRange& range, ObjectCaller::Sink sink, ObjectProgress progress,
@@ -77,7 +77,8 @@ class Download : public std::enable_shared_from_this<Download> {
     const bool is_final =
         answer.done() ? IsGone(answer, status) || absl::IsOutOfRange(status) : !absl::IsDataLoss(status);
     if (is_final || target_.options.read_attempts == 1) return done_(status);
-    // The leader has the object but not its data. It can still name the version that the others are asked for.
+    // The leader knows the object but cannot read its data. A Stat still yields the version to request from the other
+    // replicas.
     route_ = Route::kReplicaRead;
     failures_ = 1;
     target_.Call(Route::kLeaderRead, format::EncodeStat(target_.key), [self = shared_from_this()](const Answer& stat) {
@@ -121,11 +122,11 @@ class Download : public std::enable_shared_from_this<Download> {
       failure_ = absl::AbortedError("the object was replaced or deleted while it was being read");
       return;
     }
-    // Requests that fail together cause only one switch, and count as one failure.
+    // Requests that fail together cause only one switch of replica, and count as one failure.
     if (attempt.switches == switches_) {
       ++switches_;
       if (attempt.route == Route::kReplicaRead) target_.channel->SwitchReplica(target_.group);
-      // A replica that lacks the version may just be behind. Only the leader can tell, so that is no failure yet.
+      // A replica that lacks the version may just be lagging, so the leader is asked next and no failure is counted.
       route_ = is_gone ? Route::kLeaderRead : Route::kReplicaRead;
       if (!is_gone) ++failures_;
     }
@@ -147,7 +148,7 @@ class Download : public std::enable_shared_from_this<Download> {
 
   // Passes pieces to the sink in order, keeps the window full, and ends the download.
   void Pump() {
-    if (is_pumping_) return;  // The sink has completed within its call.
+    if (is_pumping_) return;  // The sink has called its completion callback synchronously.
     is_pumping_ = true;
     while (failure_.ok() && !is_delivering_ && pieces_.contains(delivered_)) Deliver();
     is_pumping_ = false;
@@ -190,15 +191,15 @@ class Download : public std::enable_shared_from_this<Download> {
   const ObjectCaller::InfoDone done_;
 
   ObjectInfo object_;
-  // These are offsets in the object: delivered_ <= requested_ <= end_.
+  // The next three members are offsets in the object: delivered_ <= requested_ <= end_.
   uint64_t end_ = 0;
   uint64_t requested_;
   uint64_t delivered_;
-  std::map<uint64_t, Piece> pieces_;  // They have arrived before their turn. The key is the offset.
-  uint32_t crc32c_ = 0;               // This is the checksum of the bytes that the sink has received.
+  std::map<uint64_t, Piece> pieces_;  // Buffers the pieces that arrived out of order, by offset.
+  uint32_t crc32c_ = 0;               // The checksum covers the bytes that the sink has received.
   Route route_ = Route::kLeaderRead;
-  uint64_t switches_ = 0;  // This counts the changes of replica.
-  int failures_ = 0;       // This counts the replicas that have failed since a read last succeeded.
+  uint64_t switches_ = 0;  // Counts the switches to another replica.
+  int failures_ = 0;       // Counts the replicas that have failed since a read last succeeded.
   absl::Status failure_;
   bool is_pumping_ = false;
   bool is_delivering_ = false;

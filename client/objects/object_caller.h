@@ -3,7 +3,8 @@
 //     ObjectCaller objects(multi_caller, {});
 //     objects.Put(7, "key", "value", nullptr, [](ObjectWriteResult result) { ... });
 //
-// It reaches the system only through the seams, so the simulator runs it unchanged. It is not thread-safe.
+// ObjectCaller accesses the system only through abstract interfaces, so the simulator runs it unchanged. It is not
+// thread-safe.
 //
 // Any number of operations may be in flight, and they are not ordered among each other. Each calls `done` exactly once;
 // it does so within the call only for an invalid argument or an error of the source. An operation does not depend on
@@ -44,7 +45,7 @@ class ObjectCaller {
   ObjectCaller(MultiCaller& caller, const ObjectClientOptions& options);
   ObjectCaller(std::shared_ptr<ObjectChannel> channel, const ObjectClientOptions& options);
 
-  // Create or replace an object. It becomes visible as a whole or not at all. `progress` may be null.
+  // These methods create or replace an object, which becomes visible atomically. `progress` may be null.
   void Put(uint64_t group, std::string key, Source source, ObjectProgress progress, WriteDone done) const;
   void Put(uint64_t group, std::string key, std::string bytes, ObjectProgress progress, WriteDone done) const;
 
@@ -57,7 +58,7 @@ class ObjectCaller {
   void Get(uint64_t group, std::string key, const ObjectRange& range, Sink sink, ObjectProgress progress,
            InfoDone done) const;
 
-  // Errors: NotFound.
+  // Passes the object's metadata to `done`, or NotFound if there is no such object.
   void Stat(uint64_t group, std::string_view key, InfoDone done) const;
   // Lists up to `limit` (1 to 1000) objects whose keys begin with `prefix` and are above `after`, in ascending order.
   void List(uint64_t group, std::string_view prefix, std::string_view after, size_t limit, ListDone done) const;

@@ -77,7 +77,7 @@ class ModelGroup final : public ObjectChannel {
   std::map<RequestKind, int> requests;
   size_t in_flight_max = 0;
   bool is_closed = false;
-  // This may replace the answer. Replica 0 is the leader.
+  // If this hook returns an answer, that answer replaces the model's. Replica 0 is the leader.
   std::function<std::optional<Answer>(const ObjectRequest&, Route, int replica)> intercept;
 
  private:
@@ -131,7 +131,7 @@ class ObjectCallerTest : public testing::Test {
     clock_.RunAfter(entropy_.DrawBetween(1, 2000), task);
   }
 
-  // Runs everything, and checks that the operation ends exactly once.
+  // Runs all pending tasks, and checks that the operation ends exactly once.
   template <typename Result>
   Result Await(const std::function<void(std::function<void(Result)>)>& start) {
     std::vector<Result> results;
@@ -142,7 +142,7 @@ class ObjectCallerTest : public testing::Test {
     return results.at(0);
   }
 
-  // The source fails when it reaches `fails_at`.
+  // Puts `bytes` from a source that fails when it reaches the offset `fails_at`.
   ObjectWriteResult Put(const std::string& bytes, size_t fails_at = SIZE_MAX) {
     size_t offset = 0;
     progress_.clear();
@@ -177,7 +177,7 @@ class ObjectCallerTest : public testing::Test {
     return all;
   }
 
-  // Runs `action` in place of the request of this kind with the given number, counted from now.
+  // Intercepts the `number`th request of `kind` from now on, and runs `action` in its place.
   void OnRequest(RequestKind kind, int number, std::function<std::optional<Answer>(const ObjectRequest&)> action) {
     group_->intercept = [kind, number, action](const ObjectRequest& request, Route, int) mutable {
       return request.kind == kind && --number == 0 ? action(request) : std::nullopt;
@@ -326,7 +326,7 @@ TEST_F(ObjectCallerTest, AReadFindsTheOnlyReplicaThatWorks) {
   ASSERT_TRUE(Put(bytes).done());
   options_.read_attempts = 5;
   for (int run = 0; run < 3000; ++run) {
-    const int good = static_cast<int>(entropy_.DrawBetween(1, 4));  // With 4, no replica works.
+    const int good = static_cast<int>(entropy_.DrawBetween(1, 4));  // Only replica `good` works. If it is 4, none does.
     const uint64_t intact_below = entropy_.DrawBetween(0, 100);
     group_->intercept = [&](const ObjectRequest& request, Route, int replica) -> std::optional<Answer> {
       if (request.kind != RequestKind::kRead || replica == good) return std::nullopt;

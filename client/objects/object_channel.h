@@ -24,7 +24,7 @@ class ObjectChannel {
   virtual ~ObjectChannel() = default;
 
   // Calls `done` once, after this call has returned. Cancelled means that the channel has closed and drops all further
-  // requests. NotFound is never the error, so that it can only mean a missing object.
+  // requests. The channel never fails with NotFound, so callers can reserve that code for a missing object.
   virtual void Call(uint64_t group, Route route, std::string request, int64_t timeout_micros,
                     std::function<void(Answer)> done) = 0;
   // Sends later kReplicaRead requests of the group to another replica.

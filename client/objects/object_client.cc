@@ -28,7 +28,8 @@ Result Refusal(absl::Status status) {
 // A Mailbox lets the client's thread run tasks on a thread that is blocked in an operation.
 class Mailbox {
  public:
-  // A handle drops its tasks once the blocked thread has left, which a source or sink can cause by throwing.
+  // Tasks posted through a handle are dropped once the blocked thread has left the operation, which happens early if a
+  // source or sink throws.
   using Handle = std::weak_ptr<Mailbox>;
 
   static void Send(const Handle& handle, std::function<void()> task) {

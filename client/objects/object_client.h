@@ -38,8 +38,9 @@ using ObjectSink = std::function<absl::Status(std::string_view bytes)>;
 
 class ObjectClient final {
  public:
-  // Further asynchronous operations are refused with Unavailable while this many are pending, or while their data would
-  // exceed this size. A get into a string is refused with OutOfRange if it would return more than this size.
+  // Further asynchronous operations are refused with Unavailable while kPendingOperationsMax are pending, or if the
+  // pending data would exceed the byte limit below. A get into a string is refused with OutOfRange if it would return
+  // more than that byte limit.
   static constexpr size_t kPendingOperationsMax = 100'000;
   static constexpr uint64_t kPendingBytesMax = 256 << 20;
 
@@ -49,13 +50,13 @@ class ObjectClient final {
 
   // ---- Blocking methods ----
 
-  // Create or replace an object. The length of a source need not be known, and may exceed the memory.
+  // These methods create or replace an object. The length of a source need not be known, and may exceed the memory.
   ObjectWriteResult Put(uint64_t group, std::string key, std::string bytes) const;
   ObjectWriteResult Put(uint64_t group, std::string key, const ObjectSource& source,
                         const ObjectProgress& progress = nullptr) const;
 
-  // Read a range of the version that is current at some time during the call. A damaged or unreachable replica is
-  // replaced by another.
+  // These methods read a range of the version that is current at some time during the call. If a replica is damaged or
+  // unreachable, they read from another one.
   //
   // Errors: NotFound; OutOfRange if the offset is above the object's length; Aborted if the object was replaced or
   // deleted during the get; DataLoss if no replica returned intact data; the sink's error. The sink may already have
@@ -64,7 +65,7 @@ class ObjectClient final {
   absl::StatusOr<ObjectInfo> Get(uint64_t group, std::string key, const ObjectRange& range, const ObjectSink& sink,
                                  const ObjectProgress& progress = nullptr) const;
 
-  // Errors: NotFound.
+  // Returns the object's metadata, or NotFound if there is no such object.
   absl::StatusOr<ObjectInfo> Stat(uint64_t group, std::string key) const;
   // Lists up to `limit` (1 to 1000) objects whose keys begin with `prefix` and are above `after`, in ascending order.
   absl::StatusOr<ObjectPage> List(uint64_t group, std::string prefix = "", std::string after = "",

@@ -13,23 +13,24 @@
 namespace lockstep {
 
 using ObjectInfo = runtime::objects::ObjectInfo;
-// This is one page of a listing. If `has_more` is set, list again after the last key.
+// An ObjectPage is one page of a listing. If `has_more` is set, list again after the last key.
 using ObjectPage = runtime::objects::ListReply;
 
 struct ObjectClientOptions {
-  // Objects are written and read in chunks of this size, from 1 byte to 2 MiB. A smaller object takes one command. An
-  // object has at most 2^18 chunks. Reads are cheapest with the size that the object was written with.
+  // Objects are written and read in chunks of this size, from 1 byte to 2 MiB. An object below this size takes one
+  // command. An object has at most 2^18 chunks. Reads are cheapest with the size that the object was written with.
   size_t chunk_bytes = 1 << 20;
   // Each transfer has at most this many chunks (1 to 1024) in flight or in memory. Raise it for a
   // network with a long round trip.
   size_t window_chunks = 8;
   // A transfer fails if one of its requests takes longer than this. 0 means the default timeout of the client.
   int64_t request_timeout_micros = 0;
-  // A get fails after this many attempts in a row, each at the next replica. Choose one more than a group has replicas.
+  // A get fails after this many consecutive failed attempts, each at the next replica. Set it to the number of replicas
+  // in a group plus one.
   int read_attempts = 4;
 };
 
-// This is the result of a put or a delete. A put that is refused leaves any earlier object of its key unchanged.
+// ObjectWriteResult is the result of a put or a delete. A refused put leaves any earlier object of its key unchanged.
 //
 //     status             meaning
 //     ResourceExhausted  A disk is full, or the group is at one of its limits.
@@ -42,8 +43,8 @@ struct ObjectClientOptions {
 // Any other status is a timeout, an error of the connection, or the source's own error.
 struct ObjectWriteResult {
   Outcome outcome = Outcome::kRefused;
-  absl::Status status;  // It is OK exactly if the outcome is kDone.
-  ObjectInfo object;    // This describes the new object after a successful put.
+  absl::Status status;  // The status is OK if and only if the outcome is kDone.
+  ObjectInfo object;    // Describes the new object after a successful put.
 
   bool done() const { return outcome == Outcome::kDone; }
 };
@@ -56,7 +57,7 @@ struct ObjectRange {
   uint64_t version = 0;
 };
 
-// Receives the number of bytes that a transfer has completed so far. For a put, they are durable on a majority.
+// Receives the number of bytes that a transfer has completed so far. For a put, these bytes are durable on a majority.
 using ObjectProgress = std::function<void(uint64_t bytes)>;
 
 }  // namespace lockstep

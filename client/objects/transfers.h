@@ -16,7 +16,7 @@ namespace lockstep::client {
 
 namespace format = runtime::objects;
 
-// A Target is the object that a transfer works on, and the way to it.
+// A Target names the object of a transfer, and holds the channel and the options for reaching it.
 struct Target {
   std::shared_ptr<ObjectChannel> channel;
   ObjectClientOptions options;

@@ -20,7 +20,8 @@ ObjectWriteResult ToWriteResult(const Answer& answer) {
   return {Outcome::kDone, absl::OkStatus(), *std::move(object)};
 }
 
-// An upload that has expired is unknown, or has gaps if a later chunk has opened it again.
+// Reports an expired upload as such. The group either does not know an expired upload, or finds gaps in it if a later
+// chunk has opened it again.
 absl::Status ExplainExpiry(const absl::Status& reply) {
   if (!absl::IsNotFound(reply) && !absl::IsFailedPrecondition(reply)) return reply;
   return absl::AbortedError(absl::StrCat("the upload expired because it was idle for too long; put the object again (",
@@ -38,7 +39,7 @@ class Upload : public std::enable_shared_from_this<Upload> {
 
   // Fills the window, and ends the upload once nothing is pending.
   void Pump() {
-    if (is_pumping_) return;  // The source has completed within its call.
+    if (is_pumping_) return;  // The source has called its completion callback synchronously.
     is_pumping_ = true;
     while (!is_reading_ && !is_at_end_ && failure_.ok() && in_flight_ < target_.options.window_chunks) ReadChunk();
     is_pumping_ = false;
@@ -48,7 +49,8 @@ class Upload : public std::enable_shared_from_this<Upload> {
   }
 
  private:
-  // The source writes directly into the command. The size of its header does not depend on the checksum.
+  // The source writes directly into the command's buffer, because the size of the command's header does not depend on
+  // the checksum.
   void ReadChunk() {
     const size_t header_bytes = format::EncodeChunk(id_, sent_bytes_, 0, "").size();
     auto command = std::make_shared<std::string>(header_bytes + target_.options.chunk_bytes, '\0');
@@ -87,7 +89,7 @@ class Upload : public std::enable_shared_from_this<Upload> {
                  [self = shared_from_this(), count](const Answer& answer) { self->OnChunk(answer, count); });
   }
 
-  // A chunk that may have happened still fails the put for certain, because no commit follows.
+  // Even if a chunk's outcome is unknown, the put fails definitely, because no commit follows.
   void OnChunk(const Answer& answer, size_t count) {
     --in_flight_;
     is_closed_ = is_closed_ || absl::IsCancelled(answer.why);
@@ -108,7 +110,7 @@ class Upload : public std::enable_shared_from_this<Upload> {
                  });
   }
 
-  // Aborts the upload, so that its space returns without waiting for it to expire.
+  // Aborts the upload, so that its space is reclaimed without waiting for it to expire.
   void Fail(ObjectWriteResult result) {
     if (sent_bytes_ == 0 || is_closed_) return done_(std::move(result));
     target_.channel->Call(target_.group, ObjectChannel::Route::kCommand, format::EncodeAbort(id_), kAbortTimeoutMicros,
@@ -123,13 +125,13 @@ class Upload : public std::enable_shared_from_this<Upload> {
 
   uint64_t sent_bytes_ = 0;
   uint64_t stored_bytes_ = 0;
-  uint32_t crc32c_ = 0;  // This is the checksum of the bytes that have been sent.
+  uint32_t crc32c_ = 0;  // The checksum covers the bytes that have been sent.
   size_t in_flight_ = 0;
   absl::Status failure_;
   bool is_pumping_ = false;
   bool is_reading_ = false;
   bool is_at_end_ = false;
-  bool is_closed_ = false;  // The channel would drop further requests.
+  bool is_closed_ = false;  // The channel has closed, and would drop further requests.
 };
 
 }  // namespace

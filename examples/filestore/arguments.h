@@ -36,7 +36,7 @@ class Arguments {
 
   const std::vector<std::string>& positional() const { return positional_; }
 
-  // These consume a flag.
+  // These methods return the value of a flag and mark the flag as consumed.
   std::optional<std::string> Text(const std::string& name) {
     const auto flag = flags_.extract(name);
     return flag.empty() ? std::nullopt : std::optional(flag.mapped());

@@ -31,7 +31,7 @@ class Renewer {
   Renewer(lockstep::GroupClient names, uint64_t object, int64_t lease_millis)
       : thread_([=, stopped = stop_.get_future()] {
           while (stopped.wait_for(std::chrono::milliseconds(lease_millis / 4)) == std::future_status::timeout) {
-            // If the renewals fail, publishing the name reports it.
+            // Errors are ignored here, because publishing the name fails if the reservation has expired.
             names.Propose(absl::StrCat("renew ", object, " ", lease_millis), [](const lockstep::Answer&) {});
           }
         }) {}
@@ -93,7 +93,7 @@ absl::Status FileStore::List(const std::string& prefix, const std::function<void
       if (!file.has_value()) return Unexpected(std::string(line));
       if (!file->name.starts_with(prefix)) return absl::OkStatus();
       visit(*file);
-      from = file->name + '\0';  // This is the next possible name.
+      from = file->name + '\0';  // Appending a zero byte yields the next possible name.
     }
   }
 }

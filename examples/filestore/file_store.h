@@ -25,20 +25,20 @@ class FileStore {
   // Creates or replaces a file. The put fails if this process cannot renew its reservation for `lease_millis`.
   absl::Status Put(const std::string& name, const lockstep::ObjectSource& source,
                    const lockstep::ObjectProgress& progress, int64_t lease_millis);
-  // Errors: NotFound.
+  // Returns the entry of the file `name`, or NotFound if there is no such file.
   absl::StatusOr<File> Stat(const std::string& name);
   // Reads a range of a file that Stat returned. Errors: Aborted if the file has since been replaced and collected.
   absl::Status Get(const File& file, const lockstep::ObjectRange& range, const lockstep::ObjectSink& sink,
                    const lockstep::ObjectProgress& progress);
   // Visits the files whose names begin with `prefix`, in the order of their names' bytes.
   absl::Status List(const std::string& prefix, const std::function<void(const File&)>& visit);
-  // Errors: NotFound.
+  // Deletes the file `name`. Returns NotFound if there is no such file.
   absl::Status Delete(const std::string& name);
 
   // Visits the objects of a data group a page at a time, including those that have no name.
   absl::Status ListObjects(uint64_t group, const std::function<absl::Status(const lockstep::ObjectPage&)>& visit);
-  // Deletes the dead objects of a data group, and ends early once `cancelled` returns true. It is safe to run at any
-  // time and in any number of processes.
+  // Deletes the objects of a data group that no name refers to or ever will, and ends early once `cancelled` returns
+  // true. It is safe to run at any time and in any number of processes.
   absl::Status CollectGarbage(uint64_t group, const std::function<bool()>& cancelled);
 
  private:

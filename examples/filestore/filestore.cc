@@ -1,4 +1,4 @@
-// The command-line client of the file store.
+// This program is the command-line client of the file store.
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>

@@ -77,7 +77,7 @@ std::string NameMachine::Remove(const std::string& name) {
   return "ok";
 }
 
-// This is a command and not a query, because it cancels the reservations that have expired.
+// SelectDead is a command and not a query, because it cancels the reservations that have expired.
 std::string NameMachine::SelectDead(const std::vector<uint64_t>& objects, int64_t now_millis) {
   std::erase_if(reserved_, [now_millis](const auto& reservation) { return reservation.second <= now_millis; });
   std::vector<uint64_t> dead;

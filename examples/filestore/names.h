@@ -1,4 +1,4 @@
-// The layout of the file store's groups, and the messages of the group that holds the names.
+// This header defines the layout of the file store's groups, and the messages of the group that holds the names.
 //
 // A request is one line: a verb and its arguments. Names are C-escaped, so they may contain any bytes.
 //
@@ -31,7 +31,7 @@ inline constexpr uint64_t kFirstDataGroup = 2;
 inline constexpr uint64_t kLastDataGroup = 5;
 inline constexpr size_t kNameBytesMax = 1024;
 
-// An entry of the name table. The file's bytes are the object `object` in the data group `group`.
+// A File is an entry of the name table. The file's bytes are the object `object` in the data group `group`.
 struct File {
   uint64_t object = 0;
   uint64_t group = 0;

@@ -29,7 +29,7 @@ class OutputFile {
 
  private:
   std::string path_;
-  std::string temporary_;  // This is empty if there is no temporary file.
+  std::string temporary_;  // The path is empty if there is no temporary file.
   int fd_ = -1;
 };
 

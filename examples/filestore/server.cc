@@ -1,5 +1,5 @@
-// One of the three to five processes of the file store. It hosts replicas of some groups, and collects garbage while it
-// leads the group that holds the names.
+// This program runs one of the three to five processes of the file store. It hosts replicas of some groups, and
+// collects garbage while it leads the group that holds the names.
 #include <algorithm>
 #include <csignal>
 #include <cstdint>
@@ -59,7 +59,7 @@ absl::Status CreateGroups(lockstep::MultiNode& node, uint32_t number, size_t ser
   return absl::OkStatus();
 }
 
-// Returns when one of `signals`, which are blocked, has arrived.
+// Collects garbage periodically until one of `signals` arrives. The caller must have blocked these signals.
 void CollectGarbageUntil(const sigset_t& signals, lockstep::MultiNode& node, time_t interval_seconds) {
   bool stopping = false;
   const auto wait = [&](time_t seconds) {
@@ -106,7 +106,7 @@ int Main(Arguments arguments) {
   for (uint32_t i = 1; i + 2 < words.size(); ++i) options.addresses[{i, 0}] = words[i + 2];
   options.listen_address = options.addresses[options.id];
 
-  // The signals are blocked before any thread starts, so that only this one receives them.
+  // The signals are blocked before any other thread starts, so that only this thread receives them.
   sigset_t signals;
   sigemptyset(&signals);
   sigaddset(&signals, SIGINT);

@@ -1,4 +1,4 @@
-// Tests the creation of groups and replicas, their bootstrap, and the detection of older copies.
+// Tests the creation of groups and replicas, their bootstrap, and the detection of rolled-back disks.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -149,7 +149,7 @@ TEST_F(CreationTest, AnOlderCopyIsRefusedInTheGroupsThatHaveMovedOn) {
   clock_.Advance(kSecond / 2);
   EXPECT_THAT(std::string(At(3).status(1)->node.stopped.message()), HasSubstr("older copy"));
   EXPECT_EQ(At(3).status(2)->node.stopped, absl::OkStatus());
-  // The refusal holds without any peer.
+  // The rolled-back replica still refuses to start when no peer is up to detect the rollback again.
   for (uint32_t number = 1; number <= 3; ++number) LosePower(number);
   Start(3);
   EXPECT_EQ(At(3).status(1)->phase, ReplicaPhase::kFailed);

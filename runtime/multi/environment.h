@@ -1,4 +1,4 @@
-// The resources of a process that a GroupSet runs on, and the hooks through which it is observed.
+// This header declares the process resources that a GroupSet runs on, and the hooks for observing a GroupSet.
 #ifndef LOCKSTEP_RUNTIME_MULTI_ENVIRONMENT_H_
 #define LOCKSTEP_RUNTIME_MULTI_ENVIRONMENT_H_
 
@@ -53,20 +53,20 @@ struct GroupSetHooks {
 
   // ---- For test harnesses.
 
-  // Returns the hooks of a replica's Group. It is called after make_observer. Its `wrap_snapshots` receives the
-  // result of ReplicaMachine::WrapSnapshots.
+  // Returns the hooks of a replica's Group. It is called after make_observer. The returned `wrap_snapshots` hook
+  // receives the result of ReplicaMachine::WrapSnapshots.
   std::function<GroupHooks(GroupId group, NodeId replica)> make_group_hooks;
   // Returns the log that a replica uses. A wrapper forwards to `log` and outlives the replica's Group.
   std::function<LogStore&(GroupId group, NodeId replica, LogStore& log, const StoredLog& stored)> wrap_log;
 };
 
-// All that this refers to outlives the GroupSet.
+// Every object that this struct refers to must outlive the GroupSet.
 struct GroupSetEnvironment {
   Clock& clock;
   Scheduler& scheduler;
   Entropy& entropy;
-  Network& network;  // It carries the connections between processes.
-  Files& files;      // Its root is the process's directory. Only the shared log uses its background.
+  Network& network;  // This network carries the connections between processes.
+  Files& files;      // The root of `files` is the process's directory. Only the shared log uses its background queue.
   ReplicaDisks& disks;
   MachineFactory make_machine;
   PeersObserver* peers_observer = nullptr;

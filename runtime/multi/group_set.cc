@@ -37,7 +37,7 @@ struct GroupSet::Impl {
   absl::StatusOr<Consensus*> FindForClients(GroupId group) const;
   void EnforceLogBudget();
 
-  // Each member may use those before it.
+  // The declaration order matters: each member may use the members declared before it.
   const GroupSetEnvironment environment;
   const GroupSetOptions options;
   const ProcessDirectory directory;
@@ -48,7 +48,7 @@ struct GroupSet::Impl {
   ReplicaTable replicas;
   std::unique_ptr<ClientPort> client_port;
   Timer budget_timer;
-  // The completions of PrepareShutdown, oldest first.
+  // Holds the pending completions of PrepareShutdown, oldest first.
   std::vector<Completion> awaiting_shutdown;
 };
 
@@ -98,7 +98,7 @@ void GroupSet::Impl::EnforceLogBudget() {
     releasable.push_back({group, EstimateReleasableBytes(driver->state(), directory.log->Find(group).live_bytes)});
   }
   for (const GroupId group : ChooseSnapshots(std::move(releasable), options.log_live_bytes_max)) {
-    // A snapshot that fails answers its group's requests, whose callbacks may remove other replicas.
+    // A failing snapshot completes its group's pending requests, whose callbacks may remove other replicas.
     if (Replica* const replica = replicas.Find(group); replica != nullptr) replica->group()->TakeSnapshot();
   }
 }
@@ -138,7 +138,7 @@ void GroupSet::PrepareShutdown(Completion done) {
 
 void GroupSet::Flush() { impl_->directory.log->Flush(); }
 
-// Callbacks run here and may call this object, so they run while all its parts exist.
+// Callbacks run here and may call this object, so they are run before any of its members is destroyed.
 GroupSet::~GroupSet() {
   impl_->client_port.reset();
   impl_->replicas.Close();

@@ -4,9 +4,9 @@
 //     client port -------> Group 8 --+--> MultiTransport   one port and one set of connections
 //                          ...       `--> groups/<id>-<incarnation>/   snapshots and the machine's files
 //
-// This is the only assembly: MultiNode constructs it on Linux, and the simulator on simulated disks and networks. Only
-// a call creates a replica, never a message. All calls and callbacks happen on the scheduler's thread. A completion
-// runs exactly once, and never within the call that takes it.
+// Production and simulation share this class: MultiNode constructs it on Linux, and the simulator on simulated disks
+// and networks. Replicas are created only by method calls, never by incoming messages. All calls and callbacks happen
+// on the scheduler's thread. A completion runs exactly once, and never within the call that takes it.
 //
 // A replica has a NodeId of its own in its group (transport/replica_id.h), because a replica that is created again has
 // lost its votes and must be a new node to the group.
@@ -50,12 +50,12 @@ struct ReplicaStatus {
   NodeId id;
   std::string kind;
   ReplicaPhase phase = ReplicaPhase::kCreating;
-  absl::Status failure;         // The reason for kFailed, or the last error of a removal that is being retried.
-  NodeStatus node;              // It is meaningful only in kRunning.
-  uint64_t log_live_bytes = 0;  // The replica's records in the shared log that are still needed.
+  absl::Status failure;         // Holds the reason for kFailed, or the last error of a removal that is being retried.
+  NodeStatus node;              // The node's status is meaningful only in kRunning.
+  uint64_t log_live_bytes = 0;  // Counts the bytes that the replica still needs in the shared log.
 };
 
-// The present use of the budgets in GroupSetOptions.
+// GroupSetUsage reports the current use of the budgets in GroupSetOptions.
 struct GroupSetUsage {
   uint64_t replicas = 0;
   uint64_t requests = 0;
@@ -63,10 +63,10 @@ struct GroupSetUsage {
   uint64_t payload_cache_bytes = 0;
 };
 
-// Says whether RemoveReplica may remove a replica that its group still counts on.
+// Specifies whether RemoveReplica may remove a replica that is still a voter of its group.
 enum class Removal : uint8_t {
-  kIfNotVoter,  // A running voter is refused.
-  kForced,      // To the group, the effect is that of a lost disk.
+  kIfNotVoter,  // The removal of a running voter is refused.
+  kForced,      // Even a voter is removed. To the group, the effect is that of a lost disk.
 };
 
 class GroupSet final {
@@ -75,15 +75,15 @@ class GroupSet final {
   // that cannot be opened does not fail this call: its phase is kFailed.
   //
   // Errors: InvalidArgument for the options; FailedPrecondition for the directory of a Node or of another process;
-  // DataLoss if the shared log is damaged or missing; those of the disk and of the address.
+  // DataLoss if the shared log is damaged or missing; any error from the disk or from listening on the address.
   static absl::StatusOr<std::unique_ptr<GroupSet>> Open(const GroupSetEnvironment& environment,
                                                         const GroupSetOptions& options);
-  // A clean shutdown calls these two in order. The first saves the positions that help to detect rollbacks, and `done`
-  // runs when that has ended. The second marks the end of the log, so that damage cannot pass for a torn write.
+  // A clean shutdown calls these two methods in order. The first saves the positions that help to detect rollbacks, and
+  // then calls `done`. The second marks the end of the log, so that corruption is not mistaken for a torn write.
   void PrepareShutdown(Completion done);
   void Flush();
-  // Writes nothing, so it can stand for a crash. Pending requests and completions are answered, and may have taken
-  // effect. No background work of the replicas may be running or start afterwards.
+  // The destructor writes nothing, so it can simulate a crash. Pending requests and completions are answered, and may
+  // have taken effect. No background work of the replicas may be running or start afterwards.
   ~GroupSet();
   GroupSet(const GroupSet&) = delete;
   GroupSet& operator=(const GroupSet&) = delete;
@@ -93,14 +93,16 @@ class GroupSet final {
   //
   // Errors: InvalidArgument; AlreadyExists if another replica of the group is here; FailedPrecondition if the group was
   // destroyed or the replica's id is not above the tombstone; Unavailable while a replica of the group is being
-  // removed; ResourceExhausted at `replicas_max` or if the disk is full; those of the factory and of the disk.
+  // removed; ResourceExhausted at `replicas_max` or if the disk is full; any error from the factory or the disk.
 
-  using ReplicaDone = std::function<void(absl::StatusOr<NodeId>)>;  // It receives the replica's id.
+  using ReplicaDone = std::function<void(absl::StatusOr<NodeId>)>;  // The callback receives the replica's id.
 
-  // Creates this process's founder of a new group. Every process in `founders` (see FoundersOn) must make the same
-  // call, and the group serves requests only once all of them have been up at the same time.
+  // Creates this process's replica of a new group, as one of its initial voters. Every process in `founders` (see
+  // FoundersOn) must make the same call, and the group serves requests only once all of them have been up at the same
+  // time.
   void CreateGroup(GroupId group, const std::string& kind, const Configuration& founders, ReplicaDone done);
-  // Creates an empty replica of an existing group. It waits until the leader adds its id (Group::AddMember).
+  // Creates an empty replica of an existing group. The replica stays idle until the leader adds its id
+  // (Group::AddMember).
   void AddReplica(GroupId group, const std::string& kind, ReplicaDone done);
   // Creates a new group whose only member is on this process, and whose state is that of a backup (Group::Backup).
   // `backup` must outlive the completion. A restore that fails or is interrupted can be repeated; one that has
@@ -122,9 +124,10 @@ class GroupSet final {
   // ---- Using replicas.
 
   // Returns the running replica of `group`, or null. The pointer is valid until the current task of the scheduler ends.
-  // Its method peers() must not be called.
+  // Group::peers() must not be called on the result.
   Group* Find(GroupId group);
-  // Returns the machine of the running replica of `group`, or null. The pointer is valid for equally long.
+  // Returns the state machine of the running replica of `group`, or null. The pointer is valid until the current task
+  // of the scheduler ends.
   ReplicaMachine* FindMachine(GroupId group);
   // Returns OK if Find returns a replica, and otherwise the reason: NotFound if there is none or it is being removed,
   // FailedPrecondition if the group was destroyed, Unavailable if the replica is not running.
@@ -135,9 +138,9 @@ class GroupSet final {
 
   // ---- Clients in other processes (client/client.h).
 
-  // Serves the clients of all groups at `address` on `network`, which outlives this object. Clients are told to use
-  // `announced`, or the listening address if it is empty. Errors: FailedPrecondition if clients are served already;
-  // those of the address.
+  // Serves the clients of all groups at `address` on `network`, which outlives this object. The address advertised to
+  // clients is `announced`, or the listening address if that is empty. Errors: FailedPrecondition if clients are served
+  // already; any error from listening on the address.
   absl::Status ServeClients(Network& network, const std::string& address, const std::string& announced = "");
   // Returns the address at which clients are served, or an empty string.
   std::string client_address() const;
@@ -150,7 +153,8 @@ class GroupSet final {
   // Returns true if Open created the directory.
   bool is_new() const;
   GroupSetUsage usage() const;
-  // These two give access to statistics, to the addresses of other processes and to notes between processes.
+  // The log and the transport provide statistics, the addresses of other processes, and side-channel messages (notes)
+  // between processes.
   const SharedLog& log() const;
   MultiTransport& transport();
 

@@ -1,4 +1,4 @@
-// GroupSetOptions: the identity, addresses, timeouts and budgets of a process that hosts many groups.
+// GroupSetOptions holds the identity, addresses, timeouts and budgets of a process that hosts many groups.
 #ifndef LOCKSTEP_RUNTIME_MULTI_GROUP_SET_OPTIONS_H_
 #define LOCKSTEP_RUNTIME_MULTI_GROUP_SET_OPTIONS_H_
 
@@ -16,8 +16,8 @@
 
 namespace lockstep::runtime {
 
-// The options that may differ between groups. GroupOptions describes each field. They should be the same for all
-// replicas of one group.
+// ReplicaOptions holds the options that may differ between groups. GroupOptions describes each field. The values should
+// be the same for all replicas of one group.
 struct ReplicaOptions {
   ReplicaOptions() {
     driver.election_timeout_micros = 1'000'000;
@@ -38,7 +38,7 @@ struct ReplicaOptions {
 };
 
 struct GroupSetOptions {
-  // ---- Identity. The directory records it and does not open under another one.
+  // ---- Identity. The directory records the identity, and cannot be opened with a different one.
 
   // The cluster id is a random non-zero number, the same on all processes.
   ClusterId cluster = 0;
@@ -48,13 +48,13 @@ struct GroupSetOptions {
 
   // ---- Locations.
 
-  std::string directory;                       // GroupSet only names it in errors.
+  std::string directory;                       // GroupSet uses this path only in error messages.
   std::string listen_address = "127.0.0.1:0";  // The form is "host:port". Port 0 selects a free port.
-  std::string announced_address;               // Peers connect to this address. The default is the listening one.
-  // The addresses of the other processes, by process id. One that is not listed is reached at the address that
-  // Group::AddMember replicated or that its own hello announces.
+  std::string announced_address;               // Peers connect to this address. The default is `listen_address`.
+  // Maps the ids of the other processes to their addresses. A process that is not listed is reached at the address that
+  // Group::AddMember replicated, or at the address that it announces in its handshake.
   std::map<NodeId, std::string> addresses;
-  // See GroupOptions for these two.
+  // GroupOptions describes these two certificate checks.
   bool checks_certificate_names = true;
   bool checks_certificate_hosts = false;
 
@@ -68,18 +68,19 @@ struct GroupSetOptions {
   // Creating more replicas than this fails with ResourceExhausted.
   uint64_t replicas_max = 100'000;
 
-  // ---- Budgets of the whole process. A group takes no more of a budget than remains free, so a group that is stuck
+  // ---- Budgets of the whole process. A group may hold no more of a budget than remains free, so a group that is stuck
   // cannot starve the others, and a single busy group gets half. The limits in `replica.driver` apply as well.
 
-  uint64_t requests_max = 200'000;           // The number of pending requests.
-  uint64_t request_bytes_max = 512 << 20;    // The total size of the pending requests.
-  uint64_t payload_cache_bytes = 32 << 20;   // Recent commands that are kept in memory for slow followers.
-  uint64_t client_buffer_bytes = 256 << 20;  // Calls and replies that are buffered for clients.
-  // If snapshots could release more than this from the shared log, the groups with the most take one. Together with
-  // the trailing entries of each group, it bounds the log's size and the time that a start takes. Zero disables it.
+  uint64_t requests_max = 200'000;           // Limits the number of pending requests.
+  uint64_t request_bytes_max = 512 << 20;    // Limits the total size of the pending requests.
+  uint64_t payload_cache_bytes = 32 << 20;   // Limits the recent commands cached for slow followers.
+  uint64_t client_buffer_bytes = 256 << 20;  // Limits the calls and replies buffered for clients.
+  // If snapshots could release more than this many bytes from the shared log, the groups that would release the most
+  // take a snapshot. Together with the trailing entries of each group, this limit bounds the log's size and the startup
+  // time. Zero disables the limit.
   uint64_t log_live_bytes_max = 256 << 20;
 
-  // ---- The shared log. SharedLogOptions describes these.
+  // ---- The shared log. SharedLogOptions describes these fields.
 
   uint64_t segment_bytes = SharedLogOptions().segment_bytes;
   uint64_t spare_bytes_max = SharedLogOptions().spare_bytes_max;
@@ -87,13 +88,13 @@ struct GroupSetOptions {
 
   // ---- Connections.
 
-  // These limit how many groups receive a snapshot or a long log at once.
+  // These options limit how many groups receive a snapshot or a large backlog of entries at once.
   CatchUpOptions catch_up;
   // At most this many bytes of entries and snapshots wait to be sent, for all groups and peers. No command may be
   // larger.
   uint64_t send_bytes_max = 256 << 20;
-  uint64_t control_bytes_max = 16 << 20;  // The same for all other messages.
-  // See GroupOptions for these three.
+  uint64_t control_bytes_max = 16 << 20;  // At most this many bytes of all other messages wait to be sent.
+  // GroupOptions describes these three connection timeouts.
   int64_t reconnect_min_micros = 20'000;
   int64_t reconnect_max_micros = 1'000'000;
   int64_t hello_timeout_micros = 2'000'000;

@@ -1,4 +1,4 @@
-// Tests that the trouble of one group leaves the other groups of its process alone.
+// Tests that a failure in one group does not affect the other groups of its process.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -5,7 +5,7 @@
 
 namespace lockstep::runtime {
 
-// The estimate takes all entries for equally large.
+// The estimate assumes that all entries have the same size.
 uint64_t EstimateReleasableBytes(const State& state, uint64_t live_bytes) {
   const Index base = state.log.base_index();
   if (state.applied_index <= std::max(base, state.snapshot.last_included.index)) return 0;

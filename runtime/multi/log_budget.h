@@ -1,6 +1,7 @@
 // Chooses the groups that take a snapshot when the shared log holds too much.
 //
-// Each group's own threshold bounds only its own entries, so a thousand groups could keep a thousand times as much.
+// A group's snapshot threshold bounds only its own entries, so a thousand groups could keep a thousand times that
+// threshold in the log.
 #ifndef LOCKSTEP_RUNTIME_MULTI_LOG_BUDGET_H_
 #define LOCKSTEP_RUNTIME_MULTI_LOG_BUDGET_H_
 
@@ -24,7 +25,8 @@ struct ReleasableBytes {
 // Estimates how much of a replica's `live_bytes` in the shared log a snapshot would release now.
 uint64_t EstimateReleasableBytes(const State& state, uint64_t live_bytes);
 
-// If `groups` could release more than `bytes_max` together, returns the largest ones, until half of it would remain.
+// If `groups` could release more than `bytes_max` together, returns the groups that release the most, choosing enough
+// of them that at most half of `bytes_max` would remain.
 std::vector<GroupId> ChooseSnapshots(std::vector<ReleasableBytes> groups, uint64_t bytes_max);
 
 }  // namespace lockstep::runtime

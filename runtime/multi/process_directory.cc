@@ -46,7 +46,8 @@ absl::Status NodeDirectoryError() {
       "process a directory of its own");
 }
 
-// Returns whether the root of `files` has an identity file, which must be this process's. Errors call it `path`.
+// Returns whether the root of `files` has an identity file, which must be this process's. Error messages refer to the
+// file as `path`.
 absl::StatusOr<bool> CheckProcessIdentity(Files& files, const char* path, const GroupSetOptions& options) {
   const auto text = ReadWholeFile(files, kProcessIdentityName, kProcessIdentityBytesMax);
   if (absl::IsNotFound(text.status())) return false;
@@ -73,7 +74,8 @@ absl::Status MissingLogError() {
                    kRejoinAdvice));
 }
 
-// Returns an error if directories without an identity and without a log hold anything that matters.
+// Returns an error if the directories, which have no identity file and no shared log, hold a Node's log or the
+// directories of replicas.
 absl::Status CheckProcessIsNew(const GroupSetEnvironment& environment) {
   const auto node_log = environment.files.List("log");
   if (!node_log.ok() && !absl::IsNotFound(node_log.status())) return node_log.status();
@@ -108,14 +110,14 @@ std::optional<ReplicaName> ParseReplicaName(DiskRole disk, const std::string& te
 
 bool WasRemoved(const LoggedGroup& logged, uint32_t incarnation) {
   if (logged.replica == kNoNode) return false;
-  // A live replica has replaced the tombstone of the earlier ones.
+  // The record of a live replica has replaced the tombstone of the earlier incarnations.
   if (logged.state == LoggedGroup::State::kLive) return incarnation < logged.replica.incarnation;
   return incarnation <= logged.replica.incarnation;
 }
 
 }  // namespace
 
-// The identity is written last, so a directory that has one also had a log and a marked data disk.
+// The identity file is written last, so a directory that has one must also have a log and a marked data disk.
 absl::StatusOr<ProcessDirectory> OpenProcessDirectory(const GroupSetEnvironment& environment,
                                                       const GroupSetOptions& options) {
   const auto has_identity = CheckProcessIdentity(environment.files, "identity", options);

@@ -1,4 +1,4 @@
-// The directory of a process that hosts many groups.
+// A process that hosts many groups has the following directory layout.
 //
 //     identity                     names the cluster and the process
 //     shared-log/                  the log, the records and the tombstones of all replicas

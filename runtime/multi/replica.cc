@@ -87,7 +87,8 @@ Replica::Replica(const ReplicaHost& host, GroupId group, NodeId id, std::string 
 Replica::~Replica() {
   DestroyGroup();
   for (ReplicaFiles* files : {&machine_files_, &snapshot_files_, &data_files_}) files->DropHeldWork();
-  // A snapshot that is being taken refers to the machine. The machine no longer uses the store.
+  // The snapshot store is destroyed first, because a snapshot in progress refers to the state machine. The machine no
+  // longer uses the store.
   snapshots_.reset();
 }
 

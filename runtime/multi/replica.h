@@ -26,14 +26,14 @@
 
 namespace lockstep::runtime {
 
-// What all replicas of a process share. It outlives them.
+// ReplicaHost holds the resources that all replicas of a process share. It outlives the replicas.
 struct ReplicaHost {
   const GroupSetEnvironment& environment;
   const GroupSetOptions& options;
   SharedLog& log;
   MultiTransport& transport;
   SharedResources& shared;
-  // These two are called from within a Group, and must not call it.
+  // These two callbacks are called from within a Group, and must not call that Group.
   std::function<void(GroupId)> role_changed;
   std::function<void(GroupId)> left_group;  // The replica has learned of its removal.
 };
@@ -46,7 +46,8 @@ class Replica {
   Replica(const Replica&) = delete;
   Replica& operator=(const Replica&) = delete;
 
-  // Creates the state machine. The replica need not be in the log yet. Errors: those of the factory and the options.
+  // Creates the state machine. The replica need not be in the log yet. Returns an error if the factory fails or the
+  // options are invalid.
   absl::Status Prepare();
   // Checks that `backup` can become this replica's state. The replica need not be in the log yet.
   void CheckBackup(Files& backup, Completion done);
@@ -60,7 +61,7 @@ class Replica {
 
   // Returns the Group between Start and Stop, and null otherwise.
   Group* group() { return group_.get(); }
-  // These two require that Prepare has succeeded.
+  // These two accessors require that Prepare has succeeded.
   ReplicaMachine& machine() { return *machine_; }
   MachineKind machine_kind() { return MachineKindOf(machine_->machine()); }
 
@@ -77,7 +78,8 @@ class Replica {
   const ReplicaHost& host_;
   const GroupId group_id_;
   const NodeId id_;
-  // Each of the following members may use those before it. The three views have a queue of background work each.
+  // Each of the following members may use the members declared before it. Each ReplicaFiles has its own queue of
+  // background work.
   ReplicaFiles machine_files_;
   ReplicaFiles snapshot_files_;
   ReplicaFiles data_files_;
@@ -91,7 +93,7 @@ class Replica {
   std::unique_ptr<NodeObserver> observer_;
   std::unique_ptr<Relay> relay_;
   std::unique_ptr<Group> group_;
-  bool has_started_ = false;  // It is true between the machine's OnStarted and OnStopping.
+  bool has_started_ = false;  // The flag is true between the machine's OnStarted and OnStopping.
   int undrained_views_ = 0;
   Lifetime lifetime_;
 };

@@ -1,7 +1,8 @@
 // ReplicaFiles is a replica's view of one of its directories, with a queue of background work that can be closed.
 //
 // The directory is created with its first file, so a replica that has taken no snapshot costs no directory and no sync.
-// The blocking methods are as thread-safe as those of the view. The others are called on the scheduler's thread.
+// The blocking methods are as thread-safe as those of the wrapped view. All other methods must be called on the
+// scheduler's thread.
 #ifndef LOCKSTEP_RUNTIME_MULTI_REPLICA_FILES_H_
 #define LOCKSTEP_RUNTIME_MULTI_REPLICA_FILES_H_
 
@@ -20,7 +21,7 @@ namespace lockstep::runtime {
 
 class ReplicaFiles final : public Files {
  public:
-  // The subdirectory `lazy` is created with its first file too, and MakeDirectory does nothing for it.
+  // Like the root, the subdirectory `lazy` is created with its first file. MakeDirectory does nothing for it.
   explicit ReplicaFiles(std::unique_ptr<Files> view, std::string lazy = "")
       : view_(std::move(view)), lazy_(std::move(lazy)) {}
 
@@ -46,7 +47,7 @@ class ReplicaFiles final : public Files {
 
   const std::unique_ptr<Files> view_;
   const std::string lazy_;
-  // These say whether `lazy_` and the root have been created. Any thread may set them.
+  // These flags record whether `lazy_` and the root have been created. Any thread may set them.
   std::array<std::atomic<bool>, 2> is_made_{};
   Queue queue_ = Queue::kOpen;
   std::vector<std::pair<std::function<absl::Status()>, Completion>> held_;

@@ -1,4 +1,4 @@
-// The interface through which a GroupSet obtains the state machine of each replica.
+// This header declares the interface through which a GroupSet obtains the state machine of each replica.
 #ifndef LOCKSTEP_RUNTIME_MULTI_REPLICA_MACHINE_H_
 #define LOCKSTEP_RUNTIME_MULTI_REPLICA_MACHINE_H_
 
@@ -25,16 +25,17 @@ class Group;
 // Describes a replica to the factory of its state machine. This object and all that it refers to outlive the machine.
 struct ReplicaContext {
   GroupId group = 0;
-  NodeId id;         // The replica's id in its group.
-  std::string kind;  // The string that was given when the replica was created.
+  NodeId id;         // Identifies the replica within its group.
+  std::string kind;  // The program passed this string when it created the replica.
   Clock& clock;
   Scheduler& scheduler;
   Entropy& entropy;
-  // The replica's directory on the log's disk. It is created with its first file, and deleted with the replica. The
-  // subdirectory `snapshots` is reserved. Calls of a machine with its own thread run in this object's background.
+  // `files` is the replica's directory on the log's disk. It is created with its first file, and deleted with the
+  // replica. The subdirectory `snapshots` is reserved. Calls of a machine with its own thread run on the background
+  // queue of `files`.
   Files& files;
-  // The replica's directory for bulk data, which may be on another disk. It is created and deleted likewise. The calls
-  // of the machine's DataStore run in this object's background.
+  // `data_files` is the replica's directory for bulk data, which may be on another disk. It is created with its first
+  // file, and deleted with the replica. The calls of the machine's DataStore run on its background queue.
   Files& data_files;
 };
 

@@ -1,4 +1,4 @@
-// A replica's small records, which are metadata in the shared log. /docs/formats.md lists their keys.
+// A replica stores its small records as metadata in the shared log. /docs/formats.md lists their keys.
 #ifndef LOCKSTEP_RUNTIME_MULTI_REPLICA_RECORDS_H_
 #define LOCKSTEP_RUNTIME_MULTI_REPLICA_RECORDS_H_
 
@@ -16,26 +16,27 @@
 
 namespace lockstep::runtime {
 
-// What the log records about a replica from its creation on.
+// ReplicaDescriptor holds the metadata that the log records when a replica is created.
 struct ReplicaDescriptor {
   std::string kind;
   MachineKind machine = MachineKind::kPlain;
   FoundingRecord founding;
-  bool is_restoring = false;  // It is true until the state of a backup is durable in the replica.
+  bool is_restoring = false;  // The flag is true until the state of a backup is durable in the replica.
 };
 
 SharedLog::Metadata EncodeDescriptor(const ReplicaDescriptor& descriptor);
-// Errors: DataLoss if the records are malformed or of a later version.
+// Reads the descriptor of the replica of `group`. Returns DataLoss if the records are malformed or of a later version.
 absl::StatusOr<ReplicaDescriptor> ReadDescriptor(const SharedLog& log, GroupId group);
 
 // Gives a Group access to its records. Completions are not called once this object has been destroyed.
 class ReplicaRecords final : public GroupRecords {
  public:
-  // `log` and `scheduler` outlive this object. A refusal that could not be saved is retried after `retry_micros`.
+  // `log` and `scheduler` outlive this object. If the record that marks the replica as rolled back cannot be saved, the
+  // write is retried after `retry_micros`.
   ReplicaRecords(SharedLog& log, Scheduler& scheduler, GroupId group, int64_t retry_micros)
       : log_(log), scheduler_(scheduler), group_(group), retry_micros_(retry_micros) {}
 
-  // Returns DataLoss, with the recorded reason, if the replica was found to be an older copy.
+  // Returns DataLoss, with the recorded reason, if the replica's data was found to have been rolled back.
   absl::Status CheckNotRefused() const;
   // Clears ReplicaDescriptor::is_restoring.
   void SaveRestored(Completion done);

@@ -1,4 +1,4 @@
-// The removal of replicas from a ReplicaTable.
+// This file implements the removal of replicas from a ReplicaTable.
 //
 //     stop the Group --+--> write the tombstone ---------+--> delete the directories --> forget the replica
 //                      `--> wait for background work ----'

@@ -187,7 +187,7 @@ ReplicaTable::Entry& ReplicaTable::Insert(GroupId group, NodeId id, const std::s
   return *(entries_[group] = std::make_unique<Entry>(Entry{.group = group, .id = id, .kind = kind}));
 }
 
-// The machine is created before anything is written, so that a mistyped kind leaves nothing behind.
+// The machine is created before anything is written, so that a mistyped `kind` leaves nothing on disk.
 ReplicaTable::Entry* ReplicaTable::BeginCreation(GroupId group, NodeId id, const std::string& kind, ReplicaDone done) {
   Entry& entry = Insert(group, id, kind);
   entry.awaiting_start.push_back(std::move(done));
@@ -202,7 +202,7 @@ absl::Status ReplicaTable::Prepare(Entry& entry) {
   return entry.replica->Prepare();
 }
 
-// The replica sends nothing before its disk id is durable, because it starts only afterwards.
+// The replica sends nothing before its disk id is durable, because it starts only after this write.
 void ReplicaTable::WriteDescriptor(Entry& entry, std::function<void()> next) {
   const DiskId disk = std::max<DiskId>(1, host_.environment.entropy.Draw());
   const ReplicaDescriptor descriptor{entry.kind, entry.replica->machine_kind(),
@@ -251,8 +251,8 @@ void ReplicaTable::Start(Entry& entry, bool is_new) {
   for (ReplicaDone& done : std::exchange(entry.awaiting_start, {})) AnswerLater(entry.id, std::move(done));
 }
 
-// A replica that is not in the log is forgotten. Callers are answered when its resources have been released, so that
-// they can repeat their request at once.
+// A failed replica that is not in the log is erased from the table. Callers are answered when its resources have been
+// released, so that they can repeat their request at once.
 void ReplicaTable::Fail(Entry& entry, const absl::Status& why) {
   const bool is_logged = host_.log.Find(entry.group).state == LoggedGroup::State::kLive;
   if (is_logged) {

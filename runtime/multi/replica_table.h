@@ -4,7 +4,7 @@
 //     RestoreGroup                    |                     +--> kRemoving --> a tombstone
 //     Reopen ------------------------ +-------> kFailed ---'
 //
-// The methods behave as those of GroupSet. replica_table.cc has the creation, and replica_removal.cc the removal.
+// The methods behave like those of GroupSet. replica_table.cc implements creation, and replica_removal.cc removal.
 #ifndef LOCKSTEP_RUNTIME_MULTI_REPLICA_TABLE_H_
 #define LOCKSTEP_RUNTIME_MULTI_REPLICA_TABLE_H_
 
@@ -33,7 +33,7 @@ class ReplicaTable {
   // Stops all replicas and answers the pending completions. Their callbacks may call this object.
   void Close();
 
-  // Starts the replicas that the log holds, and deletes what removed ones have left. Errors: those of the disk.
+  // Starts the replicas that the log holds, and deletes the leftover files of removed replicas. Returns any disk error.
   absl::Status Reopen();
 
   void CreateGroup(GroupId group, const std::string& kind, const Configuration& founders, ReplicaDone done);
@@ -54,9 +54,9 @@ class ReplicaTable {
  private:
   struct Entry {
     GroupId group = 0;
-    NodeId id;  // It is kNoNode if a group is being destroyed that has no replica here.
+    NodeId id;  // The id is kNoNode while a group without a replica here is being destroyed.
     std::string kind;
-    Configuration founders;  // It is empty unless the replica is a founder.
+    Configuration founders;  // The initial configuration is empty unless the replica bootstraps its group.
     ReplicaPhase phase = ReplicaPhase::kCreating;
     absl::Status failure;
     std::unique_ptr<Replica> replica;
@@ -78,7 +78,7 @@ class ReplicaTable {
   void CompleteLater(const absl::Status& status, Completion done) const;
   void Reopen(GroupId group);
 
-  // replica_table.cc
+  // The following methods are defined in replica_table.cc.
   absl::Status CheckRequest(GroupId group) const;
   absl::Status CheckCreation(GroupId group, const std::string& kind) const;
   absl::StatusOr<NodeId> FindFounder(const Configuration& founders) const;
@@ -95,7 +95,7 @@ class ReplicaTable {
   void Fail(Entry& entry, const absl::Status& why);
   void StopReplica(Entry& entry, std::function<void()> released);
 
-  // replica_removal.cc
+  // The following methods are defined in replica_removal.cc.
   static absl::Status CheckNotVoter(const Entry& entry);
   void BeginRemoval(Entry& entry);
   void ContinueRemoval(Entry& entry);
@@ -106,7 +106,7 @@ class ReplicaTable {
   void DeleteLeftovers(const ReplicaName& name, bool is_retry);
 
   const ReplicaHost& host_;
-  // Directories are deleted in this object's background.
+  // Directories are deleted on the background queue of `deleter_`.
   const std::unique_ptr<Files> deleter_;
   // An entry is erased only when no callback that refers to it is pending.
   std::map<GroupId, std::unique_ptr<Entry>> entries_;

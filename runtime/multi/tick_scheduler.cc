@@ -6,7 +6,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// An id has this bit, the serial number in the next 31 bits, and the slot in the low 32 bits.
+// The id of a tick task has this top bit set, the serial number in the next 31 bits, and the slot in the low 32 bits.
 constexpr TaskId kTickTask = TaskId{1} << 63;
 
 // Returns the first multiple of `period` that is above `micros`, which may be negative.

@@ -46,7 +46,7 @@ class TickScheduler final : public Scheduler {
   };
   using Ticks = std::map<int64_t, Tick>;
   struct Slot {
-    TaskId id = 0;  // It is 0 while the slot is free.
+    TaskId id = 0;  // The id is 0 while the slot is free.
     Task task;
     Ticks::iterator tick;
     uint32_t previous = kNoSlot;
@@ -66,7 +66,7 @@ class TickScheduler final : public Scheduler {
   Ticks ticks_;
   std::vector<Slot> slots_;
   std::vector<uint32_t> free_slots_;
-  uint32_t serial_ = 0;  // It distinguishes the tasks that have used one slot.
+  uint32_t serial_ = 0;  // The serial number distinguishes the tasks that have used one slot.
   int64_t armed_micros_ = INT64_MAX;
   Timer timer_;
   Lifetime lifetime_;

@@ -18,7 +18,7 @@ TEST(TickSchedulerTest, RunsEachTaskThatIsNotCancelledOnceAtItsTick) {
   MemoryEntropy entropy(7);
   TickScheduler ticks(clock, clock, kTick);
   std::vector<TaskId> ids;
-  std::map<size_t, int64_t> pending;  // The value is the time at which the task must run.
+  std::map<size_t, int64_t> pending;  // Maps each pending task to the time at which it must run.
   for (size_t task = 0; task < 5000; ++task) {
     const int64_t delay = entropy.DrawBetween(0, 9) == 0 ? 0 : entropy.DrawBetween(1, 1000);
     pending[task] = delay == 0 ? clock.now_micros() : (clock.now_micros() + delay + kTick - 1) / kTick * kTick;
@@ -27,7 +27,7 @@ TEST(TickSchedulerTest, RunsEachTaskThatIsNotCancelledOnceAtItsTick) {
       EXPECT_EQ(clock.now_micros(), pending[task]);
       pending.erase(task);
     }));
-    // The victim may have run already, and another task may have its slot.
+    // The task to cancel may have run already, and another task may have taken its slot.
     const size_t victim = task - std::min<size_t>(task, static_cast<size_t>(entropy.DrawBetween(0, 200)));
     ticks.Cancel(ids[victim]);
     pending.erase(victim);

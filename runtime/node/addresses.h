@@ -1,4 +1,4 @@
-// Checks of the addresses that a program gives to a Node or a MultiNode.
+// These functions validate the addresses that a program gives to a Node or a MultiNode.
 #ifndef LOCKSTEP_RUNTIME_NODE_ADDRESSES_H_
 #define LOCKSTEP_RUNTIME_NODE_ADDRESSES_H_
 

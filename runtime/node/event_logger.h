@@ -49,7 +49,7 @@ class EventLogger final : public ForwardingObserver {
   const NodeId self_;
   const LogFunction log_;
   NodeId leader_;
-  std::map<std::string, absl::Status> problems_;  // This is the last problem that was logged for each peer.
+  std::map<std::string, absl::Status> problems_;  // Maps each peer to the last problem that was logged for it.
 };
 
 }  // namespace lockstep::runtime

@@ -80,11 +80,11 @@ struct Case {
   bool takes_long = false;  // If true the machine asks for a thread; otherwise the options give it one.
 };
 
-NodeOptions OptionsFor(const std::string& folder) {
+NodeOptions OptionsFor(const std::string& directory) {
   NodeOptions options;
   options.cluster = 42;
   options.id = {1, 0};
-  options.directory = folder;
+  options.directory = directory;
   options.founding = Configuration{.voters = {{1, 0}}};
   options.segment_bytes = 1 << 20;
   return options;
@@ -94,9 +94,9 @@ class LongCallTest : public testing::TestWithParam<Case> {};
 
 TEST_P(LongCallTest, TheNodeGoesOnWhileItsMachineWorks) {
   const Case& now = GetParam();
-  const std::string folder = testing::TempDir() + "/long_call_" + now.slow + (now.takes_long ? "_says" : "_told");
-  std::filesystem::remove_all(folder);
-  NodeOptions options = OptionsFor(folder);
+  const std::string directory = testing::TempDir() + "/long_call_" + now.slow + (now.takes_long ? "_says" : "_told");
+  std::filesystem::remove_all(directory);
+  NodeOptions options = OptionsFor(directory);
   options.driver.machine_thread = !now.takes_long;
   SlowMachine machine(now.slow, now.takes_long);
   auto node = NodeThread::Start(options, machine, nullptr);
@@ -137,7 +137,7 @@ TEST_P(LongCallTest, TheNodeGoesOnWhileItsMachineWorks) {
   EXPECT_EQ(answer.get_future().get().reply, "1");
   EXPECT_EQ((*node)->Read("b", ReadLevel::kLinearizable, kLong).reply, "2");
   node->reset();
-  std::filesystem::remove_all(folder);
+  std::filesystem::remove_all(directory);
 }
 
 INSTANTIATE_TEST_SUITE_P(Calls, LongCallTest,
@@ -148,9 +148,9 @@ INSTANTIATE_TEST_SUITE_P(Calls, LongCallTest,
                          });
 
 TEST(LongRestoreTest, TheNodeTakesPartBeforeItsMachineHasItsState) {
-  const std::string folder = testing::TempDir() + "/long_restore";
-  std::filesystem::remove_all(folder);
-  NodeOptions options = OptionsFor(folder);
+  const std::string directory = testing::TempDir() + "/long_restore";
+  std::filesystem::remove_all(directory);
+  NodeOptions options = OptionsFor(directory);
   options.driver.machine_thread = true;
   Index last = 0;
   {
@@ -181,7 +181,7 @@ TEST(LongRestoreTest, TheNodeTakesPartBeforeItsMachineHasItsState) {
   EXPECT_EQ(answer.get_future().get().reply, "1");
   EXPECT_EQ((*node)->Read("a", ReadLevel::kLinearizable, kLong).reply, "2");
   node->reset();
-  std::filesystem::remove_all(folder);
+  std::filesystem::remove_all(directory);
 }
 
 }  // namespace

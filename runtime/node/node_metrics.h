@@ -1,4 +1,4 @@
-// A node's metrics in Prometheus's text format, and a small HTTP server for them.
+// This header declares a node's metrics in Prometheus's text format, and a small HTTP server for them.
 #ifndef LOCKSTEP_RUNTIME_NODE_NODE_METRICS_H_
 #define LOCKSTEP_RUNTIME_NODE_NODE_METRICS_H_
 
@@ -44,7 +44,7 @@ class MetricsPort {
   MetricsPort(const MetricsPort&) = delete;
   MetricsPort& operator=(const MetricsPort&) = delete;
 
-  // Errors: those of the address.
+  // Starts to listen. Returns an error if `address` cannot be used.
   absl::Status Listen(const std::string& address);
   // Requires: Listen has succeeded.
   std::string address() const { return listener_->address(); }

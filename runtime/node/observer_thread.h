@@ -1,7 +1,7 @@
 // ObserverThread delivers a node's notifications on a thread of their own, so that a slow handler causes no election.
 //
 // The node's thread waits briefly for each handler, unless an earlier one is still running. A quick handler therefore
-// completes before the node goes on, as if it had been called directly. In particular, OnSteppingDown precedes the
+// completes before the node continues, as if it had been called directly. In particular, OnSteppingDown precedes the
 // message that lets another node lead. OnStarted and OnStep refer to the node's state and stay on the node's thread.
 #ifndef LOCKSTEP_RUNTIME_NODE_OBSERVER_THREAD_H_
 #define LOCKSTEP_RUNTIME_NODE_OBSERVER_THREAD_H_
@@ -52,7 +52,7 @@ class ObserverThread final : public ForwardingObserver {
 
   const bool has_observer_;
   const int64_t wait_micros_;
-  std::mutex mutex_;  // It guards the members below.
+  std::mutex mutex_;  // The mutex guards the members below.
   std::condition_variable changed_;
   std::deque<std::function<void()>> tasks_;
   uint64_t posted_ = 0;

@@ -9,17 +9,17 @@
 namespace lockstep::runtime::objects {
 namespace {
 
-// These are the magic number and the version of a note.
+// Every note begins with this magic number and format version.
 constexpr std::string_view kNoteMagic = "on\x01";
-// A peer that asks while this many requests are being served is told to try again.
+// A peer's request gets kTryAgain if this many requests are already being served.
 constexpr size_t kServingMax = 24;
 
-// A response has one of these for each entry of the request.
+// A response has one Presence value for each entry of the request.
 enum class Presence : uint8_t { kFollows = 1, kAbsent = 2, kTryAgain = 3 };
 
 std::string BeginNote(NoteKind kind) { return std::string(kNoteMagic) + static_cast<char>(kind); }
 
-// `packs` is null if no entry can be read now.
+// Builds the response to a request for `entries`. `packs` is null if no entry can be read now.
 std::string MakeResponse(uint64_t id, const std::vector<DataReference>& entries, PackStore* packs) {
   std::string note = BeginNote(NoteKind::kResponse);
   AppendVarint(note, id);
@@ -103,7 +103,7 @@ void ChunkExchange::OnResponse(NodeId source, FieldReader& reader) {
   std::vector<Datum> found;
   bool is_certain = true;
   for (const DataReference& entry : at->second.lacking) {
-    // Ids begin again after a restart, so this may be the response to a request of an earlier process.
+    // Request ids are reused after a restart, so this response may belong to a request from before the restart.
     if (reader.Reference() != entry) return;
     const uint64_t presence = reader.Number();
     if (presence == static_cast<uint64_t>(Presence::kFollows)) {
@@ -114,7 +114,8 @@ void ChunkExchange::OnResponse(NodeId source, FieldReader& reader) {
     }
   }
   if (!reader.done()) return;
-  // Later requests to this peer have waited behind this one, which must not count against them on a slow link.
+  // Later requests to this peer have queued behind this one. That wait must not count toward their timeouts on a slow
+  // link.
   for (auto later = std::next(at); later != pending_.end(); ++later) {
     Pending& other = later->second;
     if (other.peers[other.asked - 1] != source) continue;

@@ -19,16 +19,16 @@
 
 namespace lockstep::runtime::objects {
 
-// This bounds a logged command of an object group, with all of its headers.
+// A logged command of an object group has at most this size, including all of its headers.
 inline constexpr size_t kEntryBytesMax = kChunkBytesMax + 2 * kKeyBytesMax;
 // One request names at most this many entries, of at most kEntryBytesMax together.
 inline constexpr size_t kEntriesPerRequestMax = 1024;
 
-// The values are on the wire.
+// The numeric values are part of the wire format.
 enum class NoteKind : uint8_t {
   kRequest = 1,
   kResponse = 2,
-  kDiskFull = 3,     // The sender's data disk is full. It repeats this while that lasts.
+  kDiskFull = 3,     // The sender's data disk is full. The sender repeats this note until the disk has room.
   kDiskHasRoom = 4,  // The sender's data disk is no longer full.
   kAdvanceLog = 5,   // The sender needs a new log entry, in order to take another snapshot.
 };
@@ -47,14 +47,14 @@ class ChunkExchange {
   };
   ChunkExchange(const ReplicaHost& host, Callbacks callbacks) : host_(host), callbacks_(std::move(callbacks)) {}
 
-  // Asks one peer after the other for the entries that are still lacking. `done` runs later with those that arrived;
-  // their checksums have not been verified here. Its status is OK if all arrived, DataLoss if every peer has answered
-  // that it has no intact copy, and otherwise Unavailable. `snapshot` is the index of the snapshot that lists the
-  // entries, or 0.
+  // Requests `entries` from one peer after the other, asking each for those that are still missing. `done` runs later
+  // with the entries that arrived; their checksums have not been verified here. Its status is OK if all arrived,
+  // DataLoss if every peer has answered that it has no intact copy, and otherwise Unavailable. `snapshot` is the index
+  // of the snapshot that lists the entries, or 0.
   using Done = std::function<void(absl::Status, std::vector<Datum>)>;
   void Request(std::vector<DataReference> entries, Index snapshot, Done done);
 
-  // The signal may be lost.
+  // Sends `signal` to `dest`. The signal may be lost.
   void Signal(NodeId dest, NoteKind signal);
   // Handles a note from a peer. A malformed one is dropped, like a lost one.
   void Receive(NodeId source, std::string_view note);

@@ -10,7 +10,7 @@ namespace {
 
 // A job has at most this many batches on the network, and at most twice as many in memory.
 constexpr size_t kRequestsInFlight = 8;
-// An entry of the log counts as lost once all peers have denied this often that they have it.
+// A log entry counts as lost once all peers have answered this many times that they do not have it.
 constexpr int kRefusalsMax = 3;
 
 std::pair<Index, Term> KeyOf(const DataReference& entry) { return {entry.position.index, entry.position.term}; }
@@ -27,7 +27,7 @@ struct ChunkFetcher::Job {
   std::vector<DataReference> entries;
   Index snapshot = 0;
   Completion done;
-  size_t next = 0;  // The entries from here on have not been requested.
+  size_t next = 0;  // The entries from this position on have not been requested.
   size_t requested_batches = 0;
   size_t arrived_batches = 0;
   size_t writing_batches = 0;
@@ -75,7 +75,8 @@ void ChunkFetcher::WriteArrived(const std::shared_ptr<Job>& job) {
   auto data = std::make_shared<const std::vector<Datum>>(std::exchange(job->arrived, {}));
   host_.writer.RunInBackground(
       [&host = host_, data] {
-        // The floor is below that for new data, so that a disk of the same size can take all that a peer has.
+        // Fetching requires less free space than new data does, so that a disk of the same size as a peer's can take
+        // all of that peer's data.
         if (host.writer.FreeBytes() < host.options.free_bytes_min / 4 + BytesOf(*data)) {
           return absl::ResourceExhaustedError("the data disk is too full to fetch chunks from peers: add space");
         }

@@ -25,8 +25,9 @@ class ChunkFetcher {
   ChunkFetcher(const ReplicaHost& host, ChunkExchange& exchange, std::function<bool(LogPosition)> is_in_log)
       : host_(host), exchange_(exchange), is_in_log_(std::move(is_in_log)) {}
 
-  // Fetches entries, which the caller has pinned, in bounded memory. `done` gets OK once all are durable. If they are
-  // for the snapshot at a non-zero index, the first error ends the work; otherwise all that can be fetched are.
+  // Fetches entries, which the caller has pinned, in bounded memory. `done` gets OK once all are durable. If
+  // `snapshot`, the index of the snapshot that lists them, is not 0, the first error ends the work; otherwise as many
+  // as possible are fetched.
   // Errors: those of ChunkExchange::Request and of the disk; ResourceExhausted if the disk is nearly full.
   void FetchAll(std::vector<DataReference> entries, Index snapshot, Completion done);
 

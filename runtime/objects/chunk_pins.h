@@ -18,8 +18,8 @@
 
 namespace lockstep::runtime::objects {
 
-// Pins or unpins many entries in small steps, so that other threads never wait long for the store. Both are
-// thread-safe.
+// These functions pin or unpin many entries in small batches, so that other threads never wait long for the store. Both
+// are thread-safe.
 void PinAll(PackStore& packs, std::span<const DataReference> entries);
 void UnpinAll(PackStore& packs, std::span<const DataReference> entries);
 // Unpins entries in the background.
@@ -35,15 +35,16 @@ class ChunkPins {
   void ReleaseThrough(Index index);
   // Releases all pins of a state that a durable snapshot has replaced. The new state's chunks must be pinned.
   void OnReplaced(std::shared_ptr<const ObjectState> old_state);
-  // Releases the chunks that are known to be deleted, because `later` lacks them. `later` lists the entries of a
-  // committed state after `state`, in ascending order. This makes room for that state on a full disk, at the price of
-  // stale reads of the deleted objects.
+  // Releases the chunks of `state` that are known to be deleted, because `later` lacks them. `later` lists the entries
+  // of a newer committed state, in ascending order. This makes room for the newer state on a full disk, but stale reads
+  // of the deleted objects may then fail.
   void ReleaseAllBut(const ObjectState& state, std::span<const DataReference> later);
 
  private:
   const ReplicaHost& host_;
-  std::deque<std::pair<Index, DataReference>> retired_;  // They ascend by the index of the retiring command.
-  std::set<Index> released_early_;                       // The state lists these entries without pinning them.
+  // Holds the retired pins, sorted by the index of the command that retired each.
+  std::deque<std::pair<Index, DataReference>> retired_;
+  std::set<Index> released_early_;  // The state lists these entries without pinning them.
 };
 
 }  // namespace lockstep::runtime::objects

@@ -18,7 +18,7 @@
 
 namespace lockstep::runtime::objects {
 
-// Returns the part of a logged command that a SessionMachine passes on, or an empty string.
+// Returns the part of a logged command that a SessionMachine passes to its inner machine, or an empty string.
 std::string_view InnerCommand(std::string_view logged);
 // Returns true if a logged command is a valid Chunk or Put with at least one byte of data.
 bool CarriesData(std::string_view logged);
@@ -36,7 +36,7 @@ class ChunkStore final : public DataStore {
   bool Repair(const DataReference& reference, const Repaired& done) override { return repair_(reference, done); }
   void Forget(std::span<const DataReference> references) override;
 
-  // Measures the free space again. It may block, and must run in the background of ReplicaHost::writer.
+  // Measures the free space again. It may block, and must run on the background queue of ReplicaHost::writer.
   void MeasureSpace();
 
   bool is_open() const { return is_open_; }

@@ -25,7 +25,7 @@ inline void AppendReference(std::string& to, const DataReference& entry) {
   AppendLittle(to, entry.crc32c);
 }
 
-// Once a field is incomplete, ok() is false and all results are zero or empty.
+// FieldReader reads fields in sequence. After a truncated field, ok() is false and all results are zero or empty.
 class FieldReader {
  public:
   explicit FieldReader(std::string_view bytes) : rest_(bytes) {}

@@ -41,7 +41,7 @@ class ObjectFaultsTest : public ObjectCluster, public testing::WithParamInterfac
     disks_[at].data.Crash([this] { return OneIn(2); });
   }
 
-  // A replica that cannot read its disk does not start, so the errors pause.
+  // Restarts a process with I/O errors switched off, because a replica that cannot read its disk does not start.
   void Restart(uint32_t at) {
     data_faults_[at].fails = nullptr;
     Start(at);
@@ -87,7 +87,7 @@ class ObjectFaultsTest : public ObjectCluster, public testing::WithParamInterfac
     }
   }
 
-  // At most one process stays down. One that returns is often killed again while it catches up.
+  // At most one process stays down. A restarted process is often killed again while it catches up.
   void CrashOrRestart(uint32_t at) {
     for (uint32_t down = 1; down <= 3; ++down) {
       if (processes_.contains(down)) continue;

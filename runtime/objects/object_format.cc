@@ -9,10 +9,10 @@
 namespace lockstep::runtime::objects {
 namespace {
 
-// These are the magic number and the version of a request.
+// Every request begins with this magic number and format version.
 constexpr std::string_view kRequestMagic = "ob\x01";
 
-// Multiplies two polynomials modulo the CRC's. The coefficient of x^0 is the highest bit.
+// Multiplies two polynomials modulo the CRC polynomial. The coefficient of x^0 is the highest bit.
 constexpr uint32_t MultiplyPolynomials(uint32_t a, uint32_t b) {
   constexpr uint32_t kPolynomial = 0x82F63B78;
   uint32_t product = 0;

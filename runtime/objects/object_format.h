@@ -1,4 +1,4 @@
-// The commands, queries and replies of an object group. docs/formats.md describes their encoding.
+// This header declares the commands, queries and replies of an object group. docs/formats.md describes their encoding.
 //
 // A small object is one Put command. A large one is an upload: Chunk commands in any order, and then, once all of them
 // have succeeded, a Commit command that makes the object visible. Commands are sent inside a session
@@ -22,21 +22,21 @@ namespace lockstep::runtime::objects {
 
 // These limits are part of the format: all replicas must enforce the same ones.
 inline constexpr size_t kKeyBytesMax = 1024;            // A key is any non-empty string of bytes up to this size.
-inline constexpr size_t kChunkBytesMax = 2 << 20;       // This bounds the data of one Chunk or Put command.
+inline constexpr size_t kChunkBytesMax = 2 << 20;       // Limits the data of one Chunk or Put command.
 inline constexpr size_t kChunksPerObjectMax = 1 << 18;  // With chunks of 1 MiB, an object holds up to 256 GiB.
-inline constexpr size_t kUploadsMax = 4096;             // This bounds the open uploads of a group.
+inline constexpr size_t kUploadsMax = 4096;             // Limits the open uploads of a group.
 inline constexpr size_t kChunksPerGroupMax = 1 << 22;   // An empty object counts as one chunk.
-inline constexpr size_t kReadBytesMax = 4 << 20;        // This bounds the length of one Read query.
-inline constexpr size_t kListObjectsMax = 1000;         // This bounds the result of one List query.
+inline constexpr size_t kReadBytesMax = 4 << 20;        // Limits the length of one Read query.
+inline constexpr size_t kListObjectsMax = 1000;         // Limits the objects that one List query returns.
 
 // The client chooses a random number for each upload. The first chunk that names it opens the upload.
 using UploadId = uint64_t;
 
 struct ObjectInfo {
   std::string key;
-  uint64_t version = 0;  // This is the log index of the command that created the object. It is never 0.
+  uint64_t version = 0;  // The version is the log index of the command that created the object, and is never 0.
   uint64_t length = 0;
-  uint32_t crc32c = 0;  // This is the checksum of the whole object.
+  uint32_t crc32c = 0;  // The checksum covers the whole object.
 
   friend bool operator==(const ObjectInfo&, const ObjectInfo&) = default;
 };
@@ -48,7 +48,7 @@ uint32_t CombineCrc32c(uint32_t first, uint32_t second, uint64_t second_bytes);
 // ResourceExhausted if a disk is full or the group is at a limit. A command that fails changes nothing.
 
 // Adds `bytes`, which must not be empty, to an upload. Repeating a chunk succeeds; any other overlap is
-// InvalidArgument. `bytes` are the end of the result, so a caller may pass none and append them itself.
+// InvalidArgument. The encoded command ends with `bytes`, so a caller may pass none and append them itself.
 // Reply: DecodeStatusReply.
 std::string EncodeChunk(UploadId upload, uint64_t offset, uint32_t crc32c, std::string_view bytes);
 // Turns an upload into the object `key`, replacing any object of that key. Errors: NotFound if the upload has expired
@@ -63,12 +63,13 @@ std::string EncodeDelete(std::string_view key);
 std::string EncodeAbort(UploadId upload);
 // Discards the uploads that have received no chunk for `idle_millis` of log time. The leader proposes this command.
 std::string EncodeExpire(uint64_t idle_millis);
-// Fails with ResourceExhausted. The leader proposes this in place of a Chunk or Put while the disk of `node` is full.
+// Encodes a command that always fails with ResourceExhausted. The leader proposes it in place of a Chunk or Put while
+// the disk of `node` is full.
 std::string EncodeDiskFull(uint64_t node);
 
 // ---- Queries.
 
-// Errors: NotFound. Reply: DecodeInfoReply.
+// Queries an object's metadata. Errors: NotFound. Reply: DecodeInfoReply.
 std::string EncodeStat(std::string_view key);
 // Reads the part of [offset, offset + length) that lies within the object. Reads that are aligned with the object's
 // chunks are the cheapest, because whole chunks are verified. Errors: NotFound; FailedPrecondition if `version` is
@@ -83,8 +84,8 @@ std::string EncodeList(std::string_view prefix, std::string_view after, uint64_t
 
 struct ReadReply {
   ObjectInfo object;
-  uint32_t crc32c = 0;     // This is the checksum of `bytes`.
-  std::string_view bytes;  // They point into the reply.
+  uint32_t crc32c = 0;     // The checksum covers only `bytes`.
+  std::string_view bytes;  // The view points into the encoded reply.
 };
 
 struct ListReply {
@@ -94,13 +95,13 @@ struct ListReply {
 
 absl::Status DecodeStatusReply(std::string_view reply);
 absl::StatusOr<ObjectInfo> DecodeInfoReply(std::string_view reply);
-// Also returns DataLoss if the bytes do not have their checksum.
+// Decodes the reply to a Read. It also returns DataLoss if the bytes do not match their checksum.
 absl::StatusOr<ReadReply> DecodeReadReply(std::string_view reply);
 absl::StatusOr<ListReply> DecodeListReply(std::string_view reply);
 
 // ---- The replica's side.
 
-// The values are in the log and on the wire.
+// The numeric values are part of the log and wire formats.
 enum class RequestKind : uint8_t {
   kChunk = 1,
   kCommit = 2,
@@ -114,15 +115,16 @@ enum class RequestKind : uint8_t {
   kList = 34,
 };
 
-// A decoded command or query. The fields that its kind does not have are zero, and the views point into the encoding.
+// An ObjectRequest is a decoded command or query. The fields that its kind does not have are zero, and the views point
+// into the encoding.
 struct ObjectRequest {
   RequestKind kind{};
-  uint64_t id = 0;  // This is the upload, the version of a Read, or the node of DiskFull.
+  uint64_t id = 0;  // Holds the upload id, the version of a Read, or the node of DiskFull.
   uint64_t offset = 0;
-  uint64_t length = 0;  // It is also the limit of List and the time of Expire.
+  uint64_t length = 0;  // This field also holds the limit of List and the idle time of Expire.
   uint32_t crc32c = 0;
-  std::string_view key;    // It is also the prefix of List.
-  std::string_view bytes;  // They are also the `after` of List.
+  std::string_view key;    // This field also holds the prefix of List.
+  std::string_view bytes;  // This field also holds the `after` argument of List.
 };
 
 // Returns InvalidArgument, with the reason, if `encoded` is malformed or exceeds a limit on a single request.
@@ -130,7 +132,7 @@ absl::StatusOr<ObjectRequest> DecodeRequest(std::string_view encoded);
 
 std::string EncodeStatusReply(const absl::Status& status);
 std::string EncodeInfoReply(const ObjectInfo& object);
-// The bytes are to be appended to the result.
+// Encodes the beginning of a Read reply. The caller appends the object's bytes to the result.
 std::string EncodeReadReplyHeader(const ObjectInfo& object, uint32_t crc32c);
 std::string EncodeListReply(const ListReply& list);
 

@@ -8,7 +8,7 @@
 namespace lockstep::runtime::objects {
 namespace {
 
-// Receives the part of a snapshot that follows the sessions.
+// EntryLister receives the part of a snapshot that follows the session table.
 class EntryLister final : public StateMachine {
  public:
   void Apply(std::span<const Command>, std::vector<std::string>&) override {}

@@ -33,7 +33,7 @@ class ObjectMachine final : public StateMachine {
   DataStore* data() override { return &store_; }
   bool snapshots_are_complete() const override { return false; }
 
-  // Restore does not change the state before OnRestored, so this may be called at any time.
+  // Returns the state. It may be called at any time, because Restore does not change the state before OnRestored.
   const ObjectState& state() const { return state_; }
 
  private:

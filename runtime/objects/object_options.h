@@ -1,4 +1,4 @@
-// ObjectOptions: the sizes and periods of one replica of an object group. They may differ between replicas.
+// ObjectOptions holds the sizes and intervals of one replica of an object group. They may differ between replicas.
 #ifndef LOCKSTEP_RUNTIME_OBJECTS_OBJECT_OPTIONS_H_
 #define LOCKSTEP_RUNTIME_OBJECTS_OBJECT_OPTIONS_H_
 
@@ -10,7 +10,7 @@
 namespace lockstep::runtime::objects {
 
 struct ObjectOptions {
-  // The replica sets `bytes_min`, `allow_missing` and `salt` itself.
+  // The replica overrides `bytes_min`, `allow_missing` and `salt` in these options.
   PackStoreOptions packs;
 
   // While the data disk of a voter has less free space than this, the group refuses new data, so that deletions and
@@ -23,15 +23,16 @@ struct ObjectOptions {
   // At this interval the replica checks whether any of the work below is due.
   int64_t maintenance_micros = 1'000'000;
   // The replica takes a snapshot this long after a change, plus one second for each MiB of its last snapshot. The space
-  // of deleted objects returns after that snapshot.
+  // of deleted objects is reclaimed after that snapshot.
   int64_t reclaim_micros = 5'000'000;
   // The log keeps the entries that a snapshot covers for this long. A follower that lags by more gets a snapshot.
   int64_t compaction_delay_micros = 1'000'000;
 
-  // This is the pause between two passes of the scrub, which verifies all chunks on the disk. The first pass begins
-  // within a sixteenth of it. Zero disables the periodic scrub.
+  // The scrub, which verifies all chunks on the disk, pauses for this long between two passes. The first pass begins
+  // within a sixteenth of this interval. Zero disables the periodic scrub.
   int64_t scrub_interval_micros = 86'400'000'000;
-  // This limit applies to each replica, so lower it if many object groups share a disk.
+  // The scrub reads at most this fast. The limit applies to each replica, so lower it if many object groups share a
+  // disk.
   uint64_t scrub_bytes_per_second = 8 << 20;
 
   // One request to a peer asks for this many bytes of chunks (at most 2 MiB), or for one larger chunk. Eight requests

@@ -18,21 +18,21 @@ constexpr size_t kWaitingMax = 4096;
 
 }  // namespace
 
-// While a step runs in the background, only that step touches the read.
+// A Read holds the state of one query. While a step runs in the background, only that step accesses the Read.
 struct ObjectReader::Read {
   ObjectTable::Row object;
   uint64_t begin = 0;
   uint64_t end = 0;
   StateMachine::LookupDone done;
   std::span<const Chunk> chunks;
-  size_t next = 0;  // The chunks before this one are in the reply.
+  size_t next = 0;  // The chunks before this position are already in the reply.
   std::string reply;
   uint32_t crc32c = 0;
 
   uint64_t cost() const { return std::max(end - begin, kReadBytesMin); }
 
   // Appends the wanted part of the next chunk, given its verified entry. For a whole chunk, the reply's checksum is
-  // derived from the one that the writer gave, so the reader checks the data against that.
+  // derived from the writing client's checksum, so the reading client verifies the data end to end.
   void Append(std::string_view entry) {
     const Chunk& chunk = chunks[next++];
     const uint64_t from = std::max(begin, chunk.offset);

@@ -19,8 +19,8 @@ class ObjectReader {
   ObjectReader(const ReplicaHost& host, ChunkFetcher& fetcher) : host_(host), fetcher_(fetcher) {}
 
   // Reads [offset, offset + length), which must lie within `object`, whose chunks must be pinned now. They stay pinned
-  // until `done` runs, which is after this call. It gets Unavailable if the query should be repeated, and otherwise a
-  // reply (object_format.h).
+  // until `done` runs, which is after this call. `done` gets Unavailable if the query should be repeated, and otherwise
+  // a reply (object_format.h).
   void Start(ObjectTable::Row object, uint64_t offset, uint64_t length, StateMachine::LookupDone done);
 
  private:

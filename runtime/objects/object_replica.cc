@@ -60,7 +60,7 @@ class AssembledReplica final : public ObjectReplica {
     driver.requests.command_bytes_max = AtMost(driver.requests.command_bytes_max, kEntryBytesMax);
     driver.core.snapshot_trailing_entries = 0;
     driver.core.resident_entries = AtMost(driver.core.resident_entries, kResidentEntries);
-    // The data that is in flight when a disk reaches its floor must still fit.
+    // The data that is in flight when a disk's free space falls to `free_bytes_min` must still fit on the disk.
     if (options_.free_bytes_min != 0) {
       driver.core.uncommitted_bytes_max = AtMost(driver.core.uncommitted_bytes_max, (options_.free_bytes_min + 1) / 2);
     }
@@ -135,7 +135,8 @@ class AssembledReplica final : public ObjectReplica {
     guard_.Tick();
     snapshots_->ReleaseUnused();
     reclaimer_->Tick();
-    // The store counts the chunks that an installation is still fetching as missing.
+    // The scrubber pauses during a snapshot installation, because the store counts the chunks that are still being
+    // fetched as missing.
     if (!snapshots_->is_installing()) scrubber_->Tick();
   }
 
@@ -151,8 +152,8 @@ class AssembledReplica final : public ObjectReplica {
     }
   }
 
-  // The sender of a snapshot comes first, because it keeps all of its chunks. A new replica knows the members only from
-  // that snapshot.
+  // Lists the peers to fetch from. The sender of a snapshot comes first, because it keeps all of the snapshot's chunks.
+  // A new replica knows the members only from that snapshot.
   std::vector<NodeId> ListPeers() const {
     std::vector<NodeId> peers;
     if (group_ == nullptr) return peers;
@@ -187,7 +188,7 @@ class AssembledReplica final : public ObjectReplica {
   ObjectMachine objects_;
   SessionMachine sessions_;
   SpaceGuard guard_;
-  std::optional<ObjectSnapshots> snapshots_;  // It exists before the store is opened.
+  std::optional<ObjectSnapshots> snapshots_;  // The snapshot wrapper is constructed before the store is opened.
   std::optional<Reclaimer> reclaimer_;
   std::optional<Scrubber> scrubber_;
   Group* group_ = nullptr;

@@ -26,14 +26,14 @@ struct ObjectStatus {
   uint64_t objects = 0;
   uint64_t object_bytes = 0;
   uint64_t uploads = 0;
-  PackStoreStats packs;  // Its `missing_entries` are the chunks that wait to be fetched or repaired.
-  // This is the number of a process whose full disk makes the group refuse new data, or 0.
+  PackStoreStats packs;  // `packs.missing_entries` counts the chunks that wait to be fetched or repaired.
+  // Holds the number of a process whose full disk makes the group refuse new data, or 0 if there is none.
   uint32_t full_process = 0;
-  absl::Status repair;      // This is the result of the last repair of all damaged chunks.
-  absl::Status collection;  // This is the result of the last step of garbage collection.
+  absl::Status repair;      // Holds the result of the last attempt to repair all damaged chunks.
+  absl::Status collection;  // Holds the result of the last step of garbage collection.
 
-  // The following counters start at 0 with the replica.
-  uint64_t fetched_chunks = 0;  // These were received from peers and stored, for snapshots and for repairs.
+  // The following counters start at 0 whenever the replica starts.
+  uint64_t fetched_chunks = 0;  // Counts the chunks fetched from peers and stored, for snapshots and repairs.
   uint64_t fetched_bytes = 0;
   uint64_t scrub_passes = 0;
 };

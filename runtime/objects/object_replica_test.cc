@@ -19,7 +19,7 @@ class ObjectReplicaTest : public ObjectCluster {
   void MustPut(const std::string& key, size_t size) { ASSERT_EQ(Put(key, size), absl::OkStatus()); }
   void MustDelete(const std::string& key) { ASSERT_EQ(Delete(key), absl::OkStatus()); }
   bool HasCaughtUp(uint32_t at) { return RaftAt(at).applied_index == RaftAt(1).log.last_index(); }
-  // Stores objects while process 3 is down, so that it needs a snapshot with that many chunks.
+  // Stores objects while process 3 is down, so that it needs a snapshot with `chunks` chunks.
   void LeaveBehind(size_t chunks) {
     LosePower(3);
     MustPut("missed", chunks * kTestChunkBytes);
@@ -143,7 +143,7 @@ TEST_F(ObjectReplicaTest, AReturningReplicaFetchesOnlyWhatItLacks) {
   MustPut("kept", 30 * kTestChunkBytes);
   MustPut("deleted", 9000);
   Settle();
-  // The log, and no snapshot, refers to these chunks on process 3.
+  // On process 3, only the log refers to these chunks, and no snapshot does.
   MustPut("logged", 5 * kTestChunkBytes);
   clock_.Advance(kSecond);
   LosePower(3);
@@ -162,7 +162,7 @@ TEST_F(ObjectReplicaTest, ANewReplicaGetsObjectsAndOpenUploads) {
   const std::string bytes = RandomBytes(2000);
   ASSERT_EQ(SendChunks(1, bytes), absl::OkStatus());
   Settle();
-  // The leader's copy is not the only source.
+  // The leader's copy is damaged, so the new replica must fetch the chunk from another peer.
   ASSERT_TRUE(Damage(1, "key"));
   Start(4);
   Join(4, kGroup, "objects");
@@ -177,7 +177,7 @@ TEST_F(ObjectReplicaTest, NoCrashLeavesASnapshotWithoutItsChunksOrLosesWhatWasFe
   LeaveBehind(60);
   uint64_t fetched = 0;
   int crashes = 0;
-  // Each run lasts a little longer than the one before, from the moment at which the installation begins.
+  // Each run continues a little longer than the one before, measured from the start of the snapshot installation.
   for (int64_t micros = 0;; micros += 150) {
     Start(3);
     if (ReplicaAt(3).EntriesOf("missed").has_value()) break;

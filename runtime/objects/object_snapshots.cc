@@ -83,7 +83,8 @@ void ObjectSnapshots::PinListed(const Snapshot& snapshot, std::shared_ptr<Snapsh
       host_.lifetime.Guard([this, snapshot, lists, done](const absl::Status& status) {
         if (!status.ok()) return done(status);
         UnpinLater(host_, std::exchange(fetched_, {}));
-        // All that was fetched before a restart and is still of use has now been pinned.
+        // Collection is safe now, because every chunk that was fetched before a restart and is still needed has been
+        // pinned.
         host_.packs.EnableCollection();
         fetcher_.FetchAll(std::move(lists->lacking), snapshot.last_included.index,
                           [this, snapshot, lists, done](const absl::Status& fetched) {
@@ -117,7 +118,8 @@ void ObjectSnapshots::KeepFetched(Index index, Entries listed, const absl::Statu
       host_.lifetime.Guard([this, index, kept, why, done](const absl::Status&) {
         fetched_ = std::move(*kept);
         fetched_for_ = index;
-        // The leader sends the snapshot again as soon as this one has failed.
+        // The failure is reported after a delay, because the leader resends the snapshot as soon as it learns of the
+        // failure.
         host_.scheduler.RunAfter(host_.options.maintenance_micros, [why, done] { done(why); });
       }));
 }

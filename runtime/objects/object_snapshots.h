@@ -30,8 +30,9 @@ class ObjectSnapshots final : public SnapshotStore {
       : host_(host), store_(store), state_(state), pins_(pins), fetcher_(fetcher) {}
 
   const std::optional<Snapshot>& current() const override { return store_.current(); }
-  // Waits for `compaction_delay_micros` first. The log of an object group keeps no entries below a snapshot, because
-  // they would hold deleted data for as long as the group is idle. The delay serves slow followers instead.
+  // Takes a snapshot after waiting for `compaction_delay_micros`. The log of an object group keeps no entries below a
+  // snapshot, because they would hold deleted data for as long as the group is idle. The delay gives slow followers
+  // time to catch up instead.
   void Take(LogPosition last_included, const ConfigurationEntry& configuration, std::unique_ptr<SnapshotSource> source,
             Taken done) override;
   void StoreChunk(LogPosition last_included, uint64_t offset, const Payload& chunk, Completion done) override;
@@ -66,10 +67,10 @@ class ObjectSnapshots final : public SnapshotStore {
   ChunkFetcher& fetcher_;
   std::unique_ptr<SnapshotSource> delayed_;
   bool is_installing_ = false;
-  // For each snapshot that peers are receiving, this is the time until which its chunks are kept.
+  // Maps each snapshot that peers are receiving to the time until which its chunks are kept.
   std::map<Index, int64_t> kept_until_micros_;
-  // These are the pins of received snapshots that may be on the disk, although the state has not been restored from
-  // them. A restart would restore the newest one.
+  // Holds the pins of received snapshots that may be on the disk, although the state has not been restored from them. A
+  // restart would restore the newest of these snapshots.
   std::map<Index, Entries> received_;
   // These pins keep what a failed installation has fetched, so that the next one need not fetch it again.
   Entries fetched_;

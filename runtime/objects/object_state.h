@@ -19,13 +19,13 @@
 namespace lockstep::runtime::objects {
 
 struct Upload {
-  int64_t active_millis = 0;  // This is the log time of its last chunk.
-  std::vector<Chunk> chunks;  // They ascend by offset and do not overlap.
+  int64_t active_millis = 0;  // Holds the log time at which the upload last received a chunk.
+  std::vector<Chunk> chunks;  // The chunks are sorted by offset and do not overlap.
 };
 
 class ObjectState {
  public:
-  // The entries that the state has begun and ceased to refer to.
+  // Changes lists the log entries that the state has begun to refer to, and those that it no longer refers to.
   struct Changes {
     std::vector<DataReference> added;
     std::vector<DataReference> removed;
@@ -35,7 +35,7 @@ class ObjectState {
   std::string Apply(const Command& command, Changes& changes);
   ListReply List(const ObjectRequest& query) const;
 
-  // The following two are defined in state_encoding.cc. Equal states yield equal bytes.
+  // Freeze and Restore are defined in state_encoding.cc. Equal states yield equal snapshot bytes.
   std::unique_ptr<SnapshotSource> Freeze();
   // Returns DataLoss if the snapshot is malformed, and FailedPrecondition if it is in another format.
   static absl::StatusOr<ObjectState> Restore(SnapshotSource& source);

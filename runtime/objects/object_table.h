@@ -21,7 +21,7 @@ namespace lockstep::runtime::objects {
 // A chunk's bytes are the last `length` bytes of the command that `entry` identifies on every replica.
 struct Chunk {
   DataReference entry;
-  uint64_t offset = 0;  // This is its position within the object.
+  uint64_t offset = 0;  // The chunk begins at this position within the object.
   uint32_t length = 0;
   uint32_t crc32c = 0;  // The client computed this checksum.
 
@@ -30,7 +30,7 @@ struct Chunk {
 
 struct Object {
   ObjectInfo info;
-  std::vector<Chunk> chunks;  // They cover the object in ascending order.
+  std::vector<Chunk> chunks;  // The chunks cover the object in ascending order of offset.
 };
 
 class ObjectTable {
@@ -43,7 +43,7 @@ class ObjectTable {
   ObjectTable(ObjectTable&&) = default;
   ObjectTable& operator=(ObjectTable&&) = default;
 
-  // These three return the object that had the key, or null.
+  // Find, Put and Erase return the object that had the key before the call, or null.
   Row Find(std::string_view key) const;
   Row Put(Row object);
   Row Erase(std::string_view key);
@@ -51,7 +51,7 @@ class ObjectTable {
   // Visits the objects whose keys are at least `first` in ascending order, until `visit` returns false.
   void Scan(std::string_view first, const std::function<bool(const Object&)>& visit) const;
 
-  // Returns the present content. It takes time in proportion to the number of pages.
+  // Returns an immutable view of the current content, in time proportional to the number of pages.
   Frozen Freeze();
 
   size_t size() const { return size_; }
@@ -60,9 +60,10 @@ class ObjectTable {
   struct Page {
     std::shared_ptr<Rows> rows;
     bool is_shared = false;
-    std::string lower;  // The page holds the keys from this one up to the next page's. It is empty for the first page.
-    // All keys in that range begin with the same `prefix_bytes`. `heads` has the next eight bytes of each row's key, so
-    // that a search rarely has to load a row, which would miss the processor's cache.
+    // The page holds the keys from `lower` up to the next page's `lower`. The first page's `lower` is empty.
+    std::string lower;
+    // All keys in the page's range share their first `prefix_bytes` bytes. `heads` has the next eight bytes of each
+    // row's key, so that a search rarely has to load a row, which would miss the processor's cache.
     size_t prefix_bytes = 0;
     std::vector<uint64_t> heads;
 
@@ -75,7 +76,7 @@ class ObjectTable {
   // Returns the page in which `key` belongs. Requires: there is a page.
   size_t FindPage(std::string_view key) const;
   Rows& MutableRows(size_t page);
-  // Recomputes the heads of a page whose range has changed.
+  // Recomputes `heads` for a page whose key range has changed.
   void Reindex(size_t page);
 
   std::vector<Page> pages_;

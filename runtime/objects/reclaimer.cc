@@ -8,8 +8,8 @@
 namespace lockstep::runtime::objects {
 namespace {
 
-// Log time advances only with commands, and a new leader resumes from the last one. Several Expire commands in each
-// timeout bound the time that is lost with a leader.
+// Log time advances only with commands, and a new leader resumes from the time of the last command. Proposing this many
+// Expire commands per upload timeout bounds the log time that a change of leader loses.
 constexpr int64_t kExpiresPerTimeout = 8;
 
 }  // namespace
@@ -62,11 +62,11 @@ void Reclaimer::MaybeAdvanceLog(int64_t now_micros) {
   }
   if (!stuck_micros_.has_value()) {
     stuck_micros_ = now_micros;
-    stuck_patience_micros_ = std::max(host_.options.reclaim_micros, host_.options.maintenance_micros);
+    stuck_timeout_micros_ = std::max(host_.options.reclaim_micros, host_.options.maintenance_micros);
   }
-  if (now_micros - *stuck_micros_ < stuck_patience_micros_ || raft.leader == kNoNode) return;
+  if (now_micros - *stuck_micros_ < stuck_timeout_micros_ || raft.leader == kNoNode) return;
   stuck_micros_ = now_micros;
-  stuck_patience_micros_ *= 2;
+  stuck_timeout_micros_ *= 2;
   if (raft.role == Role::kLeader) return ProposeExpire();
   exchange_.Signal(raft.leader, NoteKind::kAdvanceLog);
 }

@@ -1,4 +1,4 @@
-// Reclaimer returns the space of deleted objects and abandoned uploads, even if the group is otherwise idle.
+// Reclaimer frees the space of deleted objects and abandoned uploads, even if the group is otherwise idle.
 //
 //     the leader expires uploads --> a snapshot no longer lists the chunks --> the log is compacted --> packs shrink
 //
@@ -19,7 +19,8 @@ namespace lockstep::runtime::objects {
 
 class Reclaimer {
  public:
-  // All arguments outlive the last call. The state must have been restored from the snapshot on the disk.
+  // All arguments must outlive the last call of a method. The state must have been restored from the snapshot on the
+  // disk.
   Reclaimer(const ReplicaHost& host, Group& group, const ObjectState& state, const ChunkStore& store,
             ChunkExchange& exchange)
       : host_(host),
@@ -30,7 +31,7 @@ class Reclaimer {
         started_micros_(host.NowMicros()),
         expired_micros_(started_micros_) {}
 
-  // Does what is due. It must be called every `maintenance_micros`.
+  // Runs the reclamation steps that are due. It must be called every `maintenance_micros`.
   void Tick();
   // Proposes an Expire command if this replica leads. That advances the log and its time.
   void ProposeExpire();
@@ -49,10 +50,11 @@ class Reclaimer {
   const ChunkStore& store_;
   ChunkExchange& exchange_;
   const int64_t started_micros_;
-  int64_t expired_micros_;                 // This is the time of the last Expire that this replica proposed.
-  std::optional<int64_t> changed_micros_;  // Since then the state has been ahead of its snapshot.
-  std::optional<int64_t> stuck_micros_;    // Since then the log has held data that a snapshot covers.
-  int64_t stuck_patience_micros_ = 0;
+  int64_t expired_micros_;                 // This replica last proposed an Expire command at this time.
+  std::optional<int64_t> changed_micros_;  // The state has been ahead of its snapshot since this time.
+  std::optional<int64_t> stuck_micros_;    // The log has held data that a snapshot covers since this time.
+  // A log that stays stuck for this long is advanced with a new entry. The timeout doubles after each attempt.
+  int64_t stuck_timeout_micros_ = 0;
   bool is_proposing_ = false;
   bool is_collecting_ = false;
   absl::Status collection_status_;

@@ -12,17 +12,17 @@
 
 namespace lockstep::runtime::objects {
 
-// Everything in it outlives the parts, and the parts outlive the background work that they queue.
+// Every resource in a ReplicaHost outlives the replica's components, which outlive the background work that they queue.
 struct ReplicaHost {
   const ObjectOptions& options;
   Clock& clock;
   Scheduler& scheduler;
   PackStore& packs;
-  // Work that changes the packs runs in the background of `writer`, whose root holds them. Work that only reads runs
-  // in the background of `reader`, so that it does not delay the log.
+  // Work that changes the packs runs on the background queue of `writer`, whose root holds them. Work that only reads
+  // runs on the background queue of `reader`, so that it does not delay the log.
   Files& writer;
   Files& reader;
-  // It guards all callbacks, and ends when the replica stops.
+  // This lifetime guards all callbacks, and ends when the replica stops.
   const Lifetime& lifetime;
 
   int64_t NowMicros() const { return clock.ReadMonotonic().micros; }

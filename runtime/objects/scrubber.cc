@@ -15,8 +15,8 @@ constexpr int64_t kRetryTicks = 5;
 
 }  // namespace
 
-// The first pass comes early, or a process that restarts often would never scrub, and at a random time, so that the
-// groups of a process do not all begin together.
+// The first pass begins early, because a process that restarts often would otherwise never scrub. It begins at a random
+// time, so that the groups of a process do not all scrub together.
 Scrubber::Scrubber(const ReplicaHost& host, Entropy& entropy, ChunkFetcher& fetcher)
     : host_(host),
       fetcher_(fetcher),

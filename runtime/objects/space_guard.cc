@@ -5,7 +5,7 @@
 namespace lockstep::runtime::objects {
 namespace {
 
-// An announcement holds for this many maintenance intervals.
+// A peer's announcement that its disk is full stays valid for this many maintenance intervals.
 constexpr int64_t kAnnouncementTicks = 5;
 
 }  // namespace

@@ -1,9 +1,9 @@
 // SpaceGuard keeps new data out of the log while the data disk of a voter is full.
 //
 // An entry that a replica cannot store blocks all entries after it, including the deletions that would make room. The
-// replicas therefore tell each other when their free space falls below a floor. The leader then logs a small DiskFull
-// command in place of each command with data. It takes the original's place in the client's session, so the client
-// gets a definite answer even if it is repeating a command that has succeeded before.
+// replicas therefore notify each other when their free space falls below a threshold. The leader then logs a small
+// DiskFull command in place of each command with data. DiskFull takes the original's place in the client's session, so
+// the client gets a definite answer even if it is repeating a command that has succeeded before.
 //
 // This class wraps the replica's SessionMachine. All methods except Restore run on the scheduler's thread.
 #ifndef LOCKSTEP_RUNTIME_OBJECTS_SPACE_GUARD_H_
@@ -43,7 +43,7 @@ class SpaceGuard final : public ForwardingMachine, private TimedCommands {
 
   // Measures a full disk again and repeats its announcement. It must be called every `maintenance_micros`.
   void Tick();
-  // Records a peer's announcement.
+  // Records a peer's announcement that its disk is full or has room again.
   void OnPeerDisk(NodeId peer, bool is_full);
   // Returns this replica or another voter whose disk is full, or kNoNode.
   NodeId FindFull() const;
@@ -61,7 +61,8 @@ class SpaceGuard final : public ForwardingMachine, private TimedCommands {
   const std::function<NodeSet()> voters_;
   bool announced_full_ = false;
   bool is_measuring_ = false;
-  std::map<NodeId, int64_t> full_until_micros_;  // An announcement expires, because its sender may have stopped.
+  // Maps each peer with a full disk to the time at which its announcement expires, because the peer may have stopped.
+  std::map<NodeId, int64_t> full_until_micros_;
 };
 
 }  // namespace lockstep::runtime::objects

@@ -1,4 +1,5 @@
-// The snapshot of an ObjectState. docs/formats.md describes it. The image around it provides the checksums.
+// This file encodes and decodes the snapshot of an ObjectState, which docs/formats.md describes. The enclosing snapshot
+// image provides the checksums.
 #include <optional>
 #include <utility>
 
@@ -103,7 +104,7 @@ class RecordReader {
  public:
   explicit RecordReader(SnapshotSource& source) : source_(source) {}
 
-  // Returns fewer bytes only at the end.
+  // Returns the next `bytes` bytes, or fewer only at the end of the source.
   absl::StatusOr<std::string_view> Take(size_t bytes) {
     while (buffer_.size() - taken_ < bytes) {
       const absl::StatusOr<std::string> piece = source_.Read(kPieceBytes);

@@ -1,4 +1,4 @@
-// The three server processes of the object benchmark, and the kernel's statistics about them.
+// This header declares the three server processes of the object benchmark, and the kernel's statistics about them.
 #ifndef LOCKSTEP_TESTS_FILESTORE_BENCHMARK_SERVERS_H_
 #define LOCKSTEP_TESTS_FILESTORE_BENCHMARK_SERVERS_H_
 
@@ -21,7 +21,7 @@ void Require(const absl::Status& status);
 
 struct ProcessUsage {
   double cpu_seconds = 0;
-  uint64_t written_bytes = 0;  // These bytes were written to storage, counted in whole pages.
+  uint64_t written_bytes = 0;  // Counts the bytes written to storage, in whole pages.
   uint64_t peak_resident_bytes = 0;
 };
 ProcessUsage MeasureProcess(pid_t pid);

@@ -19,7 +19,7 @@ HOST = '127.%d.%d.%d' % tuple(random.SystemRandom().randrange(1, 255) for _ in r
 MIB = 1 << 20
 # A put reports progress at the latest when it has filled its window of eight chunks.
 PREFIX_BYTES = 9 * MIB
-# This only keeps a failing test from hanging. It is long enough for an overloaded machine.
+# The timeout only keeps a failing test from hanging. It is long enough for an overloaded machine.
 TIMEOUT_SECONDS = 240
 
 

@@ -14,7 +14,7 @@ from cluster import MIB, PREFIX_BYTES, TIMEOUT_SECONDS, ClusterTest, contents, w
 KILLS = int(os.environ.get('KILLS', 4))
 SEED = int(os.environ.get('SEED', 1))
 WRITERS = 3
-CHANGES_PER_KILL_MAX = 6  # This bounds the disk space that each writer uses.
+CHANGES_PER_KILL_MAX = 6  # The limit bounds the disk space that each writer uses.
 
 
 class Writer:
@@ -77,7 +77,8 @@ class KillsTest(ClusterTest):
             stop = threading.Event()
             with concurrent.futures.ThreadPoolExecutor(WRITERS) as pool:
                 running = [pool.submit(writer.change_until, stop) for writer in others]
-                # This upload spans the kill for certain, because it has not received all of its input.
+                # This upload is certain to be in progress during the kill, because it has not received all of its
+                # input.
                 name, version = f'{own.prefix}/{kill}', own.new_version(16 * MIB)
                 data = contents(*version)
                 client = cluster.begin_put(name, data[:PREFIX_BYTES])
@@ -85,7 +86,7 @@ class KillsTest(ClusterTest):
                 client.stdin.write(data[PREFIX_BYTES:cut])
                 victims = own.random.sample(cluster.numbers, [1, 1, 2, 5][kill % 4])
                 cluster.stop(*victims)
-                # The other servers must finish the upload without a single victim.
+                # If only one server was killed, it stays down, and the others must finish the upload without it.
                 if len(victims) > 1:
                     cluster.start(*victims)
                 errors = client.communicate(data[cut:], timeout=2 * TIMEOUT_SECONDS)[1]

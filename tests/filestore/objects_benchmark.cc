@@ -88,7 +88,7 @@ void InParallel(uint64_t threads, uint64_t count, const std::function<void(uint6
   for (std::future<void>& thread : running) thread.get();
 }
 
-// Runs the asynchronous operations below `count`, with `window` of them in flight. Each completion starts the next.
+// Runs `count` asynchronous operations, with `window` of them in flight. Each completion starts the next.
 void InWindow(uint64_t window, uint64_t count,
               const std::function<void(uint64_t, std::function<void(absl::Status)>)>& start) {
   std::mutex mutex;
@@ -147,7 +147,8 @@ double MeasurePlainWriters(const Settings& settings, uint64_t sync_bytes) {
       if (write(fd, Contents(writer, written, kMiB).data(), kMiB) != kMiB || (syncs && fdatasync(fd) != 0)) {
         throw std::system_error(errno, std::generic_category(), directory.path());
       }
-      // The servers drop what they have synced too. Without this, the writers would also pay for a growing page cache.
+      // The servers also evict synced data from the page cache. Without the eviction, the writers would pay for a
+      // growing cache.
       if (syncs) posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
     }
     close(fd);
@@ -155,7 +156,7 @@ double MeasurePlainWriters(const Settings& settings, uint64_t sync_bytes) {
   return static_cast<double>(settings.large_bytes) / Seconds([&] { InParallel(kServers, kServers, append); });
 }
 
-// Each workload has a new cluster, so that the peak memory is its own.
+// Each workload runs on a new cluster, so that the peak memory reflects only that workload.
 class Run {
  public:
   Run(const Settings& settings, std::vector<uint64_t> sizes)
@@ -166,7 +167,7 @@ class Run {
         servers_(directory_.path(), groups_),
         client_(servers_.client_addresses(), {.patience_micros = 60'000'000, .window = 1024}),
         objects_(client_, settings.client) {
-    // This opens the sessions.
+    // An empty put to each group opens the client's sessions before the measurement.
     for (uint64_t number = 0; number < groups_; ++number) Require(objects_.Put(Group(number), "first", "").status);
   }
 
@@ -246,7 +247,7 @@ void MeasureLargeObjects(const Settings& settings) {
                 rate / 1e6);
     best_plain = std::max(best_plain, rate);
   }
-  std::vector<uint64_t> sizes;  // They are 1, 2, 4, ... 128 MiB, repeatedly.
+  std::vector<uint64_t> sizes;  // The sizes cycle through 1, 2, 4, ... 128 MiB.
   for (uint64_t left = settings.large_bytes; left > 0; left -= sizes.back()) {
     sizes.push_back(std::min(left, kMiB << (sizes.size() % 8)));
   }
@@ -295,7 +296,7 @@ int Main(filestore::Arguments arguments) {
 }  // namespace lockstep::tests
 
 int main(int argc, char** argv) {
-  // On Ctrl-C the transfers end in order, so that the data is removed. The servers run until then.
+  // On Ctrl-C the transfers end cleanly, so that the data is removed. The servers run until then.
   for (const int signal : {SIGINT, SIGTERM}) std::signal(signal, [](int) { lockstep::tests::interrupted = 1; });
   std::signal(SIGPIPE, SIG_IGN);
   try {

@@ -61,12 +61,13 @@ TEST_F(ManyGroups, WritesOfOneLoopIterationShareASync) {
   };
   const auto propose_all = [&](runtime::GroupSet&) {
     for (GroupId group = 1; group <= kGroups; ++group) {
-      ASSERT_TRUE(node(1).Propose(group, SharedBytes(std::string("a=c")), done, kPatienceMicros).ok());
+      ASSERT_TRUE(node(1).Propose(group, SharedBytes(std::string("a=c")), done, kTimeoutMicros).ok());
     }
   };
   ASSERT_TRUE(node(1).Run(propose_all).ok());
   answered.wait();
-  // An overloaded loop may split the iteration, and the log also syncs a mark when it falls idle.
+  // There may be several syncs: an overloaded loop may split the proposals over iterations, and the log also syncs a
+  // marker when it becomes idle.
   EXPECT_THAT(Metric(1, "lockstep_log_syncs_total") - before, testing::AllOf(testing::Ge(1), testing::Le(kGroups / 5)));
 }
 
@@ -84,7 +85,7 @@ TEST_F(ManyGroups, ThreadsAndDescriptorsDoNotGrowWithGroups) {
   const ptrdiff_t descriptors = CountEntries("/proc/self/fd");
   Create(2, kGroups, {1, 2, 3});
   for (GroupId group = 1; group <= kGroups; ++group)
-    ASSERT_EQ(node(3).WaitUntilReady(group, kPatienceMicros), absl::OkStatus());
+    ASSERT_EQ(node(3).WaitUntilReady(group, kTimeoutMicros), absl::OkStatus());
   // Every group sends a snapshot, which leaves its file open.
   Stop(3);
   for (GroupId group = 1; group <= kGroups; ++group) Put(group, "a", "c");
@@ -134,7 +135,7 @@ TEST_F(ManyGroups, MoreHungMachinesThanWorkersDelayNoOtherGroup) {
   ASSERT_TRUE(Eventually([&] { return hung_calls_ == kHung; }));
   Put(10, "a", "b");
   Snapshot(1, 10);
-  // The removal of a hung replica waits for it, and the loop does not.
+  // The removal of a hung replica waits for that replica, but does not block the event loop.
   EXPECT_TRUE(absl::IsUnknown(node(1).DestroyGroup(1, 100'000)));
   Create(11, 11, {1});
   Put(11, "a", "b");
@@ -178,18 +179,18 @@ TEST_F(ManyGroups, AReplicaMovesAwayAndReturnsAsANewNode) {
   ASSERT_TRUE(OnLeader(7, [](MultiNode& leader) { return leader.TransferLeadership(7, 1); }).status.ok());
   EXPECT_TRUE(absl::IsFailedPrecondition(node(1).RemoveReplica(7)));
 
-  const NewReplica away = node(4).AddReplica(7, "map", kPatienceMicros).value();
-  const auto move_away = [&](MultiNode& leader) { return leader.MoveReplica(7, 1, away, kPatienceMicros); };
+  const NewReplica away = node(4).AddReplica(7, "map", kTimeoutMicros).value();
+  const auto move_away = [&](MultiNode& leader) { return leader.MoveReplica(7, 1, away, kTimeoutMicros); };
   ASSERT_EQ(OnLeader(7, move_away).status, absl::OkStatus());
   EXPECT_EQ(OnLeader(7, move_away).status, absl::OkStatus());
   EXPECT_TRUE(Receives(4, 7, "a", "b"));
   ASSERT_TRUE(Eventually([&] { return absl::IsNotFound(node(1).status(7).status()); }));
 
-  // The tombstone survives a restart, and refuses the founder that has lost its votes.
+  // The tombstone survives a restart, and prevents re-creating the initial replica, which has lost its votes.
   Stop(1);
   Start({1});
-  EXPECT_TRUE(absl::IsFailedPrecondition(node(1).CreateGroup(7, "map", {{1, 0}, {2, 0}, {3, 0}}, kPatienceMicros)));
-  const NewReplica back = node(1).AddReplica(7, "map", kPatienceMicros).value();
+  EXPECT_TRUE(absl::IsFailedPrecondition(node(1).CreateGroup(7, "map", {{1, 0}, {2, 0}, {3, 0}}, kTimeoutMicros)));
+  const NewReplica back = node(1).AddReplica(7, "map", kTimeoutMicros).value();
   EXPECT_GT(back.id, first);
   ASSERT_EQ(OnLeader(7, [&](MultiNode& leader) { return leader.AddMember(7, back); }).status, absl::OkStatus());
   ASSERT_EQ(OnLeader(7, [](MultiNode& leader) { return leader.Promote(7, 1); }).status, absl::OkStatus());
@@ -210,8 +211,8 @@ TEST_F(ManyGroups, AProcessWithANewDiskReplacesItsOldReplica) {
   options(3).addresses.erase(options(3).id);
   options(3).id.incarnation = 1;
   Start({3});
-  const NewReplica fresh = node(3).AddReplica(7, "map", kPatienceMicros).value();
-  const auto replace = [&](MultiNode& leader) { return leader.MoveReplica(7, 3, fresh, kPatienceMicros); };
+  const NewReplica fresh = node(3).AddReplica(7, "map", kTimeoutMicros).value();
+  const auto replace = [&](MultiNode& leader) { return leader.MoveReplica(7, 3, fresh, kTimeoutMicros); };
   ASSERT_EQ(OnLeader(7, replace).status, absl::OkStatus());
   EXPECT_EQ(OnLeader(7, replace).status, absl::OkStatus());
   Stop(1);
@@ -227,7 +228,7 @@ TEST_F(ManyGroups, ADestroyedGroupReturnsItsFilesAndNeverComesBack) {
   Snapshot(1, 7);
   EXPECT_EQ(CountEntries(options(1).directory + "/groups"), 1);
   EXPECT_TRUE(std::filesystem::exists(directory_ + "/bulk/data/7-0/chunk"));
-  ASSERT_EQ(node(1).DestroyGroup(7, kPatienceMicros), absl::OkStatus());
+  ASSERT_EQ(node(1).DestroyGroup(7, kTimeoutMicros), absl::OkStatus());
   EXPECT_EQ(CountEntries(options(1).directory + "/groups"), 0);
   EXPECT_FALSE(std::filesystem::exists(directory_ + "/bulk/data/7-0"));
   Stop(1);
@@ -259,14 +260,14 @@ TEST_F(ManyGroups, ABackupIsRestoredAsANewGroup) {
   Start({1, 2});
   Create(7, 7, {1});
   Put(7, "a", "before");
-  ASSERT_EQ(node(1).Backup(7, backup, ReadLevel::kLinearizable, kPatienceMicros).status, absl::OkStatus());
-  EXPECT_TRUE(absl::IsAlreadyExists(node(1).Backup(7, backup, ReadLevel::kStale, kPatienceMicros).status));
+  ASSERT_EQ(node(1).Backup(7, backup, ReadLevel::kLinearizable, kTimeoutMicros).status, absl::OkStatus());
+  EXPECT_TRUE(absl::IsAlreadyExists(node(1).Backup(7, backup, ReadLevel::kStale, kTimeoutMicros).status));
   Put(7, "a", "after");
-  EXPECT_TRUE(absl::IsFailedPrecondition(node(2).RestoreGroup(7, "map", backup, kPatienceMicros)));
-  EXPECT_TRUE(absl::IsNotFound(node(2).RestoreGroup(8, "map", backup + "-missing", kPatienceMicros)));
-  ASSERT_EQ(node(2).RestoreGroup(8, "map", backup, kPatienceMicros), absl::OkStatus());
+  EXPECT_TRUE(absl::IsFailedPrecondition(node(2).RestoreGroup(7, "map", backup, kTimeoutMicros)));
+  EXPECT_TRUE(absl::IsNotFound(node(2).RestoreGroup(8, "map", backup + "-missing", kTimeoutMicros)));
+  ASSERT_EQ(node(2).RestoreGroup(8, "map", backup, kTimeoutMicros), absl::OkStatus());
   EXPECT_EQ(Get(8, "a"), "before");
-  const NewReplica second = node(1).AddReplica(8, "map", kPatienceMicros).value();
+  const NewReplica second = node(1).AddReplica(8, "map", kTimeoutMicros).value();
   ASSERT_EQ(OnLeader(8, [&](MultiNode& leader) { return leader.AddMember(8, second); }).status, absl::OkStatus());
   EXPECT_TRUE(Receives(1, 8, "a", "before"));
   EXPECT_EQ(Get(7, "a"), "after");
@@ -283,12 +284,12 @@ TEST_F(ManyGroups, OneClientReachesAllGroupsOverTls) {
   Create(2, 2, {2, 3});
   const TlsFiles files = certificates.Make("a-client");
   ClientOptions secure;
-  secure.patience_micros = kPatienceMicros;
+  secure.patience_micros = kTimeoutMicros;
   secure.tls = ClientTls{files.certificate, files.key, files.authority, ""};
   Client client({node(1).client_address()}, secure);
   EXPECT_EQ(client.group(1).Propose("a=one").why, absl::OkStatus());
   EXPECT_EQ(Get(1, "a"), "one");
-  ASSERT_EQ(node(2).WaitUntilReady(2, kPatienceMicros), absl::OkStatus());
+  ASSERT_EQ(node(2).WaitUntilReady(2, kTimeoutMicros), absl::OkStatus());
   EXPECT_EQ(client.group(2).Propose("a=two").why, absl::OkStatus());
   EXPECT_EQ(client.group(1).Read("a").reply, "one");
   EXPECT_EQ(client.group(2).Read("a").reply, "two");

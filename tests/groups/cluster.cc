@@ -16,7 +16,7 @@
 namespace lockstep::tests {
 namespace {
 
-// A MapMachine that calls a function before it applies commands.
+// HookedMachine is a MapMachine that calls a function before it applies commands.
 class HookedMachine final : public StateMachine {
  public:
   explicit HookedMachine(std::function<void()> before_apply) : before_apply_(std::move(before_apply)) {}
@@ -37,7 +37,7 @@ class HookedMachine final : public StateMachine {
 }  // namespace
 
 bool Eventually(const std::function<bool()>& condition) {
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::microseconds(kPatienceMicros);
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::microseconds(kTimeoutMicros);
   while (!condition()) {
     if (std::chrono::steady_clock::now() >= deadline) return false;
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
@@ -110,7 +110,7 @@ void GroupCluster::Create(GroupId first, GroupId last, const std::vector<uint32_
   for (const uint32_t process : processes) founders.push_back(options(process).id);
   for (GroupId group = first; group <= last; ++group) {
     for (const uint32_t process : processes) {
-      ASSERT_EQ(node(process).CreateGroup(group, kind, founders, kPatienceMicros), absl::OkStatus());
+      ASSERT_EQ(node(process).CreateGroup(group, kind, founders, kTimeoutMicros), absl::OkStatus());
     }
   }
 }

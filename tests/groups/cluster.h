@@ -17,15 +17,15 @@
 
 namespace lockstep::tests {
 
-inline constexpr int64_t kPatienceMicros = 60'000'000;
+inline constexpr int64_t kTimeoutMicros = 60'000'000;
 
-// Returns true as soon as `condition` does, and false if it does not within kPatienceMicros.
+// Returns true as soon as `condition` does, and false if it does not within kTimeoutMicros.
 bool Eventually(const std::function<bool()>& condition);
 
 // Returns the value of the sample `name`, which includes its labels, or -1 if `metrics` has none.
 double SampleOf(const std::string& metrics, const std::string& name);
 
-// A replica's kind selects its machine. All are MapMachines with sessions, and three misbehave:
+// A replica's kind selects its machine. All machines are MapMachines with sessions, and these kinds are special:
 //
 //     "hangs"       Apply blocks while `is_hanging_` is true.
 //     "throws"      Apply throws an exception.
@@ -52,7 +52,7 @@ class GroupCluster : public testing::Test {
   void Put(GroupId group, const std::string& key, const std::string& value);
   // Returns the value of `key` by a linearizable read, or the empty string if there is none.
   std::string Get(GroupId group, const std::string& key);
-  // Returns true if the replica on `process` has `value`, or comes to have it.
+  // Waits for the replica on `process` to have `value` for `key`, and returns false on timeout.
   bool Receives(uint32_t process, GroupId group, const std::string& key, const std::string& value);
   size_t CountLeaderships(uint32_t process);
 

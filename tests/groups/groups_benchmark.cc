@@ -110,7 +110,7 @@ void MeasureIdle(HostProcesses& hosts) {
 
 struct Rate {
   double per_second = 0;
-  double cpu_micros = 0;  // The time that all three processes spend on a command.
+  double cpu_micros = 0;  // Holds the CPU time per command, summed over all three processes.
 };
 
 Rate RunLoad(HostProcesses& hosts, uint64_t groups) {

@@ -36,7 +36,7 @@ bool CanAcknowledge(const State& state) {
   return state.role == Role::kLeader && state.log.TermAt(state.commit_index) == state.current_term;
 }
 
-// The operations that a MultiNode and a NodeThread have in common.
+// Operations holds the calls that a MultiNode and a NodeThread have in common.
 struct Operations {
   std::function<void(uint64_t groups)> create;
   std::function<std::vector<GroupId>(uint64_t groups)> led;

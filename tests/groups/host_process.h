@@ -6,7 +6,7 @@
 //     leaders N                    counts the groups up to N that it leads    that number
 //     load N WINDOW BYTES SECONDS  writes to each of them that it leads       "DONE FAILED"
 //
-// It counts a group as led once it has committed an entry of its own term, and so can acknowledge writes.
+// A child counts a group as led once it has committed an entry of its own term, and so can acknowledge writes.
 #ifndef LOCKSTEP_TESTS_GROUPS_HOST_PROCESS_H_
 #define LOCKSTEP_TESTS_GROUPS_HOST_PROCESS_H_
 
@@ -26,7 +26,7 @@ inline constexpr uint64_t kHostCluster = 35;
 void RunHostIfChild(int argc, char** argv);
 
 struct HostPlan {
-  std::string directory;  // It must not exist. It is removed at the end.
+  std::string directory;  // The directory must not exist yet, and is removed at the end.
   // If true, each process runs a NodeThread with one group, in place of a MultiNode.
   bool is_single_node = false;
   bool records = true;
@@ -55,7 +55,7 @@ class HostProcesses {
 
  private:
   const HostPlan plan_;
-  const std::vector<int> ports_;  // The peer ports, and then the client ports.
+  const std::vector<int> ports_;  // Holds the peer ports, followed by the client ports.
   std::array<std::unique_ptr<Process>, kCount> processes_;
 };
 

@@ -24,7 +24,7 @@ TEST(Kills, EveryAcknowledgedCommandCountsOnceInItsGroup) {
   options.patience_micros = 120'000'000;
   Client client({hosts.client_address(0), hosts.client_address(1), hosts.client_address(2)}, options);
   for (size_t kill = 0; kill < kKills; ++kill) {
-    // Each group gets a different number of commands, so that one that went astray shows.
+    // Each group gets a different number of commands, so that a command applied to the wrong group is detected.
     std::vector<std::future<Answer>> answers;
     for (uint64_t group = 1; group <= kGroups; ++group) {
       for (uint64_t i = 0; i < group; ++i) answers.push_back(client.group(group).ProposeAsync("count"));

@@ -109,7 +109,7 @@ TEST_F(Misuse, BadArgumentsAreRefused) {
   EXPECT_TRUE(absl::IsInvalidArgument(node(1).Propose(7, SharedBytes(std::string("a=c")), nullptr)));
   EXPECT_THAT(node(1).ServeClients("0.0.0.0:0"), IsError(kInvalid, "announced"));
   EXPECT_TRUE(absl::IsNotFound(node(1).WaitUntilReady(8)));
-  EXPECT_TRUE(absl::IsNotFound(node(1).Backup(8, directory_ + "/backup", ReadLevel::kStale, kPatienceMicros).status));
+  EXPECT_TRUE(absl::IsNotFound(node(1).Backup(8, directory_ + "/backup", ReadLevel::kStale, kTimeoutMicros).status));
   EXPECT_FALSE(std::filesystem::exists(directory_ + "/backup"));
   EXPECT_EQ(node(1).Propose(7, "a=c", INT64_MAX).reply, "b");
 }
@@ -171,7 +171,7 @@ TEST_F(Misuse, AMissingFounderIsNamedInTheLogAndToTheObserver) {
   };
   options(1).make_observer = [&](GroupId) { return std::make_unique<Observer>(is_waiting); };
   Start({1, 2});
-  EXPECT_TRUE(node(1).CreateGroup(7, "map", {{1, 0}, {2, 0}}, kPatienceMicros).ok());
+  EXPECT_TRUE(node(1).CreateGroup(7, "map", {{1, 0}, {2, 0}}, kTimeoutMicros).ok());
   EXPECT_TRUE(absl::IsDeadlineExceeded(node(1).WaitUntilReady(7, 50'000)));
   EXPECT_THAT(node(1).status(7)->node.awaited, testing::ElementsAre(NodeId{2, 0}));
   EXPECT_TRUE(Eventually([&] { return is_waiting && is_logged; }));

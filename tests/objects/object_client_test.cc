@@ -122,7 +122,7 @@ TEST_F(ObjectClientTest, BlockingCalls) {
   EXPECT_TRUE(absl::IsNotFound(objects().Get(kGroup, "b").status()));
   EXPECT_TRUE(absl::IsUnavailable(objects().Stat(kGroup + 1, "b").status()));
 
-  // A source that fails or throws creates nothing, and the client goes on.
+  // A source that fails or throws creates no object, and the client remains usable.
   int calls = 0;
   const ObjectSource failing = [&calls](std::span<char> buffer) -> absl::StatusOr<size_t> {
     if (++calls == 5) return absl::InternalError("source");

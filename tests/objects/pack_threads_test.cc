@@ -42,7 +42,7 @@ TEST(PackThreadsTest, PinnedEntriesStayReadableWhileTheyMove) {
       }
     }
   });
-  // Each round buries the kept entries in garbage, so that they move again.
+  // Each round surrounds the kept entries with garbage, so that garbage collection moves them again.
   for (Index round = 1; round <= 100; ++round) {
     std::vector<Datum> garbage;
     for (Index i = 0; i < 8; ++i) garbage.push_back(MakeDatum(round * 8 + i));

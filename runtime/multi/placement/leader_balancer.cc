@@ -14,12 +14,13 @@ namespace {
 
 constexpr char kNoteVersion = 1;
 constexpr size_t kNoteHeaderBytes = 9;
-// A report is used for this many rounds.
+// A peer's report of its leader count stays valid for this many rounds.
 constexpr uint64_t kReportRounds = 2;
 // A group is requested at most once in this many rounds, so that a transfer that fails or is undone is not repeated at
 // once.
 constexpr uint64_t kCooldownRounds = 10;
-// A replica that is further behind in storing or applying entries would pause the group's writes for too long.
+// A replica that lags by more entries than this, in storing or applying them, would pause the group's writes for too
+// long if it became leader.
 constexpr Index kLagEntriesMax = 1000;
 
 bool IsWorthATransfer(uint64_t giver_leaders, uint64_t taker_leaders) {
@@ -43,7 +44,7 @@ LeaderBalancer::LeaderBalancer(Scheduler& scheduler, Entropy& entropy, GroupSet&
 
 LeaderBalancer::~LeaderBalancer() { groups_.transport().SetNoteReceiver(Topic::kPlacement, nullptr); }
 
-// The jitter keeps processes from acting on each other's outdated reports in step.
+// The jitter keeps processes from acting simultaneously on each other's outdated reports.
 void LeaderBalancer::ScheduleRound() {
   const int64_t jitter = options_.balance_micros / 4;
   timer_.Set(options_.balance_micros + entropy_.DrawBetween(-jitter, jitter), [this] { Round(); });

@@ -4,9 +4,10 @@
 //                             <-- request: 3, groups 7 and 8 --
 //                             --- leadership transfers ------>
 //
-// The receiver asks, because only it knows which of its replicas are healthy and how much it is taking from others.
-// The sender checks the request against its present count. Each transfer requires a difference of at least two, so it
-// lowers the sum of the squared counts, and a stable cluster comes to rest. Notes may be lost or late.
+// The receiving process requests the transfers, because only it knows which of its replicas are healthy and how many
+// leaders it is taking from others. The sender checks the request against its current count. Each transfer requires a
+// difference of at least two, so it lowers the sum of the squared counts, and a stable cluster converges. The
+// balancer's messages (notes) may be lost or late.
 //
 // A note consists of a version (1 byte, value 1), the sender's number of leaders (8 bytes) and the requested groups
 // (8 bytes each), in little-endian order. A report requests none. The transport checksums it.
@@ -38,11 +39,11 @@ class LeaderBalancer {
   const PlacementStats& stats() const { return stats_; }
 
  private:
-  // The groups that this process could lead, by the process that leads them.
+  // Maps each other process to the groups that it leads and that this process could lead.
   using Candidates = std::map<NodeId, std::vector<GroupId>>;
   struct Report {
     uint64_t leaders = 0;
-    uint64_t round = 0;  // The local round in which it arrived.
+    uint64_t round = 0;  // The report arrived in this local round.
   };
 
   void ScheduleRound();
@@ -52,7 +53,8 @@ class LeaderBalancer {
   void Receive(NodeId process, std::string_view note);
   // Counts the groups that this process leads and is not giving up.
   uint64_t CountLeaders();
-  // Starts a transfer, and returns true, if the process's replica of the group can take over promptly.
+  // Starts a leadership transfer to `process` and returns true, if that process's replica of the group can take over
+  // promptly.
   bool Give(GroupId id, NodeId process);
 
   Entropy& entropy_;
@@ -62,8 +64,8 @@ class LeaderBalancer {
   PlacementStats stats_;
   uint64_t round_ = 0;
   std::map<NodeId, Report> reports_;
-  std::map<GroupId, uint64_t> requested_;  // The round in which each group was last requested.
-  std::set<GroupId> giving_;               // The groups whose transfer is pending.
+  std::map<GroupId, uint64_t> requested_;  // Maps each group to the round in which it was last requested.
+  std::set<GroupId> giving_;               // Holds the groups whose outgoing leadership transfer is pending.
   Timer timer_;
   Lifetime lifetime_;
 };

@@ -44,16 +44,16 @@ absl::Status ValidatePlacementOptions(const PlacementOptions& options);
 
 struct ReplicaMove {
   GroupId group = 0;
-  NodeId from;          // The id of the replica that leaves the group.
-  NodeId to;            // The id that GroupSet::AddReplica has returned on the destination.
-  std::string address;  // The address at which the destination listens for its peers.
+  NodeId from;          // Identifies the replica that leaves the group.
+  NodeId to;            // This id is the one that GroupSet::AddReplica returned on the destination.
+  std::string address;  // The destination listens for its peers at this address.
 };
 
-// These count from the construction of the Placement.
+// These counters start at 0 when the Placement is constructed.
 struct PlacementStats {
-  uint64_t leaders_given = 0;     // Leaders that the balancer has transferred to other processes.
-  uint64_t transfers_failed = 0;  // Such transfers that were refused or timed out.
-  uint64_t unknown_notes = 0;     // Notes from other balancers that were not understood.
+  uint64_t leaders_given = 0;     // Counts the balancer's leadership transfers to other processes.
+  uint64_t transfers_failed = 0;  // Counts the balancer's transfers that were refused or timed out.
+  uint64_t unknown_notes = 0;     // Counts the messages from other balancers that were not understood.
   uint64_t moves_completed = 0;
 };
 
@@ -84,7 +84,7 @@ class Placement {
 
  private:
   const std::unique_ptr<ReplicaMover> mover_;
-  const std::unique_ptr<LeaderBalancer> balancer_;  // It is null if balancing is disabled.
+  const std::unique_ptr<LeaderBalancer> balancer_;  // The balancer is null if balancing is disabled.
 };
 
 }  // namespace lockstep::runtime

@@ -84,7 +84,7 @@ void ReplicaMover::Advance(uint64_t id, Group& group) {
   }
 
   if (move.catch_up_index == 0) move.catch_up_index = state.commit_index;
-  // The leader has no peer for itself, and is up to date.
+  // The leader has no Peer entry for itself, and is always up to date.
   if (const auto peer = std::ranges::find(state.leading.peers, to, &Peer::id); peer != state.leading.peers.end()) {
     const Index has = std::min(peer->progress.match_index, move.catch_up_index);
     const std::tuple progress(index, has, has < move.catch_up_index ? peer->progress.snapshot.offset : 0);
@@ -130,7 +130,8 @@ void ReplicaMover::OnAnswer(uint64_t id, Step step, const Answer& answer) {
     move.stalled_micros = 0;
     return move.timer.Set(0, [this, id] { Poll(id); });
   }
-  // The core's refusals are transient, except for an invalid change. So are those of Promote and Remove.
+  // Refusals by the Raft core are transient, except for an invalid change. Refusals by Promote and Remove are transient
+  // too.
   const bool is_unreachable = step == Step::kAdd && answer.reason == effect::Reason::kNone;
   if (is_unreachable || answer.reason == effect::Reason::kInvalidChange) return Finish(id, answer);
   move.obstacle = std::string(answer.status.message());

@@ -40,18 +40,19 @@ class ReplicaMover {
 
     ReplicaMove request;
     AnswerDone done;
-    absl::Status refusal;  // An error if the move is only waiting to be answered.
+    absl::Status refusal;  // If this status is an error, the move was refused and only waits for its callback to run.
     Timer timer;
-    bool is_changing = false;  // A request to the group is pending.
-    // The new replica has caught up once it has this entry. It is 0 until the replica is a member.
+    bool is_changing = false;  // A membership change for this move is pending.
+    // The new replica has caught up once its log reaches this index. The index is 0 until the replica is a member.
     Index catch_up_index = 0;
-    // The configuration's index, the new replica's entries and its snapshot bytes, when they last rose.
+    // Records the last observed progress: the configuration's index, the new replica's log index, and the snapshot
+    // bytes that the new replica has received.
     std::tuple<Index, Index, uint64_t> progress;
     int64_t stalled_micros = 0;
-    std::string obstacle;  // The reason why the move is waiting.
+    std::string obstacle;  // Describes why the move is waiting.
   };
 
-  // These take the number of a move, which may have ended when a callback arrives.
+  // These methods take the id of a move, because the move may have ended by the time that a callback arrives.
   void Poll(uint64_t id);
   void Advance(uint64_t id, Group& group);
   void Take(uint64_t id, Group& group, Step step);
@@ -62,7 +63,7 @@ class ReplicaMover {
   GroupSet& groups_;
   const PlacementOptions options_;
   std::map<uint64_t, Move> moves_;
-  std::map<GroupId, uint64_t> moving_;  // The move that each group has been admitted for.
+  std::map<GroupId, uint64_t> moving_;  // Maps each group to the id of its move in progress.
   uint64_t last_id_ = 0;
   uint64_t completed_ = 0;
   Lifetime lifetime_;

@@ -32,7 +32,7 @@ struct TestReplica final : ReplicaMachine {
   SessionMachine sessions{own};
 };
 
-// The faults of a process's disks, which a test switches on and off.
+// SwitchedFaults holds the faults of a process's disks, which a test switches on and off.
 struct SwitchedFaults final : DiskFaults {
   absl::Status OnWrite(const std::string& /*path*/, uint64_t /*offset*/, size_t /*bytes*/) override { return writes; }
   absl::Status OnNames(const std::string& /*path*/) override { return names; }
@@ -49,7 +49,7 @@ struct ProcessDisks {
   MemoryDisk data;
 };
 
-// One run of a process. Destroying it stands for a crash of the process.
+// GroupSetProcess is one run of a process. Destroying it simulates a crash of the process.
 struct GroupSetProcess {
   GroupSetProcess(MemoryClock& clock, MemoryNetwork& network, ProcessDisks& devices, uint32_t number)
       : files(devices.log, clock, faults),
@@ -102,7 +102,7 @@ class GroupSetFixture : public testing::Test {
   absl::StatusOr<NodeId> AddReplica(uint32_t at, GroupId group, const std::string& kind = "map");
   absl::Status RemoveReplica(uint32_t at, GroupId group, Removal removal = Removal::kIfNotVoter);
   absl::Status Destroy(uint32_t at, GroupId group);
-  // These go to the group's leader.
+  // These methods send their request to the group's leader.
   Answer Propose(GroupId group, const std::string& command);
   Answer Read(GroupId group, const std::string& query);
   absl::Status RemoveMember(GroupId group, NodeId replica);

@@ -24,8 +24,8 @@ class MemoryReplicaDisks final : public ReplicaDisks {
   absl::StatusOr<std::vector<std::string>> ListDirectories(DiskRole disk, const std::string& directory) override;
   absl::Status RemoveTree(DiskRole disk, const std::string& directory) override;
 
-  // Between these two calls, background work that is queued on the views of `directory` waits, as behind a call that
-  // does not return.
+  // Between Hang and the call that undoes it, background work that is queued on the views of `directory` waits, as if
+  // an earlier call were blocked.
   void Hang(const std::string& directory) { hanging_.insert(directory); }
   void Resume(const std::string& directory);
 
@@ -39,7 +39,7 @@ class MemoryReplicaDisks final : public ReplicaDisks {
   Scheduler& scheduler_;
   DiskFaults& faults_;
   std::set<std::string> hanging_;
-  std::vector<View*> holding_;  // The views that hold work back, in the order in which they began to.
+  std::vector<View*> holding_;  // Lists the views that hold work back, in the order in which they began to do so.
 };
 
 }  // namespace lockstep::runtime

@@ -1,8 +1,8 @@
-// CatchUpLimiter decides which groups may send snapshots and long logs to this process.
+// CatchUpLimiter decides which groups may send snapshots and large backlogs of entries to this process.
 //
 // There is a fixed number of slots, and groups get them in the order of their first request. A group loses its slot if
-// it makes no progress, or if it has had a full turn while others wait. A waiting group must repeat its request, and
-// loses its place otherwise, so that no slot goes to a leader that is gone.
+// it makes no progress, or if it has held the slot for `turn_micros` while others wait. A waiting group must repeat its
+// request, and loses its place otherwise, so that no slot goes to a leader that is gone.
 #ifndef LOCKSTEP_RUNTIME_MULTI_TRANSPORT_CATCH_UP_LIMITER_H_
 #define LOCKSTEP_RUNTIME_MULTI_TRANSPORT_CATCH_UP_LIMITER_H_
 
@@ -47,8 +47,8 @@ class CatchUpLimiter {
   const CatchUpOptions options_;
   const OnChanged on_changed_;
   std::map<uint64_t, Slot> holders_;
-  std::deque<uint64_t> order_;                    // It has the groups that wait.
-  std::map<uint64_t, int64_t> requested_micros_;  // It has the time of the latest request of each of those.
+  std::deque<uint64_t> order_;                    // Holds the waiting groups in the order of their first request.
+  std::map<uint64_t, int64_t> requested_micros_;  // Maps each waiting group to the time of its latest request.
   Timer timer_;
 };
 

@@ -36,7 +36,7 @@ class Transfer {
   std::optional<TestReplica> leader;
   TestReplica follower;
   bool is_stuck = false;  // The follower does not respond.
-  uint64_t stored = 0;    // The follower has this many parts.
+  uint64_t stored = 0;    // The follower has stored this many parts.
   uint64_t reads = 0;     // The leader has read this many parts from its disk.
 
  private:

@@ -110,7 +110,7 @@ absl::Status MultiTransport::OnFrame(NodeId process, const Frame& frame) {
   if (process.incarnation > kProcessIncarnationMax) {
     return absl::InvalidArgumentError("the incarnation of the process is out of range");
   }
-  // Records are read in batches, so that the memory of their groups is loaded in parallel.
+  // Records are read in batches, so that the state of their groups is prefetched into the CPU cache in parallel.
   constexpr size_t kBatchRecords = 8;
   std::array<TransportRecord, kBatchRecords> batch;
   absl::Status malformed;

@@ -5,8 +5,8 @@
 //     replica --> its queues --'                  '-- bulk connection: entries, snapshots, large notes
 //
 // The small messages of one event loop iteration share a frame, and large payloads are never copied. If the queues
-// exceed their budget, the longest one is dropped and only its replica is told. A process receives snapshots and long
-// logs for a limited number of groups at a time.
+// exceed their budget, the longest one is dropped and only its replica is notified. A process receives snapshots and
+// large backlogs of entries for a limited number of groups at a time.
 //
 // All calls and callbacks happen on the scheduler's thread.
 #ifndef LOCKSTEP_RUNTIME_MULTI_TRANSPORT_MULTI_TRANSPORT_H_
@@ -39,24 +39,25 @@ struct TransportRecord;
 
 // A replica catches up while it receives a snapshot, or entries that are far behind its leader's commit index.
 struct CatchUpOptions {
-  // This many groups may catch up on this process at once. More use a fast network and disk better, and fewer leave
-  // more of both to the groups that are up to date.
+  // This many groups may catch up on this process at once. A higher value makes better use of a fast network and disk,
+  // and a lower value leaves more bandwidth to the groups that are up to date.
   size_t groups_max = 4;
-  // A replica needs a slot if about this many bytes of committed entries are still to be sent to it.
+  // A replica needs a catch-up slot if about this many bytes of committed entries are still to be sent to it.
   uint64_t lag_bytes = 4 << 20;
   // A group loses its slot after this long without progress. Choose at least ten heartbeat intervals.
   int64_t stall_micros = 2'000'000;
-  // If others wait, a group gives up its slot after this long. It continues where it stopped when its turn comes again.
+  // If other groups wait, a group gives up its slot after this long. It resumes where it stopped when it gets a slot
+  // again.
   int64_t turn_micros = 30'000'000;
 };
 
 struct MultiTransportOptions {
   // `self` is the id of the process. `send_bytes_max` and `application_version` are not used.
   PeersOptions peers;
-  // This is the budget for the entries, snapshot chunks and large notes that wait to be sent, of all groups and to all
+  // Limits the total size of the entries, snapshot chunks and large notes that wait to be sent, across all groups and
   // peers. Choose several times core.inflight_bytes_max.
   uint64_t bulk_bytes_max = 256 << 20;
-  // This is the budget for all other messages and notes that wait to be sent.
+  // Limits the total size of the control messages and small notes that wait to be sent.
   uint64_t control_bytes_max = 16 << 20;
   CatchUpOptions catch_up;
 };
@@ -65,14 +66,14 @@ struct MultiTransportOptions {
 absl::Status ValidateMultiTransportOptions(const MultiTransportOptions& options);
 
 struct MultiTransportStatistics {
-  // These count since the start. A record is a message, a note or one of the transport's own messages.
+  // These counters are cumulative. A record is a Raft message, a note or one of the transport's own messages.
   uint64_t sent_frames = 0;
   uint64_t sent_records = 0;
-  uint64_t dropped_over_budget = 0;        // Records that were not sent because their queue was the longest.
-  uint64_t dropped_unknown_group = 0;      // Records that arrived for a group without a replica here.
-  uint64_t dropped_other_incarnation = 0;  // Records that arrived for an earlier or later replica of the group.
-  uint64_t dropped_old_version = 0;        // Records whose sender is below the group's cluster version.
-  // These describe the present.
+  uint64_t dropped_over_budget = 0;        // Counts records dropped from the longest queue to meet the budget.
+  uint64_t dropped_unknown_group = 0;      // Counts records received for a group without a replica here.
+  uint64_t dropped_other_incarnation = 0;  // Counts records received for an earlier or later replica of the group.
+  uint64_t dropped_old_version = 0;        // Counts records whose sender is below the group's cluster version.
+  // The remaining fields are gauges of the current state.
   uint64_t queued_bytes = 0;
   size_t catching_up = 0;
   size_t waiting_to_catch_up = 0;
@@ -85,38 +86,39 @@ class MultiTransport final : private Multiplexer {
     Scheduler& scheduler;
     Entropy& entropy;
     Network& network;
-    PeersObserver* observer = nullptr;  // It is told the ids of processes, not of replicas.
+    PeersObserver* observer = nullptr;  // The observer receives the ids of processes, not of replicas.
   };
   // The objects in `host` must outlive this object. Requires: ValidateMultiTransportOptions(options) is OK.
   MultiTransport(const Host& host, const MultiTransportOptions& options);
   // Requires: every result of Attach has been destroyed.
   ~MultiTransport() override;
 
-  // Starts to listen. Errors: those of the address.
+  // Starts to listen. Returns an error if the address cannot be used.
   absl::Status Listen() { return peers_.Listen(); }
 
   // Returns the transport of this process's replica of `group`. Records for the group are dropped before this call and
   // after the result has been destroyed. The other replicas see `application_version` in ApplicationVersionOf.
   //
-  // An address is shared by all groups, so the result treats SetAddress and SuggestAddress alike: it uses the address
-  // only while the peer's process has no working one.
+  // A process's address is shared by all groups, so the returned transport treats SetAddress and SuggestAddress alike:
+  // it uses the given address only while the peer's process has no working one.
   //
   // Requires: group != 0, ProcessOf(replica) is this process, and no other replica of `group` is attached.
   std::unique_ptr<GroupTransport> Attach(uint64_t group, NodeId replica, uint32_t application_version = 0);
 
-  // Returns the connections, which take the ids of processes. Use them for addresses and status only. An address that
-  // is set here takes precedence over those that groups know.
+  // Returns the connections, whose methods take the ids of processes. Use them for addresses and status only. An
+  // address that is set here takes precedence over the addresses that groups know.
   Peers& peers() { return peers_; }
   const Peers& peers() const { return peers_; }
   // Closes the connections to a process that has left for good, and stops announcing it to clients.
   void Forget(NodeId process);
 
-  // These two carry notes between processes rather than replicas. Such a note may be lost, and has at most 64 KiB.
+  // These two methods carry notes between processes rather than replicas. Such a note may be lost, and has at most 64
+  // KiB.
   void SetNoteReceiver(Topic topic, GroupTransport::ReceiveNote receive);
   void SendNote(Topic topic, NodeId process, std::string_view bytes);
 
-  // Announces the address at which this process serves clients to the processes that it talks to. `changed` is called,
-  // within this call and later, with the sorted client addresses of this process and of those. It may be null.
+  // Announces the address at which this process serves clients to its peer processes. `changed` is called, within this
+  // call and later, with the sorted client addresses of this process and its peers. `changed` may be null.
   void ExchangeClientAddresses(std::string own, std::function<void(std::vector<std::string>)> changed);
 
   MultiTransportStatistics statistics() const;
@@ -135,7 +137,7 @@ class MultiTransport final : private Multiplexer {
   void OnWritable(NodeId process, Channel channel) override;
   void OnLost(NodeId process, Channel channel) override;
 
-  // Returns the place at which the replica of `group` is or would be.
+  // Returns the position in `replicas_` at which the replica of `group` is, or would be inserted.
   Replicas::iterator PlaceOf(uint64_t group);
   absl::Status Deliver(const TransportRecord& record);
   void ReportTrouble(NodeId process, const absl::Status& why) const;
@@ -149,9 +151,9 @@ class MultiTransport final : private Multiplexer {
   MultiTransportStatistics statistics_;
   const std::unique_ptr<SendQueues> queues_;
   const std::unique_ptr<CatchUpLimiter> limiter_;
-  // These are sorted by group. Every record needs a lookup, which in a tree would miss the cache at each level.
+  // The replicas are sorted by group. Every record needs a lookup, which in a tree would miss the cache at each level.
   Replicas replicas_;
-  std::map<NodeId, uint64_t> accepted_;  // It counts the control connections that each process has made.
+  std::map<NodeId, uint64_t> accepted_;  // Counts the control connections accepted from each process.
   std::map<Topic, GroupTransport::ReceiveNote> note_receivers_;
   std::string client_address_;
   std::map<uint32_t, ClientAddress> client_addresses_;  // The key is the number of the process.

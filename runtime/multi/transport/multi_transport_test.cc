@@ -18,7 +18,7 @@ constexpr NodeId kTwo{2, 0};
 constexpr uint32_t kMebibyte = 1 << 20;
 constexpr int64_t kSettleMicros = 200'000;
 
-// A group's replicas on processes 1 and 2, whose connections are up.
+// ReplicaPair holds a group's replicas on processes 1 and 2, whose connections are up.
 struct ReplicaPair {
   ReplicaPair(TransportCluster& cluster, uint64_t group) : one(cluster, group, kOne), two(cluster, group, kTwo) {
     one.Send(kTwo, Heartbeat{});
@@ -114,7 +114,7 @@ TEST(MultiTransportTest, FullBudgetDropsOnlyTheLongestQueue) {
   greedy.SendMebibytes(7);
   greedy.one.Send(kTwo, Heartbeat{});
   EXPECT_TRUE(greedy.one.lost.empty());
-  modest.SendMebibytes(3);  // It is this group's record that exceeds the budget.
+  modest.SendMebibytes(3);  // This group's record is the one that exceeds the budget.
   EXPECT_LE(cluster.at(1).statistics().queued_bytes, 8 * kMebibyte);
   cluster.clock.Advance(kSettleMicros);
   EXPECT_EQ(greedy.one.lost, std::vector{kTwo});

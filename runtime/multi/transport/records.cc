@@ -159,7 +159,7 @@ absl::StatusOr<TransportRecord> TransportRecordReader::Next() {
 
 absl::StatusOr<Envelope> DecodeMessageRecord(const TransportRecord& record) {
   if (record.kind != TransportRecordKind::kMessage) return DecodeHeartbeatRecord(record);
-  // The result does not refer to the header, which therefore needs no owner.
+  // The decoded message does not refer to the header's bytes, so those bytes need no owner.
   absl::StatusOr<Envelope> envelope = DecodeMessage(
       {FrameKind::kMessage, SharedBytes(nullptr, record.header.data(), record.header.size()),
        record.frame_payload != nullptr ? *record.frame_payload : SharedBytes(std::string(record.payload))});

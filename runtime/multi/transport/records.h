@@ -23,42 +23,42 @@
 
 namespace lockstep::runtime {
 
-// The values are on the wire.
+// The numeric values are part of the wire format.
 enum class TransportRecordKind : uint8_t {
   kMessage = 1,
-  kHeartbeat = 2,  // These two avoid protobuf, because they are nearly all that idle groups send.
+  kHeartbeat = 2,  // Heartbeats and their replies avoid protobuf, because they are nearly all that idle groups send.
   kHeartbeatReply = 3,
-  kNote = 4,            // With group 0 it is from a process to a process.
-  kCatchUpRequest = 5,  // A leader asks for a slot, and the other three answer it.
+  kNote = 4,            // A note with group 0 goes from a process to a process.
+  kCatchUpRequest = 5,  // A leader asks for a catch-up slot. The next three kinds are the responses.
   kCatchUpGranted = 6,
   kCatchUpDeferred = 7,
   kCatchUpEnded = 8,
-  kClientAddress = 9,  // This one is from a process to a process, and has group 0.
+  kClientAddress = 9,  // This record goes from a process to a process, and has group 0.
 };
 
 struct RecordLabel {
   uint64_t group = 0;
-  NodeId source;  // These two are replicas.
+  NodeId source;  // `source` and `dest` are the ids of replicas, not of processes.
   NodeId dest;
-  uint32_t application_version = 0;  // This is the source's.
+  uint32_t application_version = 0;  // The version is that of the source replica.
 };
 
 struct OutgoingRecord {
-  std::string head;                  // It goes into the header of a frame.
-  std::vector<SharedBytes> payload;  // It is empty if the payload is inline.
-  uint64_t payload_bytes = 0;        // This is the size of `payload`.
+  std::string head;                  // These bytes go into the header of a frame.
+  std::vector<SharedBytes> payload;  // The vector is empty if the payload is inline in `head`.
+  uint64_t payload_bytes = 0;        // Holds the total size of `payload`.
 
   uint64_t bytes() const { return head.size() + payload_bytes; }
 };
 
-// A received record. It refers to its frame, which must outlive it.
+// A TransportRecord is a received record. It refers to its frame, which must outlive it.
 struct TransportRecord {
   TransportRecordKind kind = TransportRecordKind::kMessage;
   RecordLabel label;
   std::string_view header;
   std::string_view payload;
-  const SharedBytes* frame_payload = nullptr;  // It is null if the payload is inline.
-  uint64_t bytes = 0;                          // This is the record's size on the wire.
+  const SharedBytes* frame_payload = nullptr;  // The pointer is null if the payload is inline.
+  uint64_t bytes = 0;                          // Holds the record's size on the wire.
 };
 
 struct DecodedNote {
@@ -68,7 +68,7 @@ struct DecodedNote {
 
 // A payload is inline if it has at most this many bytes, and the record fits into a frame header.
 inline constexpr uint64_t kInlinePayloadBytesMax = 32 << 10;
-// A larger note travels on the bulk connection.
+// A note larger than this travels on the bulk connection.
 inline constexpr size_t kControlNoteBytesMax = 64 << 10;
 
 OutgoingRecord EncodeMessageRecord(const Envelope& envelope, uint32_t application_version, const FrameLimits& limits);
@@ -97,7 +97,7 @@ class TransportRecordReader {
   std::string_view unread_;
 };
 
-// These verify the checksums of the payloads. Errors: InvalidArgument.
+// These functions decode a record and verify the checksums of its payloads. They return InvalidArgument on failure.
 absl::StatusOr<Envelope> DecodeMessageRecord(const TransportRecord& record);
 absl::StatusOr<DecodedNote> DecodeNoteRecord(const TransportRecord& record);
 

@@ -1,4 +1,4 @@
-// Both sides of the catch-up protocol of ReplicaTransport.
+// This file implements both sides of the catch-up protocol of ReplicaTransport.
 #include <algorithm>
 
 #include "runtime/multi/transport/catch_up_limiter.h"
@@ -31,7 +31,7 @@ SendQueues::Purpose ReplicaTransport::PurposeOf(const Message& message) const {
 
 // ---- The leader's side ---------------------------------------------------------------------------------
 
-// Returns true if a snapshot chunk or old entries are to be queued.
+// Returns true if `message`, which holds a snapshot chunk or old entries, should be queued.
 bool ReplicaTransport::AdmitCatchUp(Route& route, const Message& message) {
   if (DefersCatchUp(route.peer)) return false;
   if (route.permission == Permission::kNone) {
@@ -40,7 +40,7 @@ bool ReplicaTransport::AdmitCatchUp(Route& route, const Message& message) {
   }
   const auto* chunk = std::get_if<InstallSnapshot>(&message.body);
   if (chunk == nullptr) return true;
-  // The core resends a chunk that is merely slow. One copy in the queue is enough.
+  // The core resends a chunk even if it is only delayed. One copy in the queue is enough.
   const std::pair<LogPosition, uint64_t> id{chunk->last_included, chunk->offset};
   return std::exchange(route.last_chunk, id) != id || !route.bulk.Contains(SendQueues::Purpose::kSnapshotChunk);
 }
@@ -70,7 +70,8 @@ void ReplicaTransport::RenewRequest(Route& route) {
   RequestSlot(route);
 }
 
-// The receiver is not told of discarded records, because the core would start a snapshot again from its beginning.
+// Discarded records are not reported to this replica's Raft core as lost, because the core would restart a snapshot
+// from its beginning.
 void ReplicaTransport::SetPermission(Route& route, Permission permission) {
   route.permission = permission;
   if (permission == Permission::kDeferred) route.bulk.DiscardCatchUp();
@@ -100,8 +101,8 @@ void ReplicaTransport::OnCatchUpReceived(Route& route, const Message& message) {
   slot_->target = chunk != nullptr ? chunk->last_included.index : std::get<AppendEntries>(message.body).commit_index;
 }
 
-// The slot is kept after a snapshot has been installed, because the entries behind it follow. If they had to wait for
-// another turn, the leader could compact them meanwhile.
+// The slot is kept after a snapshot has been installed, because the entries after the snapshot follow. If they had to
+// wait for another slot, the leader could compact them meanwhile.
 void ReplicaTransport::TrackProgress(const Message& reply) {
   if (const auto* stored = std::get_if<InstallSnapshotReply>(&reply.body)) {
     if (std::exchange(slot_->snapshot_offset, stored->next_offset) != stored->next_offset) RecordProgress();
@@ -118,7 +119,7 @@ void ReplicaTransport::TrackProgress(const Message& reply) {
   }
 }
 
-// Ordinary traffic does not keep a slot that no catch-up has used.
+// Progress counts only once catch-up traffic has arrived, so that ordinary traffic cannot keep an unused slot.
 void ReplicaTransport::RecordProgress() {
   if (slot_.has_value() && slot_->target.has_value()) shared_.limiter_->RecordProgress(group_);
 }

@@ -12,7 +12,7 @@ namespace {
 
 constexpr size_t kNoteBytesMax = 4 << 20;
 
-// AppendEntries without entries is bulk too, because it must not overtake the entries that it follows.
+// An AppendEntries without entries also uses the bulk connection, because it must not overtake earlier entries.
 bool IsBulk(const Message& message) {
   return std::holds_alternative<AppendEntries>(message.body) || std::holds_alternative<InstallSnapshot>(message.body);
 }
@@ -58,8 +58,8 @@ void ReplicaTransport::Forget(NodeId peer) {
   if (at != routes_.end()) routes_.erase(at);
 }
 
-// Returns the route for a record that is about to be sent. The retries of a route need no timer, because they happen
-// here.
+// Returns the route for a record that is about to be sent. A route's retries happen here, on each send, so they need no
+// timer.
 ReplicaTransport::Route& ReplicaTransport::PrepareRoute(NodeId peer) {
   Route& route = RouteTo(peer);
   if (std::exchange(route.was_lost, false)) OfferAddress(route);
@@ -70,7 +70,7 @@ ReplicaTransport::Route& ReplicaTransport::PrepareRoute(NodeId peer) {
 void ReplicaTransport::Send(Envelope envelope) {
   const Message& message = envelope.message;
   LOCKSTEP_CHECK(envelope.group == group_ && message.source == self_);
-  // Another incarnation on this very process can only be one that has been removed.
+  // A destination on this same process can only be another incarnation of this replica, which has been removed.
   if (ProcessOf(message.dest) == ProcessOf(self_)) return LoseContact(RouteTo(message.dest));
   Route& route = PrepareRoute(message.dest);
   const SendQueues::Purpose purpose = PurposeOf(message);
@@ -173,7 +173,8 @@ absl::Status ReplicaTransport::DeliverMessage(Route& route, const TransportRecor
 absl::Status ReplicaTransport::DeliverNote(const TransportRecord& record) {
   const absl::StatusOr<DecodedNote> note = DecodeNoteRecord(record);
   if (!note.ok()) return note.status();
-  // A state machine that installs a snapshot may fetch its data in notes, while the core reports nothing.
+  // Notes count as catch-up progress, because a state machine that installs a snapshot may fetch its data in notes
+  // while the core reports nothing.
   if (note->topic == Topic::kMachine || note->topic == Topic::kApplication) RecordProgress();
   const auto at = note_receivers_.find(note->topic);
   if (at != note_receivers_.end()) at->second(record.label.source, note->bytes);

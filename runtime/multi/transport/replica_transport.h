@@ -57,35 +57,37 @@ class ReplicaTransport final : public GroupTransport {
 
   // Handles a record of this group. Errors: InvalidArgument if it is malformed.
   absl::Status Deliver(const TransportRecord& record);
-  // Loads the memory that a record from `peer` is going to use.
+  // Prefetches into the CPU cache the state that a record from `peer` is going to use.
   void Prefetch(NodeId peer) const;
-  // Call this for the events of CatchUpLimiter.
+  // Handles a notification from CatchUpLimiter that this group has gained or lost its slot.
   void OnSlotChanged(bool has_slot);
 
  private:
-  // This says whether this replica, as a leader, may send catch-up traffic to a peer.
+  // Permission says whether this replica, as a leader, may send catch-up traffic to a peer.
   enum class Permission : uint8_t { kNone, kRequested, kDeferred, kGranted };
 
-  // The state for one other replica of the group.
+  // A Route holds the state for one other replica of the group.
   struct Route {
     Route(ReplicaTransport& owner, NodeId peer_id);
 
     const NodeId peer;
     SendQueues::Queue control;
     SendQueues::Queue bulk;
-    std::string address;    // This is where the group believes the peer's process to be.
+    std::string address;    // The group believes that the peer's process has this address.
     bool was_lost = false;  // Contact was lost after the last record was queued.
     uint64_t received_bytes = 0;
     uint32_t application_version = 0;
-    uint64_t version_connection = 0;  // It numbers the connection that stated the version (MultiTransport::accepted_).
+    // Identifies the connection on which the peer stated its version (see MultiTransport::accepted_).
+    uint64_t version_connection = 0;
     Permission permission = Permission::kNone;
     int64_t requested_micros = 0;
-    std::pair<LogPosition, uint64_t> last_chunk;  // These are the snapshot and the offset.
+    std::pair<LogPosition, uint64_t> last_chunk;  // Identifies the last queued chunk by its snapshot and offset.
   };
 
-  // The state of this replica's own catch-up, while it has a slot.
+  // A Slot tracks this replica's own catch-up while the replica holds a catch-up slot.
   struct Slot {
-    std::optional<Index> target;  // The slot is freed when the log reaches it. It is unset until traffic has arrived.
+    // The slot is freed when the log reaches this index, which is unset until catch-up traffic has arrived.
+    std::optional<Index> target;
     Index match_index = 0;
     std::optional<uint64_t> snapshot_offset;
   };
@@ -101,7 +103,7 @@ class ReplicaTransport final : public GroupTransport {
   absl::Status DeliverMessage(Route& route, const TransportRecord& record);
   absl::Status DeliverNote(const TransportRecord& record);
 
-  // These are in replica_catch_up.cc.
+  // The following methods are defined in replica_catch_up.cc.
   SendQueues::Purpose PurposeOf(const Message& message) const;
   bool AdmitCatchUp(Route& route, const Message& message);
   void RequestSlot(Route& route);
@@ -123,7 +125,7 @@ class ReplicaTransport final : public GroupTransport {
   // A group has few members, and an inline array finds one without a cache miss.
   absl::InlinedVector<std::pair<NodeId, std::unique_ptr<Route>>, 4> routes_;
   std::optional<Slot> slot_;
-  NodeId slot_requester_;  // This is the leader that asked last.
+  NodeId slot_requester_;  // Identifies the leader that last requested a slot.
 };
 
 }  // namespace lockstep::runtime

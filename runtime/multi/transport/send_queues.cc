@@ -8,7 +8,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// A queue may send this many bytes in each round.
+// A queue may send this many bytes in each round of deficit round robin.
 constexpr uint64_t kQuantumBytes = 64 << 10;
 // Records are added to a frame up to this size.
 constexpr uint64_t kSharedFrameBytesMax = 256 << 10;
@@ -117,7 +117,8 @@ SendQueues::Queue& SendQueues::ProcessQueue(NodeId process) {
   return process_queues_.try_emplace(process, *this, process, Channel::kMessages, [] {}).first->second;
 }
 
-// Taking an item touches the one after it. Earlier calls have loaded the first two.
+// Prefetches the next spare items, because unlinking an item also touches its successor. Earlier calls have already
+// loaded the first two list nodes.
 void SendQueues::PrefetchSpareItems() const {
   if (spare_items_.size() < 3) return;
   PrefetchLine(spare_items_.front().record.head.data());
@@ -136,7 +137,7 @@ void SendQueues::EnforceBudget(Channel channel) {
         if (longest == nullptr || queue->charged_bytes_ > longest->charged_bytes_) longest = queue;
       }
     }
-    // A record that is alone may exceed the budget, because it could never be sent otherwise.
+    // A single queued record may exceed the budget, because it could never be sent otherwise.
     if (longest->items_.size() == 1 && longest->charged_bytes_ == charged_bytes_[index]) return;
     // After a loss the leader resends all that is unacknowledged, so a partial queue would only cause duplicates.
     counters_.dropped_records += longest->items_.size();
@@ -169,7 +170,7 @@ void SendQueues::Flush(Lane& lane) {
   }
 }
 
-// Returns no parts if nothing waits.
+// Returns the parts of the next frame, or an empty vector if no record waits.
 std::vector<SharedBytes> SendQueues::NextFrame(Lane& lane) {
   const uint64_t bytes_max = std::min<uint64_t>(kSharedFrameBytesMax, options_.frames.header_bytes_max);
   std::string heads;

@@ -29,15 +29,15 @@ class SendQueues {
 
  public:
   struct Options {
-    std::array<uint64_t, 2> bytes_max{};  // The index is the channel.
+    std::array<uint64_t, 2> bytes_max{};  // Holds the budget of each channel, indexed by channel.
     FrameLimits frames;
   };
   struct Counters {
     uint64_t sent_frames = 0;
     uint64_t sent_records = 0;
-    uint64_t dropped_records = 0;  // These were dropped for the budget.
+    uint64_t dropped_records = 0;  // Counts the records that were dropped to meet the budget.
   };
-  // The purpose of a record, as far as a queue's owner needs to find it again.
+  // Purpose tags a record, so that a queue's owner can find or discard its catch-up records.
   enum class Purpose : uint8_t { kOther, kOldEntries, kSnapshotChunk };
 
   class Queue {
@@ -71,15 +71,15 @@ class SendQueues {
 
     SendQueues& queues_;
     Lane& lane_;
-    const std::list<Queue*>::iterator position_;  // It is in Lane::queues.
+    const std::list<Queue*>::iterator position_;  // Points to this queue's element of Lane::queues.
     const std::function<void()> lost_;
     std::list<Item> items_;  // An empty list takes no memory, unlike a deque.
     uint64_t charged_bytes_ = 0;
     uint64_t deficit_bytes_ = 0;
     uint64_t sent_bytes_ = 0;
-    bool is_active_ = false;  // It is in Lane::active.
+    bool is_active_ = false;  // The flag is true while this queue is in Lane::active.
     bool is_paused_ = false;
-    bool is_used_ = false;  // It has had records since the last report of a loss.
+    bool is_used_ = false;  // The queue has held records since the last report of a loss.
   };
 
   // `scheduler` and `peers` must outlive this object, and this object must outlive its queues.
@@ -88,7 +88,7 @@ class SendQueues {
   // Returns the queue for the process's own records to `process`, on the control connection. Losses are not reported.
   Queue& ProcessQueue(NodeId process);
 
-  // Call these for the events of Multiplexer.
+  // These methods handle the corresponding events of the Multiplexer.
   void OnWritable(NodeId process, Channel channel);
   void OnLost(NodeId process, Channel channel);
 
@@ -96,12 +96,12 @@ class SendQueues {
   const Counters& counters() const { return counters_; }
 
  private:
-  // The queues of one connection.
+  // A Lane holds the queues of one connection.
   struct Lane {
     NodeId process;
     Channel channel = Channel::kMessages;
     std::list<Queue*> queues;
-    std::deque<Queue*> active;  // These may have records, and are in the order of their turns.
+    std::deque<Queue*> active;  // Lists the queues that may have records, in round-robin order.
   };
 
   Lane& LaneTo(NodeId process, Channel channel);

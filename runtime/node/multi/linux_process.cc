@@ -14,7 +14,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// Clients and scrapers leave this many more descriptors than peers do, so that they cannot keep peers out.
+// The client and metrics ports leave this many more file descriptors unused than the peer port does, so that their
+// connections cannot lock peers out.
 constexpr uint32_t kFilesReservedForPeers = 150;
 
 }  // namespace
@@ -48,7 +49,7 @@ absl::Status LinuxProcess::OpenDirectories() {
   if (status.ok() && !options_.data_directory.empty())
     status = OpenDisk(options_.data_directory, bulk_disk_, bulk_cache_);
   if (!status.ok()) return status;
-  // The log and the recording each have their own PosixFiles, so that no other work queues ahead of theirs.
+  // The log and the recording each have their own PosixFiles, so that their writes never queue behind other work.
   auto files = PosixFiles::Make(loop_, options_.directory, SyncMethod::kBest);
   if (!files.ok()) return files.status();
   log_files_ = *std::move(files);

@@ -31,7 +31,8 @@ class LinuxProcess final : private ReplicaDisks {
   // Requires: the loop is not running.
   ~LinuxProcess() override;
 
-  // Call it once, before the loop runs. After an error the object can only be destroyed. Errors: see MultiNode::Start.
+  // Opens the directories and the GroupSet. Call it once, before the loop runs. After an error the object can only be
+  // destroyed. MultiNode::Start lists the errors.
   absl::Status Open(MachineFactory make_machine);
   // Waits for the background work that is running, and lets no more start. Any thread but the workers may call it.
   void StopWorkers();
@@ -44,15 +45,15 @@ class LinuxProcess final : private ReplicaDisks {
   std::string Metrics();
   std::string metrics_address() const { return metrics_port_ == nullptr ? "" : metrics_port_->address(); }
 
-  // Any thread may call these two.
+  // Any thread may call loop() and options().
   EventLoop& loop() { return loop_; }
   const MultiNodeOptions& options() const { return options_; }
-  // These two are valid until Close.
+  // The results of groups() and placement() are valid until Close.
   GroupSet& groups() { return *groups_; }
   Placement& placement() { return *placement_; }
 
  private:
-  // A locked directory that holds files of replicas.
+  // A Disk is a locked directory that holds files of replicas.
   struct Disk {
     std::unique_ptr<Descriptor> lock;
     std::unique_ptr<PosixFiles> files;
@@ -70,15 +71,15 @@ class LinuxProcess final : private ReplicaDisks {
   absl::StatusOr<std::shared_ptr<TlsContext>> LoadCertificates(const TlsPolicy& policy);
 
   const MultiNodeOptions options_;
-  // These three outlive the loop, because the tasks that it never ran may hold files and views.
+  // The caches and the pool outlive the loop, because the tasks that the loop never ran may hold files and views.
   std::unique_ptr<FileCache> cache_;
   std::unique_ptr<FileCache> bulk_cache_;
   std::unique_ptr<WorkerPool> pool_;
-  // Each of the following members may use those before it.
+  // Each of the following members may use the members declared before it.
   EventLoop loop_;
   PosixEntropy entropy_;
   Disk disk_;
-  Disk bulk_disk_;  // It is empty without a `data_directory`.
+  Disk bulk_disk_;  // The bulk disk is unused unless `data_directory` is set.
   std::unique_ptr<PosixFiles> log_files_;
   std::unique_ptr<PosixFiles> recording_files_;
   std::unique_ptr<SharedRecorder> recorder_;

@@ -1,4 +1,4 @@
-// The metrics and the health of a process that hosts many groups.
+// These functions report the metrics and the health of a process that hosts many groups.
 #ifndef LOCKSTEP_RUNTIME_NODE_MULTI_MULTI_METRICS_H_
 #define LOCKSTEP_RUNTIME_NODE_MULTI_MULTI_METRICS_H_
 
@@ -20,7 +20,7 @@ std::vector<ReplicaStatus> StatusOfReplicas(const GroupSet& groups);
 std::string MetricsOf(GroupSet& groups, const PlacementStats& placement, const WorkerPool::Stats& workers,
                       const LoopTurns& turns);
 
-// Returns an error if the shared log is damaged or about to run out of space. Trouble in one group does not count.
+// Returns an error if the shared log is damaged or about to run out of space. A failure of a single group is ignored.
 absl::Status HealthOf(const GroupSet& groups);
 
 }  // namespace lockstep::runtime

@@ -47,7 +47,8 @@ GroupSet::ReplicaDone AsReplicaDone(AnswerDone done) {
   return [done = std::move(done)](const absl::StatusOr<NodeId>& id) { done({.status = id.status()}); };
 }
 
-// Transfers all leaderships that can move. The answer has the first error, and as its index the number of transfers.
+// Transfers all leaderships that can move. The answer's status is the first error, and its `index` is the number of
+// transfers.
 void HandOverAll(GroupSet& groups, AnswerDone done) {
   struct Round {
     size_t pending = 1;
@@ -75,7 +76,7 @@ void HandOverAll(GroupSet& groups, AnswerDone done) {
   round->End();
 }
 
-// A locked directory that a backup is written to.
+// A BackupDirectory is a locked directory that a backup is written to.
 struct BackupDirectory {
   std::unique_ptr<Descriptor> lock;
   std::unique_ptr<PosixFiles> files;
@@ -197,7 +198,8 @@ class MultiNode::Impl {
     return Await(
         id, {}, timeout_micros, OnGroup(id, [id, number, pick, start](Group& group, AnswerDone done) -> Started {
           const std::optional<NodeId> member = FindMember(group, number, pick);
-          // A follower's configuration may be outdated. It refuses any member, and names the leader.
+          // A follower's configuration may be outdated, so the request is passed on even for an unknown member. The
+          // follower refuses it and names the leader.
           if (member.has_value() || group.state().role != Role::kLeader) {
             return start(group, member.value_or(NodeId{number, 0}), std::move(done));
           }
@@ -235,13 +237,14 @@ class MultiNode::Impl {
 
   LinuxProcess process;
   RequestQueue requests;
-  // The background work of a replica that stopped during a backup may still use these.
+  // These directories stay open, because the background work of a replica that stopped during a backup may still use
+  // them.
   std::vector<std::shared_ptr<BackupDirectory>> interrupted_backups;
 
  private:
   std::thread thread_;
   std::thread::id loop_thread_;
-  bool is_closed_ = false;  // Only the loop uses it.
+  bool is_closed_ = false;  // Only the event loop's thread accesses this flag.
 };
 
 absl::StatusOr<std::unique_ptr<MultiNode>> MultiNode::Start(const MultiNodeOptions& options,
@@ -379,7 +382,8 @@ Answer MultiNode::TransferLeadership(GroupId group, uint32_t process, int64_t ti
 Answer MultiNode::MoveReplica(GroupId group, uint32_t from, const NewReplica& to, int64_t timeout_micros) {
   if (absl::Status status = CheckAddress("address", to.address, true); !status.ok()) return {.status = status};
   const auto start = [&process = impl_->process, group, from, to](Group& running, AnswerDone done) {
-    // If the move is complete, the replica that left is unknown, and any id that is not a member's stands for it.
+    // If the move is already complete, the id of the replica that left is unknown, and any id of a non-member can be
+    // passed instead.
     NodeId leaving = FindMember(running, from, Pick::kOldest).value_or(to.id);
     if (leaving == to.id) leaving = {from, 0};
     process.placement().MoveReplica({.group = group, .from = leaving, .to = to.id, .address = to.address},
@@ -391,7 +395,8 @@ Answer MultiNode::MoveReplica(GroupId group, uint32_t from, const NewReplica& to
 
 absl::Status MultiNode::HandOver(int64_t timeout_micros) {
   const int64_t deadline = impl_->Deadline(timeout_micros);
-  // A transfer that was under way can bring a leadership here during a round, so the last round must find none.
+  // A transfer that was under way can make this process a leader during a round, so rounds repeat until one finds no
+  // leadership to transfer.
   for (bool is_first = true;; is_first = false) {
     const Answer round = impl_->Await(0, {}, deadline - impl_->NowMicros(),
                                       [&impl = *impl_, is_first](const SharedBytes& /*payload*/, AnswerDone done) {

@@ -32,8 +32,8 @@ namespace lockstep::runtime {
 
 // Identifies an empty replica that waits to join its group. Pass it to the process that leads the group.
 struct NewReplica {
-  NodeId id;            // The replica's id in its group, which differs from the id of its process.
-  std::string address;  // The address at which the other processes reach its process.
+  NodeId id;            // The replica's id in its group differs from the id of its process.
+  std::string address;  // The other processes reach the replica's process at this address.
 };
 
 class MultiNode final {
@@ -44,7 +44,7 @@ class MultiNode final {
   // each replica that is created or reopened, one call at a time. All groups wait for it, so it should be brief.
   //
   // Errors: InvalidArgument for the options; Unavailable if another process uses a directory; FailedPrecondition for a
-  // directory of a Node or of another process; DataLoss; those of the disk, the addresses and the certificates.
+  // directory of a Node or of another process; DataLoss; any error from the disk, the addresses or the certificates.
   static absl::StatusOr<std::unique_ptr<MultiNode>> Start(const MultiNodeOptions& options, MachineFactory make_machine);
   // Waits for the calls of state machines that are running, and stops. Pending requests are answered, and may have
   // taken effect. Call HandOver first, so that the groups need not wait for an election. It must not be called from a
@@ -78,18 +78,20 @@ class MultiNode final {
   Answer Propose(GroupId group, std::string command, int64_t timeout_micros = kDefaultTimeoutMicros);
   Answer Read(GroupId group, std::string query, ReadLevel level = ReadLevel::kLinearizable,
               int64_t timeout_micros = kDefaultTimeoutMicros);
-  // These two return at once, and call `done` exactly once unless they return an error.
+  // These two overloads return at once, and call `done` exactly once unless they return an error.
   // Errors: ResourceExhausted if too many requests wait for the event loop; InvalidArgument if `done` is null.
   absl::Status Propose(GroupId group, SharedBytes command, AnswerDone done,
                        int64_t timeout_micros = kDefaultTimeoutMicros);
   absl::Status Read(GroupId group, std::string query, ReadLevel level, AnswerDone done,
                     int64_t timeout_micros = kDefaultTimeoutMicros);
   // Waits until this process's replica is a member, has a leader, and has applied everything committed before the call.
-  // Errors: DeadlineExceeded with the last obstacle; NotFound; the replica's error if it has failed or stopped.
+  // Errors: DeadlineExceeded, with the last reason for waiting; NotFound; the replica's error if it has failed or
+  // stopped.
   absl::Status WaitUntilReady(GroupId group, int64_t timeout_micros = kDefaultTimeoutMicros);
 
   // ---- Membership and leadership. Only a group's leader accepts these requests. A member is named by the number of
-  // its process. If a process has two, RemoveMember and MoveReplica mean the older one, and the others the newer one.
+  // its process. If a process hosts two members, RemoveMember and MoveReplica mean the older one, and the other methods
+  // mean the newer one.
 
   // Adds `replica` as a learner. The answer is Unavailable if it does not respond.
   Answer AddMember(GroupId group, const NewReplica& replica, int64_t timeout_micros = kDefaultTimeoutMicros);
@@ -100,7 +102,8 @@ class MultiNode final {
   // Adds `to`, waits until it has caught up, promotes it, and removes the member on the process `from`, which may be
   // this one. After any failure, repeat the call on the group's leader; it continues where it stopped.
   Answer MoveReplica(GroupId group, uint32_t from, const NewReplica& to, int64_t timeout_micros);
-  // Unless `placement.balances_leaders` is false, the leadership may move again later.
+  // Transfers the leadership to the member on `process`. Unless `placement.balances_leaders` is false, the leadership
+  // may move again later.
   Answer TransferLeadership(GroupId group, uint32_t process, int64_t timeout_micros = kDefaultTimeoutMicros);
   // Prepares for a shutdown: ends balancing and pending moves on this process for good, and transfers the leadership of
   // every group that has another voter. Errors: Unavailable, naming a group that is still led here; Unknown.
@@ -118,28 +121,29 @@ class MultiNode final {
 
   // ---- Clients in other processes (client/client.h).
 
-  // Serves the clients of all groups at `address` ("host:port"; port 0 selects a free one). Clients are told to use
-  // `announced`, or the listening address if it is empty. Only groups with a SessionMachine accept clients.
-  // Errors: FailedPrecondition if clients are served already; those of the address and of the certificates.
+  // Serves the clients of all groups at `address` ("host:port"; port 0 selects a free one). The address advertised to
+  // clients is `announced`, or the listening address if that is empty. Only groups with a SessionMachine accept
+  // clients.
+  // Errors: FailedPrecondition if clients are served already; any error from the address or the certificates.
   absl::Status ServeClients(const std::string& address, const std::string& announced = "");
 
-  // ---- Status. Called from a callback, the methods without an error result return an empty value.
+  // ---- Status. When called from a callback, the methods that cannot return an error return an empty value.
 
-  // Errors: NotFound if this process has no replica of `group`.
+  // Returns the status of this process's replica of `group`, or NotFound if there is none.
   absl::StatusOr<ReplicaStatus> status(GroupId group);
   // Returns the status of all replicas, in ascending order of their groups.
   std::vector<ReplicaStatus> replicas();
   // Returns the metrics of the process and of each group in Prometheus's text format.
   std::string Metrics();
-  // These return the addresses at which peers, clients and metrics are served, or an empty string.
+  // These methods return the addresses at which peers, clients and metrics are served, or an empty string.
   std::string address();
   std::string client_address();
   std::string metrics_address();
 
-  // Sets the address of another process until this one stops. Errors: InvalidArgument.
+  // Sets the address of another process until this process stops. Returns InvalidArgument for invalid arguments.
   absl::Status SetAddress(NodeId process, const std::string& address);
-  // Runs `work` on the event loop and waits for it, for what this class does not offer. From a callback it does nothing
-  // and returns FailedPrecondition.
+  // Runs `work` on the event loop and waits for it. Use it for GroupSet operations that this class does not offer. From
+  // a callback it does nothing and returns FailedPrecondition.
   absl::Status Run(const std::function<void(GroupSet&)>& work);
 
  private:

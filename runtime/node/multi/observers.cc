@@ -32,7 +32,7 @@ class ReplicaObserver final : public ForwardingObserver {
     if (program_ == nullptr && track_.has_value()) return *track_;
     return *this;
   }
-  // Steps bypass the logger, which ignores them.
+  // Raft steps bypass the logger, which would ignore them.
   void OnStep(const Input& input, const State& state, const EffectSink& effects) override {
     if (track_.has_value()) track_->OnStep(input, state, effects);
     if (program_ != nullptr) program_->OnStep(input, state, effects);
@@ -65,7 +65,7 @@ ProcessObservers::~ProcessObservers() = default;
 
 void ProcessObservers::Log(LogSeverity severity, std::string line) {
   if (log_thread_ == nullptr) return;
-  // A line may quote an error of the program, which must not begin a line of its own.
+  // A log line may quote an error message from the program. Line breaks in that message must not start a new log line.
   std::ranges::replace_if(
       line, [](char c) { return static_cast<unsigned char>(c) < ' '; }, ' ');
   log_thread_->PostOptional([&log = options_.log, severity, line = std::move(line)] { log(severity, line); });

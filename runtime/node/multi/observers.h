@@ -35,7 +35,7 @@ class ProcessObservers final : public PeersObserver {
 
   const MultiNodeOptions& options_;
   SharedRecorder* const recorder_;
-  const std::unique_ptr<ObserverThread> log_thread_;  // It is null if nothing is logged.
+  const std::unique_ptr<ObserverThread> log_thread_;  // The thread is null if logging is disabled.
   EventLogger connections_;
 };
 

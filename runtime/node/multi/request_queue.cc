@@ -24,7 +24,7 @@ absl::Status RequestQueue::Submit(GroupId group, SharedBytes payload, int64_t ti
   }
   queued_.push_back({group, deadline, std::move(payload), std::move(start), std::move(done)});
   queued_bytes_ += bytes;
-  // Posting under the lock orders the task before those that follow Close.
+  // Posting under the lock orders this task before any task that is posted after Close.
   if (queued_.size() == 1) loop_.Post([this] { StartQueued(); });
   return absl::OkStatus();
 }
@@ -71,7 +71,7 @@ void RequestQueue::Finish(uint32_t index, uint32_t generation, Answer answer) {
   std::exchange(slot.done, nullptr)(std::move(answer));
 }
 
-// The timer is left alone when a request ends, so it may fire early.
+// The timer is not reset when a request ends, so it may fire before any deadline is due.
 void RequestQueue::ExpireAt(int64_t micros) {
   if (timer_.is_set() && timer_due_micros_ <= micros) return;
   timer_due_micros_ = micros;
@@ -79,7 +79,8 @@ void RequestQueue::ExpireAt(int64_t micros) {
 }
 
 void RequestQueue::Expire() {
-  // Scans are this far apart for each slot, so that they take a small share of the loop's time.
+  // The pause between two scans is at least one microsecond for every this many slots, so that scanning takes a small
+  // share of the loop's time.
   constexpr size_t kSlotsPerMicro = 10;
   const int64_t now = loop_.ReadMonotonic().micros;
   int64_t next = INT64_MAX;

@@ -19,7 +19,7 @@
 
 namespace lockstep::runtime {
 
-// Longer timeouts are cut to this, about a century, so that adding the time cannot overflow.
+// Longer timeouts are clamped to this value, about a century, so that adding the current time cannot overflow.
 inline constexpr int64_t kLongestTimeoutMicros = int64_t{3'000'000'000} * 1'000'000;
 
 // Returns the answer to a request that has exceeded its timeout.
@@ -27,16 +27,17 @@ Answer TimeoutAnswer();
 
 class RequestQueue {
  public:
-  // Starts a request on the loop. It returns an error, or arranges that its last argument is called once. An id other
-  // than 0 lets the request be cancelled.
+  // Starts a request on the loop. It returns an error, or arranges that its last argument is called once. If it returns
+  // an id other than 0, the request can be cancelled with that id.
   using Start = std::function<absl::StatusOr<RequestId>(SharedBytes payload, AnswerDone)>;
   using Cancel = std::function<void(GroupId, RequestId)>;
 
   // `limits` bound the requests that have not started. `loop` outlives this object, and does not run afterwards.
   RequestQueue(EventLoop& loop, const RequestLimits& limits, Cancel cancel);
 
-  // Queues a request whose `payload` is passed to `start`. `done` runs on the loop, with TimeoutAnswer at the latest.
-  // It is thread-safe. Errors, after which `done` does not run: ResourceExhausted; FailedPrecondition after Close.
+  // Queues a request whose `payload` is passed to `start`. `done` runs on the loop, and gets TimeoutAnswer if the
+  // timeout expires first. This method is thread-safe. Errors, after which `done` does not run: ResourceExhausted;
+  // FailedPrecondition after Close.
   absl::Status Submit(GroupId group, SharedBytes payload, int64_t timeout_micros, Start start, AnswerDone done);
   // Refuses later requests. Those that are queued start before any task that is posted afterwards. It is thread-safe.
   void Close();
@@ -52,11 +53,11 @@ class RequestQueue {
     AnswerDone done;
   };
   struct Slot {
-    uint32_t generation = 0;  // It counts the requests that have ended in this slot.
+    uint32_t generation = 0;  // Counts the requests that have ended in this slot.
     GroupId group = 0;
     RequestId id = 0;
     int64_t deadline_micros = 0;
-    AnswerDone done;  // It is null while the slot is free.
+    AnswerDone done;  // The callback is null while the slot is free.
   };
 
   void StartQueued();
@@ -68,12 +69,13 @@ class RequestQueue {
   const RequestLimits limits_;
   const Cancel cancel_;
 
-  std::mutex mutex_;  // It guards the next three members.
+  std::mutex mutex_;  // The mutex guards the next three members.
   std::vector<Queued> queued_;
   uint64_t queued_bytes_ = 0;
   bool is_closed_ = false;
 
-  // Starting and ending a request allocates nothing. Timeouts are rare, and are found by a scan.
+  // The containers below are reused, so starting and ending a request allocates nothing. Timeouts are rare, and are
+  // found by scanning `slots_`.
   std::vector<Queued> starting_;
   std::deque<Slot> slots_;
   std::vector<uint32_t> free_slots_;

@@ -43,7 +43,7 @@ inline Envelope TestChunk(uint64_t offset, uint32_t bytes, uint64_t total_bytes)
 
 class TransportCluster final : private LinkFaults, private PeersObserver {
  public:
-  static constexpr int64_t kDelayMicros = 1000;  // Bytes travel this long in one direction.
+  static constexpr int64_t kDelayMicros = 1000;  // The network has this one-way latency.
 
   explicit TransportCluster(MultiTransportOptions options = {}, uint64_t seed = 1)
       : entropy(seed), options_(std::move(options)) {
@@ -71,8 +71,8 @@ class TransportCluster final : private LinkFaults, private PeersObserver {
   MemoryClock clock;
   MemoryEntropy entropy;
   MemoryNetwork network{*this};
-  uint64_t cut_ppm = 0;  // This is the chance that a write breaks its connection.
-  std::string troubles;  // It has one line for each report to the observer.
+  uint64_t cut_ppm = 0;  // A write breaks its connection with this probability, in parts per million.
+  std::string troubles;  // Holds one line for each problem reported to the observer.
 
  private:
   struct Process {
