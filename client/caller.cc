@@ -306,7 +306,7 @@ void Caller::RequeueAttempts(const std::function<bool(const Attempt&)>& which) {
     }
     at = attempts_.erase(at);
     if (attempt.call == 0) {
-      session_attempt_ = 0;  // If the lost attempt did create a session, that session will expire.
+      session_attempt_ = 0;  // If the abandoned attempt did create a session, that session will expire.
     } else {
       Requeue(attempt.call, open_.at(attempt.call), true);
     }

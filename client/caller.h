@@ -40,7 +40,7 @@ struct CallerOptions {
   int64_t default_timeout_micros = 10'000'000;
   size_t window = 256;  // At most this many requests are in flight. The value may not exceed kOpenCommandsMax.
   int64_t session_ttl_millis = 600'000;
-  int64_t retry_micros = 20'000;  // The client backs off for about this long after a member has asked for a retry.
+  int64_t retry_micros = 20'000;  // The client backs off for up to this long after a member has asked for a retry.
 };
 
 class Caller {

@@ -39,8 +39,8 @@ using ObjectSink = std::function<absl::Status(std::string_view bytes)>;
 class ObjectClient final {
  public:
   // Further asynchronous operations are refused with Unavailable while kPendingOperationsMax are pending, or if the
-  // pending data would exceed the byte limit below. A get into a string is refused with OutOfRange if it would return
-  // more than that byte limit.
+  // pending data would exceed kPendingBytesMax. A get into a string is refused with OutOfRange if it would return
+  // more than kPendingBytesMax.
   static constexpr size_t kPendingOperationsMax = 100'000;
   static constexpr uint64_t kPendingBytesMax = 256 << 20;
 
