@@ -20,16 +20,18 @@ struct LeaderRequest {
   uint32_t kind = 0;  // The client protocol defines the kinds of commands.
   std::string method;
   std::string body;
-  // The authenticated caller of a method, and the auth revision of its login. A command has them in its body.
+  // `user` is the authenticated caller of a method, and `user_since` is the auth revision of that user's login. A
+  // command carries both in its body instead.
   std::string user = {};
   uint64_t user_since = 0;
-  uint64_t reply_bytes_max = 0;  // The largest reply body that the requesting node accepts, or 0 if unspecified.
+  // Limits the size of the reply body that the requesting node accepts; 0 means unspecified.
+  uint64_t reply_bytes_max = 0;
 };
 
 struct LeaderReply {
   bool not_leader = false;  // If true, the request had no effect and should be sent to the current leader.
   RpcStatus status;
-  SharedBytes body;  // The machine's reply, or the method's response.
+  SharedBytes body;  // Holds the state machine's reply or the method's response.
 };
 
 class PeerCalls {
@@ -51,7 +53,8 @@ class PeerCalls {
             Pieces::Limits limits = {Pieces::kPieceBytes, Pieces::kUnfinishedBytesMax})
       : pieces_(clock, scheduler, timeout_micros, limits), callbacks_(std::move(callbacks)) {}
 
-  // `start` is a random number for this run of the process. Replies to earlier runs are ignored.
+  // Connects this object to `channel`. `start` is a random number that identifies this run of the process, so that
+  // replies to earlier runs are ignored.
   void Attach(SideChannel& channel, uint64_t start);
   // Sends a request to `leader`. Requires: `id` has not been used since Attach.
   void Ask(NodeId leader, uint64_t id, const LeaderRequest& request);

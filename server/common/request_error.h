@@ -1,4 +1,5 @@
-// The ways in which a request can fail before the state machine answers it, independent of the client protocol.
+// RequestError lists the ways in which a request can fail before the state machine answers it. The list is independent
+// of the client protocol.
 #ifndef LOCKSTEP_SERVER_COMMON_REQUEST_ERROR_H_
 #define LOCKSTEP_SERVER_COMMON_REQUEST_ERROR_H_
 

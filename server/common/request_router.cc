@@ -48,7 +48,7 @@ void RequestRouter::Try(uint64_t id) {
     open.sent_to = leader;
     return peers_.Ask(leader, id, request);
   }
-  // The callback must not run within the caller's call.
+  // The method runs in a later task, because Route must never call `done` before it returns.
   if (!request.method.empty()) {
     scheduler_.RunAfter(0, [this, id, request, local = open.local] {
       local(request, [this, id](const RpcStatus& status, std::string_view response) {
@@ -89,7 +89,7 @@ void RequestRouter::End(uint64_t id, const RpcStatus& status, const SharedBytes&
   node.mapped().done(status, reply);
 }
 
-// ---- Waiting.
+// ---- Waiting for a leader, and timeouts.
 
 void RequestRouter::Wait(uint64_t id, Open& open) {
   open.sent_to = kNoNode;
@@ -107,7 +107,7 @@ void RequestRouter::Retry(uint64_t id) {
   Try(id);
 }
 
-// Spreads the work over loop iterations.
+// Calls `work` for each of `ids`, at most Options::batch_max times in one event loop iteration.
 void RequestRouter::ForEach(std::vector<uint64_t> ids, void (RequestRouter::*work)(uint64_t)) {
   const size_t now = std::min(ids.size(), options_.batch_max);
   for (size_t i = 0; i < now; ++i) (this->*work)(ids[i]);

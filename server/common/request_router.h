@@ -35,7 +35,7 @@ class RequestRouter {
   using LocalCall = std::function<void(const LeaderRequest& request, CallDone done)>;
   using Done = std::function<void(const RpcStatus& status, const SharedBytes& reply)>;
 
-  // The path that the state machine's reply to a command takes to the requester.
+  // ReplyRoute names the path that the state machine's reply to a command takes to the requester.
   enum class ReplyRoute : uint8_t { kLocal, kFromLeader, kToFollower };
 
   class Protocol {
@@ -92,7 +92,7 @@ class RequestRouter {
 
   bool leads() const { return consensus_ != nullptr && consensus_->state().role == Role::kLeader; }
   void Try(uint64_t id);
-  // `done` must decrement proposals_.
+  // Proposes the command in `request` and increments `proposals_`, which `done` must decrement.
   absl::StatusOr<RequestId> Propose(const LeaderRequest& request, AnswerDone done);
   void OnAnswer(uint64_t id, Answer answer);
   void End(uint64_t id, const RpcStatus& status, const SharedBytes& reply);
@@ -121,9 +121,9 @@ class RequestRouter {
   std::deque<std::pair<int64_t, uint64_t>> deadlines_;
   std::vector<uint64_t> waiting_;
   uint64_t failed_ = 0;
-  size_t proposals_ = 0;          // The number of proposals that this node's driver has not answered yet.
+  size_t proposals_ = 0;          // Counts the proposals that this node's driver has not answered yet.
   Term first_proposal_term_ = 0;  // No unanswered proposal was made before this term.
-  NodeId leader_;                 // The last known leader.
+  NodeId leader_;                 // Identifies the last known leader.
 
   Timer timeout_;
   Timer retry_;

@@ -23,7 +23,7 @@ class BackupFile {
  public:
   explicit BackupFile(std::string path) : path_(std::move(path)), temporary_(path_ + ".part.XXXXXX") {}
 
-  // Every call after a failure fails too.
+  // Appends `bytes` to the temporary file. Once an append has failed, all later ones fail too.
   absl::Status Append(std::string_view bytes) {
     if (status_.ok() && !file_.has_value()) {
       const int fd = mkostemp(temporary_.data(), O_CLOEXEC);

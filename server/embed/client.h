@@ -29,15 +29,15 @@ class Dispatcher;
 class RemoteLoop;
 }  // namespace internal
 
-// The paths of PEM files, which are read again when they change.
+// TlsOptions holds the paths of PEM files. The files are read again when they change.
 struct TlsOptions {
   std::string cert_file = {};
   std::string key_file = {};
-  std::string ca_file = {};  // This authority signs the certificates of the other side.
+  std::string ca_file = {};  // Holds the CA that signs the other side's certificates.
 };
 
 struct ClientOptions {
-  // These are client URLs of one cluster: http://HOST:PORT, https://HOST:PORT, unix://PATH or unixs://PATH.
+  // Lists the client URLs of one cluster: http://HOST:PORT, https://HOST:PORT, unix://PATH or unixs://PATH.
   std::vector<std::string> endpoints = {};
   // The certificate and the key are optional. Without `ca_file`, the system's authorities are trusted.
   TlsOptions tls = {};
@@ -54,7 +54,8 @@ struct LockOptions {
 
 class Client {
  public:
-  // Opens no connection yet. Errors: InvalidArgument for a wrong URL or an unusable TLS file.
+  // Creates a client without opening a connection yet. Errors: InvalidArgument for an invalid URL or an unusable TLS
+  // file.
   static absl::StatusOr<std::unique_ptr<Client>> Connect(const ClientOptions& options);
 
   // Releases the locks, ends the watches, waits up to a second for open calls, and then waits for the callbacks.
@@ -191,7 +192,7 @@ class Client {
   explicit Client(std::shared_ptr<internal::Dispatcher> dispatcher);
 
   const std::shared_ptr<internal::Dispatcher> dispatcher_;
-  std::unique_ptr<internal::RemoteLoop> remote_;  // It is null for the client of a Server.
+  std::unique_ptr<internal::RemoteLoop> remote_;  // The pointer is null for the client of a Server.
 };
 
 }  // namespace lockstep::kv

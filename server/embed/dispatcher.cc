@@ -72,7 +72,8 @@ int64_t Dispatcher::now() const {
   return loop_ == nullptr ? kNever : loop_->ReadMonotonic().micros;
 }
 
-// The caller must call Release even if this fails.
+// Counts a call of `bytes` bytes against the limits for open calls. The caller must call Release even if Reserve
+// returns false.
 bool Dispatcher::Reserve(size_t bytes) {
   const size_t calls = open_calls_++ + callback_thread_.backlog();
   const size_t open_bytes = open_bytes_ += bytes;

@@ -27,7 +27,7 @@ struct CallTraits {
   size_t bytes = 0;  // The request counts this much against the limit for open calls.
   // If true, Future::Get waits for the loop however late it is, because giving up would lose the result.
   bool must_deliver = false;
-  // If true, the limits do not apply, because a refusal would end a watch or keep a lock.
+  // If true, the limits for open calls do not apply, because refusing this job would end a watch or leave a lock held.
   bool is_exempt = false;
 };
 
@@ -39,14 +39,14 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
 
   explicit Dispatcher(std::chrono::milliseconds default_timeout) : default_timeout_(default_timeout) {}
 
-  // ---- The loop's thread.
+  // ---- Methods for the loop's thread.
 
   // `loop` and `core` must stay valid until Detach.
   void Attach(runtime::EventLoop& loop, ClientCore& core);
   // Closes the core, and refuses all queued and later calls with `why`.
   void Detach(const absl::Status& why);
 
-  // ---- Any thread.
+  // ---- Methods for any thread.
 
   // Runs `start(core, deadline, done)` on the loop. If `start` returns an activity, Future::Cancel aborts that
   // activity.
@@ -91,7 +91,7 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
   std::vector<std::shared_ptr<Job>> queued_;
   absl::Status refusal_ = absl::UnavailableError("the server has not started");
 
-  // Only the loop's thread uses these.
+  // Only the loop's thread uses the next three fields.
   ClientCore* core_ = nullptr;
   std::vector<std::shared_ptr<Job>> running_;
   std::vector<std::shared_ptr<Task>> finished_;
@@ -100,7 +100,8 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
   TaskThread file_thread_;
 };
 
-// One object is the request, the future's state and the callback's task, so a call costs one allocation here.
+// A CallJob serves as the request, the future's state and the callback's task, so the dispatcher allocates only once
+// for each call.
 template <typename T, typename Start>
 class Dispatcher::CallJob final : public Job,
                                   public Task,
@@ -153,7 +154,7 @@ class Dispatcher::CallJob final : public Job,
   const CallTraits traits_;
   Start start_;
   std::shared_ptr<CallJob> self_;      // Keeps this job alive while the core runs the call.
-  std::atomic<bool> is_open_ = false;  // Atomic, because a backup finishes on the file thread.
+  std::atomic<bool> is_open_ = false;  // The flag is atomic because a backup finishes on the file thread.
   std::weak_ptr<Activity> activity_;
 };
 

@@ -15,7 +15,7 @@
 
 namespace lockstep::kv {
 
-// The time that a call may take. Without a value, the call's default applies.
+// A Timeout limits the time that a call may take. If it has no value, the call's default applies.
 using Timeout = std::optional<std::chrono::milliseconds>;
 inline constexpr std::chrono::milliseconds kNoTimeout = std::chrono::milliseconds::max();
 
@@ -26,9 +26,10 @@ class FutureStateBase {
   virtual ~FutureStateBase() = default;
 
   bool is_ready() const;
-  // Returns false if the call is long past its deadline, because the thread that runs it is stalled.
+  // Waits for the result. Returns false if the call is long past its deadline, which means that the thread that runs it
+  // is stalled.
   bool Wait();
-  // Calls ScheduleCallback once the result is there.
+  // Arranges for ScheduleCallback to be called once the result is ready.
   void ExpectCallback();
   virtual void Cancel() = 0;
 

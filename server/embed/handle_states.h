@@ -1,4 +1,4 @@
-// The state that a handle (handles.h) shares with the event loop and with the callback thread.
+// This file defines the state that a handle (handles.h) shares with the event loop and with the callback thread.
 #ifndef LOCKSTEP_SERVER_EMBED_HANDLE_STATES_H_
 #define LOCKSTEP_SERVER_EMBED_HANDLE_STATES_H_
 
@@ -16,7 +16,8 @@
 
 namespace lockstep::kv::internal {
 
-// The activities of these states belong to the loop, so only its thread may lock the weak pointers.
+// The Activity of a handle belongs to the event loop, so only the loop's thread may lock the weak pointers in a
+// HandleState or its subclasses.
 struct HandleState {
   explicit HandleState(std::shared_ptr<Dispatcher> owner) : dispatcher(std::move(owner)) {}
 

@@ -71,8 +71,8 @@ Future<WatchResponse> NextEvents(const WatchState& state, Timeout timeout) {
 
 void FeedSubscriber(const std::shared_ptr<WatchState>& state) {
   NextEvents(*state, kNoTimeout).Then([state](Result<WatchResponse> response) {
-    const bool goes_on = response.ok();
-    if (state->RunCallback([&] { state->subscriber(std::move(response)); }) && goes_on) FeedSubscriber(state);
+    const bool continues = response.ok();
+    if (state->RunCallback([&] { state->subscriber(std::move(response)); }) && continues) FeedSubscriber(state);
   });
 }
 

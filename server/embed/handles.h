@@ -1,4 +1,4 @@
-// The handles of a watch, of a lease that is kept alive, and of a lock. kv::Client creates them.
+// This file defines the handles of a watch, of a lease that is kept alive, and of a lock. kv::Client creates them.
 //
 // Handles are movable and thread-safe, and may outlive their client. A destructor waits for a callback of its handle
 // that runs on another thread, and no callback of the handle starts afterwards. It does not wait for the cluster.
@@ -32,9 +32,9 @@ class Watcher {
   Watcher& operator=(Watcher&& other) noexcept;
   ~Watcher();
 
-  // Returns the next events, of which there is at least one. Only one call may wait at a time. By default it waits
-  // forever. Errors: DeadlineExceeded, after which the watch goes on. Any other error has ended it; OutOfRange means
-  // that events were compacted before they could be delivered, so the keys must be read again.
+  // Returns the next events, of which there is at least one. Only one call may wait at a time, and by default it waits
+  // forever. Errors: DeadlineExceeded, after which the watch continues. Any other error ends the watch; OutOfRange
+  // means that events were compacted before they could be delivered, so the keys must be read again.
   Result<WatchResponse> Next(Timeout timeout = {}) { return NextAsync(timeout).Get(); }
   Future<WatchResponse> NextAsync(Timeout timeout = {});
 
@@ -86,7 +86,7 @@ class LockHandle {
   const std::string& key() const;
   LeaseId lease() const;
 
-  // These behave like LeaseHandle::is_alive and LeaseHandle::OnLost. Unlock does not count as a loss.
+  // is_held and OnLost behave like LeaseHandle::is_alive and LeaseHandle::OnLost. Unlock does not count as a loss.
   bool is_held() const;
   void OnLost(std::function<void(const absl::Status& why)> callback);
 

@@ -14,7 +14,7 @@ namespace lockstep::kv::internal {
 
 class RemoteLoop {
  public:
-  // When this returns, `dispatcher` accepts calls.
+  // Starts the thread. `dispatcher` accepts calls by the time Start returns.
   static absl::StatusOr<std::unique_ptr<RemoteLoop>> Start(const ClientOptions& options,
                                                            std::shared_ptr<Dispatcher> dispatcher);
   // Shuts the client down, and waits for the thread.

@@ -54,10 +54,11 @@ class Server {
   // Errors: DeadlineExceeded; the reason why the member has stopped.
   absl::Status WaitUntilReady(Timeout timeout = {});
 
-  // Return the URLs at which the member listens, with the actual ports, or an empty string.
+  // The next two methods return the URL at which the member listens, with the actual port, or an empty string.
   std::string client_url() const;
   std::string metrics_url() const;
-  // Return the HOST:PORT at which the member serves ZooKeeper's clients, with the actual port, or an empty string.
+  // The next two methods return the HOST:PORT at which the member serves ZooKeeper's clients, with the actual port, or
+  // an empty string.
   std::string zookeeper_address() const;
   std::string secure_zookeeper_address() const;
   // Returns the metrics in Prometheus's text format.

@@ -73,7 +73,7 @@ absl::Status ServerLoop::RunOnThisThread(int stop_fd) {
   return Wait();
 }
 
-// ---- The loop's thread.
+// ---- Methods for the loop's thread.
 
 absl::Status ServerLoop::Serve(int stop_fd) {
   runtime::EventLoop loop;
@@ -112,10 +112,10 @@ absl::Status ServerLoop::Serve(int stop_fd) {
 
 void ServerLoop::WatchForStop(int stop_fd) {
   loop_->Watch(stop_fd, EPOLLIN, [this, stop_fd](uint32_t) {
-    signalfd_siginfo request{};  // The other kinds of descriptor have smaller messages.
+    signalfd_siginfo request{};  // An eventfd or a pipe needs no larger buffer than a signalfd.
     const ssize_t bytes = read(stop_fd, &request, sizeof request);
     if (bytes < 0) return;
-    if (bytes == 0) loop_->Unwatch(stop_fd);  // A closed pipe stays readable, but is only one request.
+    if (bytes == 0) loop_->Unwatch(stop_fd);  // A closed pipe stays readable, but counts as only one stop request.
     is_stopping_&& bytes > 0 ? loop_->Stop() : BeginStop();
   });
 }
@@ -126,7 +126,7 @@ void ServerLoop::OnStarted(const absl::Status& status) {
     failure_ = status;
     return loop_->Stop();
   }
-  // Neither clients nor heartbeats had to wait for the work of the start, so it does not count as a long turn.
+  // The startup work delayed neither clients nor heartbeats, so it must not count as a slow event loop iteration.
   loop_->ResetTurns();
   const runtime::Daemon& daemon = *member_->daemon();
   const runtime::ClientServers& servers = daemon.client_servers();
@@ -138,7 +138,8 @@ void ServerLoop::OnStarted(const absl::Status& status) {
 }
 
 void ServerLoop::OnCaughtUp() {
-  // A member that joins is a learner at first, which serves no such calls. Its cluster has authentication already.
+  // A joining member skips EnableAuth: it starts as a learner, which serves no auth calls, and its cluster has
+  // authentication enabled already.
   if (!options_.enable_auth || settings_.joins) return OnReady();
   EnableAuth(core_->caller, options_.credentials.password, kNever, [this](const Result<Empty>& enabled) {
     if (is_stopping_ || is_halted_) return;
@@ -169,7 +170,7 @@ void ServerLoop::BeginStop() {
   core_->caller.Shutdown(ServerStopped(), [this] { member_->Shutdown([this] { loop_->Stop(); }); });
 }
 
-// ---- Any thread.
+// ---- Methods for any thread.
 
 void ServerLoop::Halt() {
   const absl::Status why = absl::DataLossError(
@@ -198,7 +199,7 @@ void ServerLoop::MarkEnded(const absl::Status& result) {
   if (std::exchange(is_ending_, true)) return;
   const bool notifies = is_started_ && options_.on_stopped != nullptr;
   lock.unlock();
-  // The callback is queued first, so that the destructor of a server that has stopped waits for it.
+  // The callback is queued before the stop is announced, so that the destructor of a stopped server waits for it.
   if (notifies) Notify([callback = options_.on_stopped, result] { callback(result); });
   lock.lock();
   result_ = result;

@@ -29,7 +29,8 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
 
   static absl::StatusOr<std::shared_ptr<ServerLoop>> Create(const ServerOptions& options);
 
-  // Call exactly one of the next two methods, once. server.h describes them and the following methods.
+  // Call either StartOnOwnThread or RunOnThisThread, and only once. server.h describes both, and the methods that
+  // follow them.
   absl::Status StartOnOwnThread();
   absl::Status RunOnThisThread(int stop_fd);
 
@@ -46,7 +47,7 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
  private:
   ServerLoop(const ServerOptions& options, runtime::Settings settings, runtime::LogLevel level);
 
-  // These run on the loop's thread. `stop_fd` is negative if the server runs on its own thread.
+  // The following methods run on the loop's thread. `stop_fd` is negative if the server runs on its own thread.
   absl::Status Serve(int stop_fd);
   void WatchForStop(int stop_fd);
   void OnStarted(const absl::Status& status);
@@ -70,7 +71,7 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
   std::thread thread_;
   bool has_own_thread_ = false;
 
-  // Only the loop's thread uses these, within Serve.
+  // Only the loop's thread uses the following fields, and only while Serve runs.
   std::thread::id loop_thread_;
   runtime::EventLoop* loop_ = nullptr;
   runtime::MemberServer* member_ = nullptr;
@@ -78,7 +79,7 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
   bool is_stopping_ = false;
   absl::Status failure_;
 
-  mutable std::mutex mutex_;  // It guards the remaining fields.
+  mutable std::mutex mutex_;  // The mutex guards the remaining fields.
   std::condition_variable changed_;
   bool is_started_ = false;
   bool is_ready_ = false;

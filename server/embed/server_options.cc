@@ -19,7 +19,8 @@ constexpr const char* kUnusedPeerUrl = "http://localhost:2380";
 constexpr const char* kUnusedClientUrl = "http://localhost:0";
 constexpr int64_t kCompactionCheckMicros = 100'000;
 constexpr int64_t kRevisionsNearQuota = 1000;
-// Log files are filled with zeros in advance, so smaller ones make the first start quick and a small store small.
+// Log segments are filled with zeros in advance, so a small segment size speeds up the first start and saves disk space
+// in a small store.
 constexpr uint64_t kSegmentBytes = 8 << 20;
 constexpr int kHeartbeatsPerElectionTimeout = 5;
 

@@ -23,18 +23,19 @@ enum class StorageEngine : uint8_t {
 
 // URLs have the form http://HOST:PORT, https://HOST:PORT, unix://PATH or unixs://PATH.
 struct ServerOptions {
-  // This is the only required option. The directory is created if it is missing, and has the format of lockstepd's.
+  // `data_dir` is the only required option. The directory is created if it is missing, and has the same format as a
+  // data directory of lockstepd.
   std::string data_dir = {};
 
   // ---- The cluster. A member takes its identity from these options only at its first start.
 
   std::string name = "default";
-  // The URL at which the other members reach this one. If it is empty, no peer port is opened, and this must be the
-  // only member.
+  // The other members reach this one at `peer_url`. If the URL is empty, no peer port is opened, and this member must
+  // be the only one.
   std::string peer_url = {};
-  std::string listen_peer_url = {};  // It defaults to `peer_url`.
-  // These are the peer URLs of all members by name, including this one. If it is empty, this member founds a cluster
-  // alone.
+  std::string listen_peer_url = {};  // The default is `peer_url`.
+  // Maps the name of each member, including this one, to its peer URL. If the map is empty, this member bootstraps a
+  // cluster alone.
   std::map<std::string, std::string> initial_cluster = {};
   // Members with different tokens refuse each other.
   std::string cluster_token = "etcd-cluster";
@@ -44,27 +45,28 @@ struct ServerOptions {
   TlsOptions peer_tls = {};
   std::chrono::milliseconds election_timeout = std::chrono::milliseconds(250);
 
-  // ---- Other processes.
+  // ---- Ports for clients in other processes.
 
-  // If it is set, the member serves etcd's clients here. Port 0 selects a free port, which Server::client_url returns.
+  // If this URL is set, the member serves etcd's clients at it. Port 0 selects a free port, which Server::client_url
+  // returns.
   std::string client_url = {};
-  std::string advertise_client_url = {};  // It defaults to `client_url`.
+  std::string advertise_client_url = {};  // The default is `client_url`.
   // If `ca_file` is set, each client must present a certificate, whose common name is the client's user name.
   TlsOptions client_tls = {};
-  // If it is set, the member serves /metrics and /health here. The client URL serves them too.
+  // If this URL is set, the member serves /metrics and /health at it. The client URL serves them too.
   std::string metrics_url = {};
-  // If it is set, the member serves ZooKeeper's clients at this HOST:PORT. Port 0 selects a free port, which
+  // If this HOST:PORT is set, the member serves ZooKeeper's clients at it. Port 0 selects a free port, which
   // Server::zookeeper_address returns. Only ACLs protect znodes: `enable_auth` does not apply to them.
   std::string zookeeper_address = {};
-  // Like `zookeeper_address`, but with TLS. The port uses `client_tls`, and a client's certificate gives the client an
-  // x509 identity.
+  // This address works like `zookeeper_address`, but with TLS. The port uses `client_tls`, and a client's certificate
+  // gives the client an x509 identity.
   std::string secure_zookeeper_address = {};
 
   // ---- Storage.
 
   StorageEngine storage_engine = StorageEngine::kMemory;
   uint64_t cache_bytes = uint64_t{512} << 20;  // Only the disk engine has a cache.
-  // Writes are refused once the keys and their history take this much.
+  // Writes are refused once the keys and their history take this many bytes.
   int64_t quota_bytes = int64_t{2} << 30;
   // The leader compacts the history to about this many revisions, or to 1,000 revisions while at least half of the
   // quota is in use. Zero turns automatic compaction off.
@@ -81,11 +83,12 @@ struct ServerOptions {
 
   // ---- Notifications.
 
-  std::string log_level = "warn";  // It is "debug", "info", "warn" or "error".
+  std::string log_level = "warn";  // The level is "debug", "info", "warn" or "error".
   // This callback receives each log line as JSON with a newline, on any of the server's threads. It must not block or
   // call the server. If it is null, lines go to standard error.
   std::function<void(std::string_view line)> log = {};
-  // These three run on the callback thread. `on_stopped` receives the result of Server::Wait, unless Start has failed.
+  // The next three callbacks run on the callback thread. `on_stopped` receives the result of Server::Wait, unless Start
+  // has failed.
   std::function<void()> on_ready = {};
   std::function<void()> on_stopping = {};
   std::function<void(const absl::Status&)> on_stopped = {};

@@ -1,4 +1,4 @@
-// The threads of an embedded server or client.
+// This file provides the threads of an embedded server or client.
 #ifndef LOCKSTEP_SERVER_EMBED_THREADS_H_
 #define LOCKSTEP_SERVER_EMBED_THREADS_H_
 

@@ -22,9 +22,9 @@ struct Http1Message {
   bool is_http_1_1 = false;
   bool keep_alive = false;
   bool upgrade = false;  // The message has an Upgrade header and lists it in Connection.
-  // The headers, with lower-case names. Trailers are dropped.
+  // Header names are in lower case. Trailers are dropped.
   std::vector<std::pair<std::string, std::string>> headers;
-  std::string body;  // The body without its chunk framing.
+  std::string body;  // The chunk framing has been removed from the body.
 };
 
 class Http1Parser {

@@ -11,9 +11,9 @@
 namespace lockstep::runtime {
 
 struct Http1Request {
-  HttpRequest request;  // The body and `encrypted` are not set.
+  HttpRequest request;  // The request's body and its `encrypted` flag are not set.
   bool expects_continue = false;
-  std::string upgrade_response;  // The complete 101 response, if request.is_websocket.
+  std::string upgrade_response;  // Holds the complete 101 response if request.is_websocket is true.
 };
 
 // Errors: InvalidArgument for a malformed target, Host header or handshake, Unimplemented for an unsupported method,

@@ -18,16 +18,16 @@
 namespace lockstep::runtime {
 
 struct HttpAccess {
-  // The immediate response to a CORS preflight (OPTIONS), or to a request for a host that is not in HttpOptions::hosts.
-  // An empty list allows any host. If this is unset, the request goes to its handler.
+  // Holds the immediate response to a CORS preflight (OPTIONS), or to a request for a host that is not in
+  // HttpOptions::hosts (an empty list allows any host). If `answer` is unset, the request goes to its handler.
   std::optional<HttpResponse> answer;
-  // The entry of HttpOptions::origins that may read the response ("*" for all). If it is empty, no CORS headers are
-  // sent.
+  // Holds the entry of HttpOptions::origins that may read the response ("*" for all). If it is empty, no CORS headers
+  // are sent.
   std::string allowed_origin;
 };
 HttpAccess CheckAccess(const HttpOptions& options, const HttpRequest& request);
 
-// The CORS response headers, with lower-case names.
+// The names of the CORS response headers are in lower case.
 inline constexpr std::string_view kAllowOrigin = "access-control-allow-origin";
 inline constexpr std::array<std::pair<std::string_view, std::string_view>, 2> kAllowMore = {
     {{"access-control-allow-methods", "POST, GET, OPTIONS, PUT, DELETE"},

@@ -31,7 +31,7 @@ class SendQueue {
   // The queue is sealed_ followed by tail_. Most responses fit into tail_, and then the list allocates nothing.
   std::list<std::string> sealed_;
   std::string tail_;
-  size_t read_ = 0;  // The bytes of the first block that have been read.
+  size_t read_ = 0;  // This many bytes of the first block have been read.
   size_t size_ = 0;
   size_t sealed_capacity_ = 0;
 };

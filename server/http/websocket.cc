@@ -15,11 +15,12 @@ constexpr const char* kHandshakeGuid = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 constexpr size_t kKeyBytes = 16;
 constexpr size_t kControlBytesMax = 125;
 
-// The bits of a frame's first byte.
+// The following masks apply to a frame's first byte.
 constexpr uint8_t kFinalBit = 0x80;
 constexpr uint8_t kReservedBits = 0x70;
 constexpr uint8_t kOpcodeBits = 0x0F;
-// The bits of its second byte, and the lengths which announce that 2 or 8 more bytes hold the real length.
+// A frame's second byte holds the mask bit and a length. Two special lengths announce that 2 or 8 more bytes hold the
+// real length.
 constexpr uint8_t kMaskBit = 0x80;
 constexpr uint8_t kLengthBits = 0x7F;
 constexpr uint8_t kLength16 = 126;

@@ -1,5 +1,5 @@
-// The server's side of the WebSocket protocol (RFC 6455): the handshake's key and the framing. No extension is
-// supported, and the text of messages is validated by whoever parses it.
+// This file implements the server's side of the WebSocket protocol (RFC 6455): the handshake's key and the framing. No
+// extension is supported, and the text of messages is validated by whoever parses it.
 #ifndef LOCKSTEP_SERVER_HTTP_WEBSOCKET_H_
 #define LOCKSTEP_SERVER_HTTP_WEBSOCKET_H_
 
@@ -35,7 +35,7 @@ std::string WebSocketCloseFrame(WebSocketCloseCode code, std::string_view reason
 // WebSocketReader assembles the frames from a client into messages.
 class WebSocketReader {
  public:
-  // A complete data message or a control frame.
+  // A Message is a complete data message or a control frame.
   struct Message {
     WebSocketOpcode opcode = WebSocketOpcode::kText;
     std::string payload;
@@ -65,8 +65,8 @@ class WebSocketReader {
   absl::Status ReadHeader(std::string_view& input);
 
   const size_t message_bytes_max_;
-  std::optional<Frame> frame_;                  // The frame whose payload is arriving.
-  std::optional<WebSocketOpcode> data_opcode_;  // Set while a data message is incomplete.
+  std::optional<Frame> frame_;                  // Describes the frame whose payload is arriving.
+  std::optional<WebSocketOpcode> data_opcode_;  // The opcode is set while a data message is incomplete.
   std::string data_;
   std::string control_;  // A control frame may arrive between the fragments of a data message.
 };

@@ -42,7 +42,8 @@ class BackupStream final : public Activity, private runtime::RpcHandler {
   BackupInfo info_;
   size_t unwritten_bytes_ = 0;
   runtime::Sha256 digest_;
-  std::string tail_;  // The last bytes received. They are not hashed yet, because they may be the trailing checksum.
+  // Holds the last bytes received. They are not hashed yet, because they may be the trailing checksum.
+  std::string tail_;
   bool is_verified_ = false;
   runtime::Timer deadline_timer_;
 };

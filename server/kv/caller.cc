@@ -65,7 +65,7 @@ class Caller::UnaryCall final : private runtime::RpcHandler {
     Try();
   }
 
-  // Destroys this object.
+  // Fails the call with `status`, which destroys this object.
   void Fail(absl::Status status) {
     if (rpc_ != nullptr) AbandonAttempt();
     const bool is_unknown = may_have_run_ && method_.effect != Method::Effect::kRead;
@@ -126,9 +126,9 @@ class Caller::UnaryCall final : private runtime::RpcHandler {
   Attempts attempts_;
   int64_t attempt_micros_ = kFirstAttemptMicros;
   std::optional<decltype(Caller::alarms_)::iterator> alarm_;
-  std::unique_ptr<runtime::OpenRpc> rpc_;  // It is null between attempts.
+  std::unique_ptr<runtime::OpenRpc> rpc_;  // The pointer is null between attempts.
   std::optional<std::string> response_;
-  bool may_have_run_ = false;  // True if any finished attempt may have taken effect.
+  bool may_have_run_ = false;  // The flag is set if any finished attempt may have taken effect.
   std::string last_error_;
 };
 
@@ -156,7 +156,7 @@ void Caller::SetAlarm() {
 }
 
 void Caller::OnAlarm() {
-  // Each call either ends or moves its alarm to a later time.
+  // The loop terminates, because each call's OnAlarm either ends the call or moves its alarm to a later time.
   const int64_t micros = now();
   while (!alarms_.empty() && alarms_.begin()->first <= micros) calls_.at(alarms_.begin()->second)->OnAlarm();
   SetAlarm();
@@ -209,13 +209,13 @@ void Caller::LogIn() {
            ++token_generation_;
            status = absl::OkStatus();
          }
-         // The waiting calls have deadlines of their own, and start another login.
+         // A login timeout is not passed on: the waiting calls have deadlines of their own, and start another login.
          if (absl::IsDeadlineExceeded(status)) status = absl::OkStatus();
          for (const Retry& retry : std::exchange(awaiting_login_, {})) retry(status);
        });
 }
 
-// ---- Activities and the end.
+// ---- Activities and shutdown.
 
 void Caller::Adopt(const std::shared_ptr<Activity>& activity) {
   activity->number_ = ++last_number_;
@@ -235,7 +235,7 @@ void Caller::Shutdown(const absl::Status& why, std::function<void()> done) {
 }
 
 void Caller::AwaitIdle(int polls, std::function<void()> done) {
-  // The first poll is a task too, so that calls which are about to start are seen.
+  // Even the first poll runs in a later task, so that it sees the calls that are about to start.
   scheduler_.RunAfter(polls == kIdlePolls ? 0 : kIdlePollMicros, lifetime_.Guard([this, polls, done = std::move(done)] {
     if (!calls_.empty() && polls > 0) return AwaitIdle(polls - 1, done);
     Close(shutdown_);

@@ -27,7 +27,7 @@ namespace lockstep::kv::internal {
 
 // This deadline lies thousands of years ahead, and arithmetic with it does not overflow.
 inline constexpr int64_t kNever = int64_t{1} << 58;
-// Activities give their own calls this much time before they try again.
+// An Activity gives each of its calls this timeout, and then tries again.
 inline constexpr int64_t kStepMicros = 5'000'000;
 
 template <typename T>
@@ -42,11 +42,11 @@ struct Method {
 
   std::string_view name;
   Effect effect = Effect::kWrite;
-  // If true, a member that knows no leader refuses the call at once. That keeps its outcome certain.
+  // If true, a member that knows no leader refuses the call at once, so the client knows that the call had no effect.
   bool needs_leader = true;
 };
 
-// The state that a call or a stream keeps from one attempt to the next.
+// Attempts holds the state that a call or a stream keeps from one attempt to the next.
 struct Attempts {
   size_t endpoint = 0;
   uint64_t token_generation = 0;
@@ -55,7 +55,7 @@ struct Attempts {
 
 class Caller;
 
-// Work that spans several calls. Caller::Spawn creates it.
+// An Activity is work that spans several calls, such as a watch. Caller::Spawn creates it.
 class Activity {
  public:
   virtual ~Activity() = default;
@@ -110,7 +110,7 @@ class Caller {
     return activity;
   }
 
-  // ---- The end.
+  // ---- Shutdown.
 
   // Aborts the activities, waits up to a second for open calls such as the release of locks, and then calls Close and
   // `done`.
@@ -142,10 +142,10 @@ class Caller {
   std::string token_;
   uint64_t token_generation_ = 0;
   std::vector<Retry> awaiting_login_;
-  absl::Status shutdown_;  // OK until Shutdown or Close is called.
+  absl::Status shutdown_;  // The status is OK until Shutdown or Close is called.
   bool is_closed_ = false;
   uint64_t last_number_ = 0;
-  // One timer serves all calls. Each has one entry here, which consists of a time and the call's number.
+  // One timer serves all calls. Each open call has one entry in this set: its next alarm time and its number.
   std::set<std::pair<int64_t, uint64_t>> alarms_;
   int64_t alarm_micros_ = 0;
   runtime::Timer alarm_timer_;

@@ -1,4 +1,4 @@
-// The client's logic against scripted servers in virtual time, for responses that real servers rarely give.
+// Tests the client's logic against scripted servers in virtual time, for responses that real servers rarely give.
 #include "server/kv/caller.h"
 
 #include <gmock/gmock.h>

@@ -89,7 +89,7 @@ void Contender::OnChecked(const TxnResponse& response) {
   if (!owns && !request_.waits) {
     return Abort(absl::FailedPreconditionError(absl::StrCat("'", request_.name, "' is held by another client")));
   }
-  // The response may have been delayed for longer than the lease lasts.
+  // The response may have been delayed until after the lease expired.
   if (caller_.now() >= expiry_micros_) return OnKeyLost(absl::DeadlineExceededError("the lease has expired"));
   watch_ = AwaitEvent(caller_, owns ? ownership_.key : earlier->records[0].key,
                       {.start_revision = response.revision + 1, .skip_puts = true},

@@ -64,12 +64,12 @@ class Contender final : public Activity, public std::enable_shared_from_this<Con
   const LockRequest request_;
   const LeaseEvents events_;
   const int64_t deadline_;
-  Done<Ownership> acquired_;  // It is null once it has been called.
+  Done<Ownership> acquired_;  // The callback is null once it has been called.
   Ownership ownership_;
   int64_t expiry_micros_ = 0;
   std::shared_ptr<LeaseKeeper> keeper_;
   std::shared_ptr<WatchStream> watch_;
-  runtime::Lifetime lease_lifetime_;  // It guards the callbacks that concern the current lease.
+  runtime::Lifetime lease_lifetime_;  // Guards the callbacks that concern the current lease.
   runtime::Lifetime watch_lifetime_;
   runtime::Timer deadline_timer_;
 };

@@ -57,7 +57,7 @@ class Endpoints::Remote final : private runtime::RpcHandler {
     if (response.ParseFromArray(message.data(), static_cast<int>(message.size()))) version_ = response.version();
   }
   void OnEnded(const runtime::RpcStatus& status) override {
-    // Another release may answer at this address next.
+    // Forget the server's version, because it may come back running another release.
     if (status.code == runtime::RpcCode::kUnavailable) version_.clear();
     probe_.reset();
   }

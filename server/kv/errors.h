@@ -10,7 +10,7 @@
 
 namespace lockstep::kv::internal {
 
-// Returns true if `text` is that of `error`, possibly followed by an explanation.
+// Returns true if `text` is the message of `error`, possibly followed by an explanation.
 bool IsError(std::string_view text, kvsm::Error error);
 
 // Returns true if a server returns this status only for requests that have had no effect.
@@ -20,7 +20,7 @@ bool IsTransient(const runtime::RpcStatus& status);
 // Returns true if the same request may succeed with a new token.
 bool NeedsLogin(const runtime::RpcStatus& status);
 
-// Converts the `cancel_reason` of a watch.
+// Converts the `cancel_reason` of a watch to a gRPC status.
 runtime::RpcStatus ParseCancelReason(std::string_view reason);
 absl::Status ToStatus(const runtime::RpcStatus& status);
 

@@ -14,7 +14,7 @@
 namespace lockstep::kv::internal {
 
 struct LeaseEvents {
-  // The lease lasts until this monotonic time, unless it is revoked.
+  // Called with the monotonic time until which the lease remains valid, unless it is revoked.
   std::function<void(int64_t expiry_micros)> renewed;
   // Called once when the lease is lost or the keeper is aborted.
   std::function<void(const absl::Status&)> lost;

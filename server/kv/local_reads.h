@@ -44,7 +44,8 @@ class LocalReads {
 
   Caller& caller_;
   const Source source_;
-  std::array<std::vector<Read>, 2> batches_;  // The index is 1 for serializable reads.
+  // Element 0 holds the linearizable reads, and element 1 the serializable ones.
+  std::array<std::vector<Read>, 2> batches_;
   runtime::Timer timer_;
 };
 

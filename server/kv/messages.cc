@@ -8,7 +8,7 @@ namespace {
 using etcdserverpb::RangeRequest;
 using WireCompare = etcdserverpb::Compare;
 
-// The enumerations of types.h list their values in the order of the protocol's.
+// The enumerations of types.h list their values in the same order as those of etcd's protocol.
 static_assert(static_cast<int>(SortBy::kValue) == RangeRequest::VALUE);
 static_assert(static_cast<int>(Relation::kNotEqual) == WireCompare::NOT_EQUAL);
 static_assert(static_cast<int>(Compare::Target::kLease) == WireCompare::LEASE);

@@ -15,7 +15,7 @@ void Encode(const DeleteOp& op, etcdserverpb::DeleteRangeRequest& request);
 void Encode(Transaction&& txn, etcdserverpb::TxnRequest& request);
 void Encode(const KeyRange& keys, const WatchOptions& options, etcdserverpb::WatchCreateRequest& request);
 
-// These move the keys and values out of the message.
+// The Decode functions move the keys and values out of the message.
 RangeResponse Decode(etcdserverpb::RangeResponse& response);
 PutResponse Decode(etcdserverpb::PutResponse& response);
 DeleteResponse Decode(etcdserverpb::DeleteRangeResponse& response);

@@ -88,7 +88,7 @@ void RunAuthSteps(Caller& caller, int step, const std::string& password, int64_t
     return send("/etcdserverpb.Auth/UserGrantRole", grant);
   }
   if (step == 3) return send("/etcdserverpb.Auth/AuthEnable", pb::AuthEnableRequest());
-  // This needs a login, so it fails if root existed with another password.
+  // WaitUntilReady needs a login, so it fails if the user root already existed with another password.
   WaitUntilReady(caller, deadline, std::move(done));
 }
 
@@ -158,7 +158,7 @@ void GrantLease(Caller& caller, int64_t ttl_seconds, int64_t deadline, Done<Leas
                                  });
 }
 
-// The method is a stream, which ends once the client has closed its side and has its response.
+// The keep-alive RPC is a stream, which ends once the client has closed its side and received its response.
 void RenewLease(Caller& caller, LeaseId lease, int64_t deadline, Done<LeaseInfo> done) {
   pb::LeaseKeepAliveRequest request;
   request.set_id(lease);
@@ -188,7 +188,7 @@ void RevokeLease(Caller& caller, LeaseId lease, int64_t deadline, Done<Empty> do
   request.set_id(lease);
   InvokeForEffect(caller, {"/etcdserverpb.Lease/LeaseRevoke", kRepeatable}, request, deadline,
                   [done = std::move(done)](Result<Empty> result) {
-                    // An earlier attempt may be the reason why the lease is gone.
+                    // If the lease is not found, an earlier attempt of this call may have revoked it.
                     const bool is_revoked = absl::IsNotFound(result.status()) && result.outcome() == Outcome::kUnknown;
                     is_revoked ? done(Empty()) : done(std::move(result));
                   });

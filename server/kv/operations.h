@@ -1,4 +1,5 @@
-// The operations of the key-value API that need no state of their own. server/embed/client.h documents them.
+// This file declares the operations of the key-value API that need no state of their own. server/embed/client.h
+// documents them.
 #ifndef LOCKSTEP_SERVER_KV_OPERATIONS_H_
 #define LOCKSTEP_SERVER_KV_OPERATIONS_H_
 
@@ -16,7 +17,7 @@ void Range(Caller& caller, const RangeOp& op, int64_t deadline, Done<RangeRespon
 void Put(Caller& caller, PutOp op, int64_t deadline, Done<PutResponse> done);
 void Delete(Caller& caller, const DeleteOp& op, int64_t deadline, Done<DeleteResponse> done);
 void Txn(Caller& caller, Transaction txn, int64_t deadline, Done<TxnResponse> done);
-// This form is for a transaction that does no harm if it runs twice.
+// Runs a transaction that does no harm if it runs twice, and may therefore be retried after an unknown outcome.
 void RepeatableTxn(Caller& caller, Transaction txn, int64_t deadline, Done<TxnResponse> done);
 void Compact(Caller& caller, int64_t revision, int64_t deadline, Done<Empty> done);
 

@@ -21,7 +21,7 @@ struct Failure {
   Outcome outcome = Outcome::kRefused;
 };
 
-// The value of a call that returns nothing.
+// Empty is the value of a call that returns nothing.
 struct Empty {};
 
 template <typename T>

@@ -3,7 +3,8 @@
 namespace lockstep::kv {
 namespace {
 
-// In etcd's protocol this is the smallest key, and as the end of a range it means that there is no end.
+// In etcd's protocol, a single zero byte is the smallest key. As the end of a range, it means that the range has no
+// end.
 constexpr std::string_view kZeroByte("\0", 1);
 
 }  // namespace

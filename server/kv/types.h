@@ -1,5 +1,6 @@
-// The requests and responses of the key-value API. They follow etcd's data model: every change of the store has a
-// number, its revision, and old revisions stay readable until they are compacted. Keys and values are arbitrary bytes.
+// This file defines the requests and responses of the key-value API. They follow etcd's data model: every change of the
+// store has a number, its revision, and old revisions stay readable until they are compacted. Keys and values are
+// arbitrary bytes.
 #ifndef LOCKSTEP_SERVER_KV_TYPES_H_
 #define LOCKSTEP_SERVER_KV_TYPES_H_
 
@@ -16,19 +17,19 @@ namespace lockstep::kv {
 // Zero stands for no lease.
 using LeaseId = int64_t;
 
-// One version of a key.
+// A Record is one version of a key.
 struct Record {
   std::string key;
   std::string value;
   int64_t create_revision = 0;  // The key was created at this revision.
   int64_t mod_revision = 0;     // This version was written at this revision.
-  int64_t version = 0;          // The number of writes to the key since it was created.
+  int64_t version = 0;          // Counts the writes to the key since it was created.
   LeaseId lease = 0;
 
   friend bool operator==(const Record&, const Record&) = default;
 };
 
-// A single key, to which a string converts, or an interval of keys.
+// A KeyRange selects a single key or an interval of keys. A string converts implicitly to a single key.
 class KeyRange {
  public:
   KeyRange(std::string key) : begin_(std::move(key)) {}  // NOLINT(google-explicit-constructor)
@@ -42,7 +43,7 @@ class KeyRange {
   // Selects `begin` and all later keys.
   static KeyRange From(std::string_view begin);
 
-  // These two return the fields `key` and `range_end` of etcd's protocol.
+  // The next two methods return the fields `key` and `range_end` of etcd's protocol.
   const std::string& key() const { return begin_; }
   const std::string& range_end() const { return end_; }
 
@@ -62,8 +63,8 @@ struct GetOptions {
 };
 
 struct GetResponse {
-  int64_t revision = 0;          // This is the store's revision at the time of the read.
-  std::optional<Record> record;  // It is empty if the key does not exist.
+  int64_t revision = 0;          // Holds the store's revision at the time of the read.
+  std::optional<Record> record;  // The record is empty if the key does not exist.
 };
 
 enum class SortBy : uint8_t { kKey, kVersion, kCreateRevision, kModRevision, kValue };
@@ -86,8 +87,8 @@ struct RangeOptions {
 struct RangeResponse {
   int64_t revision = 0;
   std::vector<Record> records;
-  bool more = false;  // It is true if the limit has left keys out.
-  int64_t count = 0;  // This is the number of keys in the range, regardless of the limit and the filters.
+  bool more = false;  // `more` is true if the limit has left keys out.
+  int64_t count = 0;  // Counts the keys in the range, regardless of the limit and the filters.
 };
 
 // ---- Writes.
@@ -116,8 +117,8 @@ struct DeleteResponse {
 
 enum class Relation : uint8_t { kEqual, kGreater, kLess, kNotEqual };
 
-// A condition that must hold for every key of a range. For a missing key, the version, revisions and lease count as
-// zero, and every comparison of its value is false.
+// A Compare is a condition that must hold for every key of a range. For a missing key, the version, revisions and lease
+// count as zero, and every comparison of its value is false.
 struct Compare {
   enum class Target : uint8_t { kVersion, kCreateRevision, kModRevision, kValue, kLease };
 
@@ -175,8 +176,8 @@ struct TxnResponse {
   using OpResponse = std::variant<RangeResponse, PutResponse, DeleteResponse, TxnResponse>;
 
   int64_t revision = 0;
-  bool succeeded = false;             // It is true if `then` has run.
-  std::vector<OpResponse> responses;  // There is one for each operation of the branch that has run.
+  bool succeeded = false;             // `succeeded` is true if `then` has run.
+  std::vector<OpResponse> responses;  // Holds one response for each operation of the branch that has run.
 };
 
 // ---- Watches.
@@ -195,8 +196,9 @@ struct Event {
 };
 
 struct WatchResponse {
-  int64_t revision = 0;       // The watch has delivered every event up to this revision.
-  std::vector<Event> events;  // They are in order. The events of one revision are never split between responses.
+  int64_t revision = 0;  // The watch has delivered every event up to this revision.
+  // The events are in revision order. The events of one revision are never split between responses.
+  std::vector<Event> events;
 };
 
 // ---- Leases, members and backups.
@@ -204,13 +206,13 @@ struct WatchResponse {
 struct LeaseInfo {
   LeaseId id = 0;
   int64_t ttl_seconds = 0;        // The lease was granted for this long, which may exceed what was requested.
-  int64_t remaining_seconds = 0;  // It is rounded down.
+  int64_t remaining_seconds = 0;  // The remaining time is rounded down.
   std::vector<std::string> keys;  // Only Client::InspectLease fills this in.
 };
 
 struct Member {
   uint64_t id = 0;
-  std::string name;  // It is empty until the member has started.
+  std::string name;  // The name is empty until the member has started.
   std::vector<std::string> peer_urls;
   std::vector<std::string> client_urls;
   bool is_learner = false;
@@ -218,10 +220,10 @@ struct Member {
 
 struct BackupInfo {
   uint64_t bytes = 0;
-  int64_t revision = 0;  // It is zero if the server does not report it, as etcd before 3.6.
+  int64_t revision = 0;  // The revision is zero if the server does not report it, as with etcd before 3.6.
 };
 
-// A user of a cluster that has authentication enabled.
+// Credentials identify a user of a cluster that has authentication enabled.
 struct Credentials {
   std::string user = {};
   std::string password = {};

@@ -38,7 +38,8 @@ void WatchStream::Connect() {
   etcdserverpb::WatchRequest request;
   Encode(keys_, options_, *request.mutable_create_request());
   const std::string bytes = request.SerializeAsString();
-  // A member that has lost its leader then ends the stream, so that the watch moves to one that receives updates.
+  // With `needs_leader`, a member that has lost its leader ends the stream, so that the watch moves to a member that
+  // receives updates.
   const bool needs_leader = caller_.endpoints().can_fail_over();
   rpc_ = caller_.Open(
       {.method = "/etcdserverpb.Watch/Watch", .message = bytes, .is_last = false, .has_leader = needs_leader},
@@ -99,7 +100,7 @@ void WatchStream::OnCreated(uint64_t cluster_id, int64_t revision) {
 
 void WatchStream::OnCancelled(std::string_view reason) {
   runtime::RpcStatus status = ParseCancelReason(reason);
-  // Older releases of etcd report a missing or expired token in this way.
+  // Older releases of etcd report a missing or expired token as "permission denied".
   if (IsError(status.text, kvsm::Error::kPermissionDenied) && caller_.has_credentials() &&
       !std::exchange(has_renewed_token_, true)) {
     status.text = kvsm::InfoOf(kvsm::Error::kInvalidAuthToken).text;

@@ -18,7 +18,7 @@ namespace {
 // A command adds a header of a few bytes to the request (kvsm/command.h).
 constexpr uint64_t kRequestBytesMax = FrameLimits{}.payload_bytes_max - 64;
 constexpr int64_t kQuotaBytesDefault = int64_t{2} << 30;  // This is etcd's default.
-constexpr int64_t kQuotaBytesNone = int64_t{1} << 62;     // This is effectively unlimited.
+constexpr int64_t kQuotaBytesNone = int64_t{1} << 62;     // A quota of this size is effectively unlimited.
 constexpr uint64_t kTokenSecondsMax = 365 * 24 * 3600;
 
 absl::Status Refuse(const std::string& flag, const std::string& why) {
@@ -200,7 +200,7 @@ absl::Status ReadQuota(const FlagValues& flags, Settings& settings) {
 }
 
 absl::Status ReadResponseLimit(const FlagValues& flags, Settings& settings) {
-  // Any single key must be readable.
+  // The response limit must exceed the request limit, so that any single key can be read.
   const uint64_t least = settings.request_bytes_max + 1024;
   constexpr uint64_t kMost = kResponseBytesLimit;
   const uint64_t bytes = flags.Number("max-response-bytes");

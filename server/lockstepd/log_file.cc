@@ -123,10 +123,10 @@ void LogFile::Rotate() {
 
 void LogFile::RemoveOld() const {
   const std::filesystem::path path(path_);
-  const std::string folder = path.has_parent_path() ? path.parent_path().string() : ".";
+  const std::string directory = path.has_parent_path() ? path.parent_path().string() : ".";
   std::error_code error;
   std::set<std::string, std::greater<>> old;  // The names differ only in the time, so the newest sorts first.
-  for (std::filesystem::directory_iterator at(folder, error), end; !error && at != end; at.increment(error)) {
+  for (std::filesystem::directory_iterator at(directory, error), end; !error && at != end; at.increment(error)) {
     if (IsOldName(at->path().filename().string(), path)) old.insert(at->path().string());
   }
   timespec now{};

@@ -1,4 +1,4 @@
-// Tests of the daemon as a process: systemd notifications, sandboxes, resource limits and file permissions.
+// Tests the daemon as a process: systemd notifications, sandboxes, resource limits and file permissions.
 #include <gtest/gtest.h>
 #include <linux/capability.h>
 #include <signal.h>
@@ -21,18 +21,18 @@ namespace {
 class ProcessTest : public testing::Test {
  protected:
   void SetUp() override {
-    char folder[] = "/tmp/lockstepd.XXXXXX";  // The path of a socket must be short.
-    ASSERT_NE(mkdtemp(folder), nullptr);
-    folder_ = folder;
+    char directory[] = "/tmp/lockstepd.XXXXXX";  // The path of a socket must be short.
+    ASSERT_NE(mkdtemp(directory), nullptr);
+    directory_ = directory;
   }
   void TearDown() override {
-    chmod((folder_ + "/data").c_str(), 0700);
-    std::filesystem::remove_all(folder_);
+    chmod((directory_ + "/data").c_str(), 0700);
+    std::filesystem::remove_all(directory_);
   }
 
   // Expects the daemon to become ready, which requires a synced write, and to exit cleanly on SIGTERM.
   void ExpectServes(const std::function<void()>& before = nullptr) {
-    StartedDaemon daemon(folder_, before);
+    StartedDaemon daemon(directory_, before);
     EXPECT_EQ(daemon.NextNotice(), "READY=1") << daemon.Errors();
     daemon.Signal(SIGTERM);
     EXPECT_EQ(daemon.NextNotice(), "STOPPING=1") << daemon.Errors();
@@ -40,19 +40,19 @@ class ProcessTest : public testing::Test {
   }
   // Expects the daemon to exit with an error message that contains `why`.
   void ExpectRefuses(const std::string& why, const std::function<void()>& before) {
-    StartedDaemon daemon(folder_, before);
+    StartedDaemon daemon(directory_, before);
     EXPECT_EQ(daemon.Wait(), 1) << daemon.Errors();
     EXPECT_NE(daemon.Errors().find(why), std::string::npos) << daemon.Errors();
   }
 
-  std::string folder_;
+  std::string directory_;
 };
 
 TEST_F(ProcessTest, NotifiesSystemdWhenReadyAndStopping) { ExpectServes(); }
 
 // The daemon also stops while it waits for a cluster that does not respond.
 TEST_F(ProcessTest, StopsDuringStartup) {
-  StartedDaemon daemon(folder_, nullptr, {"--initial-cluster-state=existing"});
+  StartedDaemon daemon(directory_, nullptr, {"--initial-cluster-state=existing"});
   daemon.AwaitCatchesSignals();
   daemon.Signal(SIGTERM);
   EXPECT_EQ(daemon.Wait(), 0) << daemon.Errors();
@@ -75,7 +75,8 @@ TEST_F(ProcessTest, ReportsAFileSizeLimit) {
   });
 }
 
-// A failed system call must not be mistaken for an empty directory, or the daemon would bootstrap again or advise it.
+// A failed system call must not be mistaken for an empty directory, or the daemon would bootstrap again or advise the
+// operator to do so.
 TEST_F(ProcessTest, ReportsADirectoryThatCannotBeListedOrLocked) {
   ExpectServes();
   ExpectRefuses("data/member/log: cannot list: Cannot allocate memory", [] {
@@ -90,7 +91,7 @@ TEST_F(ProcessTest, ReportsADirectoryThatCannotBeListedOrLocked) {
 
 TEST_F(ProcessTest, ReportsAnUnreadableDirectory) {
   ExpectServes();
-  ASSERT_EQ(chmod((folder_ + "/data").c_str(), 0), 0);
+  ASSERT_EQ(chmod((directory_ + "/data").c_str(), 0), 0);
   ExpectRefuses("data/restore.state: cannot be examined: Permission denied", [] {
     // Root can read everything unless it drops these capabilities.
     prctl(PR_CAPBSET_DROP, CAP_DAC_OVERRIDE);
@@ -101,22 +102,22 @@ TEST_F(ProcessTest, ReportsAnUnreadableDirectory) {
 // The files are private under any umask, and world-readable files from an earlier release are corrected.
 TEST_F(ProcessTest, FilesAreAccessibleOnlyToTheirOwner) {
   const auto expect_private = [this] {
-    for (const auto& entry : std::filesystem::recursive_directory_iterator(folder_ + "/data")) {
+    for (const auto& entry : std::filesystem::recursive_directory_iterator(directory_ + "/data")) {
       struct stat info {};
       ASSERT_EQ(stat(entry.path().c_str(), &info), 0);
       EXPECT_EQ(info.st_mode & 0777, entry.is_directory() ? 0700u : 0600u) << entry.path();
     }
     struct stat info {};
-    ASSERT_EQ(stat((folder_ + "/data").c_str(), &info), 0);
+    ASSERT_EQ(stat((directory_ + "/data").c_str(), &info), 0);
     EXPECT_EQ(info.st_mode & 0777, 0700u);
   };
   ExpectServes([] { umask(0); });
   expect_private();
-  for (const auto& entry : std::filesystem::recursive_directory_iterator(folder_ + "/data")) {
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(directory_ + "/data")) {
     if (entry.path().filename() == "member.json") continue;  // This file was always private.
     chmod(entry.path().c_str(), entry.is_directory() ? 0755 : 0644);
   }
-  chmod((folder_ + "/data").c_str(), 0755);
+  chmod((directory_ + "/data").c_str(), 0755);
   ExpectServes();
   expect_private();
 }

@@ -17,7 +17,7 @@ namespace lockstep::runtime {
 
 struct CommandLine {
   FlagValues flags;
-  // The path to restore from. It is unset if the process is to serve.
+  // Holds the path to restore from. It is unset if the process is to serve.
   std::optional<std::string> backup;
   RestoreOptions restore;
 };

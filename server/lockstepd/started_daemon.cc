@@ -47,27 +47,27 @@ int ListenForNotices(const std::string& path) {
 
 }  // namespace
 
-StartedDaemon::StartedDaemon(const std::string& folder, const std::function<void()>& before,
+StartedDaemon::StartedDaemon(const std::string& directory, const std::function<void()>& before,
                              const std::vector<std::string>& flags)
-    : folder_(folder), notices_(ListenForNotices(folder + "/notify")) {
+    : directory_(directory), notices_(ListenForNotices(directory + "/notify")) {
   const std::string client = FreePort();
   const std::string peer = FreePort();
   pid_ = fork();
   LOCKSTEP_CHECK(pid_ >= 0);
   if (pid_ > 0) return;
-  setenv("NOTIFY_SOCKET", (folder + "/notify").c_str(), 1);
-  dup2(open((folder + "/errors").c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600), STDERR_FILENO);
+  setenv("NOTIFY_SOCKET", (directory + "/notify").c_str(), 1);
+  dup2(open((directory + "/errors").c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600), STDERR_FILENO);
   if (before != nullptr) before();
   std::vector<std::string> arguments{"lockstepd",
                                      "--name=m1",
-                                     absl::StrCat("--data-dir=", folder, "/data"),
+                                     absl::StrCat("--data-dir=", directory, "/data"),
                                      "--listen-client-urls=" + client,
                                      "--advertise-client-urls=" + client,
                                      "--listen-peer-urls=" + peer,
                                      "--initial-advertise-peer-urls=" + peer,
                                      "--initial-cluster=m1=" + peer};
   arguments.insert(arguments.end(), flags.begin(), flags.end());
-  std::vector<char*> pointers(arguments.size() + 1);  // The last one stays null.
+  std::vector<char*> pointers(arguments.size() + 1);  // The last pointer stays null to end the list.
   std::transform(arguments.begin(), arguments.end(), pointers.begin(), [](std::string& text) { return text.data(); });
   execv("server/lockstepd/lockstepd", pointers.data());
   _exit(127);
@@ -107,7 +107,7 @@ int StartedDaemon::Wait() {
 }
 
 std::string StartedDaemon::Errors() const {
-  std::ifstream file(folder_ + "/errors");
+  std::ifstream file(directory_ + "/errors");
   return {std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
 }
 

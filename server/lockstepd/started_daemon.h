@@ -12,9 +12,9 @@ namespace lockstep::runtime {
 
 class StartedDaemon {
  public:
-  // The daemon keeps its data in `folder`/data and writes its stderr to `folder`/errors. `before` runs in the child
-  // process before exec. `flags` are added to those of the single-member cluster.
-  explicit StartedDaemon(const std::string& folder, const std::function<void()>& before = nullptr,
+  // The daemon keeps its data in `directory`/data and writes its stderr to `directory`/errors. `before` runs in the
+  // child process before exec. `flags` are added to those of the single-member cluster.
+  explicit StartedDaemon(const std::string& directory, const std::function<void()>& before = nullptr,
                          const std::vector<std::string>& flags = {});
   // Kills the daemon if it is still running.
   ~StartedDaemon();
@@ -31,7 +31,7 @@ class StartedDaemon {
   std::string Errors() const;
 
  private:
-  const std::string folder_;
+  const std::string directory_;
   const int notices_;
   pid_t pid_ = -1;
 };

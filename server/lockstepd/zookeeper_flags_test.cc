@@ -97,7 +97,7 @@ TEST(ZooKeeperFlagsTest, AFlagWithoutAPortIsReported) {
 }
 
 TEST(ZooKeeperFlagsTest, AnErrorNamesTheFlag) {
-  // The last argument of each case is the wrong one.
+  // In each case, the last argument is the invalid one.
   const std::vector<std::string> cases[] = {
       {"--zookeeper-client-port=65536"},
       {"--zookeeper-client-port=-1"},

@@ -18,7 +18,8 @@ class EtcdState;
 
 // These objects must outlive the source that is opened with them.
 struct RestoreContext {
-  // The data directory, after BeginRestore. Temporary files go into its restore directory.
+  // `files` is rooted at the data directory, on which BeginRestore has run. Temporary files go into its restore
+  // directory.
   Files& files;
   RestoreProgress& progress;
   const LogLines& log;
@@ -30,7 +31,7 @@ struct RestoreContext {
 absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadBackup(const std::string& path, BboltInput input,
                                                            bool skip_hash_check, const RestoreContext& context);
 
-// Opens a database of etcd that has no SHA-256 at its end. The errors are the same.
+// Opens an etcd database that has no SHA-256 at its end. Errors: DataLoss; those of the files.
 absl::StatusOr<std::unique_ptr<EtcdState>> ReadEtcdDatabase(const std::string& path, BboltInput input,
                                                             const RestoreContext& context);
 

@@ -12,7 +12,7 @@ namespace lockstep::runtime {
 
 void BootstrapMonitor::OnFounding(const absl::Status& status) {
   if (status.ok()) {
-    apart_.clear();
+    why_unavailable_.clear();
     return log_.Info("all founders have met: this member takes part");
   }
   env_.scheduler().RunAfter(0, lifetime_.Guard([this, status] { ReportMissingFounders(status); }));
@@ -21,7 +21,7 @@ void BootstrapMonitor::OnFounding(const absl::Status& status) {
 void BootstrapMonitor::ReportMissingFounders(const absl::Status& why) {
   const NodeStatus node = status_();
   const bool takes_part = node.founding.ok();
-  if (!takes_part) apart_ = std::string(why.message());
+  if (!takes_part) why_unavailable_ = std::string(why.message());
   if (!absl::IsUnavailable(why)) {
     return log_.Warn("a founder is refused", {{"why", std::string(why.message())}});
   }
@@ -32,12 +32,12 @@ void BootstrapMonitor::ReportMissingFounders(const absl::Status& why) {
     names.push_back(founder.name.empty() ? book_.NameOf(NodeOf(founder.id)) : founder.name);
   }
   const std::string awaited = absl::StrJoin(names, ",");
-  apart_ = absl::StrCat("this cluster has not formed yet: waiting for ", awaited);
+  why_unavailable_ = absl::StrCat("this cluster has not formed yet: waiting for ", awaited);
   log_.Info("waiting for founders", {{"members", awaited}, {"why", std::string(why.message())}});
 }
 
 std::string BootstrapMonitor::apart() const {
-  return env_.clock().ReadMonotonic().micros > wait_deadline_micros_ ? apart_ : "";
+  return env_.clock().ReadMonotonic().micros > wait_deadline_micros_ ? why_unavailable_ : "";
 }
 
 }  // namespace lockstep::runtime

@@ -48,7 +48,7 @@ class BootstrapMonitor {
   const std::function<NodeStatus()> status_;
   const int64_t wait_deadline_micros_;
   Lifetime lifetime_;
-  std::string apart_;  // Empty if the node participates or has not reported yet.
+  std::string why_unavailable_;  // The reason is empty if the node participates or has not reported yet.
 };
 
 }  // namespace lockstep::runtime

@@ -12,7 +12,7 @@ constexpr int64_t kWarnedDays = 14;
 
 void CertificateMonitor::Begin() {
   timer_.Set(kDaySeconds * 1'000'000, [this] { Begin(); });
-  for (const auto& [whom, expiry] : shown_) {
+  for (const auto& [whom, expiry] : certificates_) {
     if (expiry == nullptr) continue;
     const int64_t left = expiry() - env_.clock().ReadWallMillis() / 1000;
     if (left > kWarnedDays * kDaySeconds) continue;
@@ -22,7 +22,7 @@ void CertificateMonitor::Begin() {
 
 void CertificateMonitor::AddMetrics(MetricsText& metrics) const {
   metrics.Gauge("lockstep_certificate_expiry_timestamp_seconds", "When this member's certificate expires.");
-  for (const auto& [whom, expiry] : shown_) {
+  for (const auto& [whom, expiry] : certificates_) {
     if (expiry != nullptr) metrics.Value(static_cast<double>(expiry()), {{"to", whom}});
   }
 }

@@ -17,11 +17,11 @@ namespace lockstep::runtime {
 class CertificateMonitor {
  public:
   // Pairs each audience (clients or peers) with the expiry of its certificate, which is null if it uses no TLS.
-  using Shown = std::vector<std::pair<std::string, CertificateExpiry>>;
+  using Certificates = std::vector<std::pair<std::string, CertificateExpiry>>;
 
   // All references must outlive this object.
-  CertificateMonitor(MemberEnvironment& env, const LogLines& log, Shown shown)
-      : env_(env), log_(log), shown_(std::move(shown)), timer_(env.scheduler()) {}
+  CertificateMonitor(MemberEnvironment& env, const LogLines& log, Certificates certificates)
+      : env_(env), log_(log), certificates_(std::move(certificates)), timer_(env.scheduler()) {}
 
   // Starts the daily check.
   void Begin();
@@ -30,7 +30,7 @@ class CertificateMonitor {
  private:
   MemberEnvironment& env_;
   const LogLines& log_;
-  const Shown shown_;
+  const Certificates certificates_;
   Timer timer_;
 };
 

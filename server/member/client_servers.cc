@@ -10,7 +10,7 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr size_t kRequestOverheadBytes = 512 << 10;  // The same as in etcd.
+constexpr size_t kRequestOverheadBytes = 512 << 10;  // etcd allows the same overhead.
 // While accepting new clients is paused, connections that have been idle for this long are closed.
 constexpr int64_t kIdleTimeoutWhenFullMicros = 10'000'000;
 

@@ -42,14 +42,15 @@ class ClientServers {
 
   // Returns the address actually bound for `address` from the settings. The two differ if the configured port is 0.
   const std::string& BoundAddress(const std::string& address) const { return bound_addresses_.at(address); }
-  // Return the bound "host:port" of the plain and of the TLS port for ZooKeeper's clients, or "" if it is not open.
+  // The next two methods return the bound "host:port" of the plain and of the TLS port for ZooKeeper's clients, or ""
+  // if that port is not open.
   std::string zookeeper_address() const { return zookeeper_ == nullptr ? "" : zookeeper_->address(); }
   std::string secure_zookeeper_address() const {
     return secure_zookeeper_ == nullptr ? "" : secure_zookeeper_->address();
   }
   // Returns the number of open client connections.
   size_t connections() const { return client_server_->connections(); }
-  // Returns the use of the client port's BufferBudget.
+  // Returns the usage statistics of the client port's BufferBudget.
   BufferStatistics buffer_statistics() const { return client_server_->buffer_statistics(); }
   // Returns the client service, with its methods and call counters.
   const HttpService& service() const { return client_service_; }

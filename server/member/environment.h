@@ -65,10 +65,10 @@ struct PeerNetwork {
 struct ClientNetworks {
   struct Port {
     std::unique_ptr<Network> network;
-    bool is_encrypted = false;  // True if the port serves only TLS clients.
+    bool is_encrypted = false;  // If true, the port serves only TLS clients.
   };
 
-  std::map<std::string, Port> ports;  // There is one for each client and metrics address of the settings.
+  std::map<std::string, Port> ports;  // Holds one port for each client and metrics address of the settings.
   // Each of these two networks is set if the corresponding address in Settings::zookeeper is set.
   std::unique_ptr<Network> zookeeper;
   std::unique_ptr<Network> secure_zookeeper;
@@ -76,21 +76,22 @@ struct ClientNetworks {
 };
 
 struct ClientPortEvents {
-  // A client's certificate was refused.
+  // Called when a client's certificate has been refused.
   std::function<void()> refused;
-  // No client is accepted for the next `micros`.
+  // Called when the port stops accepting clients for the next `micros` microseconds.
   std::function<void(const absl::Status& why, int64_t micros)> paused;
 };
 
-// The objects that a member's node uses. All of them must outlive the node.
+// NodeParts holds the objects that a member's node uses. All of them must outlive the node.
 struct NodeParts {
   StateMachine& machine;
   NodeObserver& observer;
-  // Returns the network that the node uses, on top of the one for peers.
+  // Returns the network that the node uses, which wraps the given peer network.
   std::function<std::unique_ptr<Network>(Network&)> wrap_network;
 };
 
-// A started Group with the files, lock and network that it runs on. The destructor shuts it down cleanly.
+// RunningNode is a started Group with the files, lock and network that it runs on. The destructor shuts it down
+// cleanly.
 class RunningNode {
  public:
   virtual ~RunningNode() = default;

@@ -92,7 +92,7 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ReplayEtcdWal(EtcdState& databas
         "write before it records the commit. If this member was cut off from the others, import one of them instead",
         {{"commit-index", absl::StrCat(wal->commit_index())}, {"last-index", absl::StrCat(last_index)}});
   }
-  // The image shares ownership of the state, and the state of the storage.
+  // The image shares ownership of the state, and the state shares ownership of the storage.
   return machine.Freeze();
 }
 

@@ -17,9 +17,9 @@ namespace lockstep::runtime {
 
 struct EtcdReplay {
   std::string wal_directory;
-  std::vector<std::string> file_names;  // All file names in that directory, in any order.
+  std::vector<std::string> file_names;  // Lists all file names in the WAL directory, in any order.
   std::function<absl::StatusOr<std::string>(const std::string& path)> read_file;
-  // The state is built here. Null selects the memory engine.
+  // The state is built in this storage. Null selects the memory engine.
   std::shared_ptr<kvsm::Storage> scratch;
   // Waits for about 100 ms. It is called while `scratch` applies backpressure.
   std::function<void()> back_off;

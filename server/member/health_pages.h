@@ -32,7 +32,7 @@ class HealthPages {
   // Returns false if the path is not a health endpoint. Otherwise responds, possibly later, and returns true.
   bool Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& reply);
 
-  // Return the numbers of successful and failed /health requests.
+  // The next two methods return the numbers of successful and of failed /health requests.
   uint64_t successes() const { return successes_; }
   uint64_t failures() const { return failures_; }
 

@@ -1,6 +1,7 @@
 // Introduction determines the identity of a member that has no member file, by asking the others for their /members.
 //
-// A founder asks once, to find out whether it has taken part before. A member that joins asks until a page lists it.
+// A member that bootstraps a cluster asks once, to find out whether it has taken part before. A member that joins asks
+// until a page lists it.
 #ifndef LOCKSTEP_SERVER_MEMBER_INTRODUCTION_H_
 #define LOCKSTEP_SERVER_MEMBER_INTRODUCTION_H_
 
@@ -51,8 +52,8 @@ class Introduction {
   int attempts_ = 0;
   std::vector<std::unique_ptr<HttpGet>> requests_;
   size_t open_requests_ = 0;
-  std::vector<MembersPage> pages_;  // The responses of the current attempt.
-  std::string errors_;              // The errors of the current attempt's failed requests.
+  std::vector<MembersPage> pages_;  // Collects the responses of the current attempt.
+  std::string errors_;              // Collects the errors of the current attempt's failed requests.
   absl::Status last_refusal_;
   Timer timer_;
 };

@@ -10,13 +10,13 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr const char* kFolder = "/keys";
-// `keys/` is renamed to this before its removal, so that a partly removed database is never opened.
+constexpr const char* kKeysDirectory = "/keys";
+// `keys/` gets this name before its removal, so that a partly removed database is never opened.
 constexpr const char* kGone = "/keys.gone";
 
 kvsm::DiskOptions MakeOptions(MemberEnvironment& env, const Settings& settings, const LogLines& log) {
   kvsm::DiskOptions options;
-  options.folder = settings.data_dir + kFolder;
+  options.folder = settings.data_dir + kKeysDirectory;
   if (settings.keeps_on_disk) options.cache_bytes = settings.cache_bytes;
   options.failed = [&env, &log](const absl::Status& why) {
     log.Error("storage engine error; shutting down", {{"why", std::string(why.message())}});
@@ -30,10 +30,10 @@ absl::Status SaveKeys(MemberEnvironment& env, const Settings& settings, const Me
   auto database = env.OpenEngine(MakeOptions(env, settings, log));
   if (!database.ok()) return database.status();
   KvMachine machine(*std::move(database));
-  const std::string folder = settings.data_dir + "/member";
-  auto files = env.OpenDirectory(folder);
+  const std::string directory = settings.data_dir + "/member";
+  auto files = env.OpenDirectory(directory);
   if (!files.ok()) return files.status();
-  const auto lock = env.LockDirectory(folder);
+  const auto lock = env.LockDirectory(directory);
   if (!lock.ok()) return lock.status();
   const DataDirectoryOptions options{.identity = {record.cluster_id, 0, record.self},
                                      .segment_bytes = settings.segment_bytes};
@@ -50,10 +50,10 @@ absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> OpenKeys(MemberEnvironment& 
   return env.OpenEngine(std::move(options));
 }
 
-std::string KeysFolder(const Settings& settings) { return settings.data_dir + kFolder; }
+std::string KeysDirectory(const Settings& settings) { return settings.data_dir + kKeysDirectory; }
 
 absl::StatusOr<bool> HasKeys(MemberEnvironment& env, const Settings& settings, const LogLines& log) {
-  auto exists = env.Exists(KeysFolder(settings));
+  auto exists = env.Exists(KeysDirectory(settings));
   if (!exists.ok() || !*exists) return exists;
   const auto database = env.OpenEngine(MakeOptions(env, settings, log));
   if (!database.ok()) return database.status();
@@ -65,7 +65,7 @@ absl::Status SaveKeysAsSnapshot(MemberEnvironment& env, const Settings& settings
   log.Info("saving the disk engine's state as a snapshot before removing it");
   const absl::Status status = SaveKeys(env, settings, record, log);
   if (status.ok()) return status;
-  return absl::Status(status.code(), absl::StrCat(KeysFolder(settings), ": ", std::string(status.message())));
+  return absl::Status(status.code(), absl::StrCat(KeysDirectory(settings), ": ", std::string(status.message())));
 }
 
 absl::Status RemoveRetiredKeys(MemberEnvironment& env, const Settings& settings) {
@@ -77,7 +77,7 @@ absl::Status RemoveKeys(MemberEnvironment& env, const Settings& settings) {
   if (!status.ok()) return status;
   auto files = env.OpenDirectory(settings.data_dir);
   if (!files.ok()) return files.status();
-  status = (*files)->Rename(kFolder + 1, kGone + 1);
+  status = (*files)->Rename(kKeysDirectory + 1, kGone + 1);
   if (status.ok()) status = (*files)->SyncDirectory("");
   return status.ok() ? RemoveRetiredKeys(env, settings) : status;
 }

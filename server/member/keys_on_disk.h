@@ -23,7 +23,7 @@ namespace lockstep::runtime {
 absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> OpenKeys(MemberEnvironment& env, const Settings& settings,
                                                              const LogLines& log);
 
-std::string KeysFolder(const Settings& settings);
+std::string KeysDirectory(const Settings& settings);
 // Returns true if `keys/` holds a state. It changes nothing there.
 absl::StatusOr<bool> HasKeys(MemberEnvironment& env, const Settings& settings, const LogLines& log);
 

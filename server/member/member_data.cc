@@ -15,15 +15,16 @@ namespace {
 
 // Returns the identity in `member/` if that node may have voted or stored entries.
 absl::StatusOr<std::optional<LogIdentity>> FindUsedNode(MemberEnvironment& env, const Settings& settings) {
-  const std::string folder = settings.data_dir + "/member";
-  const auto exists = env.Exists(folder);
+  const std::string directory = settings.data_dir + "/member";
+  const auto exists = env.Exists(directory);
   if (!exists.ok()) return exists.status();
   if (!*exists) return std::optional<LogIdentity>();
-  const auto files = env.OpenDirectory(folder);
+  const auto files = env.OpenDirectory(directory);
   if (!files.ok()) return files.status();
   auto identity = FindUsedIdentity(**files);
   if (identity.ok()) return identity;
-  return absl::Status(identity.status().code(), absl::StrCat(folder, ": ", std::string(identity.status().message())));
+  return absl::Status(identity.status().code(),
+                      absl::StrCat(directory, ": ", std::string(identity.status().message())));
 }
 
 // An earlier process may have died between renaming a file and syncing the directory. This start must not build on a
@@ -33,7 +34,8 @@ absl::Status SyncDataDirectory(MemberEnvironment& env, const Settings& settings)
   return files.ok() ? (*files)->SyncDirectory("") : files.status();
 }
 
-// Refuses a directory that has lost some of its parts. The rest would otherwise be taken for a new member's.
+// Refuses a directory that has lost some of its parts. It would otherwise be mistaken for the directory of a new
+// member.
 absl::Status CheckComplete(MemberEnvironment& env, const Settings& settings, const LogLines& log) {
   const auto record = ReadMemberFile(env, settings.data_dir);
   if (!record.ok()) return record.status();
@@ -107,7 +109,7 @@ absl::Status MemberData::LoadIdentity() {
   settings_ = WithRecord(settings_, record_);
   // A new cluster starts from a snapshot, because the state on disk carries the old cluster's identity.
   const bool changes_cluster = (settings_.forces_new_cluster && !record_.was_forced) || record_.next_cluster_id != 0;
-  const auto has_keys = env_.Exists(KeysFolder(settings_));
+  const auto has_keys = env_.Exists(KeysDirectory(settings_));
   if (!has_keys.ok()) return has_keys.status();
   if (*has_keys && (changes_cluster || !settings_.keeps_on_disk)) {
     // If the node has never taken part, CheckComplete has found `keys/` empty, and `member/` may not exist yet.
@@ -123,7 +125,7 @@ absl::Status MemberData::LoadIdentity() {
 
 absl::Status MemberData::OpenEngine() {
   if (!settings_.keeps_on_disk) return absl::OkStatus();
-  const auto existed = env_.Exists(KeysFolder(settings_));
+  const auto existed = env_.Exists(KeysDirectory(settings_));
   if (!existed.ok()) return existed.status();
   auto disk = OpenKeys(env_, settings_, log_);
   if (!disk.ok()) return disk.status();

@@ -97,9 +97,9 @@ void MemberMonitor::ForgetLater(NodeId member) {
   }));
 }
 
-// The table changes before the configuration does. Until a configuration without this member is committed, the others
-// may be unable to elect a leader without it, so it stays however long that takes. The last delay lets it respond to
-// the client that requested the removal.
+// The member table changes before the Raft configuration does. Until a configuration without this member is committed,
+// the others may be unable to elect a leader without it, so it keeps running however long that takes. One more delay
+// then lets it respond to the client that requested the removal.
 void MemberMonitor::LeaveWhenRemoved() {
   const State& state = node_.state();
   const bool is_committed =
@@ -117,7 +117,7 @@ void MemberMonitor::Begin() {
   ask_timer_.Set(kAskEveryMicros, [this] { Begin(); });
   if (has_failed_to_store_ || awaits_departure_) UpdateAddresses();
   if (services_.figures().has_leader) return;
-  peers_.TellWhatIsMissing(node_.state().log.configuration().configuration, book_.record().self);
+  peers_.LogUnreachableVoters(node_.state().log.configuration().configuration, book_.record().self);
   if (members_request_ == nullptr) AskWhetherMember();
 }
 

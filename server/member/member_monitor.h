@@ -59,10 +59,11 @@ class MemberMonitor {
   Group& node_;
   const std::function<void(const absl::Status&)> removed_;
   Lifetime lifetime_;
-  bool was_listed_ = false;            // True once this member has appeared in the member table.
-  bool is_removal_confirmed_ = false;  // True once another member has reported this one's removal.
-  bool has_failed_to_store_ = false;   // True while the member file may lack addresses that `book_` has.
-  bool awaits_departure_ = false;      // True while an address is kept for a member that has left only the table.
+  bool was_listed_ = false;            // The flag is set once this member has appeared in the member table.
+  bool is_removal_confirmed_ = false;  // The flag is set once another member has reported this one's removal.
+  bool has_failed_to_store_ = false;   // If true, the member file may lack addresses that `book_` has.
+  // If true, an address is kept for a member that has left the member table but not yet the Raft configuration.
+  bool awaits_departure_ = false;
   std::unique_ptr<HttpGet> members_request_;
   Timer ask_timer_;
   Timer leave_timer_;

@@ -4,8 +4,9 @@
 //     waits for the                          only for a new
 //     other restored members                 member
 //
-// This is the only assembly: lockstepd runs it on a PosixEnvironment, and sim/member on a simulated one. It never
-// blocks to wait for other members, so several servers can share one scheduler. Destroying it is safe at any step.
+// No other code assembles a member: lockstepd runs this class on a PosixEnvironment, and sim/member on a simulated one.
+// It never blocks to wait for other members, so several servers can share one scheduler. Destroying it is safe at any
+// step.
 #ifndef LOCKSTEP_SERVER_MEMBER_MEMBER_SERVER_H_
 #define LOCKSTEP_SERVER_MEMBER_MEMBER_SERVER_H_
 
@@ -23,13 +24,14 @@ class Daemon;
 
 class MemberServer {
  public:
-  // All three must be set, and none may destroy the server.
+  // All three callbacks must be set, and none may destroy the server.
   struct Callbacks {
     // Called once, possibly within Start: with OK when the member listens, or with the reason why it cannot.
     std::function<void(const absl::Status&)> started;
-    // The member has caught up with a leader and serves clients.
+    // Called when the member has caught up with a leader and serves clients.
     std::function<void()> ready;
-    // A started member cannot go on and should be destroyed. The code is Cancelled if it was removed from the cluster.
+    // Called when a started member cannot continue and should be destroyed. The code is Cancelled if the member was
+    // removed from the cluster.
     std::function<void(const absl::Status&)> stopped;
   };
 
@@ -39,7 +41,8 @@ class MemberServer {
   MemberServer(const MemberServer&) = delete;
   MemberServer& operator=(const MemberServer&) = delete;
 
-  // Goes as far as it can without waiting for other members, and continues in tasks of the scheduler. Call it once.
+  // Runs the startup as far as possible without waiting for other members, and continues it in tasks of the scheduler.
+  // Call it once.
   void Start();
   // Hands leadership over, lets open calls finish, and calls `done` within a few seconds. Requires: daemon() is set.
   void Shutdown(std::function<void()> done);
@@ -62,7 +65,7 @@ class MemberServer {
   const LogLines& log_;
   const Callbacks callbacks_;
   SeldomLines seldom_;
-  std::unique_ptr<Startup> startup_;  // Null before and after the start.
+  std::unique_ptr<Startup> startup_;  // The pointer is null before and after the startup.
   std::unique_ptr<Daemon> daemon_;
 };
 

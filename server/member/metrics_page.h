@@ -23,7 +23,7 @@ class ZooKeeperPort;
 
 class MetricsPage {
  public:
-  // The objects from which the metrics are read.
+  // Sources holds the objects from which the metrics are read.
   struct Sources {
     const MemberEnvironment& env;
     const Settings& settings;
@@ -35,7 +35,7 @@ class MetricsPage {
     const ClientServers& clients;
     const CertificateMonitor& certificates;
     const HealthPages& health;
-    const ZooKeeperPort* zookeeper = nullptr;  // It is null if the member has no ZooKeeper address.
+    const ZooKeeperPort* zookeeper = nullptr;  // The port is null if the member has no ZooKeeper address.
   };
 
   // All sources must outlive this object.

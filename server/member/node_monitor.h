@@ -29,7 +29,7 @@ class NodeMonitor final : public NodeObserver {
   NodeMonitor(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom, const MemberBook& book,
               Services& services, BootstrapMonitor& founding, std::function<void(const absl::Status&)> stopped);
 
-  // None of these may call the node.
+  // None of the following callbacks may call the node.
   void OnStep(const Input& input, const State& state, const EffectSink& effects) override;
   void OnRoleChanged(const effect::RoleChanged& changed) override;
   void OnConfigurationChanged(const ConfigurationEntry& configuration) override;
@@ -60,7 +60,7 @@ class NodeMonitor final : public NodeObserver {
   WriteTimes write_times_;
   RoundTrips round_trips_;
   SnapshotMonitor snapshots_;
-  NodeId leader_;  // The last known leader.
+  NodeId leader_;  // Identifies the last known leader.
   uint64_t leader_changes_ = 0;
   uint64_t refused_ = 0;
 };

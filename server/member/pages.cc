@@ -20,13 +20,15 @@ bool HasReplayedAsLeader(const State& state) {
          state.log.TermAt(state.applied_index) == state.current_term;
 }
 
-// A member that asks whether it has been removed names itself in the query, and exits if the page shows its removal. So
-// it stays on the page until the configuration without it is committed.
-void KeepAskerIfNeeded(const State& state, const std::string& query, MembersPage& page) {
+// Adds the requesting member back to `page` if the cluster may still need it. A member that asks whether it has been
+// removed names itself in the query, and exits if the page shows its removal. So it must stay on the page until the
+// configuration without it is committed.
+void KeepRequesterIfNeeded(const State& state, const std::string& query, MembersPage& page) {
   constexpr std::string_view kPrefix = "member=";
-  uint64_t asker = 0;
-  if (!query.starts_with(kPrefix) || !absl::SimpleAtoi(query.substr(kPrefix.size()), &asker)) return;
-  if (ShowsRemoval(page, asker) && MayBeNeeded(state, NodeOf(asker))) page.members.emplace_back().id = asker;
+  uint64_t requester = 0;
+  if (!query.starts_with(kPrefix) || !absl::SimpleAtoi(query.substr(kPrefix.size()), &requester)) return;
+  if (ShowsRemoval(page, requester) && MayBeNeeded(state, NodeOf(requester)))
+    page.members.emplace_back().id = requester;
 }
 
 }  // namespace
@@ -72,7 +74,7 @@ void Pages::Serve(const HttpRequest& request, const std::shared_ptr<HttpReply>& 
   }
   if (request.path == "/members") {
     MembersPage page = ListMembers();
-    KeepAskerIfNeeded(node_.state(), request.query, page);
+    KeepRequesterIfNeeded(node_.state(), request.query, page);
     return done({.content_type = "application/json", .body = EncodeMembersPage(page)});
   }
   if (request.path.starts_with("/recording")) {

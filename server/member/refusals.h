@@ -1,8 +1,8 @@
 // Refuses or delays the calls that a member cannot serve in its current state.
 //
 // As in etcd, a learner serves only status requests, snapshots and serializable reads. A member that waits for the
-// other founders serves only status requests. Requests for the member list wait until the member table exists, because
-// an empty list would look like a cluster without members.
+// others to bootstrap the cluster serves only status requests. Requests for the member list wait until the member table
+// exists, because an empty list would look like a cluster without members.
 #ifndef LOCKSTEP_SERVER_MEMBER_REFUSALS_H_
 #define LOCKSTEP_SERVER_MEMBER_REFUSALS_H_
 

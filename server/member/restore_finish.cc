@@ -117,7 +117,7 @@ absl::Status CheckNothingStaged(MemberEnvironment& env, const std::string& direc
                                                     " is missing: put it back, or restore into an empty directory"));
 }
 
-// Returns the result of FinishRestore where nothing has to be waited for.
+// Converts `status` to the result of FinishRestore for a restore that needs no waiting: the error, or else null.
 absl::StatusOr<std::unique_ptr<PendingRestore>> Finished(const absl::Status& status) {
   if (!status.ok()) return status;
   return nullptr;
@@ -172,7 +172,7 @@ absl::StatusOr<std::unique_ptr<PendingRestore>> FinishRestore(MemberEnvironment&
   }
 
   if (!plan->founding.formed && settings.forces_new_cluster) {
-    // This member goes on alone. The id is provisional, because --force-new-cluster draws another one.
+    // This member continues alone. The cluster id is provisional, because --force-new-cluster draws another one.
     plan->founding.disks = {{plan->self, plan->founding.disk}};
     plan->founding.formed = true;
     if (absl::Status status = SavePlan(files, *plan); !status.ok()) return status;

@@ -16,7 +16,8 @@
 
 namespace lockstep::runtime {
 
-// A restored member that waits for the others. Destroying it stops the wait, and the next start resumes it.
+// PendingRestore represents a restored member's wait for the others. Destroying it stops the wait, and the next start
+// resumes it.
 class PendingRestore {
  public:
   virtual ~PendingRestore() = default;

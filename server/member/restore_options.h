@@ -1,4 +1,4 @@
-// The options of a restore (restore.h).
+// RestoreOptions configures a restore (restore.h).
 #ifndef LOCKSTEP_SERVER_MEMBER_RESTORE_OPTIONS_H_
 #define LOCKSTEP_SERVER_MEMBER_RESTORE_OPTIONS_H_
 
@@ -8,11 +8,11 @@
 namespace lockstep::runtime {
 
 struct RestoreOptions {
-  // If this is positive, the restore adds it to the revision and compacts the state at the result.
+  // If this number is positive, the restore adds it to the revision and compacts the state at the new revision.
   int64_t bump_revision = 0;
   // Accepts a backup whose SHA-256 is missing or wrong.
   bool skip_hash_check = false;
-  // This is ZooKeeper's dataLogDir, for an import of its dataDir. It is empty if the dataDir has the transaction log.
+  // Names ZooKeeper's dataLogDir, for an import of its dataDir. It is empty if the dataDir holds the transaction log.
   std::string zookeeper_data_log_dir{};
 };
 

@@ -18,7 +18,8 @@ class RestoreProgress {
   // `clock` and `log` must outlive this object.
   RestoreProgress(const Clock& clock, const LogLines& log) : clock_(clock), log_(log) {}
 
-  // Reports that `step`, a string literal, has handled `bytes` of at most `total_bytes`. A total of 0 is unknown.
+  // Reports that `step`, a string literal, has handled `bytes` of at most `total_bytes`. A total of 0 means that the
+  // total is unknown.
   void Report(std::string_view step, uint64_t bytes, uint64_t total_bytes = 0) {
     const int64_t now = clock_.ReadMonotonic().micros;
     int64_t& next = next_micros_.try_emplace(step, now).first->second;
@@ -37,7 +38,7 @@ class RestoreProgress {
 
   const Clock& clock_;
   const LogLines& log_;
-  std::map<std::string_view, int64_t> next_micros_;  // The time of each step's next line.
+  std::map<std::string_view, int64_t> next_micros_;  // Maps each step to the time of its next log line.
 };
 
 }  // namespace lockstep::runtime

@@ -1,4 +1,5 @@
-// ServiceMonitor logs the events of the services, records what a restart must know, and stops the member if it must.
+// ServiceMonitor logs the events of the services, records durably that the state has users or znodes, and stops the
+// member at an unsupported command.
 #ifndef LOCKSTEP_SERVER_MEMBER_SERVICE_MONITOR_H_
 #define LOCKSTEP_SERVER_MEMBER_SERVICE_MONITOR_H_
 

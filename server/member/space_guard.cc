@@ -13,7 +13,7 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr int64_t kPollMicros = 1'000'000;
-// If every member's disk is full, leadership moves on at most this often per member.
+// A member tries to transfer leadership at most once in this interval, which matters if every member's disk is full.
 constexpr int64_t kHandOverIntervalMicros = 5'000'000;
 
 bool HasPut(const etcdserverpb::TxnRequest& txn) {

@@ -51,7 +51,8 @@ class SpaceGuard final : public Consensus {
   const State& state() const override { return node_.state(); }
 
  private:
-  // Retries refused writes and logs changes, periodically.
+  // Runs periodically to retry the writes that the disk has refused, and to log when the disk fills up or has space
+  // again.
   void Poll();
   // Starts a leadership transfer, unless one was tried recently or no other voter is active.
   void MaybeHandOver();

@@ -19,9 +19,9 @@ namespace {
 std::string Hexadecimal(uint64_t number) { return absl::StrFormat("%x", number); }
 
 // Gives locked access to the node's directory while no node is running.
-class NodeFolder {
+class NodeDirectory {
  public:
-  NodeFolder(MemberEnvironment& env, const Settings& settings)
+  NodeDirectory(MemberEnvironment& env, const Settings& settings)
       : env_(env), path_(settings.data_dir + "/member"), segment_bytes_(settings.segment_bytes) {}
 
   absl::Status Open() {
@@ -35,7 +35,7 @@ class NodeFolder {
   }
   absl::StatusOr<ClusterId> cluster() { return FindCluster(*files_); }
 
-  // Returns the position of the last entry that is taken over.
+  // Converts the node's files to the new cluster, and returns the position of the last log entry that is carried over.
   absl::StatusOr<LogPosition> TakeOver(const MemberRecord& record, std::vector<std::string> commands) {
     DataDirectoryOptions options;
     options.segment_bytes = segment_bytes_;
@@ -97,7 +97,7 @@ absl::Status ForceNewCluster(MemberEnvironment& env, const Settings& settings, c
                      " holds no member's files: start the member that still has its data, with its --data-dir"));
   }
   if (!is_asked && record.next_cluster_id == 0) {
-    // The flag is absent, so its next use takes effect again.
+    // This start has no --force-new-cluster, so clear `was_forced` to let the next use of the flag take effect.
     return std::exchange(record.was_forced, false) ? WriteMemberFile(env, settings.data_dir, record) : absl::OkStatus();
   }
   if (record.was_forced) {
@@ -106,10 +106,10 @@ absl::Status ForceNewCluster(MemberEnvironment& env, const Settings& settings, c
         "command line. Should a majority be lost again, start once without it, and then with it");
     return absl::OkStatus();
   }
-  NodeFolder folder(env, settings);
-  if (absl::Status status = folder.Open(); !status.ok()) return status;
+  NodeDirectory directory(env, settings);
+  if (absl::Status status = directory.Open(); !status.ok()) return status;
   if (record.next_cluster_id != 0) {
-    const auto found = folder.cluster();
+    const auto found = directory.cluster();
     if (!found.ok()) return found.status();
     if (*found == record.next_cluster_id) return Adopt(env, settings, record);
     if (!is_asked) {
@@ -117,10 +117,10 @@ absl::Status ForceNewCluster(MemberEnvironment& env, const Settings& settings, c
       return WriteMemberFile(env, settings.data_dir, record);
     }
   }
-  record.next_cluster_id = folder.Draw();
+  record.next_cluster_id = directory.Draw();
   if (absl::Status status = WriteMemberFile(env, settings.data_dir, record); !status.ok()) return status;
   const std::string others = NamesOfOthers(record);
-  const auto last = folder.TakeOver(record, {OnlyMemberCommand(settings, record.self)});
+  const auto last = directory.TakeOver(record, {OnlyMemberCommand(settings, record.self)});
   if (!last.ok()) return last.status();
   log.Warn(
       "--force-new-cluster: this member goes on alone, as a new cluster, with everything that its log holds. What "

@@ -11,7 +11,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// The lease of a server's sessions outlasts an election, and its connections outlast several.
+// The server's session lease is long enough to survive an election. Its connections survive several elections.
 constexpr int64_t kElectionTimeoutsPerLease = 2;
 constexpr int64_t kElectionTimeoutsPerCutOff = 4;
 
@@ -45,7 +45,7 @@ absl::StatusOr<std::unique_ptr<ZooKeeperPort>> ZooKeeperPort::Open(const Member&
   zookeeper::Options options = ServerOptionsOf(member.settings);
   if (absl::Status status = zookeeper::CheckOptions(options); !status.ok()) return status;
   std::unique_ptr<ZooKeeperPort> port(new ZooKeeperPort(member));
-  // Connections arrive in later tasks, when the server exists.
+  // The server does not exist yet, but connections arrive only in later tasks, when it does.
   const auto accept = [raw = port.get()](std::unique_ptr<Connection> connection) {
     raw->server_->Accept(std::move(connection));
   };

@@ -48,7 +48,7 @@ class ZooKeeperPort final : public zookeeper::Replica {
   void Shutdown() { server_->Shutdown(); }
   zookeeper::ServerStatistics statistics() const { return server_->statistics(); }
 
-  // zookeeper::Replica implementation.
+  // The following methods implement zookeeper::Replica.
   const znodes::State* state() const override { return member_.machine.state()->znodes(); }
   zookeeper::ReplicaStatus status() const override;
   void Submit(std::string batch, std::function<void(bool is_applied)> done) override;

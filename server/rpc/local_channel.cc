@@ -66,7 +66,7 @@ class LocalChannel::UnaryCall final : public Call {
   }
 
  private:
-  // This is the server's side, which may outlive the client's.
+  // Exchange is the server's side of a unary call, which may outlive the client's side.
   struct Exchange final : RpcCall {
     Exchange(Call& call, RpcMetadata given) : client(&call), request_metadata(std::move(given)) {}
 
@@ -82,7 +82,7 @@ class LocalChannel::UnaryCall final : public Call {
       client->MarkReady();
     }
 
-    Call* client;  // It is null once the client has gone.
+    Call* client;  // The pointer is null once the client has gone.
     const RpcMetadata request_metadata;
     std::optional<std::string> response;
     std::optional<RpcStatus> status;

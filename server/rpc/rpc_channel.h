@@ -13,13 +13,13 @@
 
 namespace lockstep::runtime {
 
-// The views need to last only until RpcChannel::Open returns.
+// The string views of a request must stay valid only until RpcChannel::Open returns.
 struct RpcRequest {
   std::string_view method;
-  std::string_view message;    // This is the first message of the call.
+  std::string_view message;    // Holds the first message of the call.
   bool is_last = true;         // If false, the client may send more messages.
-  std::string_view token;      // See RpcMetadata.
-  bool has_leader = false;     // See RpcMetadata.
+  std::string_view token;      // Holds the auth token, if there is one (see RpcMetadata).
+  bool has_leader = false;     // If true, the call fails while the server knows no leader (see RpcMetadata).
   int64_t timeout_micros = 0;  // If nonzero, this timeout is sent to the server. The channel does not enforce it.
 };
 
@@ -27,7 +27,7 @@ class RpcHandler {
  public:
   virtual ~RpcHandler() = default;
   virtual void OnMessage(std::string_view message) = 0;
-  // This is the last notification of a call.
+  // Called when the call has ended. No notification follows it.
   virtual void OnEnded(const RpcStatus& status) = 0;
 };
 

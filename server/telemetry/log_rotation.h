@@ -9,7 +9,7 @@ namespace lockstep::runtime {
 
 struct LogRotation {
   uint64_t bytes_max = 0;   // A file is rotated at this size.
-  int64_t days_max = 0;     // Older files are removed. Zero means no limit.
+  int64_t days_max = 0;     // Files older than this are removed. Zero means no limit.
   size_t files_max = 0;     // At most this many rotated files are kept. Zero means no limit.
   bool local_time = false;  // If true, the names of rotated files use the local time, and not UTC.
 };

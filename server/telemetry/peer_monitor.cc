@@ -29,7 +29,7 @@ void PeerMonitor::OnDisconnected(NodeId peer, const absl::Status& why, bool was_
   if (logged) its.logged_up = false;
 }
 
-void PeerMonitor::TellWhatIsMissing(const Configuration& configuration, NodeId self) {
+void PeerMonitor::LogUnreachableVoters(const Configuration& configuration, NodeId self) {
   const auto is_missing = [&](NodeId id) {
     const auto at = peers_.find(id);
     return id != self && at != peers_.end() && at->second.reach == Reach::kDown;

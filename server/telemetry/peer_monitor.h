@@ -30,7 +30,7 @@ class PeerMonitor {
   void Forget(NodeId peer) { peers_.erase(peer); }
 
   // Logs the unreachable voters if they prevent a quorum. Call it while no leader is known.
-  void TellWhatIsMissing(const Configuration& configuration, NodeId self);
+  void LogUnreachableVoters(const Configuration& configuration, NodeId self);
 
   // Adds the connection, traffic and round-trip metrics of each peer, under etcd's names.
   void AddMetrics(MetricsText& metrics, NodeId self, const std::map<NodeId, PeerTraffic>& traffic,
@@ -42,16 +42,16 @@ class PeerMonitor {
   enum class Reach : uint8_t { kUnknown, kUp, kDown };
   struct Peer {
     Reach reach = Reach::kUnknown;
-    // True if the log last reported the peer as connected. Every logged loss is followed by a logged reconnection.
+    // If true, the log last reported the peer as connected. Every logged loss is followed by a logged reconnection.
     bool logged_up = false;
     uint64_t losses = 0;
-    uint64_t failures = 0;  // Lost connections plus failed attempts to connect.
+    uint64_t failures = 0;  // Counts lost connections and failed attempts to connect.
   };
 
   const LogLines& log_;
   SeldomLines& seldom_;
   const NameOf name_of_;
-  std::map<NodeId, Peer> peers_;  // The peers for which a connection was ever attempted.
+  std::map<NodeId, Peer> peers_;  // Holds every peer for which a connection was ever attempted.
 };
 
 }  // namespace lockstep::runtime

@@ -84,7 +84,7 @@ TEST_F(PeerMonitorTest, ExportsPeerMetrics) {
 }
 
 TEST_F(PeerMonitorTest, LogsTheVotersMissingForAQuorum) {
-  const auto ask = [this] { watch.TellWhatIsMissing(three, self); };
+  const auto ask = [this] { watch.LogUnreachableVoters(three, self); };
   EXPECT_EQ(Lines(ask), "") << "nobody has been called yet";
   watch.OnDisconnected({2, 0}, Refused(), false);
   EXPECT_EQ(Lines(ask), "") << "two of three are enough";

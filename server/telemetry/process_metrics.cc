@@ -1,4 +1,4 @@
-// The metrics that Linux reports about this process. The simulator does not run this file.
+// This file collects the metrics that Linux reports about this process. The simulator does not run it.
 #include <dirent.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -19,11 +19,11 @@ double Seconds(const timeval& time) {
 }
 
 int CountOpenFiles() {
-  DIR* folder = opendir("/proc/self/fd");
-  if (folder == nullptr) return 0;
+  DIR* directory = opendir("/proc/self/fd");
+  if (directory == nullptr) return 0;
   int count = 0;
-  while (readdir(folder) != nullptr) ++count;
-  closedir(folder);
+  while (readdir(directory) != nullptr) ++count;
+  closedir(directory);
   return count - 3;  // The listing includes ".", ".." and the descriptor that reads it.
 }
 

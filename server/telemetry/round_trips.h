@@ -39,7 +39,7 @@ class RoundTrips {
     uint64_t number = 0;
     int64_t begun_micros = 0;
   };
-  static constexpr size_t kOpenMax = 64;  // The maximum number of unanswered heartbeats tracked per peer.
+  static constexpr size_t kOpenMax = 64;  // At most this many unanswered heartbeats are tracked per peer.
 
   void OnSend(NodeId dest, uint64_t round) {
     std::deque<Round>& open = open_[dest];

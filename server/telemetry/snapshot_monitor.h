@@ -25,7 +25,7 @@ class SnapshotMonitor {
   const LogLines& log_;
   SeldomLines& seldom_;
   const std::function<std::string(NodeId)> name_of_;
-  int64_t begun_micros_ = 0;  // The arrival time of the first chunk of the incoming snapshot.
+  int64_t begun_micros_ = 0;  // Holds the arrival time of the first chunk of the incoming snapshot.
   uint64_t bytes_ = 0;
 };
 

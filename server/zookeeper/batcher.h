@@ -18,8 +18,8 @@ namespace lockstep::zookeeper {
 
 class Batcher {
  public:
-  // `on_lost` is called in a task of its own. Records in the batches up to `sequence` that have not been applied yet
-  // may never be, and must be added again or given up.
+  // An OnLost callback runs in a task of its own. Records in the batches up to `sequence` that have not been applied
+  // yet may never be applied, and must be added again or abandoned.
   using OnLost = std::function<void(int64_t sequence)>;
 
   // The references must outlive the batcher. `owner` is random and not 0.

@@ -72,7 +72,7 @@ class Channel final : private runtime::ConnectionHandler {
   runtime::BufferCharge charge_;
   std::string partial_frame_;
   std::string output_;
-  size_t flushed_bytes_ = 0;  // The value of the connection's unsent_bytes() when it was last read.
+  size_t flushed_bytes_ = 0;  // Holds the last value that was read from the connection's unsent_bytes().
   bool has_first_bytes_ = false;
   bool ignores_input_ = false;
 };

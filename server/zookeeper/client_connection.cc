@@ -299,7 +299,7 @@ void ClientConnection::Resume() {
     channel_.output() = context_.owner.RunCommand(command_);
     Drain(absl::OkStatus());
   }
-  // The charge tells the budget what has been sent, which may end the backpressure.
+  // Charging the channel tells the buffer budget how much has been sent, which may end the backpressure.
   if (stage_ == Stage::kClosed || !channel_.Charge(queue_.bytes())) return;
   Advance();
   if (is_shutting_down_ && stage_ < Stage::kDraining && queue_.empty()) Drain(absl::OkStatus());

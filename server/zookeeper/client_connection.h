@@ -3,7 +3,8 @@
 //     kAccepted --> [kCatchingUp] --> kOpening --> kServing --> kDraining --> kClosed
 //         `--> kCommand ------------------------------------------^
 //
-// If the outcome of a write cannot be learned, the connection is closed. It never reports a timeout and goes on.
+// If the outcome of a write cannot be learned, the connection is closed. It never reports a timeout and then keeps
+// serving.
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_CLIENT_CONNECTION_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_CLIENT_CONNECTION_H_
 
@@ -110,7 +111,7 @@ class ClientConnection final : private Channel::Handler {
   Traffic traffic_;
 
   Stage stage_ = Stage::kAccepted;
-  int64_t deadline_micros_;  // It applies in every stage but kServing.
+  int64_t deadline_micros_;  // The deadline applies in every stage but kServing.
   std::string command_;
   absl::Status drain_reason_;
 
@@ -119,9 +120,9 @@ class ClientConnection final : private Channel::Handler {
   bool has_read_only_flag_ = false;
   znodes::Zxid last_zxid_seen_ = 0;
   int64_t open_batch_ = 0;
-  int64_t epoch_ = 0;  // This is 0 until the session has been opened, and again after the client has closed it.
+  int64_t epoch_ = 0;  // The epoch is 0 until the session has been opened, and again after the client has closed it.
 
-  // The syncs are numbered as they arrive. One AwaitFresh covers all that have arrived before it.
+  // Sync requests are numbered as they arrive. One call of AwaitFresh covers all syncs that have arrived before it.
   int64_t last_sync_ = 0;
   int64_t last_awaited_sync_ = 0;
   int64_t last_fresh_sync_ = 0;

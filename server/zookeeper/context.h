@@ -18,7 +18,7 @@
 
 namespace lockstep::zookeeper {
 
-// None of these methods calls the connection within the call.
+// No method of a ConnectionOwner calls back into the connection before it returns.
 class ConnectionOwner {
  public:
   virtual ~ConnectionOwner() = default;
@@ -28,8 +28,8 @@ class ConnectionOwner {
   // Returns the output of a four-letter word. Requires: the state is not in a transaction.
   virtual std::string RunCommand(std::string_view word) = 0;
 
-  // Asks for a call of ClientConnection::Resume in a later task, when the server has its lease again, or when the state
-  // has completed its transaction.
+  // The next three methods ask for a call of ClientConnection::Resume: in a later task, when the server has its lease
+  // again, and when the state has completed its transaction, respectively.
   virtual void ResumeSoon(ConnectionId connection) = 0;
   virtual void ResumeWithLease(ConnectionId connection) = 0;
   virtual void ResumeAfterTransaction(ConnectionId connection) = 0;

@@ -27,7 +27,7 @@ class Credentials {
   // that no ACL names. Errors: Unauthenticated if the scheme is unknown or the limit is reached.
   absl::Status Login(std::string_view scheme, std::string_view secret, std::string_view super_digest);
 
-  // Both results are valid until the next login.
+  // The results of identities() and encoded() are valid until the next login.
   znodes::Identities identities() const { return identities_; }
   std::string_view encoded() const { return encoded_; }
 
@@ -35,7 +35,7 @@ class Credentials {
   void Add(const znodes::Id& id);
 
   std::string encoded_;
-  std::vector<znodes::Id> identities_;  // They point into encoded_.
+  std::vector<znodes::Id> identities_;  // The identities point into `encoded_`.
 };
 
 // Returns the host of "host:port", without the brackets of an IPv6 address.

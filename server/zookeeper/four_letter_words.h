@@ -15,7 +15,7 @@ namespace lockstep::zookeeper {
 struct ConnectionSummary {
   ConnectionId id = 0;
   std::string_view address;
-  znodes::SessionId session = 0;  // This is 0 if the connection has no session.
+  znodes::SessionId session = 0;  // The id is 0 if the connection has no session.
   int32_t timeout_millis = 0;
   int64_t accepted_wall_millis = 0;
   size_t requests_in_flight = 0;

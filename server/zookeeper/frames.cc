@@ -19,7 +19,7 @@ void PatchLength(size_t offset, std::string& out) {
 std::optional<ConnectRequest> DecodeConnectRequest(std::string_view frame) {
   znodes::JuteReader in(frame);
   ConnectRequest request;
-  in.Int();  // ZooKeeper accepts every protocol version.
+  in.Int();  // Skip the protocol version, because ZooKeeper accepts any.
   request.last_zxid_seen = in.Long();
   request.timeout_millis = in.Int();
   request.session = in.Long();

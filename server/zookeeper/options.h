@@ -14,9 +14,9 @@ struct Options {
   int32_t session_timeout_millis_min = 4'000;
   int32_t session_timeout_millis_max = 40'000;
 
-  // The server responds only while it has committed a batch within this time, so the log proves that its sessions are
-  // alive. If the server crashes, its sessions expire up to this much later than their timeout. A shorter lease costs
-  // more log entries on an idle server (four for each lease period), and delays responses during elections.
+  // The server responds only if it has committed a batch within the last `lease_millis`, so the log proves that its
+  // sessions are alive. If the server crashes, its sessions expire up to this much later than their timeout. A shorter
+  // lease costs more log entries on an idle server (four for each lease period), and delays responses during elections.
   int32_t lease_millis = 2'000;
   // The server closes its connections once its lease has lapsed for this long. Use a few election timeouts, so that
   // connections survive an election.
@@ -38,7 +38,7 @@ struct Options {
   size_t connections_max = 1 << 16;
   size_t connections_per_address_max = 0;
 
-  // These are the enabled four-letter words, or "*" for all of them. "srvr" is always enabled.
+  // Lists the enabled four-letter words, or "*" for all of them. "srvr" is always enabled.
   std::vector<std::string> four_letter_words;
   // A client that logs in as this digest identity ("user:base64(sha1(user:password))") passes every permission check.
   std::string super_digest;

@@ -18,9 +18,10 @@ class OwnedSessions {
   struct Session {
     int64_t epoch = 0;
     int64_t timeout_micros = 0;
-    ConnectionId connection = 0;  // This is the connection that began the epoch. It may have been closed.
+    // Identifies the connection that began the session's current epoch. It may have been closed.
+    ConnectionId connection = 0;
     int64_t deadline_micros = 0;
-    bool is_expiring = false;  // An Expire record has been submitted.
+    bool is_expiring = false;  // If true, an Expire record has been submitted.
   };
 
   bool empty() const { return sessions_.empty(); }
@@ -37,9 +38,10 @@ class OwnedSessions {
   // Gives every session a full timeout, because its client may have been unable to reach the cluster.
   void TouchAll(int64_t now_micros);
 
-  // Visits each session whose deadline has passed. It is visited again after `retry_micros` if it is still here.
-  // One call visits at most kExpiredPerCallMax, so that a mass expiry does not delay the renewal of the lease.
+  // ExpireDue visits at most this many sessions in one call, so that a mass expiry does not delay the renewal of the
+  // server's lease.
   static constexpr size_t kExpiredPerCallMax = 1000;
+  // Calls `expire` for each session whose deadline has passed, and again after `retry_micros` if the session remains.
   void ExpireDue(int64_t now_micros, int64_t retry_micros,
                  absl::FunctionRef<void(znodes::SessionId id, const Session& session)> expire);
 

@@ -16,10 +16,10 @@ struct ReplicaStatus {
   // If this is not empty, the server refuses new connections at once, and reports the text as the reason. Examples are
   // a missing leader and a cluster version that does not allow znodes.
   std::string why_unavailable;
-  // The member's data is known to be wrong, so the server also closes the connections that it has.
+  // If true, the member's data is known to be wrong, so the server also closes its existing connections.
   bool is_corrupt = false;
   Mode mode = Mode::kFollower;
-  uint64_t server_id = 0;  // This is the N of the member's "server.N" line in /zookeeper/config.
+  uint64_t server_id = 0;  // Holds the N of the member's "server.N" line in /zookeeper/config.
 };
 
 // All calls are made on the scheduler's thread. Submit and AwaitFresh are never called from within a callback of the
@@ -28,7 +28,8 @@ class Replica {
  public:
   virtual ~Replica() = default;
 
-  // Returns the member's current state. It is null until the first batch has been applied, unless one was restored.
+  // Returns the member's current state. It is null until the first batch has been applied, unless a state with znodes
+  // was restored.
   virtual const znodes::State* state() const = 0;
   virtual ReplicaStatus status() const = 0;
 

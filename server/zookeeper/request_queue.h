@@ -2,7 +2,7 @@
 //
 // Responses leave in the order of the requests. A read sees the session's earlier writes and none of its later ones, so
 // it runs when the write before it has been applied. A later write may be submitted before then, but the read must then
-// run at that very moment, even under backpressure. That costs memory, so writes pass only a few reads.
+// run immediately, even under backpressure. That costs memory, so writes pass only a few reads.
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_REQUEST_QUEUE_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_REQUEST_QUEUE_H_
 
@@ -19,12 +19,12 @@ namespace lockstep::zookeeper {
 struct QueuedRequest {
   int32_t xid = 0;
   znodes::OpCode op = znodes::OpCode::kPing;
-  znodes::Error refusal = znodes::Error::kOk;  // If this is an error, the request is answered with it.
+  znodes::Error refusal = znodes::Error::kOk;  // If this code is not kOk, the request is answered with it.
   std::string body;
   int64_t received_micros = 0;
   // A write gets its number when it is first submitted. A sync gets one when it arrives.
   int64_t number = 0;
-  int64_t batch = 0;  // A write was last submitted in the batch with this sequence number.
+  int64_t batch = 0;  // For a write, this is the sequence number of the batch in which it was last submitted.
 
   bool is_write() const;
 };
@@ -54,10 +54,10 @@ class RequestQueue {
  private:
   std::deque<QueuedRequest> requests_;
   size_t bytes_ = 0;
-  size_t submitted_ = 0;     // This counts the requests up to and including the last submitted write.
-  size_t passed_reads_ = 0;  // The number of non-writes among those `submitted_` requests.
+  size_t submitted_ = 0;     // Counts the requests up to and including the last submitted write.
+  size_t passed_reads_ = 0;  // Counts the requests before the last submitted write that are not writes.
   int64_t last_write_number_ = 0;
-  bool is_closing_ = false;  // A closeSession has been submitted.
+  bool is_closing_ = false;  // If true, a closeSession has been submitted.
 };
 
 }  // namespace lockstep::zookeeper

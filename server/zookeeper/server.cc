@@ -56,7 +56,7 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   void Shutdown();
   ServerStatistics statistics() const;
 
-  // These implement znodes::Observer.
+  // The following methods implement znodes::Observer.
   bool OnBatch(const znodes::BatchHeader& header) override;
   void OnOpen(znodes::OwnerId owner, const znodes::Open& open, int64_t epoch) override;
   void OnChange(const znodes::Change& change) override;
@@ -64,7 +64,7 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   void OnSessionEnded(znodes::SessionId session) override;
 
  private:
-  // These implement ConnectionOwner.
+  // The following methods implement ConnectionOwner.
   std::string WhyUnavailable() const override;
   std::string RunCommand(std::string_view word) override;
   void ResumeSoon(ConnectionId connection) override;
@@ -101,9 +101,9 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   std::set<ConnectionId> awaiting_transaction_;
   std::vector<ConnectionId> removed_;
 
-  // Set while the server needs its lease but lacks it. The value is the time at which it closes its connections.
+  // While the server needs its lease but lacks it, this field holds the time at which it closes its connections.
   std::optional<int64_t> cut_off_micros_;
-  bool needed_lease_ = false;  // True if the server needed its lease at the previous tick.
+  bool needed_lease_ = false;  // If true, the server needed its lease at the previous tick.
   bool is_shut_down_ = false;
   int64_t connections_dropped_ = 0;
   int64_t sessions_expired_ = 0;
@@ -207,7 +207,7 @@ void Server::Parts::Shutdown() {
   for (const auto& [id, connection] : connections_) connection->Shutdown();
 }
 
-// ---- What the state applies.
+// ---- Commands that the state applies.
 
 bool Server::Parts::OnBatch(const znodes::BatchHeader& header) {
   if (header.owner != context_.batcher.owner()) return false;
@@ -257,7 +257,7 @@ void Server::Parts::OnSessionEnded(znodes::SessionId session) {
     if (owned->is_expiring) ++sessions_expired_;
     sessions_.Remove(session);
   }
-  // The next slice could end in the next session's transaction, so the waiting reads must run now.
+  // The next slice of work could pause in the middle of ending another session, so the waiting reads must run now.
   ResumeAfterTransaction();
 }
 

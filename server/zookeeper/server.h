@@ -27,8 +27,9 @@ struct ServerStatistics {
   // The remaining fields count from the server's start.
   int64_t packets_received = 0;
   int64_t packets_sent = 0;
-  int64_t connections_dropped = 0;  // The server has closed these for one of the reasons that it reports.
-  int64_t sessions_expired = 0;     // These are the sessions that this server has expired.
+  // Counts the connections that the server has closed for a reason that it passes to the DropReporter.
+  int64_t connections_dropped = 0;
+  int64_t sessions_expired = 0;  // Counts the sessions that this server has expired.
 };
 
 // Returns InvalidArgument, naming the option, if the server cannot run with `options`.

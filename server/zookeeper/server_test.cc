@@ -194,7 +194,7 @@ TEST(ZooKeeperServerTest, SyncHoldsLaterRequestsUntilTheStateIsFresh) {
   client->Send(Make(OpCode::kSync, "/"));
   client->Send(Make(OpCode::kCreate, "/a"));
   test.Run();
-  // This one arrives after the first AwaitFresh, so it needs another.
+  // The second sync arrives after the first AwaitFresh, so it needs another AwaitFresh.
   client->Send(Make(OpCode::kSync, "/"));
   test.Run();
   EXPECT_THAT(Received(*client), IsEmpty());
@@ -223,7 +223,7 @@ TEST(ZooKeeperServerTest, AnyRequestKeepsASessionAliveAndSilenceEndsIt) {
   test.Run(600);
   EXPECT_FALSE(test.tree.Find("/e").has_value());
   EXPECT_EQ(test.server.statistics().sessions_expired, 1);
-  // A server without sessions leaves the log alone.
+  // A server without sessions submits no batches.
   const int batches = test.batches_applied;
   test.Run(10'000);
   EXPECT_EQ(test.batches_applied, batches);
@@ -278,7 +278,7 @@ TEST(ZooKeeperServerTest, SnapshotClosesConnectionsAndTheirSessionsStillExpire) 
   EXPECT_EQ(test.tree.statistics().sessions, 0);
 }
 
-TEST(ZooKeeperServerTest, ReadsNeverSeeHalfASessionEndWhilePingsGoOn) {
+TEST(ZooKeeperServerTest, ReadsNeverSeeHalfASessionEndWhilePingsContinue) {
   TestServer test;
   const auto owner = test.Open(), reader = test.Open(), pinger = test.Open();
   for (int i = 0; i < 3000; ++i) owner->Send(Ephemeral("/e" + std::to_string(i)));

@@ -25,13 +25,13 @@ struct Traffic {
   }
 
   int64_t packets_received = 0;
-  int64_t packets_sent = 0;  // These are the responses and the events.
+  int64_t packets_sent = 0;  // Counts both responses and watch events.
   int64_t responses = 0;
   int64_t latency_millis_min = 0;
   int64_t latency_millis_max = 0;
   int64_t latency_millis_sum = 0;
 
-  // These describe the last response. Only a connection sets all of them.
+  // The remaining fields describe the last response. Only the Traffic of a connection sets all of them.
   int64_t last_latency_millis = 0;
   std::optional<znodes::OpCode> last_op;
   int32_t last_xid = 0;  // The reserved, negative xids are not recorded.

@@ -61,7 +61,7 @@ void WatchTable::Remove(ConnectionId connection, std::string_view path, WatchMod
   if (watcher->second.paths.empty()) watchers_.erase(watcher);
   bytes_ -= BytesOf(path);
   --watch_count_;
-  // This comes last, because `path` may point into the key.
+  // The entries of `paths_` are erased last, because `path` may point into their key.
   watched->second.erase(watch);
   if (watched->second.empty()) paths_.erase(watched);
 }

@@ -21,8 +21,9 @@ using ConnectionId = int64_t;
 
 // A connection can have any combination of these modes on one path.
 using WatchModes = uint8_t;
-inline constexpr WatchModes kWatchData = 1;      // It fires once, when the node is created, changed or deleted.
-inline constexpr WatchModes kWatchChildren = 2;  // It fires once, when the node's children change or it is deleted.
+inline constexpr WatchModes kWatchData = 1;  // The watch fires once, when the node is created, changed or deleted.
+// The watch fires once, when the node's children change or the node is deleted.
+inline constexpr WatchModes kWatchChildren = 2;
 inline constexpr WatchModes kWatchPersistent = 4;
 inline constexpr WatchModes kWatchRecursive = 8;
 inline constexpr WatchModes kWatchAny = 15;
@@ -53,7 +54,7 @@ class WatchTable {
  private:
   using Paths = std::map<std::string, std::map<ConnectionId, WatchModes>, std::less<>>;
   struct Watcher {
-    std::set<std::string_view> paths;  // They point into the keys of paths_.
+    std::set<std::string_view> paths;  // The views point into the keys of `paths_`.
     size_t bytes = 0;
   };
 
@@ -65,7 +66,8 @@ class WatchTable {
   std::map<ConnectionId, Watcher> watchers_;
   size_t bytes_ = 0;
   size_t watch_count_ = 0;
-  // This counts the recursive watches by the length of their path, so that an event looks up few of its ancestors.
+  // Counts the recursive watches by the length of their path, so that an event needs to look up only a few ancestors of
+  // its path.
   std::map<size_t, size_t> recursive_lengths_;
 };
 

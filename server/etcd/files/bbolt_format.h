@@ -1,5 +1,5 @@
-// The parts of bbolt's file format (version 2) that the reader and the writer share. All numbers are little-endian, and
-// the diagram gives their sizes in bytes.
+// This file defines the parts of bbolt's file format (version 2) that the reader and the writer share. All numbers are
+// little-endian, and the diagram gives their sizes in bytes.
 //
 //     page      | number 8 | kind 2 | entries 2 | overflow pages 4 | entries ... | keys and values ... |
 //     leaf      an entry: | flags 4 | offset 4 | key bytes 4 | value bytes 4 |
@@ -28,11 +28,11 @@ inline constexpr uint16_t kLeaf = 2;
 inline constexpr uint16_t kHeader = 4;
 inline constexpr uint16_t kFreeList = 16;
 
-inline constexpr uint32_t kIsBucket = 1;  // The entry flag that marks a bucket.
+inline constexpr uint32_t kIsBucket = 1;  // This flag marks an entry as a bucket.
 
 inline constexpr uint32_t kMagic = 0xed0cdaed;
 inline constexpr uint32_t kVersion = 2;
-// The number of bytes of a header, after the page head, that its checksum covers. The checksum follows them.
+// A header's checksum covers this many bytes after the page head, and is stored directly after them.
 inline constexpr size_t kChecksummedBytes = 56;
 
 // Returns the 64-bit FNV-1a hash of `bytes`.

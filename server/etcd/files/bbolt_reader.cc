@@ -42,7 +42,7 @@ BboltInput BboltInput::Of(std::string_view bytes) {
 }
 
 bool BboltReader::IsOne(std::string_view bytes) {
-  // One of the headers may be damaged.
+  // Either of the two headers may be damaged, so one valid header is enough.
   if (PageBytesAt(bytes, 0) != 0) return true;
   for (size_t size = kPageBytesMin; size <= kPageBytesMax; size *= 2) {
     if (PageBytesAt(bytes, size) == size) return true;
@@ -123,7 +123,8 @@ void BboltReader::Cursor::Enter(uint64_t page) {
   if (At<uint64_t>(bytes, 0) != page) return Fail(page, "the page header has the wrong page number");
   const uint64_t further = At<uint32_t>(bytes, 12);
   if (further >= pages - page) return Fail(page, "the node extends past the end of the file");
-  // The limit covers the whole path, so that a damaged file cannot make a cursor hold many large nodes.
+  // kNodeBytesMax limits all nodes from the root to the leaf together, so that a damaged file cannot make a cursor hold
+  // many large nodes.
   uint64_t held = (further + 1) * page_bytes;
   for (const Place& place : path_) held += place.bytes.size();
   if (held > kNodeBytesMax) return Fail(page, "the node is larger than 256 MiB");

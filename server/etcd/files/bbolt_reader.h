@@ -21,7 +21,7 @@
 
 namespace lockstep::runtime {
 
-// Random access to the first `size` bytes of a file.
+// BboltInput gives random access to the first `size` bytes of a file.
 struct BboltInput {
   // Returns an input that reads `bytes`, which must outlive it.
   static BboltInput Of(std::string_view bytes);
@@ -67,7 +67,7 @@ class BboltReader {
 
     const BboltReader* file_;
     std::vector<Place> path_;
-    // The number of pages entered. Entering more pages than the file has proves a cycle.
+    // Counts the pages that the cursor has entered. Entering more pages than the file has proves a cycle.
     uint64_t entered_ = 0;
     bool has_key_ = false;
     std::string key_;

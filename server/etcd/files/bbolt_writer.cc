@@ -42,7 +42,7 @@ std::string BboltHeaders(uint64_t root, uint64_t pages) {
     AppendLittle(header, uint64_t{0});
     AppendLittle(header, kBboltFirstPage - 1);
     AppendLittle(header, pages);
-    AppendLittle(header, page);  // The transaction id.
+    AppendLittle(header, page);  // The page number doubles as the transaction id.
     front += header;
     AppendLittle(front, bbolt::SumOf(header));
     Pad(front, begin);

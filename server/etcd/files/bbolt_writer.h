@@ -52,7 +52,7 @@ class BboltTree {
     uint32_t key = 0;
     uint32_t value = 0;
   };
-  using Level = std::deque<Child>;  // The nodes of one level, each with its first key.
+  using Level = std::deque<Child>;  // A Level lists the nodes at one depth of the tree, each with its first key.
 
   // Returns true if a leaf that holds `entries` entries of `bytes` bytes in total has no room for `more` bytes.
   static bool IsFull(size_t entries, size_t bytes, size_t more);
@@ -64,17 +64,17 @@ class BboltTree {
 
   const bool of_buckets_;
   std::vector<Level> levels_;        // The leaves come first, and the root last.
-  std::deque<uint32_t> leaf_pages_;  // The page count of each leaf, until Place is called.
-  size_t entries_ = 0;               // The number of entries in the leaf being planned.
-  size_t bytes_ = 0;                 // The total size of their keys and values.
+  std::deque<uint32_t> leaf_pages_;  // Holds the page count of each leaf, until Place is called.
+  size_t entries_ = 0;               // Counts the entries in the leaf that is being planned.
+  size_t bytes_ = 0;                 // Sums the sizes of the keys and values in the leaf that is being planned.
   uint64_t root_ = 0;
 
-  size_t leaf_ = 0;  // The index of the next leaf to write.
+  size_t leaf_ = 0;  // Holds the index of the next leaf to write.
   std::vector<Sizes> sizes_;
   std::string data_;
-  size_t level_ = 1;  // The level of the next branch to write.
+  size_t level_ = 1;  // Holds the level of the next branch to write.
   size_t branch_ = 0;
-  size_t child_ = 0;  // The first child of the next branch to write.
+  size_t child_ = 0;  // Holds the index of the first child of the next branch to write.
 };
 
 }  // namespace lockstep::runtime

@@ -14,7 +14,7 @@ namespace {
 
 using Entries = std::vector<std::pair<std::string, std::string>>;
 
-// The allocator rounds a key up to a multiple of this.
+// The allocator rounds the size of a key up to a multiple of this many bytes.
 constexpr size_t kAllocationBytes = 16;
 // One step of the heapsort takes this many units of work, since it misses the CPU's cache several times.
 constexpr uint64_t kUnitsPerSortStep = 4;
@@ -276,7 +276,7 @@ void EtcdBackup::ForgetFirst() {
 }
 
 void EtcdBackup::PlanBase(const kvsm::Slice& slice) {
-  // A window that holds the whole base is kept for writing.
+  // If the window holds the whole base, the writing pass reuses it instead of scanning the base again.
   const bool is_whole = window_first_ == Place() && !window_end_.has_value();
   while (next_base_ < base_.size()) {
     if (slice.is_over()) return;
@@ -290,7 +290,7 @@ void EtcdBackup::PlanBase(const kvsm::Slice& slice) {
     }
   }
   if (window_end_.has_value()) return BeginWindow(*window_end_, Part::kPlanBase);
-  // WriteBase finds an empty window, and continues with the one that starts here.
+  // WriteBase will find an empty window, and will then index the next window from the start of the base.
   if (!is_whole) window_end_ = Place();
   part_ = Part::kPlanChanges;
 }

@@ -27,7 +27,7 @@ namespace lockstep::runtime {
 
 class EtcdBackup final : public SnapshotSource {
  public:
-  // This much index holds about two million keys of 30 bytes.
+  // An index of this size holds about two million keys of 30 bytes.
   static constexpr size_t kIndexBytesDefault = 128 << 20;
 
   // Backs up the state as it is now. The index of the base uses about `index_bytes_max` bytes of memory at most.
@@ -37,7 +37,7 @@ class EtcdBackup final : public SnapshotSource {
   EtcdBackup& operator=(const EtcdBackup&) = delete;
 
   bool Seek() override;
-  // Returns at least the output of one slice of work.
+  // Returns the next bytes of the file: at least the output of one slice of work, regardless of `bytes_wanted`.
   absl::StatusOr<std::string> Read(size_t bytes_wanted) override;
 
  private:
@@ -57,7 +57,7 @@ class EtcdBackup final : public SnapshotSource {
     kEnd
   };
   using Place = std::pair<kvsm::Revision, uint32_t>;
-  // An entry of the index. It is packed tightly, because the number of windows depends on its size.
+  // Indexed is one entry of the index. It is packed tightly, because the number of windows depends on its size.
   struct Indexed {
     Place place() const { return {revision, sub}; }
     std::string_view key() const { return {key_data.get(), key_bytes}; }
@@ -71,10 +71,10 @@ class EtcdBackup final : public SnapshotSource {
     size_t key_bytes = 0;
     std::unique_ptr<char[]> key_data;
   };
-  // A small bucket, whose entries the constructor copies.
+  // Bucket holds a small bucket, whose entries EtcdBackup's constructor copies.
   struct Bucket {
     std::string_view name;
-    std::vector<std::pair<std::string, std::string>> entries;  // Sorted by key.
+    std::vector<std::pair<std::string, std::string>> entries;  // The entries are sorted by key.
     BboltTree tree;
   };
 
@@ -92,9 +92,10 @@ class EtcdBackup final : public SnapshotSource {
   // Visits the changes from next_change_ on, until the slice is over. Returns true if more remain.
   template <typename Visit>
   bool ForChanges(const kvsm::Slice& slice, Visit visit);
-  // Like ForChanges, but visits the entries of the lease bucket.
+  // Visits the entries of the lease bucket until the slice is over. Returns true if more remain.
   bool ForLeases(const kvsm::Slice& slice, absl::FunctionRef<void(std::string_view key, std::string_view value)> visit);
-  // Like ForChanges, but visits the entries of the znode bucket. It resets `rows` after the last one.
+  // Visits the entries of the znode bucket until the slice is over, and resets `rows` after the last one. Returns true
+  // if more remain.
   bool ForZnodes(std::unique_ptr<kvsm::ZnodeReader>& rows, kvsm::Engine::RowVisitor visit);
   // Writes the remaining branch pages of `tree` until the slice is over. Returns true if more remain.
   bool WriteBranches(BboltTree& tree, const kvsm::Slice& slice);
@@ -102,7 +103,7 @@ class EtcdBackup final : public SnapshotSource {
   void WriteFront();
 
   const std::shared_ptr<kvsm::Machine> machine_;
-  const kvsm::Revision compacted_;  // 0 if nothing has been compacted.
+  const kvsm::Revision compacted_;  // The revision is 0 if nothing has been compacted.
   const kvsm::Revision last_;
   const int64_t log_millis_;
   const size_t index_bytes_max_;
@@ -114,22 +115,23 @@ class EtcdBackup final : public SnapshotSource {
   Part part_ = Part::kPlanLeases;
   kvsm::FrozenLeases frozen_;
   bool at_negative_ids_ = false;
-  // Each pass has its own reader. Both are null if there are no znodes.
+  // The planning pass and the writing pass each have their own reader. Both are null if there are no znodes.
   std::unique_ptr<kvsm::ZnodeReader> znodes_to_plan_;
   std::unique_ptr<kvsm::ZnodeReader> znodes_to_write_;
   uint64_t next_znode_entry_ = 0;
-  std::unique_ptr<kvsm::VersionReader> reader_;  // Null if there is no base, or once it is written.
-  // The current window. It is gathered as a max-heap, so that the last entry can be evicted, and then heapsorted, which
-  // can pause after any step.
+  std::unique_ptr<kvsm::VersionReader> reader_;  // The reader is null if there is no base, or once the base is written.
+  // Holds the index entries of the current window. They are gathered in a max-heap, so that the last entry can be
+  // evicted, and then heapsorted, because a heapsort can pause after any step.
   std::deque<Indexed> base_;
   size_t unsorted_ = 0;  // This many entries at the front are still a heap.
   size_t index_bytes_ = 0;
   Place window_first_;
-  std::optional<Place> window_end_;  // The first place that did not fit, if there is one.
+  // Holds the first revision and sub-revision that did not fit into the window, if any.
+  std::optional<Place> window_end_;
   Part after_window_ = Part::kPlanBase;
   size_t next_base_ = 0;
   kvsm::ChangePosition next_change_;
-  std::string record_;  // A buffer that is reused to avoid allocations.
+  std::string record_;  // This buffer is reused to avoid allocations.
   std::string next_;
 };
 

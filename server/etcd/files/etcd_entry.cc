@@ -14,7 +14,7 @@ namespace {
 
 using kvsm::CommandKind;
 
-constexpr uint64_t kNormalEntryType = 0;  // etcd's EntryNormal.
+constexpr uint64_t kNormalEntryType = 0;  // etcd calls this type EntryNormal.
 
 // Converts the password in `request` to the raw hash that the state machine expects. A user without a password gets an
 // empty hash.

@@ -144,7 +144,7 @@ RC_GTEST_PROP(EtcdFiles, AStateSurvivesARoundTrip, ()) {
   const size_t half = tapes.size() / 2;
   apply(0, half);
   const std::string expected = Described(machine);
-  // Later changes are not in the backup.
+  // The backup must not contain changes that are made after it has been created.
   EtcdBackup backup(machine, *rc::gen::element<size_t>(0, 300, EtcdBackup::kIndexBytesDefault));
   std::string database;
   size_t next = half;
@@ -257,7 +257,7 @@ TEST(EtcdFilesTest, TheLogYieldsTheEntriesAfterAnIndex) {
   first += Record(1, "metadata", crc);
   for (uint64_t index = 1; index <= 5; ++index) first += EntryRecord(index, "a", crc);
   std::string second = Record(4, "", crc);
-  // Another leader has replaced the last one.
+  // A new leader has overwritten entry 5, the last entry of the first file.
   second += EntryRecord(5, "b", crc);
   second += EntryRecord(6, "b", crc);
   const std::string space(1000, '\0');

@@ -1,4 +1,4 @@
-// The bucket names, keys and number encodings of etcd's database.
+// This file defines the bucket names, keys and number encodings of etcd's database.
 #ifndef LOCKSTEP_SERVER_ETCD_FILES_ETCD_FORM_H_
 #define LOCKSTEP_SERVER_ETCD_FILES_ETCD_FORM_H_
 

@@ -102,7 +102,8 @@ absl::Status EtcdLog::TakeEntry(const proto::EtcdLogRecord& record) {
   proto::EtcdEntry entry;
   if (!entry.ParseFromString(record.data())) return absl::DataLossError("the entry cannot be parsed");
   if (entry.index() <= after_) {
-    // The entry is not wanted, but it still truncates the entries that were written before it.
+    // The database has applied this index, so the entry is not collected. It still truncates the entries that were
+    // written before it.
     entries_.clear();
     return absl::OkStatus();
   }

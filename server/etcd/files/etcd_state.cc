@@ -246,7 +246,7 @@ absl::StatusOr<std::string> EtcdState::Read(size_t bytes_wanted) {
       part_ = Part::kChanges;
       break;
     }
-    // A version of the compacted revision itself is one of the changes.
+    // A version that was written at the compacted revision itself belongs to the image's changes, not to its base.
     if (!version.is_deletion() && version.mod_revision < head_.compact_revision()) Append(version, true, image);
   }
   while (part_ == Part::kChanges && image.size() < bytes_wanted) {

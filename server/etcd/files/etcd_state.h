@@ -62,14 +62,14 @@ class EtcdState final : public SnapshotSource {
   absl::Status ParseVersion(std::string_view place, std::string_view record, kvsm::VersionView& version) const;
   void Append(kvsm::VersionView version, bool is_base, std::string& image) const;
 
-  std::string database_;  // Empty unless the database was passed as a string.
+  std::string database_;  // The string is empty unless the database was passed as a string.
   std::optional<BboltReader> file_;
   uint64_t log_index_ = 0;
   kvsm::proto::SnapshotHead head_;
   absl::btree_map<int64_t, std::pair<int64_t, int64_t>>
       leases_;           // Maps an id to the TTL and the remaining time, in seconds.
-  LatestVersions base_;  // The versions up to the compacted revision.
-  // The keys whose lease no longer exists, each with the version that names the lease. etcd never expires such keys, so
+  LatestVersions base_;  // Holds the versions up to the compacted revision.
+  // Maps each key whose lease no longer exists to the version that names the lease. etcd never expires such keys, so
   // the image stores them without a lease.
   absl::btree_map<std::string, std::pair<kvsm::Revision, uint32_t>, std::less<>> leaseless_;
 

@@ -8,14 +8,14 @@
 namespace lockstep::runtime {
 namespace {
 
-// The call writes at most this much at a time, and only while less than this is waiting in the reply.
+// A call writes at most this many bytes at a time, and only while fewer than this many are waiting in the HttpReply.
 constexpr size_t kPieceBytes = 256 << 10;
-// Larger messages are converted on another thread.
+// Messages above this size are converted to or from JSON on another thread.
 constexpr size_t kShortBytes = 64 << 10;
 constexpr int kRequestsPerTurn = 256;
-// An estimate of the memory that a service needs for an open call.
+// A service is estimated to need this much memory for an open call.
 constexpr size_t kServiceBytes = 512;
-// The memory that a queued response takes in addition to its bytes.
+// A queued response takes this much memory in addition to its own bytes.
 constexpr size_t kResponseOverheadBytes = 96;
 
 size_t SizeOf(const std::vector<std::string>& pieces) {
@@ -161,7 +161,7 @@ void GatewayCall::SendPieces(std::vector<std::string> pieces) {
   // Dropping the short response to a write would free nothing, and would leave its outcome unknown.
   const bool is_short = buffered_response_bytes() == 0 && bytes <= kServiceBytes;
   if (!is_short && !charge_.Admits(bytes)) {
-    // The service is within one of its own calls, so it is notified later.
+    // The service is still on the call stack, so it is notified in a later task.
     scheduler_.RunAfter(0, [self = shared_from_this()] {
       if (self->stream_ != nullptr) self->stream_->OnEnded();
       self->stream_.reset();
@@ -203,7 +203,7 @@ void GatewayCall::Close() {
   for (const auto& response : std::exchange(responses_, {})) response_bytes_ -= SizeOf(response);
   std::string().swap(text_);
   text_written_ = 0;
-  // A service or the other thread may still hold a request or a response.
+  // The service or the JSON conversion thread may still hold a request or a response.
   if (is_aborted_ || is_converting_) {
     UpdateCharge();
     charge_.ReleaseWith(weak_from_this());

@@ -33,7 +33,8 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   void Send(std::string message) override;
   void SendPieces(std::vector<std::string> pieces) override;
   void Finish(RpcStatus status) override;
-  // Counts a response until its JSON has been sent. Adds kCongestedBytes while an open call has no room for more.
+  // Returns the size of the responses whose JSON has not been sent yet. Adds kCongestedBytes while an open call has no
+  // room for more responses.
   size_t unsent_bytes() const override;
 
  private:
@@ -70,9 +71,10 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   bool is_websocket_ = false;
 
   RequestQueue requests_;
-  size_t request_bytes_ = 0;  // The text that is being parsed, or the unary request that the service is working on.
+  // Holds the size of the text that is being parsed, or of the unary request that the service is working on.
+  size_t request_bytes_ = 0;
   bool is_parsing_ = false;
-  bool expects_input_ = false;  // More requests may come from the WebSocket.
+  bool expects_input_ = false;  // If true, more requests may come from the WebSocket.
   bool is_half_closed_ = false;
 
   std::unique_ptr<RpcStream> stream_;
@@ -81,9 +83,9 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   mutable bool owes_progress_ = false;
 
   std::list<std::vector<std::string>> responses_;
-  size_t response_bytes_ = 0;  // The size of `responses_` plus the response that is being converted.
+  size_t response_bytes_ = 0;  // Sums the sizes of `responses_` and of the response that is being converted.
   bool is_converting_ = false;
-  std::string text_;  // The JSON of the current response.
+  std::string text_;  // Holds the JSON of the current response.
   size_t text_written_ = 0;
 
   bool is_scheduled_ = false;

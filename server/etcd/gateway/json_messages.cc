@@ -51,18 +51,18 @@ size_t EstimateJsonBytes(const Descriptor* type, google::protobuf::io::CodedInpu
     const int begin = input.CurrentPosition();
     if (!WireFormatLite::SkipField(&input, tag)) break;
     const auto size = static_cast<size_t>(input.CurrentPosition() - begin);
-    bytes += is_sized ? size * 4 / 3 : size * 3;  // Base64, or decimal digits.
+    bytes += is_sized ? size * 4 / 3 : size * 3;  // Bytes become base64, and numbers become decimal digits.
   }
   return bytes;
 }
 
-// Converts without a parsed copy of the message and without growing the text, which together would take ten times its
-// size. Requires: the elements of each repeated field are adjacent, as in every response of the services.
+// Converts a large message to JSON without parsing a copy of it and without growing the text, which together would take
+// ten times its size. Requires: the elements of each repeated field are adjacent, as in every response of the services.
 std::string LargeToJson(const Descriptor* type, const std::string& bytes,
                         const google::protobuf::util::JsonPrintOptions& options) {
   google::protobuf::io::CodedInputStream input(reinterpret_cast<const uint8_t*>(bytes.data()),
                                                static_cast<int>(bytes.size()));
-  constexpr size_t kWrapperBytes = 16;  // For {"result":...} and a newline.
+  constexpr size_t kWrapperBytes = 16;  // This leaves room for {"result":...} and a newline.
   std::string json;
   json.reserve(EstimateJsonBytes(type, input) + kWrapperBytes);
   const std::unique_ptr<google::protobuf::util::TypeResolver> resolver(

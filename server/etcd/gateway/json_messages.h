@@ -15,7 +15,7 @@
 
 namespace lockstep::runtime {
 
-// A sequence of serialized requests in one buffer, because a body can hold millions of tiny ones.
+// RequestQueue keeps serialized requests in one buffer, because an HTTP body can hold millions of tiny ones.
 class RequestQueue {
  public:
   void Push(std::string_view request);
@@ -42,7 +42,7 @@ std::string ResponseToJson(const google::protobuf::MethodDescriptor& method, con
 // Returns the HTTP status that etcd's gateway uses for a gRPC code.
 int HttpStatusOf(RpcCode code);
 
-// Return the JSON for the error of a unary call and of a stream.
+// The next two functions return the JSON for the error of a unary call and of a stream, respectively.
 std::string ErrorJson(const RpcStatus& status);
 std::string StreamErrorJson(const RpcStatus& status);
 

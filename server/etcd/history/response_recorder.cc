@@ -18,7 +18,7 @@ constexpr std::pair<std::string_view, RequestKind> kWatched[] = {
     {"/etcdserverpb.KV/Txn", traces::proto::REQUEST_KIND_TRANSACTION},
 };
 
-// Larger responses are not recorded, because parsing them would stall the member.
+// Responses above this size are not recorded, because parsing them would stall the member.
 constexpr size_t kAnswerBytesMax = 4 << 20;
 
 }  // namespace

@@ -49,7 +49,8 @@ std::string RangeName(const RangeRequest& request) {
                                                             : request.key() + zero + "to" + zero + request.range_end();
 }
 
-// Collects the facts in a response. It treats the request as read-only until Finish corrects for its writes.
+// Collects the facts in a response: which keys exist, and at which revisions. It treats the request as read-only until
+// Finish corrects for the request's writes.
 class FactCollector {
  public:
   FactCollector(const SaltedHash& hash, Told& summary) : hash_(hash), summary_(summary) {}
@@ -150,7 +151,7 @@ class FactCollector {
 
   const SaltedHash& hash_;
   Told& summary_;
-  std::set<int> absent_before_;  // The indexes of the facts about keys that were absent before the request.
+  std::set<int> absent_before_;  // Holds the indexes of the facts about keys that were absent before the request.
 };
 
 bool IsSerializable(const TxnRequest& request) {

@@ -15,12 +15,12 @@ namespace lockstep::runtime {
 // Returns the salt for a cluster's recordings. `word` is the value of --record-answers-salt.
 std::string AnswersSalt(uint64_t cluster, std::string_view word);
 
-// A truncated, salted SHA-256, which does not reveal the text to anyone who lacks the salt.
+// SaltedHash is a truncated, salted SHA-256, which does not reveal the text to anyone who lacks the salt.
 class SaltedHash {
  public:
   explicit SaltedHash(std::string_view salt);
   uint64_t OfKey(std::string_view key) const;
-  // Never returns 0.
+  // Returns the hash of a value, which is never 0.
   uint32_t OfValue(std::string_view value) const;
 
  private:

@@ -24,7 +24,7 @@ std::string NameOf(uint64_t key) {
 
 // Formats a summary as "4 changes: a=4 changed v, b=0": the revision, then each key with its revision.
 template <typename Request, typename Response>
-std::string Tell(traces::proto::RequestKind kind, const Request& request, Response response, int64_t revision) {
+std::string Summarize(traces::proto::RequestKind kind, const Request& request, Response response, int64_t revision) {
   response.mutable_header()->set_revision(revision);
   traces::proto::Told summary;
   if (!ReadAnswer(kind, request.SerializeAsString(), response.SerializeAsString(), kHash, summary)) return "nothing";
@@ -47,31 +47,31 @@ void Add(RangeResponse& response, const std::string& key, int64_t revision) {
   response.set_count(response.count() + 1);
 }
 
-TEST(ToldTest, Reads) {
+TEST(ResponseSummaryTest, Reads) {
   RangeRequest request;
   request.set_key("a");
   RangeResponse response;
-  EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_GET, request, response, 7), "7 a=0");
+  EXPECT_EQ(Summarize(traces::proto::REQUEST_KIND_GET, request, response, 7), "7 a=0");
   Add(response, "a", 5);
-  EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_GET, request, response, 7), "7 a=5v");
+  EXPECT_EQ(Summarize(traces::proto::REQUEST_KIND_GET, request, response, 7), "7 a=5v");
   request.set_serializable(true);
-  EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_GET, request, response, 7), "7 old a=5v");
+  EXPECT_EQ(Summarize(traces::proto::REQUEST_KIND_GET, request, response, 7), "7 old a=5v");
   request.set_revision(6);
-  EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_GET, request, response, 7), "7 old");
+  EXPECT_EQ(Summarize(traces::proto::REQUEST_KIND_GET, request, response, 7), "7 old");
   // An empty range yields no fact about any single key.
   request = {};
   request.set_key("a");
   request.set_range_end("c");
-  EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_GET, request, RangeResponse(), 7), "7");
+  EXPECT_EQ(Summarize(traces::proto::REQUEST_KIND_GET, request, RangeResponse(), 7), "7");
   Add(response, "b", 6);
-  EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_GET, request, response, 7), "7 a=5v b=6v");
+  EXPECT_EQ(Summarize(traces::proto::REQUEST_KIND_GET, request, response, 7), "7 a=5v b=6v");
   // A key that a filter has excluded yields no fact either.
   request.clear_range_end();
   request.set_min_mod_revision(6);
-  EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_GET, request, RangeResponse(), 7), "7");
+  EXPECT_EQ(Summarize(traces::proto::REQUEST_KIND_GET, request, RangeResponse(), 7), "7");
 }
 
-TEST(ToldTest, APutNamesThePrefixRangesThatContainItsKey) {
+TEST(ResponseSummaryTest, APutNamesThePrefixRangesThatContainItsKey) {
   PutRequest put;
   put.set_key("/pods/web1");
   PutResponse done;
@@ -98,24 +98,24 @@ TEST(ToldTest, APutNamesThePrefixRangesThatContainItsKey) {
   EXPECT_FALSE(contains("/nodes/", "/nodes0"));
 }
 
-TEST(ToldTest, PutsAndDeletions) {
+TEST(ResponseSummaryTest, PutsAndDeletions) {
   PutRequest put;
   put.set_key("a");
   put.set_value("v");
-  EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_PUT, put, PutResponse(), 8), "8 changes a=8v!");
+  EXPECT_EQ(Summarize(traces::proto::REQUEST_KIND_PUT, put, PutResponse(), 8), "8 changes a=8v!");
   put.set_ignore_value(true);
-  EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_PUT, put, PutResponse(), 8), "8 changes a=8!");
+  EXPECT_EQ(Summarize(traces::proto::REQUEST_KIND_PUT, put, PutResponse(), 8), "8 changes a=8!");
   DeleteRangeRequest request;
   request.set_key("a");
   DeleteRangeResponse response;
-  EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_DELETE, request, response, 8), "8 a=0");
+  EXPECT_EQ(Summarize(traces::proto::REQUEST_KIND_DELETE, request, response, 8), "8 a=0");
   response.set_deleted(1);
-  EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_DELETE, request, response, 9), "9 changes a=0!");
+  EXPECT_EQ(Summarize(traces::proto::REQUEST_KIND_DELETE, request, response, 9), "9 changes a=0!");
   request.set_range_end("b");
-  EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_DELETE, request, response, 9), "9 changes more");
+  EXPECT_EQ(Summarize(traces::proto::REQUEST_KIND_DELETE, request, response, 9), "9 changes more");
 }
 
-TEST(ToldTest, Transactions) {
+TEST(ResponseSummaryTest, Transactions) {
   TxnRequest request;
   auto* compare = request.add_compare();
   compare->set_key("a");
@@ -134,13 +134,13 @@ TEST(ToldTest, Transactions) {
   response.add_responses()->mutable_response_put();
   Add(*response.add_responses()->mutable_response_range(), "a", 9);
   // The transaction read its own write.
-  EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_TRANSACTION, request, response, 9), "9 changes a=5 b=0 a=9v!");
+  EXPECT_EQ(Summarize(traces::proto::REQUEST_KIND_TRANSACTION, request, response, 9), "9 changes a=5 b=0 a=9v!");
   response = {};
   Add(*response.add_responses()->mutable_response_range(), "a", 6);
-  EXPECT_EQ(Tell(traces::proto::REQUEST_KIND_TRANSACTION, request, response, 9), "9 a=6v");
+  EXPECT_EQ(Summarize(traces::proto::REQUEST_KIND_TRANSACTION, request, response, 9), "9 a=6v");
 }
 
-TEST(ToldTest, UnparsableMessagesAreNotRecorded) {
+TEST(ResponseSummaryTest, UnparsableMessagesAreNotRecorded) {
   traces::proto::Told summary;
   EXPECT_FALSE(ReadAnswer(traces::proto::REQUEST_KIND_GET, "\xff", "", kHash, summary));
   EXPECT_FALSE(ReadAnswer(traces::proto::REQUEST_KIND_GET, "", "", kHash, summary));

@@ -21,9 +21,9 @@
 namespace lockstep::runtime {
 
 struct SpillOptions {
-  // If this is null, nothing is spilled and all versions stay in memory.
+  // If `files` is null, nothing is spilled and all versions stay in memory.
   Files* files = nullptr;
-  // The name of the spill file. The file is unlinked as soon as it is open, so several sorts may use the same name.
+  // Names the spill file. The file is unlinked as soon as it is open, so several sorts may use the same name.
   std::string path;
   size_t buffer_bytes = 32 << 20;
 };
@@ -41,12 +41,12 @@ class LatestVersions {
   absl::StatusOr<bool> Next(kvsm::VersionView& version);
 
  private:
-  // A sorted sequence of encoded versions, and a cursor in it.
+  // A Run is a sorted sequence of encoded versions, with a cursor in it.
   struct Run {
-    uint64_t offset = 0;  // The range of the spill file that has not been read yet.
+    uint64_t offset = 0;  // The range [offset, end) of the spill file has not been read yet.
     uint64_t end = 0;
     std::string bytes;
-    size_t parsed = 0;  // The length of the prefix of `bytes` that has been consumed.
+    size_t parsed = 0;  // This many bytes at the front of `bytes` have been consumed.
     kvsm::VersionView current;
   };
 
@@ -58,13 +58,13 @@ class LatestVersions {
 
   const SpillOptions options_;
   std::string buffer_;
-  std::vector<size_t> starts_;  // The offset of each version in `buffer_`.
+  std::vector<size_t> starts_;  // Holds the offset of each version in `buffer_`.
   std::unique_ptr<File> file_;
   uint64_t file_bytes_ = 0;
   std::deque<Run> runs_;
   bool is_merging_ = false;
   std::vector<Run*> heap_;
-  Run* returned_ = nullptr;  // The run whose current version the caller holds.
+  Run* returned_ = nullptr;  // Points to the run whose current version Next has returned last.
 };
 
 }  // namespace lockstep::runtime

@@ -1,4 +1,4 @@
-// RestorePlan describes a restored member between `lockstepd restore` and the moment at which its cluster has an id.
+// RestorePlan describes a restored member from `lockstepd restore` until its cluster has agreed on an id.
 #ifndef LOCKSTEP_SERVER_ETCD_RESTORE_PLAN_H_
 #define LOCKSTEP_SERVER_ETCD_RESTORE_PLAN_H_
 
@@ -21,18 +21,18 @@ struct RestoredMember {
 };
 
 struct RestorePlan {
-  // The members of the new cluster. The member at position i has node number i + 1.
+  // Lists the members of the new cluster. The member at position i has node number i + 1.
   std::vector<RestoredMember> members;
   std::string token;
   NodeId self;
 
-  // The SHA-256 of the restored state, in hexadecimal. Members form a cluster only if their digests are equal.
+  // Holds the SHA-256 of the restored state, in hexadecimal. Members form a cluster only if their digests are equal.
   std::string digest;
-  // The revision of the restored state, including the bump. Error messages show both numbers.
+  // `revision` is that of the restored state, and includes `bump_revision`. Error messages show both numbers.
   int64_t revision = 0;
   int64_t bump_revision = 0;
 
-  // Every restore draws a random disk id, and the members exchange these ids as founders do.
+  // Every restore draws a random disk id, and the members exchange these ids as they do in an ordinary bootstrap.
   FoundingRecord founding;
 
   friend bool operator==(const RestorePlan&, const RestorePlan&) = default;
@@ -45,7 +45,8 @@ uint64_t RestoredClusterId(const RestorePlan& plan);
 // Returns the members in the syntax of --initial-cluster.
 std::string InitialClusterOf(const std::vector<RestoredMember>& members);
 
-// Converts a plan to and from checksummed JSON, for its file and for messages between members.
+// EncodePlan and DecodePlan convert a plan to and from checksummed JSON, which is used in the plan's file and in
+// messages between members.
 std::string EncodePlan(const RestorePlan& plan);
 // Errors: DataLoss if `text` is not a plan of this version.
 absl::StatusOr<RestorePlan> DecodePlan(std::string_view text);

@@ -8,7 +8,7 @@ namespace lockstep::runtime {
 namespace {
 
 // All members in a rendezvous use this cluster id, so that a mismatch is explained by Compare and not by the handshake.
-constexpr uint64_t kRendezvousCluster = 0x7265'7374'6f72'6564;  // "restored".
+constexpr uint64_t kRendezvousCluster = 0x7265'7374'6f72'6564;  // The bytes spell "restored".
 // No node listens to this group, so a running member ignores the messages of a probe.
 constexpr uint64_t kGroup = kRendezvousCluster;
 constexpr int64_t kBroadcastMicros = 100'000;

@@ -32,7 +32,7 @@ class Rendezvous final : private PeersObserver {
   struct Options {
     // The rendezvous sets `cluster` and `self`.
     PeersOptions peers;
-    // The "host:port" of every member.
+    // Maps each member to its "host:port".
     std::map<NodeId, std::string> addresses;
     // Stores a changed plan durably.
     std::function<absl::Status(const RestorePlan&)> save;
@@ -52,7 +52,7 @@ class Rendezvous final : private PeersObserver {
   absl::Status status() const;
 
  private:
-  // Reports a connection of `probe_`.
+  // Called when `probe_` has connected to a peer.
   void OnConnected(NodeId peer, Channel channel) override;
   std::unique_ptr<Peers> MakePeers(uint64_t cluster, PeersObserver* observer) const;
   void Broadcast();

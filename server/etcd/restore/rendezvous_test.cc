@@ -19,7 +19,8 @@ constexpr uint32_t kMembers = 3;
 
 std::string AddressOf(uint32_t number) { return "m" + std::to_string(number) + ":2380"; }
 
-// Three members on a network with random delays. A member that has agreed listens under its cluster id, as a node does.
+// World runs three members on a network with random delays. A member that has agreed on the cluster id listens under
+// that id, as a node does.
 class World final : private LinkFaults {
  public:
   explicit World(uint64_t seed) : entropy(seed) {}

@@ -23,7 +23,7 @@ namespace lockstep::runtime {
 
 class RestoredImage final : public SnapshotSource, private kvsm::ImageParser::Handler {
  public:
-  // A bump must leave the revision and the zxid at or below this, so that later writes cannot overflow it.
+  // A bump must leave the revision and the zxid at or below this value, so that later writes cannot overflow them.
   static constexpr int64_t kRevisionMax = int64_t{1} << 62;
 
   // `backup` must outlive this object. Requires: `bump_revision` is not negative.
@@ -50,9 +50,9 @@ class RestoredImage final : public SnapshotSource, private kvsm::ImageParser::Ha
   const std::vector<RestoredMember> members_;
   const int64_t bump_revision_;
   kvsm::ImageParser parser_{*this};
-  LatestVersions latest_;  // Stays empty without a bump.
+  LatestVersions latest_;  // The sort stays empty unless the revision is bumped.
   kvsm::Work work_;
-  std::optional<znodes::State::Loader> znodes_;  // It is set while an image with znodes is parsed.
+  std::optional<znodes::State::Loader> znodes_;  // The loader is set while an image with znodes is parsed.
   Phase phase_ = Phase::kParsing;
   int64_t revision_ = 0;
   std::string output_;

@@ -1,4 +1,5 @@
-// The steps of a restore in a data directory. A crash at any point leaves a directory that cannot serve partial data.
+// This file implements the steps of a restore in a data directory. A crash at any point leaves a directory that cannot
+// serve partial data.
 //
 //     step            restore.state   restore.staging  member/              a start
 //     BeginRestore    empty           anything         anything             is refused

@@ -124,7 +124,8 @@ TEST_F(StagingTest, TheSortYieldsTheNewestVersionOfEachKey) {
     LatestVersions latest({.files = &files, .path = "sort", .buffer_bytes = buffer_bytes});
     std::map<std::string, std::pair<int64_t, std::string>> expected;
     for (int64_t i = 1; i <= 1500; ++i) {
-      const int64_t revision = i * 7919 % 1501;  // A permutation, so that the newest is not the last added.
+      // The revisions are permuted, so that the newest version is not the last one added.
+      const int64_t revision = i * 7919 % 1501;
       const std::string key = std::to_string(entropy.Draw() % 300);
       const std::string value(i % 100 == 0 ? 150'000 : entropy.Draw() % 50, static_cast<char>('a' + i % 26));
       ASSERT_TRUE(latest.Add({.key = key, .value = value, .mod_revision = revision, .version = 1}).ok());

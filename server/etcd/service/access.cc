@@ -24,7 +24,7 @@ using kvsm::Error;
 enum class Access::Wants : uint8_t {
   kNothing,  // The service identifies the caller itself, or needs no identity.
   kUser,
-  kRoot,  // A user with the role "root".
+  kRoot,  // The caller must have the role "root".
 };
 
 struct Access::Row {
@@ -38,7 +38,8 @@ namespace {
 constexpr bool kReadsKeys = true;
 constexpr std::string_view kWatchMethod = "/etcdserverpb.Watch/Watch";
 
-// All streams that wait for admission may buffer this much together. Each message also counts its bookkeeping.
+// All streams that wait for admission may buffer this many bytes together. Each message counts as its size plus
+// kHeldMessageOverheadBytes.
 constexpr size_t kHeldBytesMax = 16 << 20;
 constexpr size_t kHeldMessageOverheadBytes = 64;
 const RpcStatus kTooMuchHeld = {RpcCode::kResourceExhausted,
@@ -183,7 +184,7 @@ void Access::Flush() {
   submitter_.Submit(Own(), kvsm::CommandKind::kChangeAuth, change.SerializeAsString(),
                     [this, change](const RpcStatus& status, const kvsm::Reply&) {
                       if (status.ok()) return;
-                      // The next use of these tokens tries again.
+                      // The tokens were not extended, so forget the attempt. Their next use then tries again.
                       for (const std::string& hash : change.keep_tokens().hashes()) kept_.erase(hash);
                     });
   std::erase_if(kept_, [this](const auto& entry) { return auth().FindToken(entry.first) == nullptr; });
@@ -287,14 +288,15 @@ class Access::Held final : public RpcStream {
   std::function<void(Error)> Ready() {
     return lifetime_.Guard([this](Error error) {
       if (error != Error::kNone) return call_->Finish(StatusOf(error));
-      GoOn();
+      StartStream();
     });
   }
 
  private:
-  // Starts the real stream and replays the buffered messages, a slice in each turn. The transport is unaware of the
-  // replay, so finishing the call may destroy this object. Local references keep the stream alive meanwhile.
-  void GoOn() {
+  // Starts the real stream and replays the buffered messages, one slice in each event loop iteration. The transport is
+  // unaware of the replay, so finishing the call may destroy this object. Local references keep the stream alive
+  // meanwhile.
+  void StartStream() {
     const std::shared_ptr<RpcCall> call = call_;
     const std::shared_ptr<const bool> alive = lifetime_.alive();
     const std::shared_ptr<RpcStream> stream = begin_(call);

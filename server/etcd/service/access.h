@@ -75,7 +75,7 @@ class Access {
   struct Row;
   class Held;
 
-  // A call that is held back until the member has started.
+  // Parked is a call that is held back until the member has started.
   struct Parked {
     std::shared_ptr<RpcCall> call;
     const Row* row = nullptr;
@@ -85,7 +85,7 @@ class Access {
 
   static const Row& RowOf(std::string_view name);
   bool IsHeldBack(const Row& row) const;
-  // Resumes the parked calls that are no longer held back, and ends those whose time is over.
+  // Resumes the parked calls that are no longer held back, and ends those that have timed out.
   void ReleaseParked();
   // Checks the caller against the current state. Returns kNone if the call is allowed.
   kvsm::Error Judge(const RpcCall& call, const Row& row);
@@ -104,13 +104,14 @@ class Access {
   Submitter& submitter_;
   FreshReads& reads_;
   SliceScheduler& slices_;
-  std::map<std::string, int64_t> kept_;  // When this member last extended each token, by hash.
+  // Maps a token's hash to the time at which this member last extended the token.
+  std::map<std::string, int64_t> kept_;
   kvsm::proto::ChangeAuth to_keep_;
   Timer keep_;
   bool is_open_ = false;
   std::vector<Parked> parked_;
   Timer release_;
-  size_t held_bytes_ = 0;  // The size of the messages of all streams that wait for admission.
+  size_t held_bytes_ = 0;  // Sums the sizes of the messages of all streams that wait for admission.
 };
 
 }  // namespace lockstep::runtime

@@ -65,12 +65,12 @@ class AuthServiceTest : public testing::Test {
     grant.mutable_perm()->set_range_end(end);
     EXPECT_EQ(Ask<etcdserverpb::AuthRoleGrantPermissionResponse>("Auth/RoleGrantPermission", grant), kOk);
   }
-  // Wait until every node has applied the changes.
+  // Enables authentication, and waits until every node has applied the change.
   void Enable() {
     EXPECT_EQ(Ask<etcdserverpb::AuthEnableResponse>("Auth/AuthEnable", etcdserverpb::AuthEnableRequest()), kOk);
     cluster.clock().Advance(1'000'000);
   }
-  // Makes later calls on behalf of this user.
+  // Logs in, so that later calls are made on behalf of the user `name`.
   std::string LogIn(const std::string& name, const std::string& password) {
     cluster.metadata = {};
     etcdserverpb::AuthenticateRequest request;
@@ -393,7 +393,7 @@ TEST_F(AuthServiceTest, AStoredPermissionOfUnknownTypeIsRevoked) {
   change.mutable_grant_permission()->set_name("keys");
   change.mutable_grant_permission()->mutable_perm()->set_permtype(static_cast<Permission::Type>(7));
   change.mutable_grant_permission()->mutable_perm()->set_key("x");
-  // An older release proposed such commands.
+  // An older release could propose a grant with an invalid permission type.
   const SharedBytes command(kvsm::EncodeCommand(kvsm::CommandKind::kChangeAuth, 0, change.SerializeAsString()));
   ASSERT_TRUE(cluster.cluster().driver(leader).Propose(command, [](const Answer&) {}).ok());
   Enable();

@@ -14,7 +14,8 @@ namespace {
 using etcdserverpb::DowngradeRequest;
 using kvsm::Error;
 
-// The leader looks at its peers' versions this many times per election timeout, and so does a waiting request.
+// The leader checks its peers' versions this many times per election timeout. A request that waits for a cluster
+// version polls at the same rate.
 constexpr int64_t kPollsPerElectionTimeout = 20;
 
 RpcStatus VersionTooLow(uint32_t needed, uint32_t current) {

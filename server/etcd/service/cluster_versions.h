@@ -45,7 +45,8 @@ class ClusterVersions {
   void Propose(uint32_t version, bool is_downgraded, Submitter::Done done);
 
   ServiceContext& context_;
-  std::pair<uint32_t, bool> announced_;  // The version and downgrade flag that the channel and the observer last got.
+  // Holds the version and the downgrade flag that were last reported to the side channel and the observer.
+  std::pair<uint32_t, bool> announced_;
   bool is_proposing_ = false;
   Timer announce_;
   Timer raise_;

@@ -144,7 +144,7 @@ void CorruptionCheck::Evaluate(bool is_overdue) {
     }
   }
   const bool is_summary_confirmed = Compare(summaries, is_overdue);
-  // The hash covers the summary, so it adds nothing if the summaries differ.
+  // The full hash covers the state's summary, so comparing hashes adds nothing if the summaries differ.
   const bool is_hash_confirmed = Compare(hashes, is_overdue && !is_anyone_hashing && summaries.size() == 1);
   if (is_hash_confirmed && !std::exchange(has_passed_, true)) ++passed_;
   if (start_.is_set() && (is_hash_confirmed || (is_summary_confirmed && hashes.size() <= 1))) {

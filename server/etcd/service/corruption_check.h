@@ -41,7 +41,7 @@ class CorruptionCheck {
     proto::StateReport state;
     int64_t received_micros = 0;
   };
-  // The members that share one value of a fingerprint.
+  // Groups maps each value of a fingerprint (a summary or a full hash) to the members that have reported it.
   using Groups = std::map<uint64_t, std::set<NodeId>>;
 
   bool IsPossible() const;
@@ -61,15 +61,16 @@ class CorruptionCheck {
 
   ServiceContext& context_;
 
-  // These describe the latest check that this member has applied.
+  // The next five fields describe the latest check that this member has applied.
   proto::StateReport own_;
-  std::optional<kvsm::StateHasher> hasher_;  // It is empty once the hash is complete.
+  std::optional<kvsm::StateHasher> hasher_;  // The hasher is empty once the hash is complete.
   std::shared_ptr<kvsm::Machine> hashed_;
   std::set<uint64_t> accused_;
   bool has_passed_ = false;
 
-  std::map<NodeId, Report> reports_;  // Each member's latest report; it may precede this member's own check.
-  int64_t credit_micros_;             // The time that hashing may still take before it must pause.
+  // Holds each member's latest report, which may arrive before this member has applied the check.
+  std::map<NodeId, Report> reports_;
+  int64_t credit_micros_;  // Hashing may take this much more time before it must pause.
   int64_t credited_at_micros_;
   bool is_slice_queued_ = false;
   uint64_t passed_ = 0;

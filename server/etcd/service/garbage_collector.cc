@@ -10,7 +10,7 @@ constexpr int64_t kFirstStepMicros = 1000;
 constexpr int64_t kPauseMicrosMin = 400;
 constexpr int64_t kPauseMicrosMax = 20'000;
 constexpr int64_t kPausePerStep = 5;
-constexpr int64_t kBusyMicros = 20'000;  // How long the member counts as busy after a write.
+constexpr int64_t kBusyMicros = 20'000;  // The member counts as busy for this long after a write.
 
 }  // namespace
 
@@ -24,8 +24,8 @@ void GarbageCollector::Step() {
   const int64_t now = clock_.ReadMonotonic().micros;
   const kvsm::Revision revision = machine_.state()->revision();
   if (std::exchange(revision_, revision) != revision) busy_until_micros_ = now + kBusyMicros;
-  const int64_t rest = now < busy_until_micros_ ? kPausePerStep * (now - begun) : 0;
-  next_.Set(std::clamp(rest, kPauseMicrosMin, kPauseMicrosMax), [this] { Step(); });
+  const int64_t pause_micros = now < busy_until_micros_ ? kPausePerStep * (now - begun) : 0;
+  next_.Set(std::clamp(pause_micros, kPauseMicrosMin, kPauseMicrosMax), [this] { Step(); });
 }
 
 }  // namespace lockstep::runtime

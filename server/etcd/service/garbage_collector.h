@@ -24,7 +24,7 @@ class GarbageCollector {
 
   Clock& clock_;
   KvMachine& machine_;
-  kvsm::Revision revision_ = 0;  // The revision at the last step.
+  kvsm::Revision revision_ = 0;  // Holds the store's revision at the last collection step.
   int64_t busy_until_micros_ = 0;
   Timer next_;
 };

@@ -22,17 +22,17 @@ namespace lockstep::runtime {
 class Jwt {
  public:
   struct Keys {
-    std::string method;  // HS, RS, PS or ES with 256, 384 or 512; EdDSA.
-    // A PEM private key, or the secret for HS methods. If it is empty, tokens can be verified but not issued.
+    std::string method;  // The method is EdDSA, or one of HS, RS, PS and ES followed by 256, 384 or 512.
+    // Holds a PEM private key, or the secret for HS methods. If it is empty, tokens can be verified but not issued.
     std::string private_key;
-    std::string public_key;  // A PEM public key or certificate. It must match the private key, if there is one.
+    std::string public_key;  // Holds a PEM public key or certificate, which must match the private key if there is one.
     int64_t ttl_seconds = 300;
   };
   struct Claims {
     std::string user;
-    uint64_t revision = 0;  // The revision of kvsm::Auth when the user logged in.
-    // The id of the cluster that issued the token, or 0 if the token does not name one. A restored cluster has a new
-    // id and refuses the old cluster's tokens, whose auth revisions would otherwise recur.
+    uint64_t revision = 0;  // Holds the revision of kvsm::Auth at the time of the login.
+    // Identifies the cluster that issued the token, or is 0 if the token names none. A restored cluster has a new id
+    // and refuses the old cluster's tokens, whose auth revisions would otherwise recur.
     uint64_t cluster_id = 0;
   };
 
@@ -58,7 +58,7 @@ class Jwt {
 
   std::string method_;
   Family family_ = Family::kHmac;
-  const EVP_MD* digest_ = nullptr;  // Null if the key type implies the digest.
+  const EVP_MD* digest_ = nullptr;  // The digest is null if the key type implies it.
   int64_t ttl_seconds_ = 0;
   bool can_sign_ = false;
   std::unique_ptr<EVP_PKEY, End> key_;

@@ -1,5 +1,5 @@
-// The key-value store as an embeddable state machine, with functions that build its commands and queries and decode its
-// replies.
+// This file offers the key-value store as an embeddable state machine, with functions that build its commands and
+// queries and decode its replies.
 //
 //     const auto store = kv::MakeStore();                                   NodeThread::Start(options, *store, …)
 //     kv::ChangeOf(node->Propose(kv::Put("colour", "red"), timeout).reply)
@@ -45,9 +45,9 @@ std::string DeletePrefix(std::string_view prefix);
 std::string Compact(int64_t revision);
 
 struct Change {
-  bool done = false;     // False if the condition of PutIfUnchanged failed.
-  int64_t revision = 0;  // The store's revision after the command.
-  int64_t deleted = 0;   // The number of deleted keys.
+  bool done = false;     // `done` is false if the condition of PutIfUnchanged failed.
+  int64_t revision = 0;  // Holds the store's revision after the command.
+  int64_t deleted = 0;   // Counts the keys that the command deleted.
 };
 // Decodes the reply to a command. Errors: those of the store; InvalidArgument if `reply` is not such a reply.
 absl::StatusOr<Change> ChangeOf(std::string_view reply);
@@ -61,13 +61,13 @@ std::string GetPrefix(std::string_view prefix, int64_t limit = 0);
 struct KeyValue {
   std::string key;
   std::string value;
-  int64_t created = 0;   // The revision at which the key was created.
-  int64_t modified = 0;  // The revision of the key's latest change.
+  int64_t created = 0;   // The key was created at this revision.
+  int64_t modified = 0;  // The key was last changed at this revision.
 };
 struct Keys {
-  int64_t revision = 0;  // The store's revision at the time of the read.
+  int64_t revision = 0;  // Holds the store's revision at the time of the read.
   std::vector<KeyValue> found;
-  int64_t count = 0;  // The number of matching keys, regardless of the limit.
+  int64_t count = 0;  // Counts all matching keys, regardless of the limit.
 };
 // Decodes the reply to a query. Errors: as for ChangeOf.
 absl::StatusOr<Keys> KeysOf(std::string_view reply);

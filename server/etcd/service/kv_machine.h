@@ -74,7 +74,7 @@ class KvMachine final : public StateMachine, private DurableMachine {
   bool Collect();
 
  private:
-  // DurableMachine implementation.
+  // The following methods implement DurableMachine.
   absl::StatusOr<LogPosition> Open(std::vector<Note>& notes) override;
   absl::Status Commit(LogPosition last, std::span<const Note> notes) override;
   std::function<absl::Status()> Sync() override { return retired_.CloseWith(storage_->Sync()); }
@@ -106,8 +106,8 @@ class KvMachine final : public StateMachine, private DurableMachine {
   std::function<size_t(const Command&)> reply_limit_;
   std::shared_ptr<kvsm::Machine> state_;
   uint64_t restores_ = 0;
-  std::shared_ptr<kvsm::Machine> restored_;          // Set from Restore until OnRestored.
-  std::shared_ptr<kvsm::Storage> restored_storage_;  // Likewise, if the restored state has its own storage.
+  std::shared_ptr<kvsm::Machine> restored_;          // Holds the new state from Restore until OnRestored.
+  std::shared_ptr<kvsm::Storage> restored_storage_;  // Holds the storage of `restored_`, if that state has its own.
   Retired<kvsm::Storage> retired_;
   std::vector<std::shared_ptr<kvsm::Machine>> old_;
 };

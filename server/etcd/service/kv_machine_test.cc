@@ -38,15 +38,15 @@ class KvMachineTest : public testing::Test {
 };
 
 TEST_F(KvMachineTest, OnRestoredActivatesTheRestoredStateAndNotifies) {
-  int told = 0;
-  machine_.SetApplied([&told] { ++told; });
+  int notifications = 0;
+  machine_.SetApplied([&notifications] { ++notifications; });
   ASSERT_TRUE(machine_.Restore(*source_).ok());
   EXPECT_EQ(machine_.state()->key_count(), 0) << "whoever reads the state reads on until the host's thread says so";
-  EXPECT_EQ(told, 0);
+  EXPECT_EQ(notifications, 0);
   machine_.OnRestored();
   EXPECT_EQ(machine_.state()->key_count(), 2);
   EXPECT_EQ(machine_.restores(), 1u);
-  EXPECT_EQ(told, 1);
+  EXPECT_EQ(notifications, 1);
 }
 
 TEST_F(KvMachineTest, AWrapperNeedNotForwardOnRestored) {

@@ -41,8 +41,8 @@ class LeaderDuties {
   Submitter& submitter_;
   const Consensus* consensus_ = nullptr;
   std::function<void()> begun_;
-  Term term_ = 0;          // The term in which this node leads, or 0 if it does not.
-  bool expiring_ = false;  // True while a command that expires leases is in flight.
+  Term term_ = 0;          // Holds the term in which this node leads, or 0 if it does not lead.
+  bool expiring_ = false;  // The flag is set while a command that expires leases is in flight.
   Timer tick_;
 };
 

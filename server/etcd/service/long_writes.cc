@@ -11,7 +11,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// The state of a long write until its response is sent.
+// LongWrite holds the state of a write with a very large response, until that response is sent.
 struct LongWrite {
   std::shared_ptr<RpcCall> call;
   std::shared_ptr<const etcdserverpb::TxnRequest> request;

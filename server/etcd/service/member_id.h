@@ -1,4 +1,4 @@
-// Conversions between a member's id and its node.
+// This file converts between etcd's member ids and Raft node ids.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_MEMBER_ID_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_MEMBER_ID_H_
 

@@ -38,7 +38,7 @@ std::string HashPassword(const std::string& password, int cost, const Salt& salt
 }
 
 bool IsBcryptHash(const std::string& text) {
-  // The form is "$2a$10$" and 53 characters of salt and digest.
+  // A bcrypt hash consists of a prefix such as "$2a$10$" and 53 characters of salt and digest.
   constexpr size_t kHashBytes = 60;
   constexpr size_t kPrefixBytes = 7;
   const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };

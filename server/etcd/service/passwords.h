@@ -1,4 +1,5 @@
-// Password hashing with bcrypt. Hashing and comparing are slow by design, so they must not run on the node's thread.
+// These functions hash passwords with bcrypt. Hashing and comparing are slow by design, so they must not run on the
+// node's thread.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_PASSWORDS_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_PASSWORDS_H_
 

@@ -37,7 +37,7 @@ class Prefetcher {
 
   const KvMachine& machine_;
   const ServiceOptions& options_;
-  std::vector<kvsm::WantedKey> keys_;  // The keys of the next batch.
+  std::vector<kvsm::WantedKey> keys_;  // Collects the keys of the next batch.
   std::vector<std::function<void()>> waiting_;
   bool is_reading_ = false;
   Lifetime lifetime_;

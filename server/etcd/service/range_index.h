@@ -57,7 +57,7 @@ class RangeIndex {
     const std::string begin;
     const std::string end;
     const uint64_t priority;
-    const Node* furthest;  // The node in this subtree with the greatest range end.
+    const Node* furthest;  // Points to the node in this subtree with the greatest range end.
     std::unique_ptr<Node> left;
     std::unique_ptr<Node> right;
     T value{};

@@ -35,8 +35,8 @@ class RangeStream final : public RpcStream {
   const std::shared_ptr<RpcCall> call_;
   etcdserverpb::RangeRequest request_;
   bool has_request_ = false;
-  std::unique_ptr<kvsm::Query> query_;  // Null once everything is sent.
-  bool is_step_scheduled_ = false;      // True while a Step is scheduled.
+  std::unique_ptr<kvsm::Query> query_;  // The query is null once everything is sent.
+  bool is_step_scheduled_ = false;      // The flag keeps Step from being scheduled twice.
   Lifetime lifetime_;
 };
 

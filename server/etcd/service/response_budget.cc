@@ -155,7 +155,8 @@ RpcStatus ResponseBudget::Exhausted() const {
 }
 
 RpcStatus ResponseBudget::Omitted(CommandKind kind, const kvsm::Reply& reply, size_t limit) {
-  // A body begins with `succeeded` or `deleted`, unless that field is 0.
+  // The first field of the reply's body is a transaction's `succeeded` or a deletion's `deleted`. Protobuf omits that
+  // field if it is 0.
   std::string_view body = reply.body;
   kvsm::Field first;
   const uint64_t number = kvsm::TakeField(body, first) ? first.value : 0;

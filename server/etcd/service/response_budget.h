@@ -41,12 +41,12 @@ class ResponseBudget {
   // Returns the part of `slice` in which a new read may run without being registered with Build.
   kvsm::Slice FirstSlice(const kvsm::Slice& slice) const;
 
-  // A response that is built over several loop iterations.
+  // Response describes a response that is built over several event loop iterations.
   struct Response {
-    std::shared_ptr<kvsm::Machine> keys;  // The state that it reads.
+    std::shared_ptr<kvsm::Machine> keys;  // The response is read from this state.
     std::shared_ptr<RpcCall> call;
     SliceScheduler::Step step;      // Continues the response, and finishes the call at its end.
-    std::function<size_t()> bytes;  // Returns the memory that it takes so far.
+    std::function<size_t()> bytes;  // Returns the memory that the response takes so far.
     std::function<void()> give_up;  // Finishes the call with an error.
   };
   // Runs `response.step` in later loop iterations, whenever the budget allows it.
@@ -58,7 +58,7 @@ class ResponseBudget {
 
   // Returns the status of a read that needs more than limit() bytes.
   RpcStatus TooLarge() const;
-  // Returns the status of a read that has given up.
+  // Returns the status of a read that has waited too long for the budget.
   RpcStatus Exhausted() const;
   // Returns the status of a write that was applied, but whose response is not sent. It says what the write did.
   static RpcStatus Omitted(kvsm::CommandKind kind, const kvsm::Reply& reply, size_t limit);
@@ -91,12 +91,13 @@ class ResponseBudget {
 
   uint64_t last_id_ = 0;
   std::map<uint64_t, Building> building_;
-  std::set<uint64_t> queue_;  // The responses that do not wait for their connection, oldest first.
+  std::set<uint64_t> queue_;  // Lists the responses that do not wait for their connection, oldest first.
   size_t building_bytes_ = 0;
   std::vector<uint64_t> paused_;
   std::vector<Unsent> unsent_;
   size_t unsent_bytes_ = 0;
-  std::optional<int64_t> stalled_since_micros_;  // Set while unsent_bytes_ >= limit_.
+  // Holds the time since which unsent_bytes_ >= limit_, while that is true.
+  std::optional<int64_t> stalled_since_micros_;
   // Replies may outlive the budget, so they share this counter.
   const std::shared_ptr<size_t> reply_bytes_ = std::make_shared<size_t>(0);
   Timer poll_;

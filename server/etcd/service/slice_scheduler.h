@@ -33,12 +33,13 @@ class SliceScheduler {
   SliceScheduler(Scheduler& scheduler, const KvMachine& machine)
       : machine_(machine), next_turn_(scheduler), run_timer_(scheduler) {}
 
-  // Returns this turn's slice, which all callers share. The reference is valid until the turn ends.
+  // Returns the slice of this event loop iteration, which all callers share. The reference is valid until the iteration
+  // ends.
   const kvsm::Slice& Now();
   // Works until the slice is over. Returns true if work remains.
   using Step = std::function<bool(const kvsm::Slice& slice)>;
-  // Runs `step` in later turns until it returns false. `keys` is the state that it works on, by default the current
-  // one. That state is kept alive and is charged for the slices, even after a snapshot has replaced it.
+  // Runs `step` in later event loop iterations until it returns false. `keys` is the state that it works on, by default
+  // the current one. That state is kept alive and is charged for the slices, even after a snapshot has replaced it.
   void Later(std::shared_ptr<kvsm::Machine> keys, Step step);
   void Later(Step step) { Later(machine_.state(), std::move(step)); }
 
@@ -48,19 +49,19 @@ class SliceScheduler {
   struct Waiting {
     std::shared_ptr<kvsm::Machine> counted;
     Step step;
-    int slices = 0;  // The number of slices used so far, up to kLongSlices.
+    int slices = 0;  // Counts the slices used so far, up to kLongSlices.
   };
 
   void RunSlice();
   int64_t PauseMicros();
 
   const KvMachine& machine_;
-  std::shared_ptr<kvsm::Machine> counted_;  // The state whose work `now_` measures.
+  std::shared_ptr<kvsm::Machine> counted_;  // `now_` measures the work of this state.
   std::optional<kvsm::Slice> now_;
   std::deque<Waiting> waiting_;
-  size_t long_ = 0;              // The number of long items in `waiting_`.
-  kvsm::Revision revision_ = 0;  // The revision after the last slice.
-  int pauses_left_ = 0;          // The pauses left until other clients are considered idle.
+  size_t long_ = 0;              // Counts the items in `waiting_` that have used kLongSlices slices.
+  kvsm::Revision revision_ = 0;  // Holds the store's revision after the last slice.
+  int pauses_left_ = 0;          // After this many more pauses, other clients are considered idle.
   Timer next_turn_;
   Timer run_timer_;
 };

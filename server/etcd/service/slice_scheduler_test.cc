@@ -57,7 +57,7 @@ TEST_F(SliceSchedulerTest, ShortWorkDoesNotWaitForAPause) {
   EXPECT_TRUE(is_done);
 }
 
-TEST_F(SliceSchedulerTest, WorkOnAStateThatASnapshotHasReplacedGoesOnInSlices) {
+TEST_F(SliceSchedulerTest, WorkOnAStateThatASnapshotHasReplacedContinuesInSlices) {
   BeginLongWork();
   ASSERT_TRUE(machine.Restore(*machine.Freeze()).ok());
   machine.OnRestored();

@@ -22,7 +22,7 @@ class ZnodeQuota {
   void RaiseAlarm();
 
   ServiceContext& context_;
-  int64_t znode_bytes_ = 0;  // The total size of the znodes at the last call of OnApplied.
+  int64_t znode_bytes_ = 0;  // Holds the total size of the znodes at the last call of OnApplied.
   bool is_raising_ = false;
 };
 

@@ -43,13 +43,14 @@ uint64_t MemoryLimit(const std::string& root) {
 
 void ScaleLimitsToMemory(Settings& settings) {
   constexpr uint64_t kClientBufferBytesDefault = 256 << 20;
-  // A connection can hold about half of this outside the buffer budget: its allowance, and the state of HTTP/2 and TLS.
+  // A connection can hold about half of this many bytes outside the buffer budget: its allowance, and the state of
+  // HTTP/2 and TLS.
   constexpr uint64_t kMemoryPerConnection = 128 << 10;
   const uint64_t memory = MemoryLimit();
   settings.client_connections_max = memory / kMemoryPerConnection;
   settings.client_buffer_bytes_max = std::clamp(memory / 4, kClientBufferBytesMin, kClientBufferBytesDefault);
   settings.watch_bytes_max = memory / 8;
-  // Any single key must be readable.
+  // The response limit must be large enough for any single key.
   settings.response_bytes_max =
       std::clamp<uint64_t>(memory / 8, settings.request_bytes_max + 1024, kResponseBytesLimit);
 }
@@ -61,7 +62,7 @@ void DeriveZooKeeperLimits(Settings& settings) {
   options.connections_max = settings.client_connections_max;
   options.watch_bytes_max = settings.watch_bytes_max;
   options.connection_watch_bytes_max = std::min<uint64_t>(defaults.connection_watch_bytes_max, options.watch_bytes_max);
-  // Any single znode must be readable, and the server allows no response of 1 GiB.
+  // The response limit must be large enough for any single znode, but the server requires it to be below 1 GiB.
   const uint64_t wanted = std::min(settings.response_bytes_max, settings.client_buffer_bytes_max / 4);
   options.response_bytes_max = std::clamp<uint64_t>(wanted, options.request_bytes_max + 1024, INT32_MAX / 2);
 }

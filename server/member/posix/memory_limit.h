@@ -13,7 +13,7 @@ namespace lockstep::runtime {
 // ancestors, in bytes. `root` is the directory that holds proc/ and sys/.
 uint64_t MemoryLimit(const std::string& root = "");
 
-// The largest response that a member may send. Protobuf parses no message of 2 GiB.
+// A member sends no larger response than this, because protobuf cannot parse a message of 2 GiB.
 inline constexpr uint64_t kResponseBytesLimit = (uint64_t{2} << 30) - 1024;
 inline constexpr uint64_t kClientBufferBytesMin = 16 << 20;
 

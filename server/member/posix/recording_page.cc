@@ -25,10 +25,10 @@ bool IsRecordingName(std::string_view name) {
 
 }  // namespace
 
-absl::StatusOr<std::vector<RecordingFile>> ListRecording(const std::string& folder) {
+absl::StatusOr<std::vector<RecordingFile>> ListRecording(const std::string& directory) {
   std::vector<RecordingFile> files;
   std::error_code failed;
-  for (std::filesystem::directory_iterator at(folder, failed), end; !failed && at != end; at.increment(failed)) {
+  for (std::filesystem::directory_iterator at(directory, failed), end; !failed && at != end; at.increment(failed)) {
     struct stat status {};
     const std::string name = at->path().filename().string();
     if (!IsRecordingName(name) || stat(at->path().c_str(), &status) != 0) continue;
@@ -36,13 +36,13 @@ absl::StatusOr<std::vector<RecordingFile>> ListRecording(const std::string& fold
   }
   std::sort(files.begin(), files.end(), [](const auto& one, const auto& other) { return one.name < other.name; });
   if (!files.empty()) return files;
-  return absl::NotFoundError(absl::StrCat("there is no recording in ", folder));
+  return absl::NotFoundError(absl::StrCat("there is no recording in ", directory));
 }
 
-HttpResponse ServeRecording(const std::string& folder, const HttpRequest& request) {
+HttpResponse ServeRecording(const std::string& directory, const HttpRequest& request) {
   const std::string_view path = request.path;
   if (path == kRecordingPath) {
-    const auto files = ListRecording(folder);
+    const auto files = ListRecording(directory);
     if (!files.ok()) return {.status = 404, .body = "no recording: see --recording-bytes\n"};
     HttpResponse response;
     for (const RecordingFile& file : *files) {
@@ -56,7 +56,7 @@ HttpResponse ServeRecording(const std::string& folder, const HttpRequest& reques
                         (request.query.empty() ||
                          (request.query.starts_with("from=") && absl::SimpleAtoi(request.query.substr(5), &from)));
   std::ifstream file;
-  if (is_known) file.open(folder + "/" + name, std::ios::binary);
+  if (is_known) file.open(directory + "/" + name, std::ios::binary);
   if (!is_known || !file.is_open()) return {.status = 404, .body = "no such file of the recording\n"};
   HttpResponse response{.content_type = "application/octet-stream"};
   response.body.resize(kRecordingPieceBytes);

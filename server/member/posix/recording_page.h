@@ -1,5 +1,6 @@
-// The HTTP endpoints for downloading the recording of a running member. /recording lists the files, one per line, with
-// name, size and modification time. /recording/NAME?from=N returns one piece of a file, starting at offset N.
+// This file implements the HTTP endpoints for downloading the recording of a running member. /recording lists the
+// files, one per line, with name, size and modification time. /recording/NAME?from=N returns one piece of a file,
+// starting at offset N.
 #ifndef LOCKSTEP_SERVER_MEMBER_POSIX_RECORDING_PAGE_H_
 #define LOCKSTEP_SERVER_MEMBER_POSIX_RECORDING_PAGE_H_
 
@@ -18,14 +19,14 @@ inline constexpr size_t kRecordingPieceBytes = 256 << 10;
 struct RecordingFile {
   std::string name;
   uint64_t bytes = 0;
-  int64_t changed_seconds = 0;  // Unix time.
+  int64_t changed_seconds = 0;  // Holds the modification time, in seconds since 1970.
 };
 
-// Lists the files of the recording in `folder`, oldest first. Errors: NotFound.
-absl::StatusOr<std::vector<RecordingFile>> ListRecording(const std::string& folder);
+// Lists the files of the recording in `directory`, oldest first. Errors: NotFound.
+absl::StatusOr<std::vector<RecordingFile>> ListRecording(const std::string& directory);
 
 // Answers a request below kRecordingPath.
-HttpResponse ServeRecording(const std::string& folder, const HttpRequest& request);
+HttpResponse ServeRecording(const std::string& directory, const HttpRequest& request);
 
 // Parses the file list that ServeRecording returns. Errors: InvalidArgument.
 absl::StatusOr<std::vector<RecordingFile>> ParseRecordingList(const std::string& text);

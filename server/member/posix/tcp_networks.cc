@@ -31,7 +31,8 @@ absl::StatusOr<std::string> OpenSslCiphers(const std::string& names) {
   return ciphers;
 }
 
-// Clients leave this many descriptors, beyond the storage engine's, to the log, to peers and to the metrics port.
+// Client connections leave this many file descriptors free for the log, for peers and for the metrics port, in addition
+// to those of the storage engine.
 constexpr uint32_t kFilesReservedFromClients = 150;
 
 std::string HostOf(const std::string& address) {
@@ -73,8 +74,9 @@ bool IsListenedFor(const Settings& settings, const Url& url) {
 // All contexts are null if clients use no TLS.
 struct ClientTls {
   std::shared_ptr<TlsContext> required;
-  std::shared_ptr<TlsContext> optional;   // It is set if some address also serves clients without TLS.
-  std::shared_ptr<TlsContext> zookeeper;  // It is set if ZooKeeper's clients have a secure port. It ignores ALPN.
+  std::shared_ptr<TlsContext> optional;  // This context is set if some address also serves clients without TLS.
+  // This context is set if ZooKeeper's clients have a secure port. It ignores ALPN.
+  std::shared_ptr<TlsContext> zookeeper;
 };
 
 absl::StatusOr<ClientTls> LoadClientTls(const Settings& settings, const TlsTold& told) {
@@ -187,7 +189,8 @@ absl::StatusOr<ClientNetworks> OpenTcpClientNetworks(EventLoop& loop, const Sett
     }
     networks.secure_zookeeper = std::make_unique<TcpNetwork>(loop, tls->zookeeper, client_options);
   }
-  // Probes must get through while clients hold every descriptor that they may have.
+  // Health probes on the metrics port must get through even while clients use all the descriptors that they are
+  // allowed.
   add(settings.listen_metrics, {.keepalive_seconds = 30, .unacknowledged_seconds = 0});
   return networks;
 }

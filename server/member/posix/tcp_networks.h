@@ -13,7 +13,7 @@
 
 namespace lockstep::runtime {
 
-// The certificates and the policy for connections between members.
+// PeerTls holds the certificates and the policy for connections between members.
 struct PeerTls {
   TlsFiles files;
   TlsPolicy policy;
@@ -21,7 +21,8 @@ struct PeerTls {
 // Returns nothing if members use no TLS. Errors: those of making certificates.
 absl::StatusOr<std::optional<PeerTls>> MakePeerTls(const Settings& settings);
 
-// These two implement the methods of MemberEnvironment. `loop`, `log` and `seldom` outlive the networks.
+// The next two functions implement the network methods of MemberEnvironment. `loop`, `log` and `seldom` outlive the
+// networks.
 absl::StatusOr<PeerNetwork> OpenTcpPeerNetwork(EventLoop& loop, const Settings& settings, const LogLines& log,
                                                SeldomLines& seldom);
 absl::StatusOr<ClientNetworks> OpenTcpClientNetworks(EventLoop& loop, const Settings& settings, const LogLines& log,

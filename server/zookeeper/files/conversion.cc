@@ -94,7 +94,7 @@ absl::StatusOr<znodes::Zxid> NextEpochStart(const Recovered& recovered) {
 }  // namespace
 
 znodes::Password PasswordOf(znodes::SessionId session) {
-  // This is java.util.Random::nextBytes, whose algorithm the Java specification fixes.
+  // The following code reproduces java.util.Random::nextBytes, whose algorithm the Java specification fixes.
   constexpr uint64_t kZooKeeperSecret = 0xB3415C00;
   constexpr uint64_t kMultiplier = 0x5DEECE66D;
   constexpr uint64_t kIncrement = 11;

@@ -17,14 +17,14 @@
 namespace lockstep::zookeeper::files {
 
 struct Converted {
-  // These are the names and values of the rows, in the order of the names.
+  // Holds the name and the value of each row, sorted by name.
   std::vector<std::pair<std::string, std::string>> rows;
-  // This is the start of the epoch after the last transaction. No client of ZooKeeper has seen a higher zxid.
+  // Holds the first zxid of the epoch after the last transaction. No client of ZooKeeper has seen a higher zxid.
   znodes::Zxid zxid = 0;
   uint64_t nodes = 0;
   uint64_t ephemerals = 0;
   uint64_t sessions = 0;
-  // These include the warnings of the recovery.
+  // The list includes the warnings of the recovery.
   std::vector<std::string> warnings;
 };
 

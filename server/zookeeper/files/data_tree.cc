@@ -14,7 +14,7 @@ constexpr znodes::Acl kReadOnlyAcl[] = {{znodes::kPermitRead, {"world", "anyone"
 
 std::string_view ParentOf(std::string_view path) { return path.substr(0, std::max<size_t>(1, path.rfind('/'))); }
 
-// The digest of a tree is the sum of these values.
+// Returns the digest of one node. The digest of a tree is the sum of the digests of its nodes.
 uint64_t DigestOf(std::string_view path, const Node& node) {
   if (path.starts_with("/zookeeper/")) return 0;
   std::string bytes(path == "/" ? "" : path);

@@ -25,13 +25,13 @@ namespace lockstep::zookeeper::files {
 inline constexpr const char* kConfigPath = "/zookeeper/config";
 inline constexpr const char* kQuotaPath = "/zookeeper/quota";
 
-// This is an ACL as JuteWriter::Acls encodes it.
+// A SharedAcl holds an ACL in the encoding of JuteWriter::Acls.
 using SharedAcl = std::shared_ptr<const std::string>;
 
 struct Node {
   std::optional<std::string> data;
-  // Null if a snapshot refers to an ACL that it does not define, because the ACL came into use while the snapshot was
-  // written.
+  // The pointer is null if a snapshot refers to an ACL that it does not define, because the ACL came into use while the
+  // snapshot was written.
   SharedAcl acl;
   // The cversion counts only creations. The ephemeral_owner also encodes containers and TTLs. The sizes are unused.
   znodes::Stat stat;
@@ -40,10 +40,10 @@ struct Node {
 class DataTree {
  public:
   using Nodes = std::map<std::string, Node, std::less<>>;
-  // The value is the session's timeout in milliseconds.
+  // Sessions maps each session id to the session's timeout in milliseconds.
   using Sessions = std::map<znodes::SessionId, int32_t>;
 
-  // Returns the one copy of `acl`. An empty list permits everything in ZooKeeper, and becomes world:anyone.
+  // Returns the interned copy of `acl`. An empty list permits everything in ZooKeeper, and becomes world:anyone.
   SharedAcl Share(std::span<const znodes::Acl> acl);
 
   // Returns false if the node exists or its parent does not. Requires: IsWellFormedPath(path).
@@ -52,7 +52,7 @@ class DataTree {
   void AddBuiltInNodes();
   void AddSession(znodes::SessionId id, int32_t timeout_millis) { sessions_[id] = timeout_millis; }
 
-  // A change of a node that is missing has no effect, because a later transaction deletes that node.
+  // Applies `transaction`. A change to a missing node is ignored, because a later transaction deletes that node.
   void Apply(const Transaction& transaction);
 
   const Nodes& nodes() const { return nodes_; }

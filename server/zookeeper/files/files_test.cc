@@ -122,7 +122,7 @@ std::string Served(const Ensemble& ensemble) {
   return absl::StrJoin(lines, "");
 }
 
-// Returns true if `converted` has exactly the rows of `row`.
+// Returns true if `converted` contains each row that encodes `row` exactly once.
 template <typename Row>
 bool HasRows(const Converted& converted, const Row& row) {
   bool has_all = true;
@@ -202,7 +202,8 @@ TEST(RealFiles, AMissingLogIsRefused) {
 TEST(RealFiles, TheDigestRevealsThatTheEndOfAnEpochIsMissing) {
   FileContents files = TestData("ensemble");
   for (const auto& [zxid, path] : Numbered(files, "snapshot.")) files.erase(path);
-  // This keeps the first record of epoch 2, which is in the same file as the end of epoch 1, or in the next one.
+  // Choose the last log file that starts before epoch 2. The first record of epoch 2 is either in that file or in the
+  // next one, and the test keeps it.
   const std::string path = std::prev(Numbered(files, "log.").lower_bound(2 * kEpoch))->second;
   std::string shorter = FileHeader("ZKLG");
   for (znodes::JuteReader in(std::string_view(files[path]).substr(16)); in.Long() != 0; in.Bool()) {
@@ -226,7 +227,7 @@ TEST(RealFiles, AGapWithinALogIsAcceptedOnlyIfALaterDigestMatches) {
     }
     return fewer;
   };
-  // These are the multi that created /multi0, and the one that failed.
+  // The two zxids below belong to the multi that created /multi0 and to the multi that failed.
   const Zxid effective = kEpoch + 26;
   const Zxid failed = kEpoch + 27;
   const auto converted = Import(without(failed), kTwoDirectories);
@@ -267,7 +268,7 @@ TEST(RealFiles, AFuzzySnapshotNeedsItsLogUnlessItIsImportedAlone) {
 TEST(RealFiles, NoTruncationOrFlippedBitChangesASnapshotUnnoticed) {
   FileContents files = TestData("standalone");
   files.merge(TestData("ensemble"));
-  std::map<std::string, std::string> smallest;  // The key is the compression's suffix.
+  std::map<std::string, std::string> smallest;  // Maps each compression suffix to its smallest snapshot.
   for (const auto& [zxid, path] : Numbered(files, "snapshot.")) {
     const std::string suffix = path.ends_with(".gz") || path.ends_with(".snappy") ? path.substr(path.rfind('.')) : "";
     if (zxid > kEpoch || !suffix.empty()) smallest.try_emplace(suffix, files[path]);
@@ -288,7 +289,8 @@ TEST(RealFiles, NoTruncationOrFlippedBitChangesASnapshotUnnoticed) {
       ASSERT_TRUE(check(bytes)) << suffix << " flipped at " << offset;
       bytes[offset] ^= static_cast<char>(1 << (offset % 8));
     }
-    // Only the file without its digest section is valid too. A compressed stream has bits without any meaning.
+    // Of the damaged plain files, only the one that is cut just before its digest section is valid. Compressed files
+    // are not counted, because some of their bits have no meaning.
     if (suffix.empty()) {
       EXPECT_EQ(accepted, 1);
     }

@@ -8,12 +8,12 @@
 namespace lockstep::zookeeper::files {
 namespace {
 
-// This is the magic and format version 2. The database id follows, which ZooKeeper does not use.
+// A log starts with the magic and format version 2. The database id follows, which ZooKeeper does not use.
 constexpr std::string_view kLogSignature("ZKLG\0\0\0\2", 8);
 constexpr size_t kLogHeaderBytes = 16;
 constexpr size_t kFrameBytes = 12;
 constexpr char kEndOfRecord = 'B';
-// This bounds the time that ContainsRecord spends on data that only resembles records.
+// ContainsRecord tries at most this many candidates, which bounds its time on data that only resembles records.
 constexpr int kRecordCandidatesMax = 64;
 
 struct Frame {

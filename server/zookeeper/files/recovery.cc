@@ -283,16 +283,16 @@ class Recovery {
   const FileSystem& file_system_;
   const RecoveryOptions& options_;
   Recovered result_;
-  std::vector<DamagedSnapshot> damaged_;  // The newest one is first.
+  std::vector<DamagedSnapshot> damaged_;  // The newest damaged snapshot comes first.
   Zxid snapshot_zxid_ = 0;
   Zxid newest_snapshot_zxid_ = 0;
   Zxid last_logged_zxid_ = 0;
   std::map<int64_t, Zxid> last_of_epoch_;
   uint64_t repeated_ = 0;
   uint64_t gaps_in_files_ = 0;
-  std::optional<std::string> unexplained_gap_;  // This describes the first gap after the last matching digest.
+  std::optional<std::string> unexplained_gap_;  // Describes the first gap in the zxids after the last matching digest.
   bool matches_digest_ = false;
-  std::optional<Zxid> epoch_start_;  // It is set from the start of an epoch until the next digest.
+  std::optional<Zxid> epoch_start_;  // The zxid is set from the start of an epoch until the next digest.
   std::optional<Zxid> mismatch_since_;
 };
 

@@ -22,7 +22,7 @@ struct FileSystem {
 };
 
 struct RecoveryOptions {
-  // These are ZooKeeper's dataDir and dataLogDir, or their subdirectories version-2. The second may be empty.
+  // The two paths are ZooKeeper's dataDir and dataLogDir, or their subdirectories version-2. The second may be empty.
   std::string data_dir;
   std::string data_log_dir;
   // If true, two findings are warnings instead of errors: a digest that stops matching at the start of an epoch, and a
@@ -33,9 +33,10 @@ struct RecoveryOptions {
 struct Recovered {
   DataTree tree;
   znodes::Zxid last_zxid = 0;
-  // This is the epoch of the last leader that the server knew. Clients may have seen it, even if it has no transaction.
+  // Holds the epoch of the last leader that the server knew. Clients may have seen that epoch, even if it has no
+  // transaction.
   int64_t current_epoch = 0;
-  std::string snapshot_path;  // It is empty if no snapshot was used.
+  std::string snapshot_path;  // The path is empty if no snapshot was used.
   uint64_t replayed_transactions = 0;
   std::vector<std::string> warnings;
 };

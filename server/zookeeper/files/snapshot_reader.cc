@@ -31,7 +31,7 @@ class SnapshotParser {
     if (const int32_t version = Int(); version != kSnapshotVersion) {
       Fail(absl::StrCat("format version ", version, " is unknown"));
     }
-    Long();  // This is the database id, which ZooKeeper does not use.
+    Long();  // Skip the database id, which ZooKeeper does not use.
     for (size_t count = Count(); count > 0 && status_.ok(); --count) {
       const znodes::SessionId id = Long();
       snapshot_.tree.AddSession(id, Int());

@@ -19,9 +19,9 @@ namespace lockstep::zookeeper::files {
 
 struct Snapshot {
   DataTree tree;
-  // This is the newest zxid that the content mentions. In a fuzzy snapshot, it is above the one in the file's name.
+  // Holds the newest zxid that the snapshot mentions. In a fuzzy snapshot, it is above the one in the file's name.
   znodes::Zxid newest_zxid = 0;
-  // This is true if the snapshot has a digest that matches its nodes, which proves that they are not fuzzy.
+  // If true, the snapshot has a digest that matches its nodes, which proves that they are not fuzzy.
   bool matches_digest = false;
 };
 

@@ -25,7 +25,7 @@ constexpr std::string_view kGzipMagic = "\x1f\x8b";
 // The magic is followed by two version numbers, and then by blocks that each start with their compressed size.
 constexpr std::string_view kSnappyMagic("\x82SNAPPY\0", 8);
 constexpr size_t kSnappyHeaderBytes = 16;
-// ZooKeeper writes blocks of 32 KiB.
+// This limit is generous, because ZooKeeper writes blocks of only 32 KiB.
 constexpr size_t kSnappyBlockBytesMax = 4 << 20;
 
 class PlainSource final : public Stream::Source {
@@ -60,7 +60,7 @@ class GzipSource final : public Stream::Source {
     if (zlib_.avail_in == 0) {
       const std::string_view piece = compressed_.Take(kPieceBytes);
       if (!compressed_.status().ok()) return compressed_.status();
-      zlib_.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(piece.data()));  // zlib only reads it.
+      zlib_.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(piece.data()));  // zlib does not write to its input.
       zlib_.avail_in = static_cast<uInt>(piece.size());
     }
     if (result_ == Z_STREAM_END && zlib_.avail_in == 0) return false;

@@ -45,7 +45,7 @@ class Stream {
  private:
   Stream(std::unique_ptr<Source> source, bool is_compressed);
 
-  std::unique_ptr<Source> source_;  // It is null after the last piece.
+  std::unique_ptr<Source> source_;  // The source is null once its last piece has been read.
   const bool is_compressed_;
   std::string buffer_;
   size_t taken_ = 0;  // This many bytes at the front of the buffer have been taken.

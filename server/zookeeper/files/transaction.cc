@@ -97,7 +97,7 @@ absl::StatusOr<Transaction> DecodeTransaction(std::string_view bytes) {
   JuteReader in(bytes);
   Transaction transaction;
   transaction.session = in.Long();
-  in.Int();  // This is the client's xid.
+  in.Int();  // Skip the client's xid.
   transaction.zxid = in.Long();
   transaction.time = in.Long();
   const auto type = static_cast<OpCode>(in.Int());

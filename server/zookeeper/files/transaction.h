@@ -14,7 +14,7 @@
 
 namespace lockstep::zookeeper::files {
 
-// ZooKeeper stores the kind of a node in its ephemeralOwner. The owner of a TTL node is the mark plus the TTL.
+// ZooKeeper stores the kind of a node in its ephemeralOwner. The owner of a TTL node is kTtlOwnerMark plus the TTL.
 inline constexpr int64_t kContainerOwner = std::numeric_limits<int64_t>::min();
 inline constexpr int64_t kTtlOwnerMark = -(int64_t{1} << 56);
 inline constexpr int64_t kTtlMillisMax = (int64_t{1} << 40) - 1;
@@ -39,7 +39,7 @@ struct Change {
   std::optional<std::string_view> data;
   std::vector<znodes::Acl> acl;
   int64_t owner = 0;
-  // This is the node's new version or aversion. For kCreate, it is the number of children that have been created below
+  // Holds the node's new version or aversion. For kCreate, it holds the number of children that have been created below
   // the parent, or -1 in the logs of ZooKeeper 3.3.
   int32_t version = 0;
 };

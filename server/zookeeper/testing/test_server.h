@@ -43,7 +43,7 @@ struct TestClient {
   // Receives what the server has written while `reads` was false, and sets `reads`.
   void StartReading();
 
-  runtime::ConnectionHandler* handler = nullptr;  // It is null once the server has closed the connection.
+  runtime::ConnectionHandler* handler = nullptr;  // The handler is null once the server has closed the connection.
   std::string address = "10.0.0.1:4000";
   std::string subject;
   bool reads = true;
@@ -51,7 +51,7 @@ struct TestClient {
   std::string unread;
   std::string received;
   int32_t last_xid = 0;
-  ConnectResponse session;  // TestServer::Open sets it.
+  ConnectResponse session;  // TestServer::Open stores the server's response here.
 };
 
 class TestServer final : private Replica {

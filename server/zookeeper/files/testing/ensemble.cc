@@ -16,7 +16,7 @@ using znodes::JuteWriter;
 using znodes::SessionId;
 using znodes::Zxid;
 
-// These are ZooKeeper's numbers for the types of transactions.
+// Type lists ZooKeeper's numbers for the types of transactions.
 enum Type : int32_t {
   kCloseSession = -11,
   kCreateSession = -10,
@@ -45,7 +45,7 @@ std::string ParentPath(const std::string& path) { return path.substr(0, std::max
 struct LiveNode {
   std::optional<std::string> data = "";
   int64_t acl = -1;
-  znodes::Stat stat;  // It has the stored form of the cversion and the owner.
+  znodes::Stat stat;  // The cversion and the owner are in the form that ZooKeeper stores on disk.
 };
 
 // LiveState is what every server has in memory.
@@ -182,12 +182,12 @@ class Disk {
   bool rolls_log_ = true;
   std::string last_record_;
   std::string snapshot_path_;
-  std::string snapshot_;                  // It is empty unless a snapshot is being written.
+  std::string snapshot_;                  // The buffer is empty unless a snapshot is being written.
   std::vector<std::string> pending_;      // The snapshot still lacks these nodes.
   std::vector<std::string> older_files_;  // The snapshot makes these files obsolete.
 };
 
-// Leader draws the transactions, and applies them to the live state.
+// Leader generates random transactions, and applies them to the live state.
 class Leader {
  public:
   Leader(size_t servers, const DrawBelow& below) : below_(below) {
@@ -361,7 +361,7 @@ class Leader {
   LiveState state_;
   std::vector<Disk> disks_;
   int64_t epoch_ = 1;
-  // These three belong to the transaction that is being drawn.
+  // The next three fields belong to the transaction that is being generated.
   Zxid zxid_ = epoch_ << 32;
   int64_t time_ = 1'700'000'000'000;
   SessionId session_ = 0;

@@ -1,4 +1,5 @@
-// Draws the history of a ZooKeeper ensemble, and writes the files that each of its servers has after it was killed.
+// Generates a random history of a ZooKeeper ensemble, and writes the files that each of its servers has after it was
+// killed.
 //
 // All servers have logged the same transactions. They differ in when they took snapshots, in how many changes overtook
 // each snapshot, in compression, in what they purged, and in what they were writing when they were killed.
@@ -20,10 +21,10 @@ namespace lockstep::zookeeper::files {
 // Returns a number below `bound`.
 using DrawBelow = std::function<uint64_t(uint64_t bound)>;
 
-// This is a node as ZooKeeper's clients see it.
+// ServedNode is a node as ZooKeeper's clients see it.
 struct ServedNode {
   std::optional<std::string> data;
-  std::vector<znodes::Acl> acl;  // The strings are literals.
+  std::vector<znodes::Acl> acl;  // The strings in the ACL point to literals, so they never dangle.
   znodes::Stat stat;
   int32_t children_created = 0;
   bool is_container = false;
@@ -40,7 +41,7 @@ struct Ensemble {
   std::vector<ServerFiles> servers;
   std::map<std::string, ServedNode> nodes;
   std::map<znodes::SessionId, int32_t> session_timeouts;
-  // This is the highest zxid that a client may have seen.
+  // Holds the highest zxid that a client may have seen.
   znodes::Zxid zxid = 0;
 };
 

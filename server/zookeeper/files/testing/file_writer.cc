@@ -59,7 +59,7 @@ std::string CompressWithGzip(std::string_view bytes) {
   z_stream zlib{};
   LOCKSTEP_CHECK(deflateInit2(&zlib, 1, Z_DEFLATED, MAX_WBITS + kWriteGzipHeader, 1, Z_DEFAULT_STRATEGY) == Z_OK);
   std::string file(deflateBound(&zlib, bytes.size()), '\0');
-  zlib.next_in = const_cast<Bytef*>(BytesOf(bytes));  // zlib only reads it.
+  zlib.next_in = const_cast<Bytef*>(BytesOf(bytes));  // zlib does not write to its input.
   zlib.avail_in = static_cast<uInt>(bytes.size());
   zlib.next_out = reinterpret_cast<Bytef*>(file.data());
   zlib.avail_out = static_cast<uInt>(file.size());

@@ -19,7 +19,7 @@ std::string TransactionHeader(znodes::SessionId session, znodes::Zxid zxid, int3
 // Returns `transaction` with its checksum, length and end marker.
 std::string LogRecord(std::string_view transaction);
 
-// `stat` has the stored form of the cversion and the owner.
+// Appends a node to `snapshot`. The cversion and the owner in `stat` must be in the form that ZooKeeper stores on disk.
 void AppendSnapshotNode(std::string& snapshot, std::string_view path, std::optional<std::string_view> data,
                         int64_t acl_number, const znodes::Stat& stat);
 void AppendSeal(std::string& snapshot);

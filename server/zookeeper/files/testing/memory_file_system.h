@@ -11,7 +11,7 @@
 
 namespace lockstep::zookeeper::files {
 
-// This maps the path of each file to its content.
+// FileContents maps the path of each file to its content.
 using FileContents = std::map<std::string, std::string>;
 
 // `files` must outlive the result.
