@@ -1,0 +1,170 @@
+#include "tests/load/lean/closed_loop.h"
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <cstdint>
+#include <cstdio>
+#include <ctime>
+#include <random>
+#include <stdexcept>
+#include <string_view>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "tests/load/lean/channel_pool.h"
+#include "tests/load/lean/messages.h"
+
+namespace lockstep::lean_load {
+namespace {
+
+constexpr size_t kValueOffsets = 1 << 20;
+// Beyond this many operations, the percentiles come from a uniform sample.
+constexpr size_t kLatenciesMax = 1 << 24;
+// A call fails if it is still in flight this long after the end of the run.
+constexpr int64_t kGraceNanos = 30 * kNanosPerSecond;
+
+// A key is "key" and 13 digits.
+class Key {
+ public:
+  explicit Key(uint64_t number = 0) {
+    for (size_t i = text_.size(); i-- > 3; number /= 10) text_[i] = static_cast<char>('0' + number % 10);
+  }
+  std::string_view text() const { return {text_.data(), text_.size()}; }
+
+ private:
+  std::array<char, 16> text_ = {'k', 'e', 'y'};
+};
+
+size_t ConnectionCount(const LoadOptions& options) {
+  const size_t count = options.connections == 0 ? options.clients / 10 : options.connections;
+  const size_t endpoints = options.endpoints.size();
+  return std::max(count, options.clients >= endpoints ? endpoints : 1);
+}
+
+// Client `i` uses slot `i / channels_` of channel `i % channels_`.
+class ClosedLoop {
+ public:
+  explicit ClosedLoop(const LoadOptions& options) : options_(options), clients_(options.clients) {
+    for (size_t channel = 0; channel < channels_; ++channel) {
+      pool_.Add(EndpointOf(channel), options.clients / channels_ + 1,
+                [this, channel](size_t slot, std::string_view error, std::string_view message) {
+                  OnDone(slot * channels_ + channel, error, message);
+                });
+    }
+    // Values are pieces of a random text, so that they compress no better than real ones.
+    constexpr std::string_view kLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    if (options.is_put) text_.resize(kValueOffsets + options.bytes);
+    for (char& letter : text_) letter = kLetters[random_() % kLetters.size()];
+  }
+
+  std::string Run() {
+    // Connecting is not measured.
+    pool_.SetMethod(kRangeMethod);
+    EncodeRange(Key(0).text(), /*is_serializable=*/true, request_);
+    for (; in_flight_ < channels_; ++in_flight_) pool_.Start(in_flight_, 0, request_);
+    AwaitCalls(NowNanos() + kGraceNanos);
+
+    is_measuring_ = true;
+    pool_.SetMethod(options_.is_put ? kPutMethod : kRangeMethod);
+    const std::clock_t start_cpu = std::clock();
+    const int64_t start_nanos = NowNanos();
+    end_nanos_ = start_nanos + std::llround(options_.seconds * kNanosPerSecond);
+    for (size_t client = 0; client < clients_.size(); ++client) Send(client, start_nanos);
+    AwaitCalls(end_nanos_ + kGraceNanos);
+    const double seconds = static_cast<double>(pool_.now_nanos() - start_nanos) / kNanosPerSecond;
+    const double cpu_micros = static_cast<double>(std::clock() - start_cpu) * 1e6 / CLOCKS_PER_SEC;
+
+    const auto operations = static_cast<double>(operations_);
+    return absl::StrFormat(
+        "do=%s clients=%d operations=%d failed=%d seconds=%.3f rate=%.0f p50_ms=%.3f p99_ms=%.3f max_ms=%.3f "
+        "client_cpu_us=%.2f",
+        options_.is_put ? "put" : "range", clients_.size(), operations_, failed_, seconds, operations / seconds,
+        PercentileMillis(0.5), PercentileMillis(0.99), static_cast<double>(latency_max_nanos_) / 1e6,
+        operations_ == 0 ? 0 : cpu_micros / operations);
+  }
+
+ private:
+  struct Client {
+    Key key;
+    int64_t sent_nanos = 0;
+  };
+
+  const std::string& EndpointOf(size_t client) const {
+    return options_.endpoints[client % channels_ % options_.endpoints.size()];
+  }
+
+  void AwaitCalls(int64_t deadline_nanos) {
+    while (in_flight_ > 0 && pool_.now_nanos() < deadline_nanos) pool_.Poll();
+    if (in_flight_ > 0) pool_.FailAll("no response within 30 seconds");
+  }
+
+  void Send(size_t client, int64_t now_nanos) {
+    clients_[client] = {Key(random_() % options_.keys), now_nanos};
+    const std::string_view key = clients_[client].key.text();
+    if (options_.is_put) {
+      EncodePut(key, std::string_view(text_).substr(random_() % kValueOffsets, options_.bytes), request_);
+    } else {
+      EncodeRange(key, /*is_serializable=*/false, request_);
+    }
+    pool_.Start(client % channels_, client / channels_, request_);
+    ++in_flight_;
+  }
+
+  void OnDone(size_t client, std::string_view error, std::string_view message) {
+    --in_flight_;
+    if (!is_measuring_) {
+      if (error.empty()) return;
+      throw std::runtime_error(absl::StrCat("cannot read from ", EndpointOf(client), ": ", std::string(error)));
+    }
+    if (error.empty() && options_.is_put && !HasRevision(message)) error = "the response is malformed";
+    if (error.empty() && !options_.is_put && !HasOnlyKey(message, clients_[client].key.text())) {
+      error = "the response does not hold exactly the requested key; put all keys first";
+    }
+    const int64_t now_nanos = pool_.now_nanos();
+    if (error.empty()) {
+      Count(now_nanos - clients_[client].sent_nanos);
+    } else if (++failed_ == 1) {
+      std::fprintf(stderr, "lean: first failure, at %s: %s\n", EndpointOf(client).c_str(), std::string(error).c_str());
+    }
+    if (now_nanos < end_nanos_) Send(client, now_nanos);
+  }
+
+  void Count(int64_t latency_nanos) {
+    latency_max_nanos_ = std::max(latency_max_nanos_, latency_nanos);
+    if (++operations_ <= kLatenciesMax) {
+      latencies_.push_back(latency_nanos);
+    } else if (const size_t index = random_() % operations_; index < kLatenciesMax) {
+      latencies_[index] = latency_nanos;
+    }
+  }
+
+  // Rounds the rank down, as load.go does.
+  double PercentileMillis(double fraction) {
+    if (latencies_.empty()) return 0;
+    const auto at = latencies_.begin() + static_cast<ptrdiff_t>(fraction * static_cast<double>(latencies_.size() - 1));
+    std::nth_element(latencies_.begin(), at, latencies_.end());
+    return static_cast<double>(*at) / 1e6;
+  }
+
+  const LoadOptions& options_;
+  const size_t channels_ = ConnectionCount(options_);
+  ChannelPool pool_;
+  std::vector<Client> clients_;
+  std::mt19937_64 random_{static_cast<uint64_t>(NowNanos())};
+  std::string text_;
+  std::string request_;
+  bool is_measuring_ = false;
+  int64_t end_nanos_ = 0;
+  size_t in_flight_ = 0;
+  size_t operations_ = 0;
+  size_t failed_ = 0;
+  std::vector<int64_t> latencies_;
+  int64_t latency_max_nanos_ = 0;
+};
+
+}  // namespace
+
+std::string RunClosedLoop(const LoadOptions& options) { return ClosedLoop(options).Run(); }
+
+}  // namespace lockstep::lean_load

@@ -1,0 +1,28 @@
+// This is the workload of the lean load generator. It equals that of ../load.go.
+#ifndef LOCKSTEP_TESTS_LOAD_LEAN_CLOSED_LOOP_H_
+#define LOCKSTEP_TESTS_LOAD_LEAN_CLOSED_LOOP_H_
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+namespace lockstep::lean_load {
+
+struct LoadOptions {
+  std::vector<std::string> endpoints = {"127.0.0.1:2379"};
+  bool is_put = true;  // Otherwise, the operations are linearizable ranges of one key.
+  size_t clients = 64;
+  size_t connections = 0;  // If it is 0, ten clients share a connection.
+  double seconds = 5;
+  size_t keys = 100'000;
+  size_t bytes = 256;
+};
+
+// Keeps one operation of each client in flight for `seconds`, waits for the last ones, and returns the results as one
+// line of NAME=VALUE fields. Prints the reason for the first failed operation to stderr. Throws std::runtime_error if
+// an endpoint does not serve a read before the measurement.
+std::string RunClosedLoop(const LoadOptions& options);
+
+}  // namespace lockstep::lean_load
+
+#endif  // LOCKSTEP_TESTS_LOAD_LEAN_CLOSED_LOOP_H_

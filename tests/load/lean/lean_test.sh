@@ -1,0 +1,54 @@
+#!/usr/bin/env bash
+# Checks that the lean load generator counts exactly the operations that a real server has carried out.
+#
+#   lean_test.sh LEAN SERVER      SERVER is lockstepd or etcd
+#
+# shellcheck disable=SC1091,SC2034,SC2154  # cluster.sh defines and reads these variables.
+set -euo pipefail
+here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
+lean="$(readlink -f "$1")"
+server="$(readlink -f "$2")"
+source "$here/../../etcdctl/cluster.sh"
+source "$here/../../etcdctl/checks.sh"
+cluster_ports_from=18000
+work="$(mktemp -d -p "${TEST_TMPDIR:-/tmp}")"
+trap 'stop_cluster; rm -rf "$work"' EXIT
+export ETCDCTL_API=3
+
+ctl() { etcdctl --endpoints="$ENDPOINTS" --dial-timeout=30s --command-timeout=30s "$@"; }
+revision() { ctl get key -w json | sed -E 's/.*"revision":([0-9]+).*/\1/'; }
+
+# CONDITION FLAGS...: runs the generator, and checks an arithmetic condition on its counts and the new revisions.
+check() {
+  local before line operations failed revisions
+  before="$(revision)"
+  line="$("$lean" -endpoints "$ENDPOINTS" -seconds 0.2 "${@:2}")"
+  [[ $line =~ operations=([0-9]+)\ failed=([0-9]+) ]] || fail "unexpected output: $line"
+  operations="${BASH_REMATCH[1]}" failed="${BASH_REMATCH[2]}" revisions=$(($(revision) - before))
+  (($1)) || fail "${*:2}: wanted $1, got revisions=$revisions $line"
+  echo "ok ${*:2}: $line"
+}
+all_put='operations > 0 && failed == 0 && revisions == operations'
+all_read='operations > 0 && failed == 0 && revisions == 0'
+all_failed='operations == 0 && failed > 0 && revisions == 0'
+
+# A connection has more clients than the server allows streams.
+start_cluster "$server" "$work" 1 --log-level=info --max-concurrent-streams=8
+
+check "$all_failed" -do range -keys 1
+check "$all_put" -do put -keys 1 -clients 1
+value="$(ctl get key0000000000000 --print-value-only)"
+[[ $value =~ ^[A-Za-z0-9+/]{256}$ ]] || fail "unexpected value: $value"
+check "$all_read" -do range -keys 1
+check "$all_put" -do put -keys 1000 -clients 100 -connections 3
+
+# These values exceed a frame and a stream's window. The first round alone exceeds the connection's window.
+check "$all_put" -do put -keys 1 -clients 16 -connections 1 -bytes 1200000 -seconds 0.01
+check "$all_read" -do range -keys 1 -clients 16 -connections 1 -seconds 0.01
+# The server refuses the first size after it has read the request, and the second one before.
+check "$all_failed" -do put -clients 2 -bytes 1600000 -seconds 0.01
+check "$all_failed" -do put -clients 20 -connections 1 -bytes 4000000 -seconds 0.01
+
+expect 'an unknown workload' "invalid flag -do 'fill'" "$lean" -endpoints "$ENDPOINTS" -do fill
+stop_cluster
+expect 'a stopped server' "cannot read from $ENDPOINTS: Connection refused" "$lean" -endpoints "$ENDPOINTS"
