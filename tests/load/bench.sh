@@ -2,35 +2,45 @@
 # ./run bench etcd: compares lockstepd with Debian's etcd on this machine, with the same client, in turns; prints ratios.
 #
 #   bench.sh [--rounds=N] [--seconds=N] [--only=put,range,memory,failover,check,large,join] [--million=KEYS] [--large=KEYS]
-#           [--beside=PROGRAM] [--turns=N]
+#           [--beside=PROGRAM] [--turns=N] [--generators=go,lean]
 #
 # A round of puts or ranges begins with fresh clusters, which are then loaded in turns: each --turns times, for --seconds.
-# PROGRAM is compared with instead of etcd: lockstepd as it was before a change, for instance.
+# Puts and ranges are measured with each of the load generators; LEAN names the lean one. If a request fails, the exit status is 1.
+# PROGRAM is compared with instead of etcd: a newer etcd, or lockstepd as it was before a change.
 # LOCKSTEPD names the program. Three members on loopback, data on disk, synced, values of 256 bytes. Needs Go and Debian's
 # golang-etcd-server-dev and etcd-server; `quiet` figures want a machine that does nothing else.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 source "$here/../etcdctl/cluster.sh"
 
-rounds=2 turns=1 seconds=4 only=put,range,memory,failover,check million=1000000 large=10000000 beside=etcd
+rounds=2 turns=1 seconds=4 only=put,range,memory,failover,check million=1000000 large=10000000 beside=etcd generators=go,lean
 for argument in "$@"; do
   case "$argument" in
     --rounds=*) rounds="${argument#*=}" ;;
     --turns=*) turns="${argument#*=}" ;;
     --seconds=*) seconds="${argument#*=}" ;;
     --only=*) only="${argument#*=}" ;;
+    --generators=go | --generators=lean | --generators=go,lean | --generators=lean,go) generators="${argument#*=}" ;;
     --million=*) million="${argument#*=}" ;;
     --large=*) large="${argument#*=}" ;;
     --beside=*) beside="$(readlink -f "${argument#*=}")" ;;
-    -h | --help) sed -n '2,10s/^# \?//p' "${BASH_SOURCE[0]}" && exit 0 ;;
-    *) sed -n '2,10s/^# \?//p' "${BASH_SOURCE[0]}" >&2 && exit 2 ;;
+    -h | --help) sed -n '2,11s/^# \?//p' "${BASH_SOURCE[0]}" && exit 0 ;;
+    *) sed -n '2,11s/^# \?//p' "${BASH_SOURCE[0]}" >&2 && exit 2 ;;
   esac
 done
 
 label="$(basename "$beside")"
 [[ $label == lockstepd ]] && label='the other'
+if [[ $only =~ put|range && $generators == *lean* && ! -x ${LEAN:-} ]]; then
+  echo 'bench.sh: LEAN must name the program //tests/load/lean; use ./run bench etcd, or pass --generators=go' >&2
+  exit 2
+fi
+version="$("$beside" --version)"
+echo "compared with $(command -v "$beside"), $(grep -m 1 Version <<<"$version")"
 work="$(mktemp -d)"
 load="${LOAD:-$work/load}"
+declare -A generator_program=([go]="$load" [lean]="${LEAN:-}")
+failures=0
 finish() {
   stop_cluster
   rm -rf "$work"
@@ -92,38 +102,51 @@ make_leader() { # NUMBER
 # WHAT CLIENTS: in each round both systems get a fresh cluster that holds some keys, and are loaded in turns. Neither is
 # always the first, and the same member leads in both: a single client is served faster by the leader.
 compare() {
-  local what="$1" clients="$2" round turn system before after line order=(other ours)
-  declare -A rate=() p99=() cpu=() endpoints=()
+  local what="$1" clients="$2" round turn generator system run before after line order=(other ours)
+  declare -A rate=() p99=() cpu=() own_cpu=() failed=() endpoints=()
   for ((round = 0; round < rounds; round++)); do
     for system in "${order[@]}"; do
       "begin_$system" "$system"
       make_leader $((round % 3 + 1))
-      "$load" -endpoints "$ENDPOINTS" -do fill -keys 10000 -clients 64 >/dev/null 2>&1
+      line="$("$load" -endpoints "$ENDPOINTS" -do fill -keys 10000 -clients 64)"
+      [[ $(field failed <<<"$line") == 0 ]] || { echo "bench.sh: cannot fill the cluster ($system): $line" >&2 && exit 1; }
       endpoints[$system]="$ENDPOINTS"
       set_aside "$system"
     done
     for ((turn = 0; turn < turns; turn++)); do
-      for system in "${order[@]}"; do
-        before="$(cpu_micros "$system")"
-        line="$("$load" -endpoints "${endpoints[$system]}" -do "$what" -keys 10000 -clients "$clients" -seconds "$seconds")"
-        after="$(cpu_micros "$system")"
-        rate[$system]+=" $(field rate <<<"$line")"
-        p99[$system]+=" $(field p99_ms <<<"$line")"
-        cpu[$system]+=" $(ratio $((after - before)) "$(field operations <<<"$line")")"
+      # The generators alternate too, because each put leaves the next one a longer history.
+      for generator in $(if (((round * turns + turn) % 2 == 0)); then cat; else tac; fi <<<"${generators//,/$'\n'}"); do
+        for system in "${order[@]}"; do
+          run="$generator-$system"
+          before="$(cpu_micros "$system")"
+          line="$("${generator_program[$generator]}" -endpoints "${endpoints[$system]}" -do "$what" -keys 10000 -clients "$clients" -seconds "$seconds")"
+          after="$(cpu_micros "$system")"
+          rate[$run]+=" $(field rate <<<"$line")"
+          p99[$run]+=" $(field p99_ms <<<"$line")"
+          cpu[$run]+=" $(ratio $((after - before)) "$(field operations <<<"$line")")"
+          failed[$run]=$((${failed[$run]:-0} + $(field failed <<<"$line")))
+          [[ $generator == go ]] || own_cpu[$run]+=" $(field client_cpu_us <<<"$line")"
+        done
       done
       order=("${order[1]}" "${order[0]}")
     done
     stop_cluster
   done
-  local a b
-  a="$(mean "${rate[other]}")" b="$(mean "${rate[ours]}")"
-  printf '%-6s %5s clients | per second: %s %8s  lockstepd %8s  ratio %5s' "$what" "$clients" "$label" "$a" "$b" "$(ratio "$b" "$a")"
-  margin "${rate[ours]}" "${rate[other]}"
-  a="$(mean "${cpu[other]}")" b="$(mean "${cpu[ours]}")"
-  printf ' | server CPU, us: %7s %7s  ratio %5s' "$a" "$b" "$(ratio "$b" "$a")"
-  margin "${cpu[ours]}" "${cpu[other]}"
-  a="$(mean "${p99[other]}")" b="$(mean "${p99[ours]}")"
-  printf ' | p99 ms: %7s %7s  ratio %5s\n' "$a" "$b" "$(ratio "$b" "$a")"
+  local a b other ours
+  for generator in ${generators//,/ }; do
+    other="$generator-other" ours="$generator-ours"
+    a="$(mean "${rate[$other]}")" b="$(mean "${rate[$ours]}")"
+    printf '%-6s %5s clients %-4s | per second: %s %8s  lockstepd %8s  ratio %5s' "$what" "$clients" "$generator" "$label" "$a" "$b" "$(ratio "$b" "$a")"
+    margin "${rate[$ours]}" "${rate[$other]}"
+    a="$(mean "${cpu[$other]}")" b="$(mean "${cpu[$ours]}")"
+    printf ' | server CPU, us: %7s %7s  ratio %5s' "$a" "$b" "$(ratio "$b" "$a")"
+    margin "${cpu[$ours]}" "${cpu[$other]}"
+    a="$(mean "${p99[$other]}")" b="$(mean "${p99[$ours]}")"
+    printf ' | p99 ms: %7s %7s  ratio %5s | failed: %s %s' "$a" "$b" "$(ratio "$b" "$a")" "${failed[$other]}" "${failed[$ours]}"
+    [[ $generator == go ]] || printf ' | generator CPU, us: %s %s' "$(mean "${own_cpu[$other]}")" "$(mean "${own_cpu[$ours]}")"
+    echo
+    failures=$((failures + ${failed[$other]} + ${failed[$ours]}))
+  done
 }
 
 # Memory of a member that holds a million keys, and how long all take from a restart to the first fresh read.
@@ -305,4 +328,5 @@ check_perf() {
 [[ $only == *check* ]] && check_perf
 [[ $only == *large* ]] && compare_large
 [[ $only == *join* ]] && compare_join
+((failures == 0)) || { echo "bench.sh: $failures requests failed, so the figures of those lines are not comparable" >&2 && exit 1; }
 exit 0
