@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # ./run bench long: measures how much one client's large requests raise another client's p99 latency.
 #
-#   long.sh [--keys=N] [--watches=N] [--leases=N] [--seconds=N] [--storage-engine=disk]
+#   long.sh [--keys=N] [--watches=N] [--leases=N] [--seconds=N] [--rate=PUTS_A_SECOND] [--in-flight=N] [--storage-engine=disk]
 #           [--only=range,count,sorted,txn,json,hash,snapshot,history,ttl,list,watches,lease,delete,compact,emptied]
 #
 # LOCKSTEPD names the program. It runs three members on loopback, by default with a million keys and 100,000 watches.
@@ -15,7 +15,7 @@ source "$here/../etcdctl/cluster.sh"
 arguments=() flags=()
 for argument in "$@"; do
   case "$argument" in
-    --keys=* | --watches=* | --leases=* | --seconds=* | --only=*) arguments+=("$argument") ;;
+    --keys=* | --watches=* | --leases=* | --seconds=* | --rate=* | --in-flight=* | --only=*) arguments+=("$argument") ;;
     --storage-engine=*) flags+=("$argument") ;;
     -h | --help) sed -n '2,8s/^# \?//p' "${BASH_SOURCE[0]}" && exit 0 ;;
     *) sed -n '2,8s/^# \?//p' "${BASH_SOURCE[0]}" >&2 && exit 2 ;;

@@ -1,8 +1,8 @@
-// Long measures how one client's large requests delay another client, which repeatedly puts a small key. For each kind
-// of request, it prints the puts' p50, p99 and maximum latency in milliseconds, the p99 relative to the idle one, the
-// number of elections, and the number of event loop iterations that took more than 20 ms.
+// Long measures how one client's large requests delay another client, which puts a small key at a fixed rate. For each
+// kind of request, it prints the puts' p50, p99, p99.9 and maximum latency in milliseconds, the p99 relative to the idle
+// one, the number of elections, and the number of event loop iterations that took more than 20 ms.
 //
-//	long -endpoints A,B,C [-keys N] [-watches N] [-leases N] [-seconds N] [-only range,delete,...]
+//	long -endpoints A,B,C [-keys N] [-watches N] [-leases N] [-seconds N] [-rate N] [-in-flight N] [-only range,delete,...]
 package main
 
 import (
@@ -16,10 +16,12 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"runtime"
 	"sort"
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
@@ -32,6 +34,8 @@ var (
 	watches   = flag.Int("watches", 100000, "made at once")
 	leases    = flag.Int("leases", 0, "without keys, which are there all the time")
 	seconds   = flag.Float64("seconds", 5, "of quiet, and at least of each kind of request")
+	rate      = flag.Float64("rate", 500, "the puts that are due in a second, from 1 to 100000")
+	inFlight  = flag.Int("in-flight", 10000, "the most puts that may await a response; a put beyond that fails")
 	only      = flag.String("only", "", "kinds of requests, by commas; none: all")
 	isPutter  = flag.Bool("putter", false, "be the client who puts; this program starts it by itself")
 )
@@ -157,44 +161,97 @@ func grant(client *clientv3.Client, count int) {
 
 // puts holds the measurements of the writing client.
 type puts struct {
-	Took   []time.Duration
-	Failed int
+	Took   []time.Duration // These are the latencies of the successful puts, counted from their due times.
+	Late   []time.Duration // These are the delays from a due time to the sending of its put.
+	Failed int             // This includes the unsent puts.
+	Unsent int
 }
 
 // putUntilTold is the writing client. It runs in its own process, because the large responses would make it wait for
 // Go's garbage collector. It reports when it is connected, puts until its input ends, and prints its measurements.
+//
+// It is open-loop: the due times do not depend on the responses, so a stall counts for every put that it delays.
 func putUntilTold() {
 	putter, out := connect(), json.NewEncoder(os.Stdout)
-	_, err := putter.Put(context.Background(), "small", value)
-	check(err)
+	put := func() error {
+		limited, stop := context.WithTimeout(context.Background(), time.Minute)
+		defer stop()
+		_, err := putter.Put(limited, "small", value)
+		return err
+	}
+	check(put())
 	check(out.Encode(puts{}))
-	told, stop := context.WithCancel(context.Background())
+	told := make(chan time.Time, 1)
 	go func() {
 		io.Copy(io.Discard, os.Stdin)
-		stop()
+		told <- time.Now()
 	}()
 	var seen puts
-	for told.Err() == nil || len(seen.Took) == 0 {
-		begun := time.Now()
-		_, err := putter.Put(context.Background(), "small", value)
-		seen.Took = append(seen.Took, time.Since(begun))
-		if err != nil {
-			seen.Failed++
+	var mutex sync.Mutex
+	var wait sync.WaitGroup
+	var end time.Time
+	slots := make(chan struct{}, *inFlight)
+	begun, unsent := time.Now(), 0
+	for n := 0; ; n++ {
+		due := begun.Add(time.Duration(float64(n) / *rate * float64(time.Second)))
+		sleepUntil(due)
+		select {
+		case end = <-told:
+		default:
 		}
+		// A client that has fallen behind still sends the puts that were due before the end.
+		if n > 0 && !end.IsZero() && due.After(end) {
+			break
+		}
+		select {
+		case slots <- struct{}{}:
+		default:
+			unsent++
+			continue
+		}
+		wait.Add(1)
+		go func() {
+			defer wait.Done()
+			late := time.Since(due)
+			err := put()
+			took := time.Since(due)
+			<-slots
+			mutex.Lock()
+			defer mutex.Unlock()
+			seen.Late = append(seen.Late, late)
+			if err == nil {
+				seen.Took = append(seen.Took, took)
+			} else if seen.Failed++; seen.Failed == 1 {
+				fmt.Fprintln(os.Stderr, "long: first failed put:", err)
+			}
+		}()
 	}
+	wait.Wait()
+	seen.Unsent = unsent
+	seen.Failed += unsent
 	check(out.Encode(seen))
 }
 
-// during measures sequential puts while `work` runs, and for at least -seconds.
-func during(work func()) (took []time.Duration, failed int) {
-	putter := exec.Command(os.Args[0], "-endpoints", *endpoints, "-putter")
+// sleepUntil sleeps in the kernel, because time.Sleep wakes an idle program up to a millisecond late, which is as long
+// as a put takes. It yields first, so that the put that was just started does not wait for this thread.
+func sleepUntil(due time.Time) {
+	runtime.Gosched()
+	for left := time.Until(due); left > 0; left = time.Until(due) {
+		interval := syscall.NsecToTimespec(int64(left))
+		syscall.Nanosleep(&interval, nil)
+	}
+}
+
+// during measures puts while `work` runs, and for at least -seconds. It sorts the durations.
+func during(work func()) (seen puts) {
+	putter := exec.Command(os.Args[0], "-endpoints", *endpoints, "-putter", "-rate", fmt.Sprint(*rate),
+		"-in-flight", fmt.Sprint(*inFlight))
 	putter.Stderr = os.Stderr
 	input, err := putter.StdinPipe()
 	check(err)
 	output, err := putter.StdoutPipe()
 	check(err)
 	check(putter.Start())
-	var seen puts
 	said := json.NewDecoder(output)
 	check(said.Decode(&seen))
 	least := time.After(time.Duration(*seconds * float64(time.Second)))
@@ -204,12 +261,18 @@ func during(work func()) (took []time.Duration, failed int) {
 	check(said.Decode(&seen))
 	check(putter.Wait())
 	sort.Slice(seen.Took, func(a, b int) bool { return seen.Took[a] < seen.Took[b] })
-	return seen.Took, seen.Failed
+	sort.Slice(seen.Late, func(a, b int) bool { return seen.Late[a] < seen.Late[b] })
+	return seen
 }
 
-// at returns a percentile. It rounds up, so with few samples the p99 is the maximum.
-func at(took []time.Duration, part float64) float64 {
-	return took[int(math.Ceil(part*float64(len(took))))-1].Seconds() * 1000
+// at returns a percentile in milliseconds of the sorted durations and of `failed` infinite ones. It rounds up, so with
+// few samples the p99 is the maximum.
+func at(sorted []time.Duration, failed int, part float64) float64 {
+	rank := int(math.Ceil(part * float64(len(sorted)+failed)))
+	if rank > len(sorted) {
+		return math.Inf(1)
+	}
+	return sorted[rank-1].Seconds() * 1000
 }
 
 // watchAll creates `count` watches on one stream, and waits until all are confirmed.
@@ -231,6 +294,9 @@ func watchAll(client *clientv3.Client, count int) {
 
 func main() {
 	flag.Parse()
+	if !(*rate >= 1 && *rate <= 100000) || *inFlight < 1 {
+		check(fmt.Errorf("-rate must be from 1 to 100000, and -in-flight at least 1"))
+	}
 	where = strings.Split(*endpoints, ",")
 	if *isPutter {
 		putUntilTold()
@@ -337,11 +403,13 @@ func main() {
 			continue
 		}
 		before, turns := term(other), longTurns()
-		took, failed := during(w.work)
+		seen := during(w.work)
+		took := func(part float64) float64 { return at(seen.Took, seen.Failed, part) }
 		if usual == 0 {
-			usual = at(took, 0.99)
+			usual = took(0.99)
 		}
-		fmt.Printf("work=%s puts=%d failed=%d p50_ms=%.2f p99_ms=%.2f max_ms=%.1f p99_ratio=%.2f elections=%d long_turns=%d\n", w.name,
-			len(took), failed, at(took, 0.5), at(took, 0.99), at(took, 1), at(took, 0.99)/usual, term(other)-before, longTurns()-turns)
+		fmt.Printf("work=%s puts=%d failed=%d unsent=%d p50_ms=%.2f p99_ms=%.2f p999_ms=%.2f max_ms=%.1f p99_ratio=%.2f late_p99_ms=%.2f elections=%d long_turns=%d\n",
+			w.name, len(seen.Took)+seen.Failed, seen.Failed, seen.Unsent, took(0.5), took(0.99), took(0.999), took(1),
+			took(0.99)/usual, at(seen.Late, 0, 0.99), term(other)-before, longTurns()-turns)
 	}
 }
