@@ -16,7 +16,7 @@ constexpr size_t kProgressDivisor = 32;
 constexpr size_t kProgressBytes = 1 << 20;
 // Under memory pressure, only other connections can free room, so waiting charges check for room at this interval.
 constexpr int64_t kPollMicros = 10'000;
-// The most charges of one account that are woken in one task.
+// One task wakes at most this many of an account's waiting charges.
 constexpr size_t kWakesMax = 64;
 
 size_t Beyond(size_t bytes, size_t limit) { return bytes > limit ? bytes - limit : 0; }
@@ -49,7 +49,8 @@ bool BufferBudget::MakeRoom(Pool pool, const BufferAccount& requester, size_t wa
   if (wanted_bytes >= hopeless_bytes_[pool]) return false;
   Evict(pool, limit, [&](const BufferAccount& account) {
     if (&account == &requester) return false;
-    // Without this rule, a few busy connections could keep all others out of the shared pool.
+    // A much larger holder is evicted even if it has not stalled. Otherwise a few busy connections could keep all
+    // others out of the shared pool.
     if (pool == kShared && account.pooled_[kShared] > 2 * wanted_bytes) return true;
     return ticks_ - account.stalled_since_tick_ >= kStallTicksWhenFull;
   });
@@ -114,7 +115,7 @@ void BufferBudget::Wake() {
       const std::function<void()> on_room = charge.on_room_;
       on_room();
     }
-    // BufferCharge::Set adds an account again when it is no longer congested by its own share.
+    // An account whose unsent bytes fill its share is left out. BufferCharge::Set adds it again once they no longer do.
     if (!waiting.empty() && account->unsent_ < share_bytes_) to_wake_.emplace(number, account);
   }
   if (!to_wake_.empty()) ScheduleWake();
@@ -218,7 +219,8 @@ bool BufferCharge::MayStart() {
 
 bool BufferCharge::MayProduce() {
   if (!MayStart()) return false;
-  // One event can go to thousands of idle connections at once. They wait here instead of being refused.
+  // One event can go to thousands of idle connections at once. If the shared pool is nearly full, their streams wait
+  // here instead of being refused.
   if (account_ == nullptr || !account_->budget_.is_nearly_full()) return true;
   Wait();
   return false;

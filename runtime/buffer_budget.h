@@ -40,14 +40,14 @@ class BufferAccount;
 class BufferCharge;
 
 struct BufferStatistics {
-  size_t bytes = 0;        // The bytes in all pools now.
-  uint64_t refusals = 0;   // How often a buffer was not allowed to grow.
-  uint64_t evictions = 0;  // How many connections were closed.
+  size_t bytes = 0;        // Counts the bytes that all pools hold now.
+  uint64_t refusals = 0;   // Counts the times that a buffer was not allowed to grow.
+  uint64_t evictions = 0;  // Counts the connections that were closed to free memory.
 };
 
 class BufferBudget {
  public:
-  // The bytes that every connection may hold without charge.
+  // Every connection may hold this many bytes without counting against a pool.
   static constexpr size_t kAllowanceBytes = 32 << 10;
 
   // The budget must outlive its accounts' connections and every charge that has not been released.
@@ -67,7 +67,7 @@ class BufferBudget {
   friend class BufferCharge;
   enum Pool : uint8_t { kShared, kOverflow, kOversize };
   using Pools = std::array<size_t, 3>;
-  // The bytes of an ended call that a service still holds.
+  // An Orphan keeps the bytes of an ended call charged until the service that holds them destroys `owner`.
   struct Orphan {
     std::weak_ptr<const void> owner;
     std::unique_ptr<BufferCharge> charge;
@@ -75,7 +75,7 @@ class BufferBudget {
 
   bool is_under_pressure() const { return used_[kShared] >= limits_[kShared] / 2; }
   bool is_nearly_full() const { return used_[kShared] >= limits_[kShared] / 4 * 3; }
-  // Returns true if `pool` holds less than its limit in addition to `own_bytes`, after evictions if necessary.
+  // Returns true if `pool` holds less than its limit plus `own_bytes`. Evicts other connections if necessary.
   bool MakeRoom(Pool pool, const BufferAccount& requester, size_t wanted_bytes, size_t own_bytes);
   // Evicts the largest accounts that `may_evict` accepts until `pool` holds less than `target_bytes`.
   void Evict(Pool pool, size_t target_bytes, const std::function<bool(const BufferAccount&)>& may_evict);
@@ -87,14 +87,15 @@ class BufferBudget {
   const size_t share_bytes_;
   const Pools limits_;
   Pools used_{};
-  // For each pool, the smallest request in this tick for which eviction could not make room.
+  // Holds, for each pool, the smallest size for which eviction has failed to make room in this tick.
   Pools hopeless_bytes_{SIZE_MAX, SIZE_MAX, SIZE_MAX};
   BufferStatistics statistics_;
   uint64_t ticks_ = 0;
-  uint64_t nearly_full_ticks_ = 0;  // The consecutive ticks at which the shared pool was nearly full.
+  uint64_t nearly_full_ticks_ = 0;  // Counts the consecutive ticks at which the shared pool was nearly full.
   uint64_t next_account_ = 1;
-  std::map<uint64_t, BufferAccount*> holders_;                  // The open accounts with bytes in a pool.
-  std::map<uint64_t, std::shared_ptr<BufferAccount>> to_wake_;  // The accounts whose waiting charges may have room.
+  std::map<uint64_t, BufferAccount*> holders_;  // Lists the open accounts with bytes in a pool.
+  // Lists the accounts whose waiting charges may have room now.
+  std::map<uint64_t, std::shared_ptr<BufferAccount>> to_wake_;
   Timer tick_timer_;
   Timer wake_timer_;
   std::vector<Orphan> orphans_;
@@ -122,15 +123,15 @@ class BufferAccount : public std::enable_shared_from_this<BufferAccount> {
 
   BufferBudget& budget_;
   const uint64_t number_;
-  std::function<void()> evict_;  // Null once the connection is closed.
+  std::function<void()> evict_;  // This callback is null once the connection is closed.
   bool is_evicted_ = false;      // The connection is about to close, so its bytes count as free.
   bool is_holder_ = false;
-  size_t held_ = 0;    // The bytes held, excluding the oversize part of each charge.
-  size_t unsent_ = 0;  // The unsent bytes, also excluding the oversize parts.
+  size_t held_ = 0;    // Counts the bytes held, excluding the oversize part of each charge.
+  size_t unsent_ = 0;  // Counts the unsent bytes, excluding the oversize part of each charge.
   size_t oversize_ = 0;
   BufferBudget::Pools pooled_{};
   uint64_t stalled_since_tick_ = 0;
-  size_t transferred_ = 0;  // The bytes sent or received since `stalled_since_tick_`.
+  size_t transferred_ = 0;  // Counts the bytes sent or received since `stalled_since_tick_`.
   std::list<BufferCharge*> waiting_;
 };
 
@@ -174,8 +175,8 @@ class BufferCharge {
   std::function<void()> on_room_;
   size_t held_ = 0;
   size_t unsent_ = 0;
-  bool waits_for_drain_ = false;  // Wait is called once unsent_ is 0.
-  // The position of this charge in the account's `waiting_` list.
+  bool waits_for_drain_ = false;  // If true, Set calls Wait once `unsent_` is 0.
+  // Points to this charge in the account's `waiting_` list, if the charge is waiting.
   std::optional<std::list<BufferCharge*>::iterator> position_;
 };
 

@@ -12,7 +12,7 @@ namespace {
 
 constexpr size_t kMiB = 1 << 20;
 
-// A connection with one buffer, which it frees when it is evicted.
+// Client models a connection with one buffer, which it frees when it is evicted.
 struct Client {
   Client(MemoryClock& clock, BufferBudget& budget)
       : account(budget.OpenAccount([this, &clock] {

@@ -8,7 +8,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// This is HWCAP_CRC32, which only the headers of an AArch64 system define.
+// This bit equals HWCAP_CRC32, which only the headers of an AArch64 system define.
 constexpr uint64_t kHasCrcInstructions = 1 << 7;
 
 // The instructions are written in assembly, because g++ and clang enable their intrinsics in different ways.

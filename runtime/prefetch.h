@@ -1,4 +1,4 @@
-// Hints that ask the processor to load memory into its cache. They have no other effect, and accept any pointer.
+// These hints ask the processor to load memory into its cache. They have no other effect, and accept any pointer.
 //
 // A process with many idle groups finds each group's state cold at every heartbeat. Loading it in parallel takes a
 // fraction of the time that one cache miss after the other takes.

@@ -15,13 +15,13 @@ class PrometheusText {
  public:
   using Labels = std::vector<std::pair<std::string_view, std::string>>;
 
-  // Each of these begins a metric family, whose samples are then added with Value.
+  // Each of the following methods begins a metric family, whose samples are then added with Value.
   void Counter(std::string_view name, std::string_view help) { Begin(name, help, "counter"); }
   void Gauge(std::string_view name, std::string_view help) { Begin(name, help, "gauge"); }
   void Histogram(std::string_view name, std::string_view help) { Begin(name, help, "histogram"); }
   void Value(double value, const Labels& labels = {}) { Line("", value, labels); }
   void Value(const Durations& durations, const Labels& labels = {});
-  // Each of these adds a family with a single sample.
+  // Each of the following methods adds a metric family with a single sample.
   void Counter(std::string_view name, std::string_view help, double value) {
     Counter(name, help);
     Value(value);

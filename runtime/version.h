@@ -1,4 +1,4 @@
-// The release of Lockstep, as the programs print it and as traces and packages record it.
+// This header names the release of Lockstep, as the programs print it and as traces and packages record it.
 #ifndef LOCKSTEP_RUNTIME_VERSION_H_
 #define LOCKSTEP_RUNTIME_VERSION_H_
 

@@ -1,4 +1,4 @@
-// The types that a program uses with both a node and a client: Answer, Outcome and ReadLevel.
+// This header defines the types that a program uses with both a node and a client: Answer, Outcome and ReadLevel.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_ANSWER_H_
 #define LOCKSTEP_RUNTIME_DRIVER_ANSWER_H_
 
@@ -15,11 +15,11 @@ enum class Outcome : uint8_t {
   kMayHaveHappened,  // The request takes effect at most once, but the caller could not find out whether it did.
 };
 
-// This is the result of a request.
+// An Answer reports whether a request took effect, and carries its reply or its error.
 struct Answer {
   Outcome outcome = Outcome::kRefused;
-  absl::Status why;   // OK if the outcome is kDone, and otherwise the reason for the failure.
-  std::string reply;  // This is the state machine's reply if the request is done.
+  absl::Status why;   // This status is OK if the outcome is kDone, and otherwise explains the failure.
+  std::string reply;  // Holds the state machine's reply if the outcome is kDone.
 
   bool done() const { return outcome == Outcome::kDone; }
 };

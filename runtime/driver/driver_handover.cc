@@ -1,4 +1,4 @@
-// Leadership transfers, both those that callers request and those by which an unfit leader gives up its role.
+// This file implements leadership transfers: those that callers request, and those of a leader that cannot serve.
 #include <algorithm>
 #include <vector>
 

@@ -12,7 +12,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// Records the calls that it receives.
+// Probe is a state machine that records the calls that it receives.
 class Probe final : public StateMachine {
  public:
   void Apply(std::span<const Command> commands, std::vector<std::string>& replies) override {
@@ -36,11 +36,11 @@ class Probe final : public StateMachine {
   std::vector<Index> applied;
   int restored = 0;
   bool reads_first = false;
-  Index fetched = 0;  // The last index that has been prefetched.
-  int unread = 0;     // The number of commands applied without a prefetch.
+  Index fetched = 0;  // Holds the last index that has been prefetched.
+  int unread = 0;     // Counts the commands applied without a prefetch.
 };
 
-// Fails a number of restores as if the disk were full.
+// FullMachine fails a number of restores as if the disk were full.
 class FullMachine final : public StateMachine, private DurableMachine {
  public:
   FullMachine(Files& files, StateMachine& inner, int& refusals) : inner_(files, "state", inner), refusals_(refusals) {}
@@ -67,7 +67,8 @@ class FullMachine final : public StateMachine, private DurableMachine {
   int& refusals_;
 };
 
-// Takes checkpoints. If `stall` is kAfterCopy, it refuses commits after the next checkpoint, as if the disk were full.
+// StallingMachine takes checkpoints. If `stall` is kAfterCopy, it refuses commits after the next checkpoint, as if the
+// disk were full.
 class StallingMachine final : public ForwardingMachine, private DurableMachine {
  public:
   enum class Stall { kNo, kAfterCopy, kYes };
@@ -153,7 +154,7 @@ class DurableTest : public testing::Test {
 
   std::unique_ptr<MemoryCluster> cluster;
   std::map<uint32_t, Probe*> probes;
-  uint32_t full_ = 0;  // The node whose restores fail with a full disk.
+  uint32_t full_ = 0;  // This node's restores fail with a full disk.
   bool may_stall_ = false;
   int refusals_ = 0;
   std::set<uint32_t> in_memory_;
@@ -214,7 +215,7 @@ TEST_F(DurableTest, MembersInMemoryAndOnDiskGiveEachOtherTheirStates) {
     cluster->cut_off.clear();
     ExpectAllEqual();
     EXPECT_GE(probes[behind]->restored, 1);
-    // The image is obsolete once the on-disk state is newer.
+    // The snapshot image is obsolete once the on-disk state is newer.
     Put(45, "x");
     cluster->clock().Advance(3'000'000);
     Put(15, "y");
@@ -355,7 +356,8 @@ TEST_F(DurableTest, AFormerLeadersCheckpointDoesNotReplaceTheSnapshotThatItInsta
   cluster->cut_off = {leader % 3 + 1};
   ASSERT_EQ(Put(35, "w"), leader);
 
-  // The follower returns and needs a checkpoint. A command is applied while the slow disk writes it, and stalls.
+  // The follower returns and needs a checkpoint. While the slow disk writes the checkpoint, a command is applied and
+  // stalls the leader's state machine.
   auto& machine = dynamic_cast<StallingMachine&>(cluster->state_machine(leader));
   machine.stall = StallingMachine::Stall::kAfterCopy;
   cluster->disk(leader).delay = 5000;

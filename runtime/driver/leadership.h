@@ -27,8 +27,8 @@ class Leadership {
   Leadership(const Clock& clock, Scheduler& scheduler, Callbacks callbacks)
       : clock_(clock), callbacks_(std::move(callbacks)), timer_(scheduler) {}
 
-  // Call after each step and before performing its effects, so that the program is notified before any message that
-  // ends the lease is sent.
+  // Reports a change of leadership to the program. Call it after each step of the core and before performing the step's
+  // effects, so that the program is notified before any message that ends the lease is sent.
   void Look(const State& state) {
     const LeaderState& leading = state.leading;
     const bool leads = state.role == Role::kLeader && state.options.lease_micros > 0 && !leading.lease_revoked &&
@@ -70,7 +70,7 @@ class Leadership {
 
   const Clock& clock_;
   const Callbacks callbacks_;
-  Term term_ = 0;  // The term reported to the program, or 0 if this node does not lead.
+  Term term_ = 0;  // Holds the term reported to the program, or 0 if this node does not lead.
   int64_t until_micros_ = 0;
   Timer timer_;
 };

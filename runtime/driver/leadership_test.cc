@@ -16,7 +16,7 @@ namespace {
 
 constexpr int64_t kDayMillis = 86'400'000;
 
-// Tracks which node acts as the leader, and checks that there is at most one.
+// Watch tracks which node acts as the leader, and checks that there is at most one.
 class Watch final : public DriverObserver {
  public:
   Watch(uint32_t number, std::map<uint32_t, Term>& acting) : number_(number), acting_(acting) {}

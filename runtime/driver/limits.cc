@@ -9,7 +9,7 @@ namespace {
 
 // A log batch must fit in one segment, whose offsets have 32 bits. This payload limit leaves room for the metadata.
 constexpr uint64_t kBatchBytesMax = uint64_t{3} << 30;
-// Maximum size of an entry's term, size, kind and checksum in a message header.
+// An entry's term, size, kind and checksum take at most this many bytes in a message header.
 constexpr uint64_t kEntryHeadBytesMax = 24;
 
 uint64_t Carried(const Carriers& carriers) {

@@ -15,10 +15,10 @@
 
 namespace lockstep::runtime {
 
-// The limits of the transport between nodes.
+// Carriers holds the size limits of the transport between nodes.
 struct Carriers {
   FrameLimits frames;
-  uint64_t send_bytes_max = UINT64_MAX;  // Maximum bytes queued for one peer.
+  uint64_t send_bytes_max = UINT64_MAX;  // At most this many bytes are queued for one peer.
 };
 
 // Returns the maximum command size: `requests.command_bytes_max`, or the transport's limit if that is 0.
@@ -27,7 +27,8 @@ uint64_t CommandBytesMax(const DriverOptions& options, const Carriers& carriers)
 // Returns InvalidArgument if the options conflict. The message names the option and its maximum value.
 absl::Status ValidateLimits(const DriverOptions& options, const Carriers& carriers);
 
-// Maximum number of members. A configuration must fit several times into a message header and a snapshot header.
+// A group has at most this many members, because a configuration must fit several times into a message header and a
+// snapshot header.
 inline constexpr size_t kMembersMax = 1000;
 
 }  // namespace lockstep::runtime

@@ -61,7 +61,7 @@ class PeerActivity {
 
   const Clock& clock_;
   const int64_t window_micros_;
-  absl::InlinedVector<Response, 4> responses_;  // The last one of each peer.
+  absl::InlinedVector<Response, 4> responses_;  // Holds the last response of each peer.
 };
 
 }  // namespace lockstep::runtime

@@ -12,7 +12,7 @@ absl::Status RestoreMachine(StateMachine& machine, LogPosition last, SnapshotSou
   DurableMachine* const durable = machine.durable();
   if (durable == nullptr) return CatchExceptions("Restore", [&] { return machine.Restore(source); });
   const Checkpoint* const files = source.checkpoint();
-  // A checkpoint of another format is read as an image, which fails with advice for the operator.
+  // A checkpoint in another storage format is read as a snapshot image. That read fails with advice for the operator.
   if (files == nullptr || files->form() != durable->checkpoint_form())
     return CatchExceptions("Restore", [&] { return durable->Restore(last, ClusterNotes(cluster), source); });
   std::vector<Note> notes;

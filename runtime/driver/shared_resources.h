@@ -1,4 +1,4 @@
-// SharedResources: the timers and budgets that all drivers of one process share.
+// SharedResources holds the timers and budgets that all drivers of one process share.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_SHARED_RESOURCES_H_
 #define LOCKSTEP_RUNTIME_DRIVER_SHARED_RESOURCES_H_
 
@@ -9,14 +9,14 @@
 
 namespace lockstep::runtime {
 
-// An amount that several users draw on, each through a BudgetShare.
+// A SharedBudget is a limit that several users draw on, each through a BudgetShare.
 struct SharedBudget {
   uint64_t limit = 0;
   uint64_t used = 0;
 };
 
-// One user's part of a SharedBudget. A user may hold at most as much as it leaves free, so a user that never releases
-// its part still leaves room for the others.
+// A BudgetShare is one user's part of a SharedBudget. A user may hold at most as much as it leaves free, so a user that
+// never releases its part still leaves room for the others.
 class BudgetShare {
  public:
   // `budget` outlives this object. If it is null, there is no limit.

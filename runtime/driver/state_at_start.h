@@ -1,4 +1,4 @@
-// Decides whether a node can resume from its state machine's on-disk state.
+// This header decides whether a node can resume from its state machine's on-disk state.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_STATE_AT_START_H_
 #define LOCKSTEP_RUNTIME_DRIVER_STATE_AT_START_H_
 

@@ -35,7 +35,7 @@ void StateExporter::Poll() {
     Refuse(*waiting_, absl::AbortedError("this node's state had moved on before it could be read"));
     return waiting_.reset();
   }
-  // The core's log lacks the entry for a moment after a snapshot has been installed.
+  // Right after a snapshot has been installed, the core's log briefly lacks the last applied entry.
   const std::optional<Term> term = state_.log.TermAt(applied);
   const bool can_freeze = !running_.has_value() && applier_.is_whole() && !snapshotter_.taking() &&
                           !snapshotter_.restoring() && term.has_value();
@@ -66,7 +66,7 @@ void StateExporter::Freeze(LogPosition position) {
                       configuration = state_.log.ConfigurationAt(position.index)](const absl::Status& status) {
     source_ = std::move(*frozen_);
     if (!status.ok()) return ContinueAfter([status] { return status; });
-    // The source is read on the same thread as the source of a snapshot would be.
+    // The frozen state is read on the thread that would read it for a snapshot.
     if (host_.machine.durable() != nullptr) {
       source_ = std::make_unique<BackgroundSource>(host_.files, std::move(source_));
     } else if (calls_.has_thread()) {

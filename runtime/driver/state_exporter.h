@@ -22,8 +22,8 @@
 
 namespace lockstep::runtime {
 
-// Receives one exported state. The calls come in order, on a background thread, and may block. An error ends the
-// export.
+// A StateSink receives one exported state. The calls come in order, on a background thread, and may block. An error
+// ends the export.
 class StateSink {
  public:
   virtual ~StateSink() = default;

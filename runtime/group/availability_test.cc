@@ -1,4 +1,4 @@
-// Tests of the requests that a group refuses in order to stay available or to avoid a wrong answer.
+// Tests the requests that a group refuses in order to stay available or to avoid a wrong answer.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -87,7 +87,7 @@ TEST_F(AvailabilityTest, ADerivedLeaseGivesOneLeaderAtATimeAndRecoversFromAFaile
   options_.derives_lease = true;
   Bootstrap();
   EXPECT_TRUE(ProcessOf(1).leads);
-  // The target has just responded, so the leader gives up its lease for it.
+  // Node 3 has just responded, so the leader gives up its lease to transfer leadership to it.
   links_.isolated = {"3"};
   EXPECT_FALSE(Transfer(1, 3).ok());
   for (int i = 0; i < 3000; ++i) {

@@ -1,4 +1,4 @@
-// Backups of a program's own state machine.
+// This header writes and restores backups of a program's own state machine.
 //
 // A backup is a directory with one file, `backup`. That file is a snapshot image (storage/snapshots/FORMAT.md) whose
 // content is the line "lockstep backup, format 1: KIND", with KIND "plain" or "sessions", followed by what Freeze

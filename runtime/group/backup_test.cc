@@ -1,4 +1,4 @@
-// Tests of backups, restores, and takeovers with a state on disk.
+// Tests backups, restores, and takeovers with a state on disk.
 #include "runtime/group/backup.h"
 
 #include <gmock/gmock.h>

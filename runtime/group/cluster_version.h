@@ -19,7 +19,7 @@ class ClusterVersionKeeper {
   // `machine` outlives this object.
   ClusterVersionKeeper(const PartHost& host, const SessionMachine& machine);
 
-  // The leader or the configuration has changed. This may be called from an observer.
+  // Call when the leader or the configuration has changed. It is safe to call from an observer.
   void OnClusterChanged();
 
  private:

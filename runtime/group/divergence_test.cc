@@ -1,4 +1,4 @@
-// Tests of what keeps replicas equal: deterministic time, the cluster version and the state comparison.
+// Tests what keeps replicas equal: deterministic time, the cluster version and the state comparison.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

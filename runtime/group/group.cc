@@ -84,7 +84,7 @@ class Group::Relay final : public ForwardingObserver {
   Term leader_term_ = 0;
 };
 
-// Passes requests to the group whose commands are already encoded for the state machine, as those of clients are.
+// Forwards requests to the group without encoding their commands, because clients have encoded them already.
 class Group::EncodedRequests final : public Consensus {
  public:
   explicit EncodedRequests(Group& group) : group_(group) {}
@@ -277,7 +277,7 @@ void Group::StartMachineParts() {
   comparison_ = std::make_unique<StateComparison>(host, version);
 }
 
-// These parts refer to the driver, so they must be destroyed before it.
+// The parts destroyed here refer to the driver, so they must be destroyed before it.
 void Group::StopMachineParts() {
   comparison_.reset();
   version_keeper_.reset();

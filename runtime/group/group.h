@@ -1,12 +1,12 @@
-// Group: this process's member of one replicated group, assembled on the abstract interfaces.
+// Group is this process's member of one replicated group, assembled on the abstract interfaces.
 //
 //     requests --> Group --> Driver --> log and snapshots (Files)
 //                    |         `-----> Peers (Network)
 //                    `--> Founder, RollbackDetector, Members, ClientPort, ClientAddresses,
 //                         KindExchange, ClusterVersionKeeper, StateComparison
 //
-// This is the only assembly. Node (runtime/node) constructs it on Linux, and the simulator (sim/full) constructs it on
-// simulated disks, networks and clocks. A Group owns none of the process's resources.
+// No other class assembles these parts. Node (runtime/node) constructs a Group on Linux, and the simulator (sim/full)
+// does so on simulated disks, networks and clocks. A Group owns none of the process's resources.
 //
 // All calls and callbacks happen on the scheduler's thread. Every request is answered exactly once, and never within
 // the call that makes it. Until all founders have met (bootstrap/founding.h), requests are answered Unavailable.
@@ -50,20 +50,20 @@ class Members;
 class StateComparison;
 class RollbackDetector;
 
-// The resources that a group needs to open its data directory. All of them outlive the group.
+// GroupHost holds the resources that a group needs to open its data directory. All of them outlive the group.
 struct GroupHost {
   Clock& clock;
   Scheduler& scheduler;
   Entropy& entropy;
   Files& files;  // The root of this file system is the group's data directory.
-  // This is the state machine that Start will get. Only a takeover (GroupOptions::former) needs it this early.
+  // Points to the state machine that Start will get. Only a takeover (GroupOptions::former) needs it this early.
   StateMachine* machine = nullptr;
   // If several groups run in one process, this points to their common timers and budgets.
   SharedResources* shared = nullptr;
 };
 
-// Places where a test harness can insert checks. Each hook is optional. A wrapper forwards
-// to the object that it was given, and outlives the group.
+// GroupHooks lets a test harness insert checks. Each hook is optional. A wrapper that a hook returns forwards to the
+// hook's argument, and outlives the group.
 struct GroupHooks {
   // Returns the snapshot store that the driver uses.
   std::function<SnapshotStore&(SnapshotStore&)> wrap_snapshots;
@@ -77,9 +77,9 @@ struct GroupHooks {
   std::function<void(const absl::Status&)> older_copy_found;
 };
 
-// The dependencies that a group needs once its data directory is open. All of them outlive the group.
+// GroupParts holds the dependencies that a group needs once its data directory is open. All of them outlive the group.
 struct GroupParts {
-  Network& network;  // It carries the connections between members.
+  Network& network;  // This network carries the connections between members.
   StateMachine& machine;
   NodeObserver* observer = nullptr;
   // A state machine that needs its own thread (NeedsMachineFiles) runs on the background thread of `machine_files`. If
@@ -98,8 +98,8 @@ class Group final : public Consensus {
   // Opens the data directory, or creates it. Until Start, only options(), log_report() and Flush may be called.
   // Errors: InvalidArgument for the options, and those of OpenDataDirectory.
   static absl::StatusOr<std::unique_ptr<Group>> Open(const GroupHost& host, const GroupOptions& options);
-  // Opens a group whose storage belongs to the caller. Only the background of `host.files` is used, and the options
-  // `founding`, `former` and `unsafe_may_vote_twice` must not be set. Errors: InvalidArgument for the options.
+  // Opens a group whose storage belongs to the caller. `host.files` is used only to run background work, and the
+  // options `founding`, `former` and `unsafe_may_vote_twice` must not be set. Errors: InvalidArgument for the options.
   static absl::StatusOr<std::unique_ptr<Group>> Open(const GroupHost& host, const GroupOptions& options,
                                                      SharedStorage storage);
   // Listens, restores the state machine, which must be freshly constructed, and takes part once the founders have met.
@@ -108,14 +108,15 @@ class Group final : public Consensus {
   // Saves data that speeds up the next start and helps to detect rollbacks. Call it before the destructor on a clean
   // shutdown.
   void Flush();
-  // Writes nothing. Open requests are answered and may have taken effect. A leader should call HandOver first.
+  // The destructor writes nothing. It answers pending requests, which may have taken effect. A leader should call
+  // HandOver first.
   ~Group() override;
   Group(const Group&) = delete;
   Group& operator=(const Group&) = delete;
 
   // ---- Requests: see Consensus.
 
-  // With a SessionMachine, GroupOptions::command_encoding says what `command` and the reply are.
+  // With a SessionMachine, GroupOptions::command_encoding determines how `command` and the reply are encoded.
   absl::StatusOr<RequestId> Propose(SharedBytes command, AnswerDone done) override;
   // A stale read is answered Unavailable unless ready() is OK.
   absl::StatusOr<RequestId> Read(std::string query, ReadLevel level, AnswerDone done) override;
@@ -140,8 +141,8 @@ class Group final : public Consensus {
   // it needs no quorum and takes whatever the node has applied. Otherwise it includes all that was committed before the
   // call. The answer has the state's index.
   void Backup(Files& destination, ReadLevel level, AnswerDone done);
-  // Has all members compare their states (state_comparison.h). Only the leader accepts it. The answer is OK if all
-  // agree, DataLoss if two differ, and Unavailable if a member did not report.
+  // Makes all members compare their states (state_comparison.h). Only the leader accepts the request. The answer is OK
+  // if all agree, DataLoss if two differ, and Unavailable if a member did not report.
   void CompareStates(AnswerDone done);
 
   // ---- Clients in other processes (client/client.h).
@@ -179,10 +180,10 @@ class Group final : public Consensus {
   // Returns the address at which this node listens.
   std::string address() const { return transport_->address(); }
   std::map<NodeId, PeerTraffic> traffic() const { return transport_->traffic(); }
-  // These two support rolling upgrades; see Peers.
+  // The next two methods support rolling upgrades; see Peers.
   std::optional<uint32_t> ApplicationVersionOf(NodeId peer) const { return transport_->ApplicationVersionOf(peer); }
   void RequireApplicationVersion(uint32_t minimum) { transport_->RequireApplicationVersion(minimum); }
-  // These two carry the application's own messages outside the log; see Peers.
+  // The next two methods carry the application's own messages outside the log; see Peers.
   void SetNoteReceiver(Peers::ReceiveNote receive) {
     transport_->SetNoteReceiver(options_.group, Topic::kApplication, std::move(receive));
   }
@@ -231,19 +232,19 @@ class Group final : public Consensus {
   const GroupHost host_;
   const GroupOptions options_;
   std::optional<GroupParts> parts_;
-  SessionMachine* sessions_ = nullptr;  // The state machine's SessionMachine, or null.
+  SessionMachine* sessions_ = nullptr;  // Points to the state machine's SessionMachine, if it has one.
   // Each of the following members may use those before it.
-  DataDirectory data_;  // With SharedStorage, its `log` and `snapshots` are null.
+  DataDirectory data_;  // With SharedStorage, `data_.log` and `data_.snapshots` are null.
   LogStore* log_ = nullptr;
   SnapshotStore* snapshots_ = nullptr;
-  GroupRecords* records_ = nullptr;  // Null unless the storage is shared.
+  GroupRecords* records_ = nullptr;  // This pointer is null unless the storage is shared.
   std::unique_ptr<Relay> relay_;
   std::unique_ptr<Peers> peers_;
   GroupTransport* transport_ = nullptr;  // Points to `peers_` or to GroupParts::transport.
   std::unique_ptr<Founder> founder_;
   std::unique_ptr<Driver> driver_;
-  State idle_state_;      // The value of state() while there is no driver.
-  absl::Status stopped_;  // An error if there will never be a driver.
+  State idle_state_;      // state() returns this value while there is no driver.
+  absl::Status stopped_;  // Holds an error if there will never be a driver.
   Requests refused_;
   Timer refuse_timer_;
   absl::Status removed_;
@@ -253,7 +254,7 @@ class Group final : public Consensus {
   std::unique_ptr<ClusterVersionKeeper> version_keeper_;
   std::unique_ptr<StateComparison> comparison_;
   uint64_t leader_changes_ = 0;
-  std::unique_ptr<Consensus> encoded_requests_;  // The client port's requests go through it.
+  std::unique_ptr<Consensus> encoded_requests_;  // Receives the client port's requests.
   Consensus* wrapped_requests_ = nullptr;        // Points to `encoded_requests_`, or to the hook's wrapper around it.
   std::unique_ptr<ClientPort> client_port_;
   std::unique_ptr<ClientAddresses> client_addresses_;

@@ -1,4 +1,4 @@
-// GroupOptions: the identity, addresses, timeouts and limits of one member of a replicated group.
+// GroupOptions holds the identity, addresses, timeouts and limits of one member of a replicated group.
 #ifndef LOCKSTEP_RUNTIME_GROUP_GROUP_OPTIONS_H_
 #define LOCKSTEP_RUNTIME_GROUP_GROUP_OPTIONS_H_
 
@@ -56,9 +56,9 @@ struct GroupOptions {
   // node becomes the only member of `cluster`, which must be a new id, and keeps its whole log. Writes that the lost
   // members acknowledged and the survivor never received are gone. The option is ignored once this takeover is done.
   std::optional<FormerCluster> former;
-  // The newest version of the replicated application that the program supports. Peers learn it when they connect
-  // (ApplicationVersionOf). Start numbering at 3, because a peer that announces no version counts as version 1 or 2.
-  // With a SessionMachine, that machine's supported version is used instead of this option.
+  // Set this to the newest version of the replicated application that the program supports. Peers learn it when they
+  // connect (ApplicationVersionOf). Start numbering at 3, because a peer that announces no version counts as version 1
+  // or 2. With a SessionMachine, that machine's supported version is used instead of this option.
   uint32_t application_version = 0;
 
   // ---- The state machine.
@@ -78,12 +78,12 @@ struct GroupOptions {
 
   // ---- Locations.
 
-  // The path of the data directory. Node creates and locks it; Group uses the path only in error messages.
+  // Node creates and locks the data directory at this path. Group uses the path only in error messages.
   std::string directory;
   std::string listen_address = "127.0.0.1:0";  // The form is "host:port". Port 0 selects a free port.
   std::string announced_address;               // Peers connect to this address. The default is the listening one.
-  // The addresses of the other members. A member that is not listed is reached at the address that AddMember replicated
-  // or that its own hello announces.
+  // Maps the other members to their addresses. A member that is not listed is reached at the address that AddMember
+  // replicated, or at the one that it announces in its handshake.
   std::map<NodeId, std::string> addresses;
   // If false, a peer's certificate may have any name that the authority has signed.
   bool checks_certificate_names = true;
@@ -93,7 +93,7 @@ struct GroupOptions {
   // ---- Timeouts and limits. They should be the same on all nodes.
 
   DriverOptions driver;               // Group fills in its `id`, `group` and cluster ids.
-  uint64_t segment_bytes = 64 << 20;  // The size of a log segment file.
+  uint64_t segment_bytes = 64 << 20;  // Each log segment file has this size.
   // At most this many bytes wait for one peer and channel. Further messages are dropped and resent later. No command
   // may be larger.
   uint64_t send_bytes_max = 128 << 20;

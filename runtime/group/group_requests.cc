@@ -1,4 +1,4 @@
-// The requests of a Group. group.cc assembles it.
+// This file implements the requests of a Group. group.cc assembles, starts and stops the Group.
 #include <string>
 #include <utility>
 

@@ -1,4 +1,4 @@
-// Tests of whole groups on memory files and a memory network.
+// Tests whole groups on in-memory files and an in-memory network.
 #include "runtime/group/group.h"
 
 #include <gtest/gtest.h>

@@ -7,7 +7,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// Notes can be lost, so each announcement is repeated.
+// Peer messages can be lost, so each announcement is sent this many times.
 constexpr int kAnnouncements = 3;
 
 }  // namespace

@@ -19,7 +19,7 @@ class KindExchange {
   KindExchange(const KindExchange&) = delete;
   KindExchange& operator=(const KindExchange&) = delete;
 
-  // The leader or the configuration has changed. This may be called from an observer.
+  // Call when the leader or the configuration has changed. It is safe to call from an observer.
   void OnClusterChanged();
 
  private:

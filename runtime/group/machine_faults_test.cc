@@ -1,4 +1,4 @@
-// Tests of state machines that throw or hang.
+// Tests state machines that throw or hang.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -80,7 +80,7 @@ TEST_F(MachineFaultsTest, ALeaderWhoseApplyHangsReportsItAndHandsOver) {
   ASSERT_TRUE(At(1).Propose(SharedBytes(std::string("k=v")), [](const Answer&) {}).ok());
   clock_.Advance(options_.driver.apply_timeout_micros - kSecond / 10);
   EXPECT_EQ(At(1).status().health(), absl::OkStatus());
-  // This read waits behind the call, and is refused once the stall is detected.
+  // This read waits behind the hanging call, and is refused once the stall is detected.
   EXPECT_THAT(std::string(Read(1, "k", ReadLevel::kStale).status.message()), HasSubstr("stalled"));
   clock_.Advance(kSecond);
   EXPECT_EQ(ProcessOf(1).stalls, std::vector{true});

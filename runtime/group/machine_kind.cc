@@ -15,7 +15,7 @@ namespace {
 
 constexpr const char* kKindFileName = "machine";
 constexpr uint64_t kKindFileBytesMax = 4096;
-// Inference reads at most this much of the log.
+// At most this much of the log is read to infer the kind of the state machine.
 constexpr size_t kInspectedCommandsMax = 4096;
 constexpr uint64_t kInspectedBytesMax = 64 << 20;
 
@@ -126,7 +126,7 @@ absl::Status CheckMachineKind(Files& files, DataDirectory& data, MachineKind kin
   if (data.snapshots->current().has_value() && data.snapshots->checkpoint_form().empty()) {
     return CheckSnapshotHasSessions(*data.snapshots);
   }
-  // A log that was compacted without an image belongs to a state on disk, which SessionMachine checks itself.
+  // A log that was compacted without a snapshot image belongs to an on-disk state, which SessionMachine checks itself.
   return data.stored.log.base_index() == 0 ? CheckLogHasSessions(data) : absl::OkStatus();
 }
 

@@ -1,4 +1,4 @@
-// Records in a data directory whether its commands and snapshots are those of a SessionMachine.
+// These functions record in a data directory whether its commands and snapshots are those of a SessionMachine.
 //
 // A SessionMachine drops the commands of a plain machine as malformed, and a plain machine would take the session
 // headers for commands. The file `machine` holds one line that names the kind. Earlier releases did not write it, so
@@ -28,7 +28,7 @@ inline MachineKind MachineKindOf(StateMachine& machine) {
 
 // Returns FailedPrecondition if the directory records another kind. Errors: also DataLoss, and those of the disk.
 absl::Status CheckRecordedKind(Files& files, MachineKind kind);
-// Like CheckRecordedKind, but for an open directory, and infers the kind if none is recorded. A directory without
+// Works like CheckRecordedKind, but on an open directory, and infers the kind if none is recorded. A directory without
 // commands is accepted for both kinds, and `kind` is recorded in it.
 absl::Status CheckMachineKind(Files& files, DataDirectory& data, MachineKind kind);
 // Records `kind` durably, unless it is recorded already. Errors: those of the disk.

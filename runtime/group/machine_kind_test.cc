@@ -1,4 +1,4 @@
-// Tests of adding a SessionMachine to a machine, or removing it.
+// Tests wrapping an existing state machine in a SessionMachine, and unwrapping it.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -40,7 +40,7 @@ TEST_F(MachineKindTest, AWrappedMachineAppliesRawCommands) {
   Bootstrap();
   EXPECT_EQ(Propose(1, "k=1").status, absl::OkStatus());
   EXPECT_EQ(Propose(1, "k=2").reply, "1");
-  // These have the form of session commands by chance: an opcode and a 64-bit number.
+  // These commands happen to have the form of session commands: an opcode and a 64-bit number.
   for (const char opcode : {'\1', '\2', '\3', '\4', '\5'}) {
     const std::string command = opcode + std::string(40, '\0');
     const Answer answer = Propose(1, command);

@@ -13,12 +13,12 @@ constexpr int kPollsWithoutLeader = 4;
 constexpr int kJoinPolls = 10;
 constexpr int kJoinTries = 25;
 constexpr size_t kAddressBytesMax = 300;
-// Maximum number of entries by which a learner may lag when it is promoted.
+// A learner may lag by at most this many entries when it is promoted.
 constexpr Index kBehindMax = 1000;
 
 // The first byte of a message is its kind.
-constexpr char kProbe = '?';          // Followed by the address being probed. Earlier releases omit it.
-constexpr char kProbeResponse = '!';  // Followed by the same address. Earlier releases omit it.
+constexpr char kProbe = '?';          // The address being probed follows. Earlier releases omit it.
+constexpr char kProbeResponse = '!';  // The probe's address follows. Earlier releases omit it.
 constexpr char kAmIMember = 'm';
 constexpr char kRemoved = '-';  // The index of the configuration that removed the receiver follows.
 
@@ -118,7 +118,7 @@ void Members::Join(NodeId node) {
   // An existing voter stays a voter; only its address changes.
   change.members.push_back({now.IsVoter(node) ? ChangeKind::kAddVoter : ChangeKind::kAddLearner, node});
   for (NodeId member : now.Members()) {
-    // An address that another Add is still trying must not be replicated.
+    // An address that another Add is still probing must not be replicated.
     const auto tried = joining_.find(member);
     const std::string known = tried == joining_.end() ? host_.peers.AddressOf(member) : tried->second.previous_address;
     const bool is_anywhere = known.starts_with("0.0.0.0:") || known.starts_with("[::]:");

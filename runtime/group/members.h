@@ -37,9 +37,10 @@ class Members {
     uint64_t group = 0;
     std::function<const State&()> state;
     std::function<absl::StatusOr<RequestId>(const ConfigurationChange&, AnswerDone)> change;
-    // Called when this node has been removed; the status names the log index. It is never called synchronously.
+    // This callback runs when this node has been removed; the status names the log index. It is never called
+    // synchronously.
     std::function<void(const absl::Status&)> removed;
-    // The interval of the checks for removal. Add waits for ten intervals.
+    // The node checks at this interval whether it was removed. Add waits ten intervals for the new node to respond.
     int64_t poll_micros = 500'000;
     // Returns true if a peer responds to this leader. If this function is null, every peer counts as responsive.
     std::function<bool(NodeId)> is_responsive;
@@ -71,7 +72,7 @@ class Members {
     AnswerDone done;
     int tries = 0;
     std::unique_ptr<Timer> timer;
-    // The node's earlier address, which is restored if the node does not answer at the new one.
+    // This earlier address of the node is restored if the node does not answer at the new one.
     std::string previous_address;
     bool previous_was_set = false;
   };
@@ -93,10 +94,11 @@ class Members {
   const Host host_;
   Lifetime lifetime_;
   std::map<NodeId, Joining> joining_;
-  // The addresses that Add has set. Unlike those that the program sets, replicated addresses override them.
+  // Holds the addresses that Add has set. Replicated addresses override these, but not the addresses that the program
+  // sets.
   std::map<NodeId, std::string> added_addresses_;
-  std::optional<Index> joined_;  // The index of the configuration that last added this node.
-  Index left_ = 0;               // The index of the configuration that removed this node, or 0 if none is known.
+  std::optional<Index> joined_;  // Holds the index of the configuration that last added this node.
+  Index left_ = 0;               // Holds the index of the configuration that removed this node, or 0 if none is known.
   int polls_without_leader_ = 0;
   Timer poll_timer_;
 };

@@ -18,12 +18,12 @@
 namespace lockstep::runtime {
 namespace {
 
-// The staging directory for the new files. Once they are complete, it also holds one of the two marker files below.
+// The new files are staged in this directory. Once they are complete, it also holds one of the two marker files below.
 constexpr const char* kFolder = "new-cluster";
 constexpr const char* kWhole = "whole";    // The old files must be removed next.
 constexpr const char* kMoving = "moving";  // The old files are gone, and the new ones must be moved into place.
 constexpr const char* kFolders[] = {"log", "snapshots"};
-// These files concern the former members (/runtime/group/bootstrap), so they are obsolete.
+// These files describe the former members (/runtime/group/bootstrap), so they are obsolete in the new cluster.
 constexpr const char* kOfOthers[] = {"refused", "testimonies"};
 
 constexpr uint64_t kBatchBytes = 4 << 20;

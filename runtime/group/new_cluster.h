@@ -1,4 +1,5 @@
-// Disaster recovery after the permanent loss of a majority: converts a survivor's files into a single-member cluster.
+// These functions recover from the permanent loss of a majority: they convert a survivor's files into a single-member
+// cluster.
 //
 //     log        [ snapshot | 5 6 C 8 9 ]      all entries count as committed, since any of them may have been;
 //     becomes    [ snapshot | 5 6 - 8 9 + ]    configuration entries (C) become no-ops, which drops the old members;

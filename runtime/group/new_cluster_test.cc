@@ -153,7 +153,7 @@ TEST_F(NewClusterTest, CommandsOutsideTheLogStayWhereTheyAre) {
   EXPECT_EQ(cluster.Read(leader, "small", ReadLevel::kLinearizable).reply, "2");
 }
 
-// An older copy is better than nothing, and no other member is left that it could harm.
+// A rolled-back directory is better than nothing, and no other member is left that it could harm.
 TEST_F(NewClusterTest, AcceptsADirectoryMarkedAsAnOlderCopy) {
   const uint32_t left = Lose(5, true);
   {
@@ -201,7 +201,7 @@ TEST_F(NewClusterTest, TheFormerClustersNameIsRefusedAfterwards) {
   EXPECT_EQ(refused.code(), absl::StatusCode::kFailedPrecondition) << refused;
 }
 
-// Simulates a crash at one file operation: no later operation takes effect.
+// Ending simulates a crash at one file operation: no later operation takes effect.
 class Ending final : public DiskFaults {
  public:
   explicit Ending(int operations) : left_(operations) {}

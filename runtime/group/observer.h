@@ -1,4 +1,4 @@
-// NodeObserver and NodeStatus: the events and the status of one member of a group.
+// NodeObserver and NodeStatus report the events and the status of one member of a group.
 #ifndef LOCKSTEP_RUNTIME_GROUP_OBSERVER_H_
 #define LOCKSTEP_RUNTIME_GROUP_OBSERVER_H_
 
@@ -21,38 +21,38 @@ class NodeObserver : public DriverObserver, public PeersObserver {
   virtual void OnFounding(const absl::Status& /*status*/) {}
   // This node has been removed from the cluster. It keeps running without a vote until its program stops it.
   virtual void OnRemoved(const absl::Status& /*why*/) {}
-  // A state comparison has found that `node`, which may be this one, differs from a majority of the voters. It is
+  // A state comparison has found that `node`, which may be this one, differs from a majority of the voters. `node` is
   // kNoNode if the states differ and no majority agrees.
   virtual void OnDiverged(NodeId /*node*/, const absl::Status& /*why*/) {}
 };
 
-// A snapshot of a node's status.
+// NodeStatus describes a node at one point in time.
 struct NodeStatus {
   NodeId id;
   Role role = Role::kFollower;
   Term term = 0;
-  NodeId leader;            // kNoNode if no leader is known.
-  Index first_index = 0;    // The first entry that the log still has.
-  Index last_index = 0;     // The last entry of the log.
-  Index durable_index = 0;  // The last entry on disk.
-  Index commit_index = 0;   // The last entry known to be committed.
-  Index applied_index = 0;  // The last entry that the state machine has applied.
+  NodeId leader;            // The leader is kNoNode if none is known.
+  Index first_index = 0;    // The log still has the entries from this index on.
+  Index last_index = 0;     // The log ends at this index.
+  Index durable_index = 0;  // The entries up to this index are on disk.
+  Index commit_index = 0;   // The entries up to this index are known to be committed.
+  Index applied_index = 0;  // The state machine has applied the entries up to this index.
   ConfigurationEntry configuration;
   Snapshot snapshot;
-  // OK once the bootstrap is complete. Until then the node neither votes nor acknowledges entries, this error says what
-  // an operator can do, and `awaited` lists the missing founders.
+  // This status is OK once the bootstrap is complete. Until then the node neither votes nor acknowledges entries, the
+  // error says what an operator can do, and `awaited` lists the missing founders.
   absl::Status founding;
   std::vector<NodeId> awaited;
-  absl::Status storage;              // An error while the disk fails or is full.
-  absl::Status stopped;              // An error once the node has stopped permanently.
-  size_t requests = 0;               // The number of pending requests.
-  uint64_t request_bytes = 0;        // The total size of the pending requests.
-  bool is_new = false;               // True if this start created the data directory.
-  absl::Status removed;              // An error once the node has been removed from the cluster.
-  absl::Status machine;              // An error while the state machine is stalled.
-  absl::Status diverged;             // An error if the last comparison confirmed a state other than this node's.
-  absl::Status ready;                // OK if this node is a working member that has caught up since its start.
-  uint32_t cluster_version = 0;      // The cluster version of the applied state (SessionMachine).
+  absl::Status storage;        // Holds an error while the disk fails or is full.
+  absl::Status stopped;        // Holds an error once the node has stopped permanently.
+  size_t requests = 0;         // Counts the pending requests.
+  uint64_t request_bytes = 0;  // Holds the total size of the pending requests.
+  bool is_new = false;         // If true, this start created the data directory.
+  absl::Status removed;        // Holds an error once the node has been removed from the cluster.
+  absl::Status machine;        // Holds an error while the state machine is stalled.
+  absl::Status diverged;       // Holds an error if the last comparison confirmed a state other than this node's.
+  absl::Status ready;          // This status is OK if the node is a working member that has caught up since its start.
+  uint32_t cluster_version = 0;      // Holds the cluster version of the applied state (SessionMachine).
   uint64_t state_checks_passed = 0;  // A majority has confirmed this node's state this many times since its start.
   uint64_t leader_changes = 0;       // This node has learned of this many new leaders since its start.
 

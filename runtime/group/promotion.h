@@ -1,4 +1,4 @@
-// The rule for promoting a learner, which Members and the key-value server share.
+// This header defines the rule for promoting a learner, which Members and the key-value server share.
 #ifndef LOCKSTEP_RUNTIME_GROUP_PROMOTION_H_
 #define LOCKSTEP_RUNTIME_GROUP_PROMOTION_H_
 

@@ -1,7 +1,8 @@
-// Writes an on-disk state as the node's snapshot, so that an in-memory state machine can start from it.
+// SaveSnapshot writes an on-disk state as the node's snapshot, so that an in-memory state machine can start from it.
 //
-// A node whose machine keeps its state on disk has no other snapshot (snapshotter.h). Before its files are used without
-// that machine, by one in memory or as those of a new cluster (new_cluster.h), the state must be written as an image.
+// A node whose machine keeps its state on disk has no other snapshot (snapshotter.h). The state must therefore be
+// written as a snapshot image before the node's files are used without that machine: either by an in-memory machine, or
+// for a new cluster (new_cluster.h).
 #ifndef LOCKSTEP_RUNTIME_GROUP_SAVE_SNAPSHOT_H_
 #define LOCKSTEP_RUNTIME_GROUP_SAVE_SNAPSHOT_H_
 

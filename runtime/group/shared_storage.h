@@ -11,14 +11,14 @@
 
 namespace lockstep::runtime {
 
-// Stores the records that a data directory keeps in small files. No method blocks.
+// GroupRecords stores the records that a data directory would keep in small files. No method blocks.
 class GroupRecords : public PositionStore {
  public:
   // Replaces the bootstrap record. `done` runs once it is durable or has failed, and never within the call.
   virtual void SaveFounding(const FoundingRecord& record, Completion done) = 0;
-  // Records that the replica is an older copy and must not be opened again.
+  // Records that the replica was rolled back to an older copy, and must not be opened again.
   virtual void SaveRefusal(const absl::Status& why) = 0;
-  // Returns ResourceExhausted if the disk is full and the log is about to run out.
+  // Returns ResourceExhausted if the disk is full and the log's preallocated space is nearly used up.
   virtual absl::Status log_space() const = 0;
 };
 
@@ -28,7 +28,7 @@ struct SharedStorage {
   SnapshotStore& snapshots;
   GroupRecords& records;
   StoredLog stored;
-  FoundingRecord founding;  // The group's bootstrap record, which the owner has already stored durably.
+  FoundingRecord founding;  // The owner has already stored this bootstrap record durably.
   bool is_new = false;
 };
 

@@ -11,7 +11,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// A note is one of these bytes, followed by 64-bit numbers.
+// A message consists of one of these bytes, followed by 64-bit numbers.
 constexpr char kRoundRequested = 'q';  // No number follows.
 constexpr char kRoundBegins = 'b';     // The index follows.
 constexpr char kStateReport = 'r';     // The fields of a Report follow.
@@ -93,7 +93,7 @@ void StateComparison::Poll() {
   const State& state = host_.driver.state();
   if (!host_.driver.has_caught_up() || !host_.driver.stopped().ok() || state.leader == kNoNode) return;
   if (state.configuration().Members().size() < 2) return;
-  // A round in progress is completed first, with the wait for its reports.
+  // No round begins while the current one is still hashing or waiting for reports.
   if (is_hashing_ || overdue_timer_.is_set()) return;
   const bool wants_first_round = requests_left_ > 0 && now_micros() >= next_request_micros_;
   if (wants_first_round) {

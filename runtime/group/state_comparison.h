@@ -32,7 +32,7 @@ class StateComparison {
   // Begins a round; see Group::CompareStates. `done` runs later, once.
   void Compare(AnswerDone done);
 
-  // These two are reported in NodeStatus.
+  // NodeStatus reports the next two values as `diverged` and `state_checks_passed`.
   const absl::Status& diverged() const { return diverged_; }
   uint64_t passed() const { return passed_; }
 
@@ -43,9 +43,9 @@ class StateComparison {
     uint64_t bytes = 0;
     uint64_t crc32c = 0;
   };
-  // This maps the size and checksum of a state to the members that have it.
+  // Groups maps the size and checksum of a state to the members that have that state.
   using Groups = std::map<std::pair<uint64_t, uint64_t>, NodeSet>;
-  // This is the round in which this node last took part.
+  // Round describes the comparison in which this node last took part.
   struct Round {
     Index index = 0;
     int64_t began_micros = 0;
@@ -72,11 +72,11 @@ class StateComparison {
   const uint32_t version_;
   Round round_;
   bool is_hashing_ = false;
-  // Each member's latest report. It may belong to a round that this node has not begun yet.
+  // Holds each member's latest report, which may belong to a round that this node has not begun yet.
   std::map<NodeId, Report> reports_;
   AnswerDone done_;
   bool is_requested_ = false;  // A member has asked this leader for a round.
-  int requests_left_;          // How many more times this node will ask the leader for its first round.
+  int requests_left_;          // This node asks the leader this many more times for its first round.
   int64_t next_request_micros_ = INT64_MIN;
   int64_t next_round_micros_;
   absl::Status diverged_;

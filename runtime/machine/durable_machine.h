@@ -30,7 +30,8 @@
 
 namespace lockstep::runtime {
 
-// A metadata row that a wrapping machine (such as sessions.h) stores with the state. An empty value deletes the row.
+// A Note is a metadata row that a wrapping machine (such as sessions.h) stores with the state. An empty value deletes
+// the row.
 struct Note {
   std::string key;
   std::string value;
@@ -80,7 +81,7 @@ class DurableMachine {
   virtual std::function<absl::StatusOr<Copied>()> Copy() {
     return [] { return absl::UnimplementedError("this state machine cannot create checkpoints"); };
   }
-  // Like Restore, but from a checkpoint. `notes` receives the metadata rows that were stored with the state.
+  // Works like Restore, but from a checkpoint. `notes` receives the metadata rows that were stored with the state.
   virtual absl::Status RestoreFiles(LogPosition /*last*/, const Checkpoint& /*files*/, std::vector<Note>& /*notes*/) {
     return absl::UnimplementedError("this state machine cannot restore checkpoints");
   }

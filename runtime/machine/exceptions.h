@@ -1,4 +1,4 @@
-// Converts the exceptions of a state machine to errors.
+// This header converts the exceptions of a state machine to errors.
 #ifndef LOCKSTEP_RUNTIME_MACHINE_EXCEPTIONS_H_
 #define LOCKSTEP_RUNTIME_MACHINE_EXCEPTIONS_H_
 
@@ -9,8 +9,8 @@
 
 namespace lockstep::runtime {
 
-// This is the base class of exceptions that the host itself throws through a state machine, as the simulator does to
-// end a process. They are never converted.
+// HostException is the base class of exceptions that the host itself throws through a state machine, as the simulator
+// does to end a process. They are never converted to errors.
 struct HostException {};
 
 // Returns the result of `call`, which is a Status or a StatusOr. If `call` throws, returns an Internal error that names
@@ -25,7 +25,7 @@ auto CatchExceptions(const char* method, const Call& call) -> decltype(call()) {
   } catch (const std::exception& error) {
     what = error.what();
   } catch (...) {
-    // This is null while the thread is being cancelled, which must not be prevented.
+    // The current exception is null while the thread is being cancelled, and a cancellation must not be swallowed.
     if (std::current_exception() == nullptr) throw;
     what = "it is not a std::exception";
   }

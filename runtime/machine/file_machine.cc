@@ -14,7 +14,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// A file consists of the magic, a checksum of the rest, the position, the notes and the state.
+// A file consists of this magic number, a checksum of all that follows, the log position, the notes and the state.
 constexpr std::string_view kMagic = "LKSTPST1";
 constexpr size_t kHeadBytes = 12;
 constexpr std::string_view kPrefix = "state-";
@@ -45,7 +45,7 @@ void AppendText(std::string& bytes, std::string_view text) {
   bytes += text;
 }
 
-// These consume numbers and strings from the front of a file whose checksum has been verified.
+// The Take functions consume numbers and strings from the front of a file whose checksum has been verified.
 uint64_t TakeNumber(std::string_view& in) {
   const auto number = LoadLittle<uint64_t>(in.data());
   in.remove_prefix(8);
@@ -67,7 +67,7 @@ class UnreadableSource final : public SnapshotSource {
   const absl::Status why_;
 };
 
-// A checkpoint that holds the state's only file in memory.
+// FileCopy is a checkpoint that holds the state's only file in memory.
 class FileCopy final : public Checkpoint {
  public:
   explicit FileCopy(std::string bytes) : bytes_(std::move(bytes)), parts_{{"state", bytes_.size(), Crc32c(bytes_)}} {}

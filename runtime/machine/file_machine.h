@@ -61,8 +61,8 @@ class FileMachine final : public ForwardingMachine, private DurableMachine {
   const std::string directory_;
   LogPosition last_;
   std::map<std::string, std::string> notes_;
-  uint64_t number_ = 0;     // The last file number assigned.
-  uint64_t committed_ = 0;  // The file number of the last Commit, or 0.
+  uint64_t number_ = 0;     // Holds the last file number assigned.
+  uint64_t committed_ = 0;  // Holds the number of the file that the last Commit wrote, or 0.
 };
 
 }  // namespace lockstep::runtime

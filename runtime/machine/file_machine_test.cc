@@ -15,7 +15,7 @@ namespace {
 
 class FileMachineTest : public testing::Test {
  protected:
-  // A process that opens the state on disk.
+  // Process models one run of a program that opens the state on disk.
   struct Process {
     Process(MemoryDisk& disk, MemoryClock& clock) : files(disk, clock, faults), on_disk(files, "state", map) {
       const auto found = sessions.durable()->Open(notes);
@@ -80,7 +80,8 @@ TEST_F(FileMachineTest, WhatIsSyncedSurvivesALossOfPower) {
   EXPECT_EQ(process->Read("a"), "1");
 }
 
-// Each unsynced sector and name may be lost. The recovered state must be complete, and no older than the last sync.
+// Each unsynced sector and directory entry may be lost. The recovered state must be complete, and no older than the
+// last sync.
 TEST_F(FileMachineTest, ATornStateDoesNotCount) {
   for (uint32_t seed = 1; seed < 200; ++seed) {
     disk = MemoryDisk();

@@ -1,4 +1,4 @@
-// ForwardingMachine: the base class of every state machine that wraps another one.
+// ForwardingMachine is the base class of every state machine that wraps another one.
 //
 // Most methods of StateMachine are optional, so a wrapper that forgets one still compiles, and silently turns off the
 // inner machine's log clock, disk state or thread. This class forwards all of them. A method that is added to
@@ -26,7 +26,8 @@ class ForwardingMachine : public StateMachine {
   template <std::derived_from<StateMachine> Machine>
   explicit ForwardingMachine(Machine& inner) : inner_(inner) {}
 
-  // A wrapper defines both of these. If one were forwarded by default, commands could bypass the other's override.
+  // A wrapper must define both Apply and ApplySome. If one were forwarded by default, commands could bypass the
+  // wrapper's override of the other.
   void Apply(std::span<const Command> commands, std::vector<std::string>& replies) override = 0;
   size_t ApplySome(std::span<const Command> commands, std::vector<std::string>& replies) override = 0;
 

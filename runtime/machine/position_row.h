@@ -1,4 +1,4 @@
-// Encodes the row in which an on-disk state stores the position of its last applied entry.
+// These functions encode and decode the row in which an on-disk state stores the position of its last applied entry.
 #ifndef LOCKSTEP_RUNTIME_MACHINE_POSITION_ROW_H_
 #define LOCKSTEP_RUNTIME_MACHINE_POSITION_ROW_H_
 

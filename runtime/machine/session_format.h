@@ -23,11 +23,11 @@ constexpr size_t BodyBytes(Kind kind) { return kind == Kind::kCommand ? 24 : kin
 
 // Returns the kind of `command`, or nullopt if the kind is unknown or the command is too short for it.
 std::optional<Kind> KindOf(std::string_view command);
-// Returns the time in a head's time field, without the encoders' mark.
+// Returns the timestamp in the time field of a command's head, without the marker that the encoders put in its high
+// bits.
 int64_t MillisOf(uint64_t field);
 // Returns the version in a command of EncodeClusterVersion, or nullopt for any other bytes.
 std::optional<uint32_t> VersionOf(std::string_view command);
-// Encodes a reply.
 std::string Reply(Verdict verdict, std::string_view reply = "");
 
 }  // namespace lockstep::runtime::session_format

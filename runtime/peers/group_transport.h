@@ -20,7 +20,7 @@
 
 namespace lockstep::runtime {
 
-// The bytes exchanged with a peer since its present address became known.
+// PeerTraffic counts the bytes exchanged with a peer since its present address became known.
 struct PeerTraffic {
   uint64_t sent_bytes = 0;
   uint64_t received_bytes = 0;
@@ -40,12 +40,12 @@ class GroupTransport : public MessageSender {
   virtual void SetNoteReceiver(uint64_t group, Topic topic, ReceiveNote receive) = 0;
   virtual void SendNote(uint64_t group, Topic topic, NodeId dest, std::string_view bytes) = 0;
 
-  // ---- Addresses. A peer whose address nobody has set is reached at the address in its own hello.
+  // ---- Addresses. A peer whose address nobody has set is reached at the address that it announces in its handshake.
 
   // Returns the address at which this node listens.
   virtual std::string address() const = 0;
   virtual void SetAddress(NodeId peer, const std::string& address) = 0;
-  // Sets an address that holds only until SetAddress is called or the peer's hello states another one.
+  // Sets an address that holds only until SetAddress is called or the peer announces another one in its handshake.
   virtual void SuggestAddress(NodeId peer, const std::string& address) = 0;
   // Undoes SetAddress.
   virtual void UnsetAddress(NodeId peer) = 0;
@@ -58,7 +58,8 @@ class GroupTransport : public MessageSender {
 
   // ---- Status.
 
-  // Returns the reason why the last connection to a peer failed or ended. It is OK while one is up or none was needed.
+  // Returns the reason why the last connection to a peer failed or ended. Returns OK while a connection is up, or if
+  // none was needed.
   virtual absl::Status trouble(NodeId peer) const = 0;
   virtual std::map<NodeId, PeerTraffic> traffic() const = 0;
 

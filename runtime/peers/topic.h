@@ -1,4 +1,4 @@
-// Topics of the notes that peers exchange outside the log, and their wire form.
+// This header defines the topics and the wire format of notes, the messages that peers exchange outside the log.
 //
 //     frame header    key (8 bytes), then the note
 //     frame payload   group (8 bytes) and topic (1 byte); empty for group 0
@@ -23,10 +23,10 @@ enum class Topic : uint8_t {
   kStateComparison = 5,
   kMachineKind = 6,
   // The following topics are used only between processes that host many groups.
-  kMachine = 7,  // It carries a state machine's side channel to the group's other replicas.
+  kMachine = 7,  // This topic carries a state machine's own messages to the group's other replicas.
   kPlacement = 8,
 };
-// The topics of a single-group node.
+// A single-group node uses only these topics.
 inline constexpr std::array kTopics = {Topic::kApplication,     Topic::kBootstrap, Topic::kAcknowledgedPositions,
                                        Topic::kClientAddresses, Topic::kMembers,   Topic::kStateComparison,
                                        Topic::kMachineKind};

@@ -1,4 +1,4 @@
-// Tests of note topics: that groups do not collide, and that released nodes are understood in both directions.
+// Tests that the topics of different groups do not collide, and that nodes can exchange notes with earlier releases.
 #include "runtime/peers/topic.h"
 
 #include <gtest/gtest.h>
@@ -37,7 +37,7 @@ std::string ReleasedKey(uint64_t group, Topic topic) {
   return bytes;
 }
 
-// Accepts any hello, and keeps the notes that it receives.
+// RawPeer accepts any handshake, and keeps the notes that it receives.
 struct RawPeer final : ConnectionHandler {
   void OnConnected() override {}
   std::span<char> SpaceForBytes() override { return reader.Space(); }
@@ -52,7 +52,7 @@ struct RawPeer final : ConnectionHandler {
   void OnClosed(const absl::Status&) override {}
 
   FrameReader reader{FrameLimits{}};
-  std::vector<std::pair<std::string, std::string>> notes;  // The header and the payload of each note.
+  std::vector<std::pair<std::string, std::string>> notes;  // Holds the header and the payload of each note.
   std::unique_ptr<Connection> connection;
 };
 
@@ -116,7 +116,7 @@ TEST_F(TopicTest, ANoteWithoutAReceiverDoesNotReachAnotherGroupWithItsKey) {
   EXPECT_EQ(Received(), std::vector<std::string>{});
 }
 
-// Later topics have no key that a released node knows.
+// Earlier releases know the keys of these topics only.
 constexpr std::array kReleasedTopics = {Topic::kApplication, Topic::kBootstrap, Topic::kAcknowledgedPositions,
                                         Topic::kClientAddresses, Topic::kMembers};
 

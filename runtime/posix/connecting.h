@@ -21,7 +21,7 @@ namespace lockstep::runtime {
 class Connecting {
  public:
   struct Connected {
-    int fd = -1;  // Owned by the callback's receiver.
+    int fd = -1;  // The receiver of the callback owns this socket.
     SocketAddress address;
   };
   using Done = std::function<void(const absl::StatusOr<Connected>&)>;
@@ -43,7 +43,7 @@ class Connecting {
   const std::vector<SocketAddress> addresses_;
   Done done_;
   size_t next_ = 0;
-  std::map<int, SocketAddress> trying_;  // The attempts in progress, keyed by socket.
+  std::map<int, SocketAddress> trying_;  // Maps the socket of each attempt in progress to its address.
   std::string refusals_;
   Timer timer_;
 };

@@ -1,4 +1,4 @@
-// Makes system calls fail in a real process, to emulate a sandbox or an old kernel.
+// DenyCalls makes system calls fail in a real process, to emulate a sandbox or an old kernel.
 #ifndef LOCKSTEP_RUNTIME_POSIX_DENIED_CALLS_H_
 #define LOCKSTEP_RUNTIME_POSIX_DENIED_CALLS_H_
 

@@ -75,7 +75,7 @@ std::string AttributeHex(const ASN1_STRING* value) {
 
 std::string EscapeAttributeText(std::string_view text) {
   constexpr std::string_view kSpecial = ",=+<>#;\"\\";
-  // Whitespace is escaped only before `first` and after `last`. Both are npos if there is nothing else.
+  // Whitespace is escaped only before `first` and after `last`. Both are npos if the text is all whitespace.
   const size_t first = text.find_first_not_of(" \r");
   const size_t last = text.find_last_not_of(" \r");
   std::string escaped;

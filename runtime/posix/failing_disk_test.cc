@@ -49,7 +49,8 @@ TEST_P(FailingDiskTest, FailuresAreReported) {
        {std::pair(EIO, absl::StatusCode::kUnknown), std::pair(ENOSPC, absl::StatusCode::kResourceExhausted),
         std::pair(EDQUOT, absl::StatusCode::kResourceExhausted),
         std::pair(EFBIG, absl::StatusCode::kResourceExhausted)}) {
-    for (const size_t bytes : {size_t{4096}, size_t{100}}) {  // Direct I/O, and buffered I/O.
+    // The first size uses direct I/O, the second buffered I/O.
+    for (const size_t bytes : {size_t{4096}, size_t{100}}) {
       std::atomic<bool> fails = true;
       FaultyCalls calls([&fails, failure = error](std::string_view call, const std::string&) {
         const bool is_write = call == "pwritev2" || call == "fdatasync" || call == "io_uring_result";

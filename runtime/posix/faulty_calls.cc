@@ -45,7 +45,7 @@ int FaultyCalls::Rename(const char* from, const char* to) {
 }
 int FaultyCalls::Unlink(const char* path) { return Fails("unlink", path) ? -1 : SystemCalls::Unlink(path); }
 DIR* FaultyCalls::OpenDir(const char* path) { return Fails("opendir", path) ? nullptr : SystemCalls::OpenDir(path); }
-// File systems need not report an entry's type. This one never does, which forces additional calls.
+// File systems need not report a directory entry's type. This override never does, which forces the caller to use stat.
 dirent* FaultyCalls::ReadDir(DIR* folder) {
   if (Fails("readdir")) return nullptr;
   dirent* entry = SystemCalls::ReadDir(folder);

@@ -17,8 +17,8 @@
 namespace lockstep::runtime {
 
 struct Fault {
-  int error = 0;                // The errno to fail with, or 0 to perform the call.
-  size_t bytes_max = SIZE_MAX;  // Maximum number of bytes to read or write.
+  int error = 0;                // The call fails with this errno; 0 lets it run.
+  size_t bytes_max = SIZE_MAX;  // The call reads or writes at most this many bytes.
 };
 
 class FaultyCalls : public SystemCalls {
@@ -80,7 +80,7 @@ class FaultyCalls : public SystemCalls {
 
   const Decide decide_;
   std::mutex mutex_;
-  std::map<int, std::string> paths_;  // The paths of open files. Guarded by mutex_.
+  std::map<int, std::string> paths_;  // Maps open descriptors to their paths. `mutex_` guards it.
 };
 
 }  // namespace lockstep::runtime

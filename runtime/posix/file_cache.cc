@@ -9,7 +9,7 @@
 namespace lockstep::runtime {
 
 struct FileCache::Entry {
-  std::string path;  // Empty if the file cannot be reopened by name.
+  std::string path;  // The path is empty if the file cannot be reopened by name.
   OpenMode mode = OpenMode::kRead;
   std::unique_ptr<File> file;
   size_t users = 0;
@@ -116,7 +116,7 @@ absl::StatusOr<File*> FileCache::Acquire(Entry& entry) {
 }
 
 void FileCache::Release(Entry& entry) {
-  std::unique_ptr<File> closed;  // It is destroyed without the lock.
+  std::unique_ptr<File> closed;  // The file is closed after the lock has been released.
   const std::lock_guard lock(mutex_);
   if (--entry.users > 0 || entry.path.empty() || entry.has_unsynced_writes) return;
   entry.idle = idle_.insert(idle_.end(), &entry);

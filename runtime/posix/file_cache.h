@@ -29,7 +29,7 @@ class FileCache {
   FileCache(const FileCache&) = delete;
   FileCache& operator=(const FileCache&) = delete;
 
-  // These behave like the methods of Files.
+  // Open, Rename and Remove behave like the methods of Files.
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode);
   absl::Status Rename(const std::string& from, const std::string& to);
   absl::Status Remove(const std::string& path);
@@ -50,15 +50,15 @@ class FileCache {
   // removed.
   void EndChange(const std::string& path, const std::vector<EntryPtr>& held, bool is_done, const std::string& new_path);
   void Forget(Entry& entry);
-  // These two require the mutex.
+  // The next two methods require `mutex_` to be held.
   void RemoveName(Entry& entry);
   void RemoveFromIdle(Entry& entry);
 
   Files& files_;
   const size_t idle_files_max_;
-  std::mutex mutex_;  // It guards the members below, and the entries. It is never held during a system call.
+  std::mutex mutex_;  // Guards the members below, and the entries. It is never held during a system call.
   std::multimap<std::string, EntryPtr> by_name_;
-  std::list<Entry*> idle_;  // The open files that may be closed, least recently used first.
+  std::list<Entry*> idle_;  // Lists the open files that may be closed, least recently used first.
   std::multiset<std::string> changing_;
 };
 

@@ -26,7 +26,7 @@ absl::StatusOr<bool> IsFile(SystemCalls& calls, const std::string& path, unsigne
   if (calls.LStat(path.c_str(), &info) == 0) {
     return absl::DataLossError(absl::StrCat(path, " is a link to a file that is not there: is a file system missing?"));
   }
-  // It may have been removed since it was listed.
+  // The file may have been removed since it was listed.
   return errno == ENOENT ? absl::StatusOr<bool>(false) : ErrnoStatus(errno, path, "stat");
 }
 
@@ -68,7 +68,7 @@ absl::StatusOr<std::vector<std::string>> ListFiles(SystemCalls& calls, const std
   if (folder == nullptr) return ErrnoStatus(errno, path, "list");
   std::vector<std::string> names;
   while (true) {
-    errno = 0;  // readdir returns null without setting errno at the end.
+    errno = 0;  // At the end of the directory, readdir returns null without setting errno.
     const dirent* entry = calls.ReadDir(folder.get());
     if (entry == nullptr && errno != 0) return ErrnoStatus(errno, path, "list");
     if (entry == nullptr) break;

@@ -1,4 +1,4 @@
-// Functions that create, list, sync and lock directories.
+// These functions create, list, sync and lock directories.
 //
 // The directories hold client data, so they and their files are private to the owner (0700, 0600), whatever the umask.
 #ifndef LOCKSTEP_RUNTIME_POSIX_FOLDERS_H_

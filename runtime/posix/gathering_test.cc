@@ -18,7 +18,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// Uses the real kernel, but with a clock that only the test advances.
+// CountedCalls uses the real kernel, but with a clock that only the test advances.
 struct CountedCalls final : SystemCalls {
   int ClockGetTime(clockid_t /*clock*/, timespec* time) override {
     *time = {micros / 1'000'000, micros % 1'000'000 * 1000};

@@ -14,7 +14,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// Maximum number of concurrent lookups. Each host name takes two, one for each address family.
+// At most this many lookups run at once. Each host name takes two, one for each address family.
 constexpr int kThreadsMax = 64;
 
 NameLookup::Found Ask(const std::string& host, int family) {
@@ -44,7 +44,7 @@ NameLookup::Found Ask(const std::string& host, int family) {
 
 struct SystemNames::Shared {
   std::mutex mutex;
-  EventLoop* loop = nullptr;  // Guarded by mutex, like the other members. Null after SystemNames is destroyed.
+  EventLoop* loop = nullptr;  // `mutex` guards all members. The loop is null after SystemNames is destroyed.
   int threads = 0;
 
   void Tell(std::function<void(Found)> done, Found found) {
@@ -71,7 +71,7 @@ void SystemNames::Look(const std::string& host, int family, std::function<void(F
         std::thread([shared = shared_, host, family, done] { shared->Tell(done, Ask(host, family)); }).detach();
         return;
       } catch (const std::system_error&) {
-        // Treat a failure to start a thread like too many lookups.
+        // A failure to start a thread is reported in the same way as too many lookups.
       }
     }
   }

@@ -20,8 +20,8 @@ namespace lockstep::runtime {
 class NameLookup {
  public:
   virtual ~NameLookup() = default;
-  // A non-empty list of addresses without ports. Errors: NotFound if the name has none; Unavailable if the lookup
-  // failed.
+  // A lookup yields a non-empty list of addresses without ports. Errors: NotFound if the name has none; Unavailable if
+  // the lookup failed.
   using Found = absl::StatusOr<std::vector<SocketAddress>>;
   // Looks up the addresses of one family (AF_INET or AF_INET6). `done` runs later on the loop's thread, possibly after
   // minutes, and never after this object has been destroyed.
@@ -37,7 +37,7 @@ class SystemNames final : public NameLookup {
 
  private:
   struct Shared;
-  const std::shared_ptr<Shared> shared_;  // Shared with the lookup threads, which may outlive this object.
+  const std::shared_ptr<Shared> shared_;  // The lookup threads share this state, and may outlive this object.
 };
 
 }  // namespace lockstep::runtime

@@ -1,4 +1,5 @@
-// The process's limit on file descriptors, and the share of it that is reserved for storage and other essential uses.
+// These functions manage the process's limit on file descriptors, and the share of it that is reserved for storage and
+// other essential uses.
 //
 // The usual soft limit of 1,024 protects programs that use select(2). Only a program's main function should call
 // RaiseFileLimit: a library cannot know whether the program uses select, so a node never calls it.

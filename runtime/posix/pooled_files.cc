@@ -66,7 +66,8 @@ absl::Status PooledFiles::SyncDirectory(const std::string& directory) {
 
 uint64_t PooledFiles::FreeBytes() {
   struct statvfs disk {};
-  // The directory may not exist yet. A file system that reports no size at all reports no free space either.
+  // The root is queried, because this directory may not exist yet. A file system that reports a size of 0 does not
+  // report its free space either.
   if (statvfs(cache_.files().PlaceOf("").c_str(), &disk) != 0 || disk.f_blocks == 0) return UINT64_MAX;
   return uint64_t{disk.f_bavail} * disk.f_frsize;
 }

@@ -11,9 +11,9 @@ constexpr int kFamilies[] = {AF_INET6, AF_INET};
 constexpr int64_t kFreshMicros = 1'000'000;
 // A result serves as a fallback for this long if no newer one arrives.
 constexpr int64_t kKeptMicros = 24 * 3'600'000'000;
-// The time to wait for a new result if a cached one exists.
+// If a cached result exists, a caller waits this long for a newer one.
 constexpr int64_t kNewerMicros = 100'000;
-// The time to wait for the other address family's result. [RFC 8305, 3: Resolution Delay]
+// A caller waits this long for the other address family's result. [RFC 8305, 3: Resolution Delay]
 constexpr int64_t kOtherFamilyMicros = 50'000;
 
 }  // namespace

@@ -40,23 +40,25 @@ class Resolver {
   using Done = std::function<void(const NameLookup::Found&)>;
   void Resolve(const std::string& host, Done done);
 
-  // These report that a connection to `address` of `host` was established, and that it has stayed up.
+  // Call Connected when a connection to `address` of `host` is established, and Lasted once it has stayed up.
   void Connected(const std::string& host, const SocketAddress& address);
   void Lasted(const std::string& host, const SocketAddress& address);
 
  private:
-  // The cached result for one address family.
+  // An Answer is the cached result for one address family.
   struct Answer {
-    bool is_pending = false;  // True while a lookup is in progress.
+    bool is_pending = false;  // This flag is set while a lookup is in progress.
     int64_t answered_at = 0;
     int64_t found_at = 0;
     std::vector<SocketAddress> addresses;
     absl::Status error;
   };
   struct Name {
-    std::array<Answer, 2> answers;  // IPv6, IPv4.
+    std::array<Answer, 2> answers;  // The IPv6 result comes first, and then the IPv4 result.
     std::vector<Done> waiting;
-    std::map<std::string, uint64_t> used;  // Addresses without a stable connection yet; higher means more recent.
+    // Ranks the addresses that were connected to but have not had a stable connection yet. A higher value is more
+    // recent.
+    std::map<std::string, uint64_t> used;
   };
 
   void OnLookupDone(const std::string& host, size_t family, NameLookup::Found found);

@@ -13,13 +13,13 @@
 namespace lockstep::runtime {
 namespace {
 
-// A fake DNS whose responses can be late, missing, wrong or negative.
+// FakeNames is a DNS whose responses can be late, missing, wrong or negative.
 class FakeNames final : public NameLookup {
  public:
   struct Answer {
     std::vector<std::string> addresses;          // If empty, the name does not exist.
     std::optional<int64_t> delay_micros = 1000;  // If unset, the lookup never completes.
-    bool fails = false;                          // If true, the lookup fails.
+    bool fails = false;
   };
   explicit FakeNames(MemoryClock& clock) : clock_(clock) {}
 

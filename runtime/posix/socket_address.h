@@ -25,10 +25,10 @@ struct SocketAddress {
 std::string ToText(const SocketAddress& address);
 
 struct HostAndPort {
-  std::string host;  // Without brackets.
+  std::string host;  // An IPv6 address has no brackets here.
   uint16_t port = 0;
 };
-// Errors: InvalidArgument unless `address` is HOST:PORT.
+// Splits `address` into its host and its port. Errors: InvalidArgument unless it is HOST:PORT.
 absl::StatusOr<HostAndPort> SplitAddress(const std::string& address);
 
 // Returns nullopt if `host` is a name rather than a numeric address.

@@ -63,8 +63,8 @@ class ThreadQueue final : public SyncQueue {
   }
 
   EventLoop& loop_;
-  Lifetime lifetime_;    // Used only on the loop's thread.
-  DirectBuffer buffer_;  // Used only by the worker thread.
+  Lifetime lifetime_;    // Only the loop's thread uses this member.
+  DirectBuffer buffer_;  // Only the worker thread uses this member.
   Worker worker_;
 };
 

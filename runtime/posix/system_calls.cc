@@ -69,7 +69,7 @@ int SystemCalls::EpollWait(int epoll_fd, epoll_event* events, int events_max, in
   return epoll_wait(epoll_fd, events, events_max, timeout_millis);
 }
 int SystemCalls::EpollPWait2(int epoll_fd, epoll_event* events, int events_max, const timespec* timeout) {
-  // glibc has a wrapper only since version 2.35. The number is the same on x86-64 and AArch64.
+  // glibc wraps epoll_pwait2 only since version 2.35. Its system call number is the same on x86-64 and AArch64.
   constexpr long kEpollPWait2 = 441;
   return static_cast<int>(syscall(kEpollPWait2, epoll_fd, events, events_max, timeout, nullptr, size_t{0}));
 }

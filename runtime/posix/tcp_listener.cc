@@ -15,7 +15,7 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr int64_t kHandshakeMicros = 5'000'000;
-// Maximum number of connections accepted in one loop iteration.
+// One loop iteration accepts at most this many connections.
 constexpr int kAcceptsMax = 64;
 
 // Returns true if `error` affects only the connection being accepted, so that the next may succeed. [accept(2)]

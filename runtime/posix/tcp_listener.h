@@ -43,7 +43,7 @@ class TcpListener final : public Listener {
   Lifetime lifetime_;
   std::map<uint64_t, std::unique_ptr<TcpConnection>> handshaking_;
   uint64_t next_number_ = 1;
-  Timer pause_;  // Set while accepting is paused.
+  Timer pause_;  // This timer is set while accepting is paused.
 };
 
 }  // namespace lockstep::runtime

@@ -10,7 +10,7 @@
 namespace lockstep::runtime {
 
 struct TcpOptions {
-  // Idle time before TCP keepalive probes start. The connection is closed if they go unanswered.
+  // TCP keepalive probes start after this much idle time. The connection is closed if they go unanswered.
   int keepalive_seconds = 1;
   // The connection is closed if sent data stays unacknowledged for this long. 0 selects TCP's default of about 15
   // minutes.
@@ -22,8 +22,9 @@ struct TcpOptions {
   std::function<void(const absl::Status&)> paused;
 };
 
-// SetOptions skips any option that the kernel does not support.
 class SystemCalls;
+
+// Applies `options` to the socket `fd`, and skips any option that the kernel does not support.
 void SetOptions(SystemCalls& calls, int fd, const TcpOptions& options);
 
 }  // namespace lockstep::runtime

@@ -41,7 +41,7 @@ class Collector final : public ConnectionHandler {
   std::array<char, 100> space_{};
 };
 
-// Resolves "host" to fixed addresses, and knows no other name.
+// FixedNames resolves "host" to fixed addresses, and knows no other name.
 class FixedNames final : public NameLookup {
  public:
   FixedNames(EventLoop& loop, std::vector<std::string> addresses) : loop_(loop), addresses_(std::move(addresses)) {}
@@ -145,7 +145,7 @@ TEST_F(TcpReachTest, TheNextConnectionGoesToTheNextAddress) {
   EXPECT_EQ(accepted.size(), 1u);
 }
 
-// Simulates descriptor exhaustion, and records socket calls.
+// FewFiles simulates descriptor exhaustion, and records socket calls.
 class FewFiles final : public SystemCalls {
  public:
   int Accept4(int fd, sockaddr* address, socklen_t* size, int flags) override {

@@ -1,4 +1,4 @@
-// Loads the files of a TlsContext into OpenSSL, and detects when they change.
+// This header loads the files of a TlsContext into OpenSSL, and detects when they change.
 #ifndef LOCKSTEP_RUNTIME_POSIX_TLS_CREDENTIALS_H_
 #define LOCKSTEP_RUNTIME_POSIX_TLS_CREDENTIALS_H_
 
@@ -16,7 +16,7 @@ namespace lockstep::runtime {
 // Returns the text of OpenSSL's error queue, which may be empty, and clears the queue.
 std::string TlsReasons();
 
-// Errors: InvalidArgument naming the file that is unreadable or invalid.
+// Returns an OpenSSL context for `files`. Errors: InvalidArgument naming the file that is unreadable or invalid.
 absl::StatusOr<std::shared_ptr<SSL_CTX>> LoadTlsCredentials(const TlsFiles& files, const TlsPolicy& policy);
 
 // Returns a certificate's common name and the hosts that it is valid for.
@@ -29,7 +29,7 @@ bool IsValidForHost(X509* certificate, const std::string& address);
 // Errors: PermissionDenied.
 absl::Status VerifyAnew(SSL_CTX* credentials, SSL* session);
 
-// Detects changes to the TLS files.
+// TlsFileWatch detects changes to the TLS files.
 class TlsFileWatch {
  public:
   explicit TlsFileWatch(const TlsFiles& files) : files_(files) {}
@@ -38,7 +38,8 @@ class TlsFileWatch {
 
  private:
   const TlsFiles files_;
-  std::string marks_;  // The files' stat data; empty if it is too recent to reveal a further change.
+  // Holds the files' stat data. It is empty if their timestamps are too recent to reveal a further change.
+  std::string marks_;
   std::string digest_;
 };
 

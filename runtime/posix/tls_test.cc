@@ -16,7 +16,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// Both ends of a TLS connection within this process.
+// Link holds both ends of a TLS connection within this process.
 struct Link {
   Link(const TlsContext& calling, const TlsContext& serving, const std::string& address = "127.0.0.1:1") {
     EXPECT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, sockets.data()), 0);

@@ -1,5 +1,5 @@
-// Unix domain sockets. Wherever TcpNetwork takes "host:port" it also takes "unix://PATH", with a path that is absolute
-// or relative to the working directory.
+// These functions support Unix domain sockets. Wherever TcpNetwork takes "host:port" it also takes "unix://PATH", with
+// a path that is absolute or relative to the working directory.
 #ifndef LOCKSTEP_RUNTIME_POSIX_UNIX_SOCKET_H_
 #define LOCKSTEP_RUNTIME_POSIX_UNIX_SOCKET_H_
 

@@ -23,7 +23,7 @@
 namespace lockstep::runtime {
 
 struct WorkerPoolOptions {
-  // The number of threads. Choose about the number of cores that background work may use.
+  // The pool runs this many threads. Choose about the number of cores that background work may use.
   size_t threads = 4;
   // At most this many spare threads replace blocked ones. If more jobs than that hang at once, other queues wait.
   size_t spare_threads_max = 64;
@@ -35,25 +35,25 @@ class WorkerPool {
  public:
   using Job = std::function<void()>;
 
-  // A serial queue. It has no thread, and an empty one takes about 100 bytes.
+  // A Queue holds jobs that run one at a time. It has no thread, and an empty one takes about 100 bytes.
   class Queue {
    private:
     friend class WorkerPool;
     std::list<Job> jobs_;
-    bool is_scheduled_ = false;  // True while the queue waits for a thread or has a job running.
+    bool is_scheduled_ = false;  // This flag is set while the queue waits for a thread or has a job running.
   };
 
   struct Stats {
-    size_t threads = 0;         // This includes the spare threads.
-    size_t blocked = 0;         // The number of threads whose job counts as blocked.
-    size_t waiting_queues = 0;  // The number of queues that wait for a thread.
+    size_t threads = 0;         // Counts all threads, including the spare ones.
+    size_t blocked = 0;         // Counts the threads whose job is considered blocked.
+    size_t waiting_queues = 0;  // Counts the queues that wait for a thread.
     uint64_t completed_jobs = 0;
   };
 
   // Starts the threads, and one more that detects blocked jobs.
   // Errors: InvalidArgument for the options; ResourceExhausted if the system refuses a thread.
   static absl::StatusOr<std::unique_ptr<WorkerPool>> Start(const WorkerPoolOptions& options);
-  // Calls Stop.
+  // The destructor calls Stop.
   ~WorkerPool();
   WorkerPool(const WorkerPool&) = delete;
   WorkerPool& operator=(const WorkerPool&) = delete;
@@ -71,13 +71,13 @@ class WorkerPool {
   struct Thread {
     std::thread thread;
     bool is_busy = false;
-    uint64_t job_began = 0;  // The value of `ticks_` when the current job began.
+    uint64_t job_began = 0;  // Holds the value of `ticks_` when the current job began.
     bool is_blocked = false;
     bool has_ended = false;
   };
 
   explicit WorkerPool(const WorkerPoolOptions& options) : options_(options) {}
-  // These three require the mutex.
+  // The next three methods require `mutex_` to be held.
   bool AddThread();
   void WakeThread();
   void ReplaceBlockedThreads();
@@ -85,17 +85,17 @@ class WorkerPool {
   void Monitor();
 
   const WorkerPoolOptions options_;
-  mutable std::mutex mutex_;  // It guards the members below, and all queues.
+  mutable std::mutex mutex_;  // Guards the members below, and all queues.
   std::condition_variable has_work_;
   std::condition_variable monitor_wakeup_;
   std::deque<std::shared_ptr<Queue>> ready_;
   std::list<Thread> threads_;
-  size_t running_ = 0;  // The number of threads that have not ended.
+  size_t running_ = 0;  // Counts the threads that have not ended.
   size_t idle_ = 0;
   size_t blocked_ = 0;
   uint64_t ticks_ = 0;
   uint64_t completed_jobs_ = 0;
-  bool is_waking_ = false;  // True if a thread has been notified and has not run yet.
+  bool is_waking_ = false;  // If true, a thread has been notified and has not run yet.
   bool is_monitor_parked_ = false;
   bool is_stopping_ = false;
   std::thread monitor_;

@@ -22,21 +22,22 @@ namespace {
 
 namespace proto = traces::proto;
 
-// Maximum age of a batch. A crash loses at most this much of a recording, plus one second of unsynced data.
+// A batch is written after at most this long. A crash loses at most this much of a recording, plus one second of
+// unsynced data.
 constexpr int64_t kBatchMicros = 250'000;
 constexpr int kBatchInputs = 4096;
-constexpr uint64_t kBatchBytes = 1 << 20;  // Maximum size of a batch in memory.
+constexpr uint64_t kBatchBytes = 1 << 20;  // A batch takes at most this much memory.
 constexpr int64_t kSyncMicros = 1'000'000;
 // If more than this is waiting to be written, the disk is too slow and further records are dropped.
 constexpr uint64_t kWaitingBytesMax = 32 << 20;
 constexpr int64_t kBackoffMinMicros = 1'000'000;
 constexpr int64_t kBackoffMaxMicros = 60'000'000;
-// The time for which shutdown waits for writes in progress.
+// Shutdown waits this long for writes in progress.
 constexpr std::chrono::seconds kLastWrite(1);
 
 }  // namespace
 
-// Records that are written together.
+// A Batch holds records that are written together.
 struct Recorder::Batch {
   google::protobuf::Arena arena;
   std::vector<proto::Record*> records;
@@ -44,17 +45,17 @@ struct Recorder::Batch {
   int64_t begun_micros = 0;
 };
 
-// The queue through which the host's thread passes batches to the background thread.
+// WriteQueue passes batches from the host's thread to the background thread.
 struct Recorder::WriteQueue {
   WriteQueue(Files& files, const RecorderOptions& options) : ring(files, options.directory, options.bytes_max) {}
 
   std::mutex mutex;
-  std::deque<std::unique_ptr<Batch>> batches;  // Guarded by `mutex`.
+  std::deque<std::unique_ptr<Batch>> batches;  // `mutex` guards this queue.
   std::atomic<uint64_t> files_begun{0};
-  std::atomic<uint64_t> file_bytes{0};  // The size of the current file.
+  std::atomic<uint64_t> file_bytes{0};  // Holds the size of the current file.
   std::timed_mutex writing;
-  Ring ring;                  // Guarded by `writing`, like the next member.
-  int64_t synced_micros = 0;  // The time of the last sync, by the batches' timestamps.
+  Ring ring;                  // `writing` guards this member and the next.
+  int64_t synced_micros = 0;  // Holds the time of the last sync, taken from the batches' timestamps.
 
   // Writes all queued batches.
   absl::Status WriteAll() {

@@ -23,9 +23,9 @@
 namespace lockstep::runtime {
 
 struct RecorderOptions {
-  uint64_t bytes_max = 256 << 20;  // Maximum total size of the files.
+  uint64_t bytes_max = 256 << 20;  // The files take at most this much space in total.
   std::string directory = "recording";
-  // The node's parameters, which are stored in the recording.
+  // The following parameters of the node are stored in the recording.
   uint64_t cluster = 0;
   uint64_t group = 0;
   int64_t election_timeout_micros = 0;
@@ -48,7 +48,7 @@ class Recorder final : public DriverObserver {
   void OnStopped(const absl::Status& why) override;
   // Records an event that is not an input of the core.
   void Note(traces::proto::NoteKind kind, NodeId peer, const std::string& words);
-  // Records a response to a client. Its times must come from the recorder's clock.
+  // Records a response to a client. The times in `told` must come from the recorder's clock.
   void Keep(const traces::proto::Told& told);
 
   // Returns OK while recording, and otherwise the reason why it is suspended.
@@ -72,13 +72,14 @@ class Recorder final : public DriverObserver {
   Lifetime lifetime_;
   const std::shared_ptr<WriteQueue> write_queue_;
 
-  std::unique_ptr<Batch> batch_;               // The batch being filled.
-  traces::proto::Inputs* inputs_ = nullptr;    // The batch's last record, or null if that is of another kind.
-  std::string checks_;                         // The checksums for those inputs.
-  traces::proto::Answers* answers_ = nullptr;  // The batch's client responses, or null if it has none.
-  uint64_t steps_ = 0;                         // The number of steps since the node's start.
+  std::unique_ptr<Batch> batch_;  // New records are added to this batch.
+  // Points to the batch's last record if that holds inputs, and is null otherwise.
+  traces::proto::Inputs* inputs_ = nullptr;
+  std::string checks_;                         // Holds a one-byte checksum for each step in `inputs_`.
+  traces::proto::Answers* answers_ = nullptr;  // Points to the batch's client responses, or is null if it has none.
+  uint64_t steps_ = 0;                         // Counts the core's steps since the node's start.
   uint64_t files_begun_ = 0;
-  uint64_t waiting_bytes_ = 0;  // Bytes queued for the background thread and not yet written.
+  uint64_t waiting_bytes_ = 0;  // Counts the bytes queued for the background thread and not yet written.
   bool started_ = false;
 
   absl::Status status_;

@@ -19,7 +19,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// A disk that the test can make full or slow.
+// Troubles lets the test make the disk full or slow.
 class Troubles final : public DiskFaults {
  public:
   absl::Status OnWrite(const std::string&, uint64_t, size_t) override { return write; }
@@ -28,7 +28,7 @@ class Troubles final : public DiskFaults {
   int64_t delay_micros = 0;
 };
 
-// Records the only member of a cluster.
+// This fixture records the only member of a cluster.
 class RecorderTest : public ::testing::Test {
  protected:
   void Begin(uint64_t bytes_max) {

@@ -18,7 +18,7 @@ namespace lockstep::runtime {
 
 class Ring {
  public:
-  // Minimum number of files in a full ring, so that removing the oldest keeps most of the data.
+  // A full ring has at least this many files, so that removing the oldest keeps most of the data.
   static constexpr uint64_t kFilesMin = 8;
 
   // Keeps at most `bytes_max` bytes of files in `directory`.
@@ -50,9 +50,9 @@ class Ring {
   const std::string directory_;
   const uint64_t bytes_max_;
   bool found_ = false;
-  std::deque<Entry> entries_;   // Oldest first.
-  uint64_t bytes_ = 0;          // The total size of all files.
-  std::unique_ptr<File> file_;  // Null if BeginFile must be called next.
+  std::deque<Entry> entries_;   // The oldest file comes first.
+  uint64_t bytes_ = 0;          // Holds the total size of all files.
+  std::unique_ptr<File> file_;  // The file is null if BeginFile must be called next.
 };
 
 }  // namespace lockstep::runtime

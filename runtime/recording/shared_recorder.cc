@@ -21,7 +21,8 @@ namespace {
 namespace proto = traces::proto;
 using traces::SharedEntryKind;
 
-// A crash loses at most one batch, and a loss of power also what has not been synced.
+// A batch is written after at most this long. A process crash loses at most one batch, and a power loss also loses
+// unsynced data.
 constexpr int64_t kBatchMicros = 250'000;
 constexpr size_t kBatchBytes = 512 << 10;
 constexpr int64_t kSyncMicros = 1'000'000;
@@ -29,12 +30,12 @@ constexpr int64_t kSyncMicros = 1'000'000;
 constexpr uint64_t kWaitingBytesMax = 32 << 20;
 constexpr int64_t kBackoffMinMicros = 1'000'000;
 constexpr int64_t kBackoffMaxMicros = 60'000'000;
-// A digest of the state costs as much as several steps, so it is taken only this often. Every step also has a check
-// byte.
+// A digest of the state costs as much as several steps, so it is taken only once in this many steps. Every step also
+// has a one-byte checksum.
 constexpr uint64_t kStepsPerDigest = 256;
 constexpr size_t kNoteBytesMax = 1000;
 
-// Lets AppendVarint write to memory that is known to be large enough.
+// Cursor lets AppendVarint write to memory that is known to be large enough.
 struct Cursor {
   using value_type = char;                     // NOLINT(readability-identifier-naming)
   void push_back(char byte) { *at++ = byte; }  // NOLINT(readability-identifier-naming)
@@ -102,7 +103,8 @@ void SharedRecorder::Track::AddState(const State& state) {
   proto::Record whole;
   traces::ToProto(state, whole.mutable_state());
   const size_t bytes = whole.ByteSizeLong();
-  if (bytes > traces::kRecordBytesMax) return;  // No reader would accept it. The next file tries again.
+  // No reader would accept such a large record. The next file tries again.
+  if (bytes > traces::kRecordBytesMax) return;
   proto::Record header;
   header.mutable_header()->set_build(kCoreBuild);
   proto::Recording& recording = *header.mutable_header()->mutable_recording();
@@ -157,7 +159,7 @@ void SharedRecorder::AddStep(uint64_t group, uint64_t step, const Input& input, 
   if (std::holds_alternative<input::HeartbeatTimeout>(input.event)) {
     return AddShortStep(SharedEntryKind::kHeartbeatTimeout, group, step, check, {now, error});
   }
-  // The structured bindings stop compiling if a message gets a field that the short forms lack.
+  // The structured bindings stop compiling if a message gains a field that the compact encodings below lack.
   if (const auto* const receive = std::get_if<input::Receive>(&input.event)) {
     const auto& [from, to, term, body] = receive->message;
     if (const auto* const heartbeat = std::get_if<Heartbeat>(&body)) {

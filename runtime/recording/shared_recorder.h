@@ -31,7 +31,7 @@ class Ring;
 
 class SharedRecorder {
  public:
-  // Records one replica. Its destructor records that the replica has stopped.
+  // A Track records one replica. Its destructor records that the replica has stopped.
   class Track final : public DriverObserver {
    public:
     // `recorder` outlives this object.
@@ -52,15 +52,15 @@ class SharedRecorder {
     SharedRecorder& recorder_;
     const uint64_t group_;
     uint64_t steps_ = 0;
-    uint64_t file_ = 0;  // The last file that has this replica's state, or 0.
+    uint64_t file_ = 0;  // Holds the number of the last file that has this replica's state, or 0.
     const int64_t election_timeout_micros_;
     const int64_t heartbeat_micros_;
   };
 
-  // Only `bytes_max`, `directory` and `cluster` of the options are used. The background of `files` must be dedicated to
-  // the recorder. The other arguments outlive this object, and `files` outlives its background work.
+  // Of the options, only `bytes_max`, `directory` and `cluster` are used. The background thread of `files` must be
+  // dedicated to the recorder. The other arguments outlive this object, and `files` outlives its background work.
   SharedRecorder(Files& files, const Clock& clock, Scheduler& scheduler, RecorderOptions options);
-  // Writes nothing. Call Flush first.
+  // The destructor writes nothing. Call Flush first.
   ~SharedRecorder();
   SharedRecorder(const SharedRecorder&) = delete;
   SharedRecorder& operator=(const SharedRecorder&) = delete;
@@ -89,13 +89,13 @@ class SharedRecorder {
   Files& files_;
   const Clock& clock_;
   const RecorderOptions options_;
-  const std::shared_ptr<Ring> ring_;  // Only background work uses it.
-  std::string batch_;                 // A frame whose header is not filled in yet.
+  const std::shared_ptr<Ring> ring_;  // Only background work uses the ring.
+  std::string batch_;                 // Holds the current batch, as a frame whose header is not filled in yet.
   bool batch_begins_file_ = true;
-  uint64_t file_ = 1;  // The current file's sequence number, counted from this object's construction.
+  uint64_t file_ = 1;  // Numbers the current file, counting from this object's construction.
   uint64_t file_bytes_ = 0;
   uint64_t file_state_bytes_ = 0;
-  uint64_t waiting_bytes_ = 0;  // The bytes that wait for the background thread.
+  uint64_t waiting_bytes_ = 0;  // Counts the bytes that wait for the background thread.
   int64_t synced_micros_ = 0;
   absl::Status status_;
   int64_t backoff_micros_ = 0;

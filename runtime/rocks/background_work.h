@@ -1,4 +1,5 @@
-// The background work of StateFiles: blocking calls on threads of their own, and RocksDB's flushes and compactions.
+// This header holds the background work of StateFiles: blocking calls on threads of their own, and RocksDB's flushes
+// and compactions.
 #ifndef LOCKSTEP_RUNTIME_ROCKS_BACKGROUND_WORK_H_
 #define LOCKSTEP_RUNTIME_ROCKS_BACKGROUND_WORK_H_
 
@@ -92,14 +93,14 @@ struct BackgroundWork final : rocksdb::EventListener {
   std::atomic<bool> compaction_lacks_space = false;
   std::atomic<bool> is_level0_changed = true;
   std::atomic<uint64_t> level0_files = 0;
-  // These count the bytes of write batches: the total, the total when the last flush started, and the part that
-  // finished flushes have stored.
+  // The next three members count the bytes of write batches: the total, the total when the last flush started, and the
+  // part that finished flushes have stored.
   std::atomic<uint64_t> written_bytes = 0;
   std::atomic<uint64_t> sealed_bytes = 0;
   std::atomic<uint64_t> flushed_bytes = 0;
 
   std::mutex flush_mutex;
-  std::unique_ptr<BackgroundCall> flush;  // It outlives the Sync that started it if the disk is full.
+  std::unique_ptr<BackgroundCall> flush;  // If the disk is full, the flush outlives the Sync that started it.
   std::shared_ptr<BackgroundCall> defragmentation;
 };
 

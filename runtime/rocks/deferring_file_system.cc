@@ -53,7 +53,8 @@ class DeferringFileSystem::Directory final : public rocksdb::FSDirectory {
   const std::shared_ptr<FSDirectory> base_;
 };
 
-// A small file. Each sync writes the bytes since the previous sync at their offset, so it can be repeated as a whole.
+// MetadataFile writes a small file such as the MANIFEST. Each sync writes the bytes since the previous sync at their
+// offset, so a refused sync can be repeated as a whole.
 class DeferringFileSystem::MetadataFile final : public rocksdb::FSWritableFile {
  public:
   explicit MetadataFile(DeferringFileSystem& files) : files_(files) {}
@@ -89,7 +90,7 @@ class DeferringFileSystem::MetadataFile final : public rocksdb::FSWritableFile {
   using Base = std::unique_ptr<rocksdb::FSRandomRWFile>;
 
   DeferringFileSystem& files_;
-  const std::shared_ptr<Base> base_ = std::make_shared<Base>();  // The first queued operation opens it.
+  const std::shared_ptr<Base> base_ = std::make_shared<Base>();  // The first queued operation opens the file.
   uint64_t synced_ = 0;
   std::string unsynced_;
 };
@@ -131,7 +132,7 @@ class DeferringFileSystem::FlushedTable final : public rocksdb::FSWritableFile {
  private:
   DeferringFileSystem& files_;
   const std::string path_;
-  std::unique_ptr<FSWritableFile> appended_;  // It is null after the first refusal.
+  std::unique_ptr<FSWritableFile> appended_;  // This file is null after the disk has first refused a write.
   std::unique_ptr<rocksdb::FSRandomRWFile> reopened_;
   uint64_t size_ = 0;
 };
@@ -329,7 +330,7 @@ IOStatus DeferringFileSystem::DeleteFile(const std::string& path, const IOOption
     const std::lock_guard lock(tables_mutex_);
     if (failed_tables_.erase(path) != 0) return target()->DeleteFile(path, options, debug);
   }
-  // RocksDB finds a file that could not be deleted again in a later scan.
+  // If a file cannot be deleted, RocksDB finds it again in a later scan.
   return Submit([disk = target(), path] {
     disk->DeleteFile(path, {}, nullptr).PermitUncheckedError();
     return IOStatus::OK();

@@ -107,7 +107,7 @@ class DeferringFileSystem final : public rocksdb::FileSystemWrapper {
 
   std::mutex mutex_;  // Guards the members below.
   std::deque<Operation> queue_;
-  rocksdb::IOStatus error_;  // After an operation has failed for another reason than space, no later one runs.
+  rocksdb::IOStatus error_;  // Holds the first error other than a full disk. No operation runs after it.
 
   std::mutex tables_mutex_;  // Guards the members below. Unlike `mutex_`, it is never held during a sync.
   std::map<std::string, rocksdb::IOStatus> failed_tables_;

@@ -18,23 +18,23 @@
 namespace lockstep::runtime {
 namespace {
 
-// The row cache and the memtables get these fractions of the memory budget.
+// The memory budget is divided by these numbers to size the row cache and the memtables.
 constexpr uint64_t kRowsPart = 8;
 constexpr uint64_t kUnwrittenPart = 4;
-// During a restore, the rows being sorted get this fraction.
+// The memory budget is divided by this number to limit the rows that a restore sorts at a time.
 constexpr uint64_t kLoadedPart = 8;
 
-// The keys of the metadata rows, which belong to no table: the log position and the notes.
+// These keys mark the metadata rows, which belong to no table: the log position and the notes.
 constexpr char kPositionRow = 'P';
 constexpr char kNoteRow = 'N';
 
 std::string_view View(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
 rocksdb::Slice SliceOf(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 
-// A changed row: its key with the state's prefix, and its value, or nullopt if it was deleted.
+// A ChangedRow holds a key with the state's prefix, and the row's value, or nullopt if the row was deleted.
 using ChangedRow = std::pair<std::string, std::optional<std::string>>;
 
-// Loads a table from rows in any order. It sorts them in batches, and writes each batch as table files.
+// LoadedTable loads a table from rows in any order. It sorts them in batches, and writes each batch as table files.
 class LoadedTable final {
  public:
   LoadedTable(StateFiles& files, size_t family, uint64_t bytes_max) : files_(files, family), bytes_max_(bytes_max) {}
@@ -82,15 +82,15 @@ struct DiskTables::State {
   const std::shared_ptr<StateFiles> files;
   const StateNumber number;
   const std::string prefix;
-  bool serves = false;   // True if the next start opens this state.
-  bool is_gone = false;  // True if this state was replaced or never completed.
+  bool serves = false;   // If true, the next start opens this state.
+  bool is_gone = false;  // If true, this state was replaced or never completed.
 };
 
 struct DiskTables::Changes {
   rocksdb::WriteBatch batch;
-  // The same changes for lookups, by cache key (KeyOf). A deleted row has no value.
+  // Indexes the changes in `batch` by cache key (KeyOf), for lookups. A deleted row has no value.
   std::unordered_map<std::string, std::optional<std::string>> newest;
-  // The tables of a state that is being restored, and has no readers yet.
+  // Holds the tables of a state that is being restored and has no readers yet.
   std::deque<LoadedTable> loaded;
   // After a crash, the node may still restart from any of these states, because their replacement is not durable yet.
   std::vector<std::shared_ptr<State>> superseded;
@@ -98,20 +98,20 @@ struct DiskTables::Changes {
 
 // ---- Rows.
 
-// Merges the rows in the database with the uncommitted changes, in key order.
+// Walk merges the rows in the database with the uncommitted changes, in key order.
 struct DiskRows::Walk {
   std::shared_ptr<DiskTables::State> state;
   rocksdb::ColumnFamilyHandle* family = nullptr;
-  std::string end;                                     // The exclusive upper bound of the keys.
-  std::unique_ptr<rocksdb::ManagedSnapshot> snapshot;  // Set only for FrozenRows.
+  std::string end;                                     // All keys of the scan are less than this bound.
+  std::unique_ptr<rocksdb::ManagedSnapshot> snapshot;  // Only FrozenRows sets a snapshot.
 
   rocksdb::Slice bound;
   std::unique_ptr<rocksdb::Iterator> files;
   int steps = 0;
   int steps_max = 0;
-  std::vector<ChangedRow> changed;  // Sorted by key.
+  std::vector<ChangedRow> changed;  // The uncommitted changes are sorted by key.
   size_t next_changed = 0;
-  bool is_changed = false;  // True if the current row comes from `changed`.
+  bool is_changed = false;  // If true, the current row comes from `changed`.
 
   void Seek(const std::string& key) {
     bound = end;
@@ -129,7 +129,7 @@ struct DiskRows::Walk {
     files->Seek(key);
     steps = 0;
   }
-  // Positions the iterator on the smallest remaining row of the two sources.
+  // Positions the iterator on the smallest remaining row of the database and of `changed`.
   void Settle() {
     for (;; ++next_changed) {
       if (!files->Valid()) state->files->Check(files->status());

@@ -39,10 +39,10 @@ struct DiskTable {
 struct DiskTablesOptions {
   static constexpr uint64_t kCacheBytesMin = 16 << 20;
 
-  // A directory for the tables alone, which is created if necessary. Put it inside the node's data directory, so that
-  // both are moved and deleted together.
+  // The tables need this directory to themselves, and create it if necessary. Put it inside the node's data directory,
+  // so that both are moved and deleted together.
   std::string folder;
-  // The total memory budget, for the row cache, the block cache and the memtables. It must be at least kCacheBytesMin.
+  // The row cache, the block cache and the memtables share this memory budget. It must be at least kCacheBytesMin.
   uint64_t cache_bytes = 512 << 20;
   std::vector<DiskTable> tables;
   // Fills the empty tables from a snapshot. It may call only Put.
@@ -50,7 +50,8 @@ struct DiskTablesOptions {
   // If set, a state can also be restored from another node's checkpoint (runtime/checkpoint.h), which is much faster.
   // This callback then runs instead of `load`, and must discard whatever the machine has cached from the tables.
   std::function<void()> replaced;
-  // Called on an unrecoverable I/O error. It must not return. If null, the process prints the error and terminates.
+  // This callback runs on an unrecoverable I/O error, and must not return. If it is null, the process prints the error
+  // and terminates.
   std::function<void(const absl::Status& why)> failed;
 
   // The options from here on are for tests and the simulator. Those without a comment are as in StateFilesOptions.
@@ -64,7 +65,7 @@ struct DiskTablesOptions {
   StorageThresholds thresholds;
 };
 
-// An iterator over a table's rows, in bytewise key order.
+// DiskRows iterates over a table's rows in bytewise key order.
 class DiskRows final {
  public:
   DiskRows(DiskRows&& other) noexcept;
@@ -101,7 +102,8 @@ class DiskTables final : public DurableMachine {
   void Delete(size_t table, std::string_view key) { Change(table, key, std::nullopt); }
   // Returns an iterator over the current rows whose keys begin with `prefix`.
   DiskRows Rows(size_t table, std::string_view prefix = {}) const { return WalkOver(table, prefix, false); }
-  // Like Rows, but for long scans on any thread. The iterator does not pin memory or files longer than necessary.
+  // Works like Rows, but suits long scans on any thread. The iterator does not pin memory or files longer than
+  // necessary.
   DiskRows FrozenRows(size_t table, std::string_view prefix = {}) const { return WalkOver(table, prefix, true); }
 
   // Implements StateMachine::Restore, which is called only if the tables are not persistent.
@@ -119,8 +121,8 @@ class DiskTables final : public DurableMachine {
 
  private:
   friend class DiskRows;
-  struct State;    // One of the numbered states in the database.
-  struct Changes;  // The changes since the last Commit.
+  struct State;    // A State is one of the numbered states in the database.
+  struct Changes;  // Changes holds the writes since the last Commit.
 
   DiskTables(const DiskTablesOptions& options, std::shared_ptr<StateFiles> files, std::shared_ptr<rocksdb::Cache> rows);
   std::string KeyOf(size_t table, std::string_view key) const;

@@ -16,7 +16,8 @@ namespace {
 constexpr int kBackgroundJobs = 2;  // One thread compacts, and one flushes.
 constexpr int kNoLimit = 1'000'000;
 constexpr double kFilterBitsPerKey = 10;
-// Compact a file early if a window of consecutive rows has this many deletions, because every scan has to skip them.
+// A file is compacted early if kNeighbours consecutive rows include kDeletedNeighbours deletions, because every scan
+// has to skip them.
 constexpr size_t kNeighbours = 4096;
 constexpr size_t kDeletedNeighbours = 2048;
 
@@ -34,8 +35,8 @@ rocksdb::DBOptions MakeDatabaseOptions(StorageEnvironment& environment) {
   rocksdb::DBOptions options;
   options.env = &environment.env();
   options.create_missing_column_families = true;
-  options.atomic_flush = true;                 // A crash leaves all column families as they were at one moment.
-  options.avoid_flush_during_shutdown = true;  // StateFiles flushes, since it must not wait for a full disk.
+  options.atomic_flush = true;                 // After a crash, all column families reflect the same write.
+  options.avoid_flush_during_shutdown = true;  // StateFiles flushes by itself, so as not to wait for a full disk.
   options.avoid_unnecessary_blocking_io = true;
   options.allow_fallocate = false;
   options.max_background_jobs = kBackgroundJobs;
@@ -90,7 +91,8 @@ std::vector<rocksdb::ColumnFamilyDescriptor> MakeColumnFamilies(const StateFiles
     rocksdb::ColumnFamilyOptions& mine = descriptors.emplace_back(family.name, plain).options;
     if (family.is_in_order) {
       rocksdb::BlockBasedTableOptions ordered = table;
-      ordered.block_size = thresholds.block_bytes / 2;  // Neighbours are unrelated, so a block is read for one row.
+      // Adjacent rows are unrelated, so each block is read for the sake of one row.
+      ordered.block_size = thresholds.block_bytes / 2;
       mine.table_factory.reset(rocksdb::NewBlockBasedTableFactory(ordered));
       mine.compression = rocksdb::kZSTD;
       mine.compression_opts.level = 1;  // With such small blocks, a higher level takes twice the time to save 1 %.

@@ -1,4 +1,4 @@
-// The RocksDB configuration of StateFiles.
+// These functions build the RocksDB configuration of StateFiles.
 #ifndef LOCKSTEP_RUNTIME_ROCKS_ROCKSDB_OPTIONS_H_
 #define LOCKSTEP_RUNTIME_ROCKS_ROCKSDB_OPTIONS_H_
 

@@ -40,8 +40,8 @@ class SortedFiles final {
   StateFiles& files_;
   const size_t family_;
   std::unique_ptr<rocksdb::SstFileWriter> writer_;
-  bool is_open_ = false;            // True while the last of `paths_` is being written.
-  std::vector<std::string> paths_;  // The files that have not been ingested yet.
+  bool is_open_ = false;            // This flag is set while the last of `paths_` is being written.
+  std::vector<std::string> paths_;  // Lists the files that have not been ingested yet.
   absl::Status status_;
 };
 

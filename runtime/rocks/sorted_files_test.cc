@@ -16,7 +16,7 @@ namespace {
 
 enum class ReadFault { kError, kFlippedBit, kShortRead };
 
-// An in-memory disk on which one read of a file that waits for ingestion goes wrong.
+// FlakyDisk is an in-memory disk that injects a fault into one read of a file that awaits ingestion.
 class FlakyDisk final : public rocksdb::FileSystemWrapper {
  public:
   explicit FlakyDisk(std::shared_ptr<rocksdb::Env> memory)
@@ -32,7 +32,7 @@ class FlakyDisk final : public rocksdb::FileSystemWrapper {
   }
 
   ReadFault fault = ReadFault::kError;
-  int reads_before_fault = -1;  // It is negative once the fault has struck.
+  int reads_before_fault = -1;  // The count is negative once the fault has been injected.
 
  private:
   struct FlakyFile final : rocksdb::FSRandomAccessFileOwnerWrapper {
@@ -48,7 +48,7 @@ class FlakyDisk final : public rocksdb::FileSystemWrapper {
       *result = rocksdb::Slice(scratch, disk.fault == ReadFault::kShortRead ? half : result->size());
       return status;
     }
-    // Like a real disk, it reads ahead by itself.
+    // This file supports read-ahead, as one on a real disk does.
     rocksdb::IOStatus Prefetch(uint64_t, size_t, const rocksdb::IOOptions&, rocksdb::IODebugContext*) override {
       return rocksdb::IOStatus::OK();
     }

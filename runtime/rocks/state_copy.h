@@ -22,13 +22,13 @@ namespace lockstep::runtime {
 
 class StateCopy final : public Checkpoint {
  public:
-  // Creates the copy in `folder`, and removes that on destruction. If `is_linkable` is false, only Read gives access.
+  // Creates the copy in `folder`, which the destructor removes. If `is_linkable` is false, only Read gives access.
   StateCopy(std::shared_ptr<StorageEnvironment> environment, bool is_linkable, std::string folder, std::string form);
   ~StateCopy() override;
   StateCopy(const StateCopy&) = delete;
   StateCopy& operator=(const StateCopy&) = delete;
 
-  // Fills the copy, once. It holds what has been flushed.
+  // Copies the data that `db` has flushed. Call it once.
   rocksdb::Status Take(rocksdb::DB& db);
 
   const std::string& form() const override { return form_; }

@@ -14,19 +14,19 @@
 
 #include "runtime/rocks/background_work.h"
 #include "runtime/rocks/deferring_file_system.h"
-#include "runtime/rocks/ingestion_file_system.h"
 #include "runtime/rocks/rocksdb_options.h"
 #include "runtime/rocks/rocksdb_versions.h"
 #include "runtime/rocks/state_copy.h"
 #include "runtime/rocks/state_folders.h"
+#include "runtime/rocks/verifying_file_system.h"
 
 namespace lockstep::runtime {
 namespace {
 
-// The keys of the rows that belong to no state: the number of the active state, and the last number assigned.
+// These rows belong to no state. They hold the number of the active state, and the last state number assigned.
 constexpr std::string_view kServes = "serves";
 constexpr std::string_view kLast = "last";
-// A parallel read uses one more thread for this many keys.
+// A parallel read uses one helper thread per this many keys.
 constexpr size_t kKeysOfReader = 8;
 
 absl::Status StatusIn(const std::string& folder, const rocksdb::Status& status) {
@@ -94,7 +94,7 @@ StateFiles::StateFiles(const StateFilesOptions& options, const std::vector<State
       folder_number_(folder_number),
       folder_(StateFolder(options.folder, folder_number)),
       disk_(std::make_shared<DeferringFileSystem>(options.environment)),
-      disk_env_(options.environment->MakeEnv(MakeIngestionFileSystem(disk_, *options.environment))),
+      disk_env_(options.environment->MakeEnv(MakeVerifyingFileSystem(disk_, *options.environment))),
       background_(std::make_shared<BackgroundWork>(disk_)) {}
 
 rocksdb::Env& StateFiles::env() const { return options_.environment->env(); }

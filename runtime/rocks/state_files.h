@@ -53,7 +53,7 @@ std::shared_ptr<rocksdb::Env> MakeFilesInMemory();
 
 // These sizes affect speed and memory use, never an answer. Tests and the simulator make them small.
 struct StorageThresholds {
-  // The target sizes of table files and of their blocks.
+  // The next two fields set the target sizes of table files and of their blocks.
   uint64_t table_file_bytes = 64 << 20;
   size_t block_bytes = 8 << 10;
   // A memtable is flushed at this size at the latest.
@@ -65,23 +65,25 @@ struct StorageThresholds {
 };
 
 struct StateFilesOptions {
-  std::string folder;            // A directory for the database alone; created if necessary.
-  uint64_t cache_bytes = 0;      // The memory budget for the block cache and the memtables.
-  uint64_t unwritten_bytes = 0;  // The part of `cache_bytes` for the memtables.
+  std::string folder;            // The database needs this directory to itself, and creates it if necessary.
+  uint64_t cache_bytes = 0;      // The block cache and the memtables share this memory budget.
+  uint64_t unwritten_bytes = 0;  // The memtables get this part of `cache_bytes`.
   // If false, the state is not persistent: each start is empty, whatever the directory holds.
   bool lasts = true;
-  // Called on an unrecoverable I/O error. It must not return. If null, the process prints the error and terminates.
+  // This callback runs on an unrecoverable I/O error, and must not return. If it is null, the process prints the error
+  // and terminates.
   std::function<void(const absl::Status& why)> failed;
 
-  // For tests: an in-memory file system to use instead of the disk. Small amounts of data cause no background work.
+  // Tests can set an in-memory file system to use instead of the disk. Small amounts of data then cause no background
+  // work.
   std::shared_ptr<rocksdb::Env> memory;
-  bool is_killed = false;  // For tests: the destructor skips the final flush, as in a crash.
+  bool is_killed = false;  // Tests set this to make the destructor skip the final flush, as in a crash.
   // Provides files, threads and time. Null selects the operating system.
   std::shared_ptr<StorageEnvironment> environment;
   StorageThresholds thresholds;
 };
 
-// Describes a column family.
+// StateFamily describes a column family.
 struct StateFamily {
   std::string name;
   // If true, in-memory filters answer most lookups of missing keys.
@@ -96,11 +98,11 @@ struct StateFamily {
 };
 
 struct StateFigures {
-  uint64_t file_bytes = 0;  // Includes data that has not been flushed yet.
+  uint64_t file_bytes = 0;  // This size includes data that has not been flushed yet.
   uint64_t memory_bytes = 0;
-  uint64_t block_hits = 0;  // Block cache hits.
+  uint64_t block_hits = 0;  // Counts the hits in the block cache.
   uint64_t block_misses = 0;
-  uint64_t debt_bytes = 0;  // Bytes that pending compactions have to rewrite.
+  uint64_t debt_bytes = 0;  // Pending compactions have to rewrite this many bytes.
   uint64_t stalled_micros = 0;
 };
 
@@ -129,8 +131,8 @@ class StateFiles final {
   // Writes `batch` and clears it. Errors: ResourceExhausted if the disk is full, or so far behind that the write would
   // stall. Without `may_refuse` it waits for a slow disk, and keeps the batch in memory if the disk is full.
   absl::Status Write(rocksdb::WriteBatch& batch, bool may_refuse);
-  // While this is set, writes are treated as repairs that the next start would repeat. They do not count as accepting
-  // the state (see Open).
+  // While `is_recovering` is true, writes are treated as repairs that the next start would repeat. They do not count as
+  // accepting the state (see Open).
   void SetRecovering(bool is_recovering) { is_recovering_ = is_recovering; }
   // Makes all earlier writes durable. Thread-safe. Returns ResourceExhausted if the disk is full. Any other error ends
   // the process.
@@ -217,17 +219,17 @@ class StateFiles final {
 
   const StateFilesOptions options_;
   const std::vector<StateFamily> named_;
-  const uint64_t folder_number_;  // See state_folders.h.
+  const uint64_t folder_number_;  // Identifies the database's directory (state_folders.h).
   const std::string folder_;
   const std::shared_ptr<DeferringFileSystem> disk_;
   const std::unique_ptr<rocksdb::Env> disk_env_;
   const std::shared_ptr<BackgroundWork> background_;
-  std::shared_ptr<rocksdb::WriteBufferManager> memtables_;  // It is null if the files are in memory.
+  std::shared_ptr<rocksdb::WriteBufferManager> memtables_;  // This manager is null if the files are in memory.
   std::once_flag accepted_;
   bool is_new_ = false;
   bool has_leftovers_ = false;  // If true, any other databases in the folder are leftovers of earlier processes.
   std::atomic<bool> is_recovering_ = false;
-  std::atomic<bool> is_changed_ = false;   // The state differs from the one that Open has found.
+  std::atomic<bool> is_changed_ = false;   // If true, the state differs from the one that Open found.
   std::atomic<bool> is_replaced_ = false;  // If true, the destructor removes the files.
   std::atomic<uint64_t> last_copy_ = 0;
   std::shared_ptr<rocksdb::Cache> blocks_;
@@ -236,7 +238,7 @@ class StateFiles final {
   std::vector<rocksdb::ColumnFamilyHandle*> families_;
   StateNumber kept_state_ = 0;
   StateNumber last_state_ = 0;
-  bool is_last_state_kept_ = true;  // True if `last_state_` is durable.
+  bool is_last_state_kept_ = true;  // If true, `last_state_` is durable.
   std::atomic<uint64_t> last_path_ = 0;
 };
 

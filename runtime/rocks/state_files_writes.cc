@@ -1,4 +1,4 @@
-// The write path of StateFiles: backpressure, flushes and defragmentation.
+// This file implements the write path of StateFiles: backpressure, flushes and defragmentation.
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
 #include <rocksdb/options.h>
@@ -52,7 +52,8 @@ absl::Status StateFiles::Flush() {
 }
 
 absl::Status StateFiles::space() const {
-  // Compactions may fail for a while. The disk counts as full once more than half of level 0 is used.
+  // Compactions may lack space for a while. The disk counts as full only once level 0 has more than half of the files
+  // that it may have.
   const bool is_full = disk_->is_full() || (background_->compaction_lacks_space &&
                                             Level0Files() >= options_.thresholds.level0_files_max * 5 / 9);
   return is_full ? ToStatus(rocksdb::Status::NoSpace()) : absl::OkStatus();
@@ -85,8 +86,8 @@ StateFiles::Poll StateFiles::Defragment() {
 }
 
 void StateFiles::BeginSync() {
-  // Requests must not pile up behind a slow flush: RocksDB 7.8 fails an assertion if one of them then meets an I/O
-  // error.
+  // Flush requests must not pile up behind a slow flush: RocksDB 7.8 fails an assertion if one of them then meets an
+  // I/O error.
   if (options_.memory != nullptr || SumOf(rocksdb::DB::Properties::kNumImmutableMemTable) != 0) return;
   rocksdb::FlushOptions options;
   options.wait = false;

@@ -190,7 +190,8 @@ rocksdb::Status SyncManifest(rocksdb::Env& env, const std::string& folder) {
   if (status.ok()) status = env.NewRandomRWFile(folder + "/" + name.substr(0, name.find('\n')), &manifest, {});
   if (status.ok()) status = manifest->Sync();
   if (status.ok()) status = SyncFolder(env, folder);
-  // RocksDB does not sync the name of the folder that it creates. A parent that may not be read cannot be synced.
+  // RocksDB does not sync the parent of the directory that it creates. A parent without read permission cannot be
+  // synced.
   std::unique_ptr<rocksdb::Directory> parent;
   return status.ok() && env.NewDirectory(folder + "/..", &parent).ok() ? parent->Fsync() : status;
 }

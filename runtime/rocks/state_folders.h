@@ -1,4 +1,4 @@
-// The directory layout of StateFiles, which lets a checkpoint from another node replace the database.
+// This header defines the directory layout of StateFiles, which lets another node's checkpoint replace the database.
 //
 //     keys/                the database, until this node first receives a checkpoint
 //     keys/state-1/        a database received from another node, which replaces it; then state-2, and so on
@@ -39,11 +39,11 @@ rocksdb::Status FindDatabase(rocksdb::Env& env, const std::string& root, FoundDa
 rocksdb::Status MakeParentFolders(rocksdb::Env& env, const std::string& folder);
 // Removes all databases except database `number`, and also that database's checkpoint copies and unfinished files.
 rocksdb::Status RemoveLeftovers(rocksdb::Env& env, const std::string& root, uint64_t number);
-// Makes the folder, CURRENT and MANIFEST of a database durable as they are. This needs no free space.
+// Makes the directory, CURRENT and MANIFEST of a database durable as they are. This needs no free space.
 rocksdb::Status SyncManifest(rocksdb::Env& env, const std::string& folder);
 // Removes a database or checkpoint directory with all its contents.
 rocksdb::Status RemoveFolder(rocksdb::Env& env, const std::string& folder);
-// Like RemoveFolder, but keeps nested database and checkpoint directories.
+// Works like RemoveFolder, but keeps nested database and checkpoint directories.
 rocksdb::Status RemoveFiles(rocksdb::Env& env, const std::string& folder);
 
 // Copies the first `size` bytes of a file.

@@ -14,7 +14,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// On Linux this affects only the calling thread.
+// Lowers the scheduling priority. On Linux this affects only the calling thread.
 void LowerThreadPriority() {
   constexpr int kNiceness = 10;
   setpriority(PRIO_PROCESS, 0, kNiceness);
@@ -101,7 +101,7 @@ class SystemEnvironment final : public StorageEnvironment {
     return static_cast<int>(std::clamp(limit.rlim_cur / 8, kLeast + kUncached, kMost) - kUncached);
   }
 
-  // The pool has one thread.
+  // RocksDB's compaction pool has one thread, so one task is enough to lower its priority.
   void LowerCompactionPriority() override {
     rocksdb::Env::Default()->Schedule([](void*) { LowerThreadPriority(); }, nullptr, rocksdb::Env::Priority::LOW);
   }

@@ -1,7 +1,7 @@
-// StorageEnvironment is the seam between this folder and the operating system: files, threads and time.
+// StorageEnvironment is the interface between runtime/rocks and the operating system: files, threads and time.
 //
-// RocksDB and the code around it reach the world only through it. Production uses MakeSystemEnvironment. The simulator
-// (sim/rocks) has an implementation on a simulated disk, whose threads the simulator's scheduler runs.
+// RocksDB and the code around it reach the operating system only through it. Production uses MakeSystemEnvironment. The
+// simulator (sim/rocks) has an implementation on a simulated disk, whose threads the simulator's scheduler runs.
 #ifndef LOCKSTEP_RUNTIME_ROCKS_STORAGE_ENVIRONMENT_H_
 #define LOCKSTEP_RUNTIME_ROCKS_STORAGE_ENVIRONMENT_H_
 

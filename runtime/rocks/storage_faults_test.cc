@@ -1,4 +1,4 @@
-// DiskTables on real files that are missing, truncated or cannot be written.
+// Tests DiskTables on real files that are missing, truncated or cannot be written.
 #include <gtest/gtest.h>
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
@@ -23,7 +23,7 @@ using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 using rocksdb::Slice;
 
-// A disk that takes `budget` more bytes. The write that exceeds them stores a part of its data, as write(2) does.
+// SmallDisk accepts `budget` more bytes. The write that exceeds them stores a part of its data, as write(2) does.
 class SmallDisk final : public rocksdb::FileSystemWrapper {
  public:
   SmallDisk() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
@@ -164,7 +164,7 @@ TEST_F(StorageFaultsTest, OpeningDamagedFilesOfACheckpointChangesNothing) {
   DamageEveryFile();
 }
 
-// The budgets end within each table and within the MANIFEST.
+// The budgets are chosen so that the disk fills up within each table file and within the MANIFEST.
 TEST_F(StorageFaultsTest, ASyncThatMeetsAFullDiskCanBeRepeatedOrLost) {
   int refused = 0;
   for (size_t budget = 0; budget < 4000; budget += 130) {

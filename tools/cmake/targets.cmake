@@ -323,8 +323,8 @@ lockstep_component(groups
   LINKS Lockstep::node lockstep.runtime.node.multi.main.group)
 lockstep_library(lockstep.runtime.rocks.main.group
   DIRECTORY runtime/rocks
-  SOURCES storage_environment.cc state_copy.cc state_folders.cc deferring_file_system.cc ingestion_file_system.cc
-    rocksdb_options.cc state_files.cc state_files_writes.cc sorted_files.cc disk_tables.cc
+  SOURCES storage_environment.cc state_copy.cc state_folders.cc deferring_file_system.cc rocksdb_options.cc
+    state_files.cc state_files_writes.cc verifying_file_system.cc sorted_files.cc disk_tables.cc
   PARTS 2
   LINKS absl::function_ref absl::status absl::statusor lockstep.core.check lockstep.core.effect lockstep.core.log
     lockstep.core.message lockstep.core.options lockstep.core.types lockstep.runtime.crc32c lockstep.runtime.files
@@ -869,11 +869,11 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/peers/outgoing.cc runtime/peers/outgoing.h runtime/peers/peers.cc runtime/peers/peers.h
     runtime/peers/topic.h runtime/rocks/background_work.h runtime/rocks/deferring_file_system.cc
     runtime/rocks/deferring_file_system.h runtime/rocks/disk_tables.cc runtime/rocks/disk_tables.h
-    runtime/rocks/ingestion_file_system.cc runtime/rocks/ingestion_file_system.h runtime/rocks/rocksdb_options.cc
-    runtime/rocks/rocksdb_options.h runtime/rocks/rocksdb_versions.h runtime/rocks/sorted_files.cc
-    runtime/rocks/sorted_files.h runtime/rocks/state_copy.cc runtime/rocks/state_copy.h runtime/rocks/state_files.cc
-    runtime/rocks/state_files.h runtime/rocks/state_files_writes.cc runtime/rocks/state_folders.cc
-    runtime/rocks/state_folders.h runtime/rocks/storage_environment.cc runtime/rocks/storage_environment.h
+    runtime/rocks/rocksdb_options.cc runtime/rocks/rocksdb_options.h runtime/rocks/rocksdb_versions.h
+    runtime/rocks/sorted_files.cc runtime/rocks/sorted_files.h runtime/rocks/state_copy.cc runtime/rocks/state_copy.h
+    runtime/rocks/state_files.cc runtime/rocks/state_files.h runtime/rocks/state_files_writes.cc
+    runtime/rocks/state_folders.cc runtime/rocks/state_folders.h runtime/rocks/storage_environment.cc
+    runtime/rocks/storage_environment.h runtime/rocks/verifying_file_system.cc runtime/rocks/verifying_file_system.h
     runtime/storage/blobs/data_log.cc runtime/storage/blobs/data_log.h runtime/storage/blobs/file_data_store.cc
     runtime/storage/blobs/file_data_store.h runtime/storage/packs/catalog.cc runtime/storage/packs/catalog.h
     runtime/storage/packs/pack_file.cc runtime/storage/packs/pack_file.h runtime/storage/packs/pack_format.cc

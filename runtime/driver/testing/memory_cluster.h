@@ -71,16 +71,17 @@ class MemoryCluster {
   // Runs until every running node has applied as much as the leader. Returns false after a minute.
   bool AwaitAllApplied();
 
-  DriverOptions options;  // Used for nodes started later; the id is filled in.
-  FrameLimits frames;     // The size limits of messages.
-  // The cluster id in the files of nodes started later. Messages pass between all running nodes regardless.
+  DriverOptions options;  // Nodes that start later use these options, with the id filled in.
+  FrameLimits frames;
+  // Nodes that start later record this cluster id in their files. Messages pass between all running nodes, whatever
+  // their cluster ids.
   ClusterId id = 42;
   std::optional<FormerCluster> former;
   // Creates the state machine of a node started later, on that node's files. The default is a MapMachine.
   std::function<std::unique_ptr<StateMachine>(Files&)> make_machine;
-  std::map<uint32_t, DriverObserver*> observers;  // Used for nodes started later.
-  std::set<uint32_t> cut_off;                     // Nodes whose messages are lost.
-  std::map<std::string, int> messages;            // The number of messages sent, by kind.
+  std::map<uint32_t, DriverObserver*> observers;  // A node that starts later reports to its observer in this map.
+  std::set<uint32_t> cut_off;                     // The messages of these nodes are lost.
+  std::map<std::string, int> messages;            // Counts the messages sent, by kind.
 
  private:
   struct Node;

@@ -23,15 +23,15 @@
 namespace lockstep::runtime {
 
 struct AcknowledgedPosition {
-  Term term = 0;        // The term in which the node acknowledged `index`.
-  Index index = 0;      // The node has that term's entries up to this index.
+  Term term = 0;        // The node acknowledged `index` in this term.
+  Index index = 0;      // The node has the entries of `term` up to this index.
   Index committed = 0;  // The node has every entry up to this index, and they are committed.
 
   friend bool operator==(const AcknowledgedPosition&, const AcknowledgedPosition&) = default;
 };
 using AcknowledgedPositions = std::map<NodeId, AcknowledgedPosition>;
 
-// Updates `positions` from `state`, which is a leader's. Returns true if anything changed.
+// Updates `positions` from a leader's `state`. Returns true if anything changed.
 bool Learn(const State& state, AcknowledgedPositions& positions);
 
 // Checks the local `state` against the position that `peer` knows this node to have acknowledged.
@@ -40,7 +40,7 @@ absl::Status Examine(const State& state, NodeId peer, const AcknowledgedPosition
 
 // Encodes the positions as lines of text.
 std::string ToText(const AcknowledgedPositions& positions);
-// Errors: InvalidArgument if `text` is malformed.
+// Parses the result of ToText. Errors: InvalidArgument if `text` is malformed.
 absl::StatusOr<AcknowledgedPositions> ParseAcknowledgedPositions(std::string_view text);
 
 }  // namespace lockstep::runtime

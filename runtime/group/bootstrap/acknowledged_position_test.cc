@@ -5,7 +5,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// A node in `term` whose log ends at `last`.
+// Returns the state of a node in `term` whose log ends at `last`.
 State Node(Term term, Index last) {
   State state;
   state.id = {2, 0};

@@ -27,10 +27,11 @@ class Founder final {
   struct Callbacks {
     // Writes the record to disk durably.
     std::function<absl::Status(const FoundingRecord&)> save;
-    // Called once when the cluster has formed and this node may participate. It is never called from within a method of
-    // this object or of Peers.
+    // This callback runs once, when the cluster has formed and this node may participate. It is never called from
+    // within a method of this object or of Peers.
     std::function<void()> formed;
-    // Called when status() changes, or when this node already participates and has rejected another founder.
+    // This callback runs when status() changes, or when this node already participates and has rejected another
+    // founder.
     std::function<void(const absl::Status&)> news;
     // If set, this is used instead of `save`. The completion runs later, once the record is durable or the write fails.
     std::function<void(const FoundingRecord&, Completion)> save_async;
@@ -63,10 +64,10 @@ class Founder final {
   const uint64_t group_;
   const Callbacks callbacks_;
   Founding founding_;
-  std::map<NodeId, absl::Status> objections_;  // Why each listed node cannot bootstrap together with this one.
-  std::string reported_;                       // The last status passed to the callback.
+  std::map<NodeId, absl::Status> objections_;  // Maps a node to the reason why it cannot bootstrap with this one.
+  std::string reported_;                       // Holds the last status passed to the `news` callback.
   bool saving_ = false;
-  std::map<NodeId, std::string> deferred_;  // The last message from each node that arrived during a save.
+  std::map<NodeId, std::string> deferred_;  // Holds each node's last message that arrived during a save.
   int64_t ask_micros_;
   int64_t ask_micros_max_;
   Timer ask_timer_;

@@ -1,4 +1,5 @@
-// The bootstrap protocol, which decides when a founder with an empty disk may participate.
+// This header defines the bootstrap protocol, which decides when a founder (a member of the initial configuration) with
+// an empty disk may participate.
 //
 // Raft relies on votes and acknowledgements being durable. A founder with an empty disk is either new or has lost them,
 // and it cannot tell which. The other founders can:
@@ -35,12 +36,14 @@ namespace lockstep::runtime {
 // The id is 0 for a disk that was first used by a version without disk ids.
 using DiskId = uint64_t;
 
-// The bootstrap state that a node stores on disk and sends to the other founders.
+// A FoundingRecord is the bootstrap state that a node stores on disk and sends to the other founders.
 struct FoundingRecord {
   DiskId disk = 0;
-  Configuration founders;          // The initial configuration; empty if unknown or if this node is not a founder.
-  std::map<NodeId, DiskId> disks;  // The disk ids of all founders; empty if unknown or not recorded yet.
-  bool formed = false;             // True once this node participates.
+  // Holds the initial configuration. It is empty if it is unknown or if this node is not a founder.
+  Configuration founders;
+  // Maps all founders to their disk ids. It is empty if they are unknown or not recorded yet.
+  std::map<NodeId, DiskId> disks;
+  bool formed = false;  // This flag is set once this node participates.
 
   friend bool operator==(const FoundingRecord&, const FoundingRecord&) = default;
 };
@@ -53,8 +56,8 @@ struct Founding {
   NodeId self;
   FoundingRecord record;
   // The following members are not persistent.
-  std::map<NodeId, DiskId> heard;  // The disk ids of the founders that have sent a record.
-  std::set<NodeId> agreed;         // The founders that have recorded the same ids as this node.
+  std::map<NodeId, DiskId> heard;  // Maps each founder that has sent a record to its disk id.
+  std::set<NodeId> agreed;         // These founders have recorded the same disk ids as this node.
 };
 
 // Processes the record that `source` has sent. Afterwards `founding.record` must be made durable before it is sent or
@@ -66,7 +69,7 @@ std::vector<NodeId> Awaited(const Founding& founding);
 
 // Encodes a record as lines of text, for files and messages. The parser skips unknown lines.
 std::string ToText(const FoundingRecord& record);
-// Errors: InvalidArgument if `text` is not a record.
+// Parses the result of ToText. Errors: InvalidArgument if `text` is not a record.
 absl::StatusOr<FoundingRecord> ParseFoundingRecord(std::string_view text);
 
 }  // namespace lockstep::runtime

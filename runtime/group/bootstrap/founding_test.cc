@@ -98,10 +98,10 @@ TEST(FoundingTest, ARecordIsReadAsItWasWritten) {
 
 struct Cluster {
   Founding nodes[kNodes];
-  std::set<std::pair<uint32_t, std::string>> said;  // The sender and the encoded record of each message.
-  uint32_t emptied = 0;                             // The node whose disk was wiped, or 0.
-  DiskId took_part[kNodes] = {0, 0, 0};             // The disk with which each node first participated.
-  bool broken = false;                              // True if a node participated again after losing its disk.
+  std::set<std::pair<uint32_t, std::string>> said;  // Holds the sender and the encoded record of each message.
+  uint32_t emptied = 0;                             // This node's disk was wiped; 0 means none.
+  DiskId took_part[kNodes] = {0, 0, 0};             // Holds the disk with which each node first participated.
+  bool broken = false;                              // If true, a node participated again after losing its disk.
 
   std::string Key() const {
     std::string key = std::to_string(emptied) + (broken ? "!" : "");
@@ -124,7 +124,7 @@ const FoundingRecord& RecordOf(const std::string& text) {
 
 using Rule = std::function<bool(const Founding&)>;  // Decides whether a node may participate.
 
-// Sends each node's record, and lets the nodes participate that `rule` allows.
+// Sends each node's record, and lets each node participate if `rule` allows it.
 void Settle(const Rule& rule, Cluster& cluster) {
   for (uint32_t n = 0; n < kNodes; ++n) {
     const Founding& node = cluster.nodes[n];
@@ -181,9 +181,9 @@ bool Forms(Cluster cluster) {
 
 struct Explored {
   size_t states = 0;
-  size_t formed = 0;  // The number of states in which all three participate.
+  size_t formed = 0;  // Counts the states in which all three nodes participate.
   bool broken = false;
-  bool stuck = false;  // True if a node participates but others with intact disks cannot.
+  bool stuck = false;  // If true, a node participates but others with intact disks cannot.
 };
 
 Explored Explore(const Rule& rule) {
@@ -197,7 +197,7 @@ Explored Explore(const Rule& rule) {
     open.pop_front();
     ++result.states;
     size_t taking_part = 0;
-    bool is_intact = false;  // True if a participating node has an intact disk.
+    bool is_intact = false;  // This becomes true if a participating node has an intact disk.
     for (uint32_t n = 0; n < kNodes; ++n) {
       taking_part += cluster.nodes[n].record.formed ? 1 : 0;
       is_intact = is_intact || (cluster.nodes[n].record.formed && cluster.emptied != n + 1);

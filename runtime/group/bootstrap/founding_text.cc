@@ -1,4 +1,4 @@
-// The text encoding of FoundingRecord.
+// This file encodes a FoundingRecord as text, and parses it.
 #include <charconv>
 #include <utility>
 

@@ -14,7 +14,7 @@ class PositionStore {
 
   // Returns the text that was last saved, or an empty string.
   virtual std::string LoadPositions() const = 0;
-  // Replaces the text. `done` runs once it is durable or has failed, and never within the call.
+  // Replaces the saved text. `done` runs once the text is durable or the write has failed, and never within the call.
   virtual void SavePositions(std::string text, Completion done) = 0;
 };
 

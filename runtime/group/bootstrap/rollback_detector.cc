@@ -12,7 +12,7 @@ constexpr const char* kName = "testimonies";
 constexpr uint64_t kBytesMax = 64 << 10;
 constexpr int64_t kPollMicros = 1'000'000;
 constexpr int kLooksPerSave = 5;
-// Poll more often after a start, to detect an older copy before it votes.
+// Peers are polled more often right after a start, so that a node with a rolled-back disk is detected before it votes.
 constexpr int64_t kFirstPollMicros = 50'000;
 constexpr int kFirstPolls = 40;
 

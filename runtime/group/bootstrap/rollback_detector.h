@@ -59,7 +59,7 @@ class RollbackDetector final {
   const Callbacks callbacks_;
   Lifetime lifetime_;
   AcknowledgedPositions positions_;
-  std::set<NodeId> answered_;  // The peers that have sent their positions since this node started.
+  std::set<NodeId> answered_;  // These peers have sent their positions since this node started.
   int polls_ = 0;
   bool unsaved_ = false;
   bool saving_ = false;

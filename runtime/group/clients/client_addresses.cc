@@ -7,12 +7,12 @@
 namespace lockstep::runtime {
 namespace {
 
-// A note with a changed address can be lost, so known addresses are requested again after this many polls.
+// A message with a changed address can be lost, so known addresses are requested again after this many polls.
 constexpr uint64_t kPollsPerRefresh = 10;
 constexpr size_t kAddressBytesMax = 1024;
 
-// The first byte of a note; the sender's address follows.
-constexpr char kAsks = '?';  // Also requests the receiver's address.
+// A message begins with one of these bytes, and the sender's address follows.
+constexpr char kAsks = '?';  // The sender also requests the receiver's address.
 constexpr char kTells = '!';
 
 }  // namespace

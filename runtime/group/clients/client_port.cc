@@ -10,13 +10,13 @@
 namespace lockstep::runtime {
 namespace {
 
-// The time for which a closing connection may still send its queued messages.
+// A closing connection may still send its queued messages for this long.
 constexpr int64_t kLingerMicros = 100'000;
 // The port stops reading calls from a client that has this many bytes of unread replies.
 constexpr size_t kPauseBytes = 1 << 20;
-// The memory that a queued message takes in addition to its bytes.
+// A queued message takes this much memory in addition to its bytes.
 constexpr size_t kMessageOverheadBytes = 128;
-// The memory that a client's watch of one group takes.
+// Each group whose status a client watches takes this much memory.
 constexpr size_t kWatchBytes = 64;
 
 ClientVerdict VerdictOn(const absl::Status& status) {
@@ -51,7 +51,7 @@ ReadLevel LevelOf(ClientCallKind kind) {
 
 }  // namespace
 
-// One client connection.
+// ClientConnection serves one client.
 class ClientPort::ClientConnection final : public ConnectionHandler {
  public:
   ClientConnection(ClientPort& port, uint64_t number, std::unique_ptr<Connection> connection)
@@ -163,8 +163,8 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
   const std::unique_ptr<Connection> connection_;
   FrameReader reader_;
   const std::shared_ptr<BufferAccount> account_;
-  BufferCharge frame_charge_;   // The incomplete frame in reader_.
-  BufferCharge unsent_charge_;  // The messages that connection_ has not sent.
+  BufferCharge frame_charge_;   // Accounts for the incomplete frame in `reader_`.
+  BufferCharge unsent_charge_;  // Accounts for the messages that `connection_` has not sent.
   BufferCharge watch_charge_;
   std::set<uint64_t> watched_;
   size_t unsent_bytes_ = 0;

@@ -38,17 +38,18 @@ class BufferBudget;
 struct ClientPortOptions {
   ClusterId cluster = 0;
   NodeId self;
-  std::string listen_address;  // "host:port". Port 0 selects a free port.
+  std::string listen_address;  // The form is "host:port". Port 0 selects a free port.
   uint64_t command_bytes_max = 0;
   FrameLimits frames;
-  uint64_t unsent_bytes_max = 256 << 20;  // Maximum bytes of replies that one client may leave unread.
+  uint64_t unsent_bytes_max = 256 << 20;  // One client may leave at most this many bytes of replies unread.
   int64_t hello_timeout_micros = 2'000'000;
-  uint64_t buffer_bytes_max = 256 << 20;  // The BufferBudget of all clients together.
+  uint64_t buffer_bytes_max = 256 << 20;  // All clients share a BufferBudget of this size.
 };
 
 class ClientPort {
  public:
-  // The node's interface. As with Driver, each request is answered exactly once, and never within the call.
+  // Member is the port's interface to the node. As with Driver, each request is answered exactly once, and never within
+  // the call.
   struct Member {
     std::function<absl::StatusOr<RequestId>(SharedBytes command, AnswerDone done)> propose;
     std::function<absl::StatusOr<RequestId>(std::string query, ReadLevel level, AnswerDone done)> read;
@@ -101,7 +102,7 @@ class ClientPort {
   ClientMemberStatus announced_;
   std::set<uint64_t> changed_groups_;
   std::unique_ptr<Listener> listener_;
-  std::map<uint64_t, std::unique_ptr<ClientConnection>> clients_;  // Keyed by connection number.
+  std::map<uint64_t, std::unique_ptr<ClientConnection>> clients_;  // The key is the connection number.
   uint64_t next_client_ = 1;
   Timer announce_timer_;
 };

@@ -16,7 +16,7 @@ constexpr uint32_t kMembersMax = 1000;
 // A call of at most this size is copied behind its prefix, which is cheaper than writing two buffers.
 constexpr size_t kCopiedBytesMax = 1024;
 
-// Writes the fields of a message, one after the other.
+// Writer encodes the fields of a message, one after the other.
 class Writer {
  public:
   explicit Writer(std::string& to) : to_(to) {}
@@ -37,7 +37,7 @@ class Writer {
   std::string& to_;
 };
 
-// Reads the fields of a message. A missing field reads as zero, and `complete` reports it.
+// Reader decodes the fields of a message. A missing field reads as zero, and makes `complete` return false.
 class Reader {
  public:
   explicit Reader(std::string_view from) : from_(from) {}

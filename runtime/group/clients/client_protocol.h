@@ -1,4 +1,4 @@
-// The protocol between a client and a member. Each message is one frame (codec/frame.h).
+// This header defines the protocol between a client and a member. Each message is one frame (codec/frame.h).
 //
 //     client   Hello                    Call Call          Call
 //     member          Welcome  Status        Reply   Status     Reply
@@ -34,14 +34,14 @@ inline constexpr uint32_t kMultiGroupClientVersion = 2;
 struct ClientHello {
   uint32_t version_min = kClientVersionMin;
   uint32_t version_max = kClientVersionMax;
-  uint64_t cluster = 0;  // The cluster that the client expects; 0 accepts any.
+  uint64_t cluster = 0;  // The client expects this cluster id; 0 accepts any.
 
   friend bool operator==(const ClientHello&, const ClientHello&) = default;
 };
 
 struct ClientWelcome {
-  uint32_t version = 0;  // The negotiated version, or 0 if the client is rejected.
-  std::string reason;    // The reason for a rejection.
+  uint32_t version = 0;  // Holds the negotiated version, or 0 if the client is rejected.
+  std::string reason;    // Explains why the client is rejected.
   uint64_t cluster = 0;
   NodeId node;
   uint64_t command_bytes_max = 0;
@@ -52,7 +52,7 @@ struct ClientWelcome {
 struct ClientMemberStatus {
   Term term = 0;
   bool leads = false;
-  std::vector<std::string> members;  // The members' client addresses, as far as the sender knows them.
+  std::vector<std::string> members;  // Lists the members' client addresses that the sender knows.
 
   friend bool operator==(const ClientMemberStatus&, const ClientMemberStatus&) = default;
 };
@@ -62,10 +62,10 @@ using ClientNews = ClientMemberStatus;  // Earlier releases used this name.
 enum class ClientCallKind : uint8_t { kPropose = 1, kReadLinearizable, kReadLease, kReadStale };
 
 struct ClientCall {
-  uint64_t id = 0;  // Chosen by the client, and unique within a connection.
+  uint64_t id = 0;  // The client chooses this id, which is unique within a connection.
   ClientCallKind kind = ClientCallKind::kPropose;
   SharedBytes bytes;
-  uint64_t group = 0;  // Always 0 in version 1. In version 2, `id` need only be unique within the group.
+  uint64_t group = 0;  // The group is always 0 in version 1. In version 2, `id` need only be unique within the group.
 
   friend bool operator==(const ClientCall&, const ClientCall&) = default;
 };
@@ -81,9 +81,9 @@ enum class ClientVerdict : uint8_t {
 struct ClientReply {
   uint64_t id = 0;
   ClientVerdict verdict = ClientVerdict::kDone;
-  absl::Status why;  // OK if the verdict is kDone.
+  absl::Status why;  // This status is OK if the verdict is kDone.
   SharedBytes bytes;
-  uint64_t group = 0;  // This is the group of the call.
+  uint64_t group = 0;  // Repeats the group that the call named.
 
   friend bool operator==(const ClientReply&, const ClientReply&) = default;
 };
@@ -97,8 +97,8 @@ struct ClientWatch {
 
 struct ClientGroupStatus {
   uint64_t group = 0;
-  // This is OK if the process takes calls for the group, Unavailable if it may do so later, NotFound if it has no
-  // replica, and another error if the group cannot be used.
+  // This status is OK if the process takes calls for the group, Unavailable if it may do so later, NotFound if it has
+  // no replica, and another error if the group cannot be used.
   absl::Status serving;
   Term term = 0;
   bool leads = false;
@@ -111,9 +111,9 @@ using ClientMessage = std::variant<ClientHello, ClientWelcome, ClientMemberStatu
 
 // Returns the message's frame as buffers to be written in order.
 std::vector<SharedBytes> EncodeClientMessage(const ClientMessage& message);
-// Returns the frame of `call` with `prefix` in front of its bytes. Large bytes are not copied.
+// Returns the frame of `call` with `prefix` in front of the call's bytes. A large call is not copied.
 std::vector<SharedBytes> EncodeClientCall(const ClientCall& call, std::string_view prefix);
-// Errors: InvalidArgument if the frame is of another kind or malformed.
+// Decodes the message in `frame`. Errors: InvalidArgument if the frame is of another kind or malformed.
 absl::StatusOr<ClientMessage> DecodeClientMessage(const Frame& frame);
 
 }  // namespace lockstep::runtime

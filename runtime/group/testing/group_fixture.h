@@ -97,14 +97,14 @@ class ThrowingMachine final : public ForwardingMachine {
   bool throws_in_freeze = false;
 };
 
-// These say how the next process builds its state machine.
+// MachineSetup determines how the next process builds its state machine.
 struct MachineSetup {
   bool has_sessions = false;
   bool is_on_disk = false;
   uint16_t version = 0;
 };
 
-// This is one run of a node's process.
+// A GroupProcess is one run of a node's process.
 struct GroupProcess final : NodeObserver {
   GroupProcess(MemoryClock& clock, MemoryNetwork& network, MemoryDisk& disk, uint32_t number, const MachineSetup& setup)
       : machine_thread(clock),
@@ -202,7 +202,7 @@ class GroupFixture : public testing::Test {
     return answer->value_or(Answer{.status = absl::InternalError("no answer")});
   }
   absl::Status Await(const std::function<void(const AnswerDone&)>& ask) { return AwaitAnswer(ask).status; }
-  // Like AwaitAnswer, but for a request that can be refused at once.
+  // Works like AwaitAnswer, but for a request that can be refused at once.
   Answer AwaitRequest(const std::function<absl::StatusOr<RequestId>(const AnswerDone&)>& ask) {
     return AwaitAnswer([&](const AnswerDone& done) {
       if (const auto id = ask(done); !id.ok()) clock_.RunAfter(0, [done, id] { done({.status = id.status()}); });

@@ -1,4 +1,4 @@
-// Creates a certificate authority and certificates for tests, with the openssl command.
+// This header creates a certificate authority and certificates for tests, with the openssl command.
 #ifndef LOCKSTEP_RUNTIME_POSIX_TESTING_TEST_CERTIFICATES_H_
 #define LOCKSTEP_RUNTIME_POSIX_TESTING_TEST_CERTIFICATES_H_
 

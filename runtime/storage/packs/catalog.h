@@ -20,9 +20,9 @@ namespace lockstep::runtime::packs {
 struct Pack {
   PackId id;
   uint64_t file_bytes = 0;
-  uint64_t live_bytes = 0;     // The size of the live records, including the damaged ones.
-  uint64_t damaged_bytes = 0;  // The size of the live records that cannot be read.
-  // These are all records in ascending order of offset, including those that a newer copy has superseded.
+  uint64_t live_bytes = 0;     // Holds the size of the live records, including the damaged ones.
+  uint64_t damaged_bytes = 0;  // Holds the size of the live records that cannot be read.
+  // Lists all records in ascending order of offset, including those that a newer copy has superseded.
   std::vector<Record> records;
 };
 
@@ -61,7 +61,7 @@ class Catalog {
 
  private:
   struct Entry {
-    Pack* pack = nullptr;  // This is null if the entry is not stored.
+    Pack* pack = nullptr;  // The pack is null if the entry is not stored.
     uint32_t offset = 0;
     uint32_t pins = 0;
     bool in_log = false;
@@ -84,7 +84,7 @@ class Catalog {
   void Update(const DataReference& reference, const Change& change);
 
   std::map<PackId, Pack> packs_;
-  std::map<DataReference, Entry, ByPosition> entries_;  // Each of them is stored or live.
+  std::map<DataReference, Entry, ByPosition> entries_;  // Each entry in this map is stored, live, or both.
   std::set<DataReference, ByPosition> missing_;
   uint64_t disk_bytes_ = 0;
   uint64_t live_entries_ = 0;

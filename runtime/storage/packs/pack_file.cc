@@ -94,7 +94,8 @@ absl::StatusOr<bool> RewriteIfIntact(File& file, const std::string& path, PackId
   const Record record{scanned.header.reference, scanned.offset};
   auto data = ReadRecord(file, path, record);
   if (!data.ok()) {
-    // ReadRecord cannot tell a failed read from a torn record, and the first must not be recorded as the second.
+    // The data is read here, because ReadRecord cannot tell a failed read from a torn record, and a failed read must
+    // not be recorded as a torn record.
     std::string bytes(record.reference.bytes, '\0');
     const auto read = file.Read(record.data_offset(), bytes);
     if (!read.ok()) return read.status();
@@ -114,7 +115,7 @@ absl::Status RecoverByScan(File& file, const std::string& path, PackId id, Recov
   if (!scanned.ok()) return scanned.status();
   uint32_t synced_bytes = 0;
   for (const ScannedRecord& each : *scanned) synced_bytes = std::max(synced_bytes, each.header.synced_bytes);
-  uint64_t found_bytes = kPackHeaderBytes;  // The part of the synced prefix that consists of known records.
+  uint64_t found_bytes = kPackHeaderBytes;  // Counts the bytes of the synced prefix that belong to known records.
   for (const ScannedRecord& each : *scanned) {
     Record& record = pack.records.emplace_back(Record{each.header.reference, each.offset});
     if (record.offset < synced_bytes) {
@@ -130,7 +131,7 @@ absl::Status RecoverByScan(File& file, const std::string& path, PackId id, Recov
     if (absl::Status status = file.Sync(); !status.ok()) return status;
   }
   file.LeaveCache();
-  // A gap in the synced prefix is damage. An index would make that permanent even if the file is restored.
+  // A gap in the synced prefix means damage. An index would make the gap permanent even if the file is restored.
   pack.needs_index = found_bytes >= synced_bytes;
   return absl::OkStatus();
 }

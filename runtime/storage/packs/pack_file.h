@@ -44,7 +44,7 @@ absl::StatusOr<SharedBytes> ReadRecord(const File& file, const std::string& path
 struct RecoveredPack {
   std::vector<Record> records;  // The records are in ascending order of offset.
   uint64_t file_bytes = 0;
-  bool needs_index = false;  // The pack was scanned, and an index would list everything that it can hold.
+  bool needs_index = false;  // If true, a scan has found all of the pack's records, so an index should be written.
   uint64_t written_bytes = 0;
 };
 

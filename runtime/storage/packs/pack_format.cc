@@ -14,7 +14,7 @@ constexpr std::string_view kPackMagic = "LSTPPACK";
 constexpr std::string_view kIndexMagic = "LSTPPIDX";
 constexpr uint32_t kVersion = 1;
 
-constexpr size_t kPrefixBytes = 12;  // The magic and the version.
+constexpr size_t kPrefixBytes = 12;  // The magic number and the version take this many bytes.
 constexpr size_t kChecksumBytes = 4;
 constexpr size_t kReferenceBytes = 24;
 constexpr size_t kIndexRowBytes = kReferenceBytes + 5;
@@ -32,7 +32,7 @@ std::optional<PackId> ParseName(std::string_view name, std::string_view extensio
   return id;
 }
 
-// Returns the checksum of `bytes`, bound to a place in a pack.
+// Returns a checksum that covers `bytes`, the pack's id and the offset.
 uint32_t ChecksumAt(PackId id, uint64_t offset, std::string_view bytes) {
   char place[24];
   StoreLittle(place, id.number);

@@ -31,7 +31,7 @@ struct PackId {
 // A Record is one copy of an entry in a pack.
 struct Record {
   DataReference reference;
-  uint32_t offset = 0;  // The offset of the record's header.
+  uint32_t offset = 0;  // The record's header starts at this offset.
   bool torn = false;    // Recovery found the header, but not all of the data.
 
   uint64_t data_offset() const { return uint64_t{offset} + kRecordHeaderBytes; }
@@ -49,7 +49,7 @@ struct RecordHeader {
 
 std::string PackName(PackId id);
 std::string IndexName(PackId id);
-// These return nothing if `name` is not the result of the function above.
+// The next two functions return nothing unless `name` is a result of PackName or IndexName, respectively.
 std::optional<PackId> ParsePackName(std::string_view name);
 std::optional<PackId> ParseIndexName(std::string_view name);
 

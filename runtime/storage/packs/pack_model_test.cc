@@ -243,7 +243,7 @@ class ModelRun {
   MemoryClock clock_;
   std::unique_ptr<MemoryFiles> files_;
   std::unique_ptr<PackStore> store_;
-  std::map<Index, Entry> entries_;  // These are live, and the store has acknowledged them.
+  std::map<Index, Entry> entries_;  // Holds the live entries that the store has acknowledged.
   std::vector<Datum> failed_batch_;
   Index last_index_ = 0;
 };

@@ -76,10 +76,10 @@ class PackStore::Impl {
   absl::Status RewriteIntoReserve(const absl::Status& full);
 
   Files& files_;
-  // This serializes all changes to the directory. It is acquired before `state.mutex`.
+  // This mutex serializes all changes to the directory. It is acquired before `state.mutex`.
   std::mutex write_mutex_;
   packs::PackWriter writer_;
-  // The scrub continues at this place. `state.mutex` guards it.
+  // The next Scrub continues at this pack and offset. `state.mutex` guards both.
   PackId scrub_pack_;
   uint64_t scrub_offset_ = 0;
 };
@@ -177,7 +177,7 @@ bool PackStore::Impl::Scrub() {
 
 // ---- Garbage collection --------------------------------------------------------------------------------
 
-// Requires: `state.mutex` is held.
+// Returns true if so little of `pack` is live that it is worth rewriting. Requires: `state.mutex` is held.
 bool PackStore::Impl::IsThin(const Pack& pack) const {
   if (pack.live_bytes == pack.damaged_bytes) return false;  // Nothing can be moved.
   if (pack.live_bytes * 100 > pack.file_bytes * options.rewrite_live_percent) return false;
@@ -255,7 +255,8 @@ absl::Status PackStore::Impl::RewriteStep(const ThinPack& pack) {
   return status;
 }
 
-// Moves as many whole thin packs as fit into the reserve, provided that this frees more than a new reserve takes.
+// Moves the live entries of as many mostly dead packs as fit into the reserve (space set aside for a full disk),
+// provided that this frees more than a new reserve takes.
 absl::Status PackStore::Impl::RewriteIntoReserve(const absl::Status& full) {
   const uint64_t reserved_bytes = writer_.reserved_bytes();
   std::vector<PackId> sources;
@@ -327,7 +328,7 @@ absl::StatusOr<SharedBytes> PackStore::Read(const DataReference& reference, uint
 
 void PackStore::Forget(std::span<const DataReference> references) {
   for (const DataReference& reference : references) {
-    // A compaction forgets many entries at once, and the host's thread must not wait for all of them.
+    // The lock is taken for each entry, so that the host's thread need not wait for a whole log compaction.
     const std::lock_guard lock(impl_->state.mutex);
     impl_->state.catalog.SetInLog(reference, false);
   }

@@ -55,16 +55,16 @@ struct PackStoreOptions {
 
 struct PackStoreStats {
   uint64_t packs = 0;
-  uint64_t disk_bytes = 0;  // The size of all packs, without index files and the reserve.
+  uint64_t disk_bytes = 0;  // Holds the size of all packs, without index files and the reserved space.
   uint64_t live_entries = 0;
-  uint64_t live_bytes = 0;       // The size of the live entries that are stored, with their headers.
-  uint64_t missing_entries = 0;  // The number of live entries that are absent or damaged.
+  uint64_t live_bytes = 0;       // Holds the size of the live entries that are stored, with their headers.
+  uint64_t missing_entries = 0;  // Counts the live entries that are absent or damaged.
 
   // The following counters start at 0 when the store is opened.
-  uint64_t written_bytes = 0;    // All bytes written, including headers, index files and rewriting.
-  uint64_t rewritten_bytes = 0;  // The part of them that Collect copied.
+  uint64_t written_bytes = 0;    // Counts all bytes written, including headers, index files and rewriting.
+  uint64_t rewritten_bytes = 0;  // Counts the part of `written_bytes` that Collect copied.
   uint64_t removed_packs = 0;
-  uint64_t damaged_reads = 0;  // Reads that failed or found a wrong checksum.
+  uint64_t damaged_reads = 0;  // Counts the reads that failed or found a wrong checksum.
 };
 
 class PackStore final : public DataStore {
@@ -76,7 +76,8 @@ class PackStore final : public DataStore {
   // ---- DataStore: the calls of the log ----
 
   bool Takes(uint32_t bytes) const override;
-  // Blocks. Unlike other stores, this one removes no entry here. Returns InvalidArgument for invalid options.
+  // Blocks. Unlike other DataStores, this one removes no entry when it opens. Returns InvalidArgument for invalid
+  // options.
   absl::Status Open(std::span<const DataReference> held) override;
   // Blocks. After an error, such as ResourceExhausted for a full disk, earlier entries are intact and the call may be
   // repeated.
@@ -121,8 +122,9 @@ class PackStore final : public DataStore {
   // Returns true if Collect has work to do.
   bool NeedsCollection() const;
   // Blocks. Performs one step of garbage collection: it removes packs without live entries, or else moves live entries
-  // out of the thinnest pack. Call it again while NeedsCollection is true, with a delay after an error. It works on a
-  // full disk, by using space that the store reserves once it has filled a pack. No error or crash loses a live entry.
+  // out of the pack with the smallest live fraction. Call it again while NeedsCollection is true, with a delay after an
+  // error. It works on a full disk, by using space that the store reserves once it has filled a pack. No error or crash
+  // loses a live entry.
   absl::Status Collect();
 
   PackStoreStats stats() const;

@@ -41,7 +41,7 @@ class CountingFaults final : public DiskFaults {
   uint64_t syncs = 0;
   bool syncs_fail = false;
   uint64_t capacity = UINT64_MAX;
-  std::function<absl::Status()> on_read;  // It runs once, in the next read.
+  std::function<absl::Status()> on_read;  // This hook runs once, in the next read.
 };
 
 Datum MakeDatum(Index index, std::string bytes) {

@@ -9,9 +9,10 @@ namespace lockstep::runtime::packs {
 namespace {
 
 constexpr const char* kReserveName = "reserve";
-// This bounds the time for which an operation on a whole pack holds the catalog's lock.
+// This limit bounds the time for which an operation on a whole pack holds the catalog's lock.
 constexpr size_t kRecordsPerPackMax = 16 << 10;
-// Dropping the cache after every batch would make each append read the pack's last page again.
+// Written data is dropped from the page cache in pieces of this size. Dropping it after every batch would make each
+// append read the pack's last page again.
 constexpr uint64_t kCachedBytesMax = 8 << 20;
 
 absl::Status RemoveIfPresent(Files& files, const std::string& path) {
@@ -30,7 +31,7 @@ absl::Status PackWriter::Recover() {
   if (absl::IsNotFound(names.status())) return absl::OkStatus();
   if (!names.ok()) return names.status();
   if (names->empty()) return absl::OkStatus();
-  // The previous process may have ended before it synced a new name.
+  // The previous process may have ended before it synced the directory entry of a new file.
   if (absl::Status status = files_.SyncDirectory(options_.directory); !status.ok()) return status;
   // The names are in ascending order, so a newer copy of an entry supersedes an older one.
   for (const std::string& name : *names) {
@@ -170,7 +171,8 @@ absl::Status PackWriter::RemoveObsolete() {
   return first_error;
 }
 
-// The reserve holds the live part of a thin pack. A store has one only while it is large enough to gain from it.
+// The reserve is disk space set aside to rewrite a mostly dead pack on a full disk. A store has one only while it is
+// large enough to gain from it.
 void PackWriter::AdjustReserve() {
   const uint64_t wanted_bytes = kPackHeaderBytes + options_.pack_bytes * options_.rewrite_live_percent / 100;
   uint64_t disk_bytes = 0;
@@ -191,7 +193,7 @@ void PackWriter::AdjustReserve() {
   if (!is_reserved) files_.Remove(path).IgnoreError();
 }
 
-// The file keeps its name until it is complete, so a crash cannot use up the reserve without freeing a pack.
+// The reserve's file is renamed only once it is complete, so a crash cannot use up the reserve without freeing a pack.
 absl::Status PackWriter::WriteIntoReserve(const std::function<absl::Status(RecordWriter&)>& fill) {
   Seal();  // Later records must be in a pack with a higher number.
   const PackId id = NextId();

@@ -1,5 +1,6 @@
 // PackWriter makes all changes to a store's directory: it recovers, appends to, seals and removes packs, and keeps the
-// reserve. It records each change in the catalog once it is durable. All methods block, and only one may run at a time.
+// reserve, a file that sets space aside for garbage collection on a full disk. It records each change in the catalog
+// once it is durable. All methods block, and only one may run at a time.
 #ifndef LOCKSTEP_RUNTIME_STORAGE_PACKS_PACK_WRITER_H_
 #define LOCKSTEP_RUNTIME_STORAGE_PACKS_PACK_WRITER_H_
 
@@ -20,7 +21,7 @@
 
 namespace lockstep::runtime::packs {
 
-// This is the state that all threads share. `mutex` guards the other members, and is never held during I/O.
+// All threads of a store use one SharedState. `mutex` guards the other members, and is never held during I/O.
 struct SharedState {
   mutable std::mutex mutex;
   Catalog catalog;

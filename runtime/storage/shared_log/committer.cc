@@ -12,12 +12,14 @@
 namespace lockstep::runtime::shared_log {
 namespace {
 
-// A segment should hold this many of the largest recent request, but grows only by this factor for that.
+// A new segment is sized for kRequestsPerSegment times the largest recent request, but for that purpose it grows to at
+// most kGrowthMax times the usual size.
 constexpr uint64_t kRequestsPerSegment = 4;
 constexpr uint64_t kGrowthMax = 16;
 // This many segments of garbage are always tolerated.
 constexpr uint64_t kSlackSegments = 2;
-// With smaller steps, the frame headers of the copies would be enough garbage to start the next pass.
+// A rewriting step copies at least this much. With smaller steps, the frame headers of the copies would be enough
+// garbage to start the next pass.
 constexpr uint64_t kStepBytesMin = 256;
 constexpr uint64_t kRequestBytesMax = kFileBytesMax - FrameWriter::kSegmentOverheadBytes;
 
@@ -97,16 +99,16 @@ void Committer::StartFrame() {
 
   const uint64_t request_bytes = queue_.empty() ? 0 : queue_.front().bytes;
   const uint64_t ready_bytes = may_maintain ? rewriter_.NextCopyBytes() : 0;
-  // While no segment can be allocated, a copy that does not fit must not hold up the requests.
+  // While no segment can be allocated, a rewritten record that does not fit must not hold up the requests.
   const uint64_t limit = pool_.allocation().ok() ? kRequestBytesMax : writer_.room();
   const uint64_t copy_bytes = request_bytes + ready_bytes <= limit ? ready_bytes : 0;
   if (request_bytes + copy_bytes > 0 && MakeRoom(request_bytes + copy_bytes)) {
     return WriteFrame(copy_bytes == 0 ? 0 : writer_.room() - request_bytes, true);
   }
-  // The copies may free the segment that the requests are waiting for.
+  // Writing the rewritten records alone may free the segment that the requests are waiting for.
   if (ready_bytes > 0 && ready_bytes <= writer_.room()) return WriteFrame(writer_.room(), false);
 
-  // An empty frame releases segments or announces the next one.
+  // An empty frame is written to release old segments, or to record that the next segment exists.
   const bool releases = may_maintain && FirstNeededSegment() > writer_.segments().begin()->first;
   const bool announces = pool_.HasNext() && !writer_.has_announced_next();
   if ((releases || announces) && writer_.has_room_for_empty_frame()) return WriteFrame(0, false);
@@ -190,7 +192,8 @@ void Committer::OnAllocated(const absl::Status& status) {
   if (status.ok()) return ScheduleFrame();
   allocation_timer_.Set(options_.retry_micros, [this] { ScheduleFrame(); });
   std::vector<Request> failed;
-  // While a frame is pending, the room is not known, and answers would be out of order. The allocation is repeated.
+  // While a frame is pending, the free space is unknown and answers would be out of order, so no request fails now. The
+  // allocation is retried later.
   while (!is_writing_ && !queue_.empty() && queue_.front().bytes > writer_.room()) {
     failed.push_back(std::move(queue_.front()));
     queue_.pop_front();
@@ -224,11 +227,12 @@ bool Committer::WantsRewriting(uint32_t oldest) const {
   if (oldest >= writer_.current_segment()) return false;
   uint64_t garbage = 0;
   for (auto at = writer_.segments().find(oldest); at->first < writer_.current_segment(); ++at) {
-    // Space that a large request left unused would be left unused again. An almost empty segment counts by half.
+    // Space that a large request left unused is not garbage, since it would be left unused again. An almost empty
+    // segment counts as half full.
     garbage += std::max(at->second.used_bytes, at->second.file_bytes / 2) - index_.LiveBytesIn(at->first);
   }
   if (absl::IsResourceExhausted(pool_.allocation())) {
-    // On a full disk, the oldest segment becomes the next one if its live records fit into the current one.
+    // On a full disk, the oldest segment is recycled as the next one if its live records fit into the current one.
     return garbage >= options_.segment_bytes / 2 && index_.LiveBytesIn(oldest) <= writer_.room();
   }
   return rewriter_.has_begun(oldest) || garbage > index_.live_bytes() + kSlackSegments * options_.segment_bytes;

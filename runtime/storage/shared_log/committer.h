@@ -34,7 +34,7 @@ class Committer {
   // Returns true if a commit of this group's LogStore is pending.
   bool IsCommitting(uint64_t store) const;
 
-  // See SharedLog for these four.
+  // The next four methods implement the SharedLog methods of the same names.
   void Flush();
   absl::Status space(uint64_t pending_bytes) const;
   void RemoveSpares() { pool_.RemoveSpares(); }
@@ -60,7 +60,7 @@ class Committer {
   void OnWritten(const absl::StatusOr<LogAddress>& frame, uint64_t copied_bytes);
   void Allocate(uint64_t record_bytes);
   void OnAllocated(const absl::Status& status);
-  // Calls the callbacks, which may destroy this object.
+  // Calls the callbacks of `requests` with `status`. A callback may destroy this object.
   void Answer(std::vector<Request> requests, const absl::Status& status);
   void BackOff();
 
@@ -78,16 +78,16 @@ class Committer {
 
   std::deque<Request> queue_;
   bool is_writing_ = false;
-  std::vector<Request> writing_;      // The requests in the pending frame.
-  std::vector<GroupRecord> records_;  // The records of the pending frame.
-  uint64_t bytes_since_step_ = 0;     // The size of the requests since the last step of rewriting.
-  uint64_t largest_request_ = 0;      // The size of the largest request in the current segment.
+  std::vector<Request> writing_;      // Holds the requests in the pending frame.
+  std::vector<GroupRecord> records_;  // Holds the records of the pending frame.
+  uint64_t bytes_since_step_ = 0;     // Counts the bytes of requests since the last rewriting step.
+  uint64_t largest_request_ = 0;      // Holds the size of the largest request in the current segment.
 
   Timer frame_timer_;
   Timer mark_timer_;
-  // While this is set, the log writes only for requests, so that a failing disk is not kept busy.
+  // While this timer is set, the log writes only for requests, so that a failing disk is not kept busy.
   Timer retry_timer_;
-  // While this is set, a segment is allocated only for a request that needs it.
+  // While this timer is set, a segment is allocated only for a request that needs it.
   Timer allocation_timer_;
   Lifetime lifetime_;
 };

@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::string_view kMagic = "LKSTPSHL";
 constexpr uint32_t kVersion = 1;
-// Payloads of at least this size are written from where they are. Smaller ones are copied.
+// Payloads of at least this size are written straight from their own buffers. Smaller ones are copied.
 constexpr size_t kOwnPartBytes = 4096;
 
 uint64_t PackNode(NodeId node) { return uint64_t{node.incarnation} << 32 | node.number; }
@@ -21,14 +21,14 @@ NodeId UnpackNode(uint64_t packed) { return {static_cast<uint32_t>(packed), stat
 
 bool NamesNode(Op op) { return op == Op::kReplica || op == Op::kVote; }
 
-// The salt and the address are covered, so that neither a stale frame nor one inside a payload is valid.
+// The checksum covers the salt and the address, so that neither a stale frame nor one inside a payload is valid.
 uint32_t FrameHeaderCrc(const char* header, uint32_t salt, LogAddress address) {
   char seed[8];
   StoreLittle(seed, address.number());
   return ExtendCrc32c(ExtendCrc32c(salt, {seed, sizeof seed}), {header + 4, kFrameHeaderBytes - 4});
 }
 
-// The caller has zeroed the head.
+// Encodes the fixed-size head of `record` at `head`, which the caller has zeroed.
 void StoreHead(char* head, const GroupRecord& record) {
   head[0] = static_cast<char>(record.op);
   head[1] = record.op == Op::kReplica ? static_cast<char>(record.state) : static_cast<char>(record.kind);

@@ -1,4 +1,4 @@
-// The on-disk format of the shared log: segment headers, frames and records. FORMAT.md specifies it.
+// This header defines the shared log's on-disk format: segment headers, frames and records. FORMAT.md specifies it.
 #ifndef LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_FORMAT_H_
 #define LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_FORMAT_H_
 
@@ -33,13 +33,13 @@ inline uint64_t RoundUpToBlock(uint64_t bytes) { return (bytes + kBlockBytes - 1
 inline constexpr std::string_view kSegmentPrefix = "segment-";
 inline constexpr std::string_view kSparePrefix = "spare-";
 
-// Returns the path of a segment or a spare.
+// Returns the path of a segment, or of a spare (a released segment that is kept for reuse).
 std::string FilePath(const std::string& directory, std::string_view prefix, uint32_t number);
 // Returns the number in a file name that FilePath has made with this prefix.
 std::optional<uint32_t> NumberInFileName(std::string_view name, std::string_view prefix);
 
 struct FileHeader {
-  uint32_t salt = 0;  // A random value that is the same in all segments of a log.
+  uint32_t salt = 0;  // This random value is the same in all segments of a log.
   uint32_t segment = 0;
   uint64_t cluster = 0;
   NodeId process;
@@ -47,35 +47,37 @@ struct FileHeader {
 };
 
 std::string EncodeFileHeader(const FileHeader& header);
-// Errors: DataLoss if `bytes` do not start with a header; FailedPrecondition for an unknown version.
+// Decodes a segment's header. Errors: DataLoss if `bytes` do not start with one; FailedPrecondition for an unknown
+// version.
 absl::StatusOr<FileHeader> DecodeFileHeader(std::string_view bytes);
 
 // ---- Records.
 
-// The values are on disk.
+// These values are part of the on-disk format.
 enum class Op : uint8_t {
   kReplica = 1,  // Sets the group's state and replica. A tombstone discards everything else of the group.
   kVote,         // Replaces the term and the vote.
   kAppend,       // Stores an entry, and discards those from its index on.
   kCopy,         // Stores an entry again, and discards nothing.
   kTruncate,     // Discards the entries after an index.
-  kCompact,      // Sets the base, and discards the entries up to it.
-  kReset,        // Sets the base, and discards all entries.
+  kCompact,      // Sets the log's base (its last compacted position), and discards the entries up to it.
+  kReset,        // Sets the log's base, and discards all entries.
   kMetadata,     // Sets or erases one key.
 };
 
-// Each operation uses the fields that name it.
+// A GroupRecord is one change to one group. Each field's comment names the operations that use it.
 struct GroupRecord {
   Op op = Op::kVote;
-  LoggedGroup::State state = LoggedGroup::State::kUnknown;  // kReplica.
-  EntryKind kind = EntryKind::kNoOp;                        // kAppend, kCopy.
-  uint32_t size = 0;                                        // kAppend, kCopy: EntryMeta::bytes. kMetadata: the key's.
+  LoggedGroup::State state = LoggedGroup::State::kUnknown;  // kReplica uses this field.
+  EntryKind kind = EntryKind::kNoOp;                        // kAppend and kCopy use this field.
+  uint32_t size = 0;  // Holds EntryMeta::bytes for kAppend and kCopy, and the key's size for kMetadata.
   uint64_t group = 0;
-  // kAppend, kCopy: the entry. kCompact, kReset: the base. kTruncate: the index. kVote: the term.
+  // Holds the entry's position for kAppend and kCopy, the base for kCompact and kReset, only an index for kTruncate,
+  // and only a term for kVote.
   LogPosition position;
-  NodeId node;  // kReplica, kVote.
-  // kAppend, kCopy: the command or configuration, or only the checksum of a command outside the log. kCompact, kReset:
-  // the configuration. kMetadata: the key and the value.
+  NodeId node;  // kReplica and kVote use this field.
+  // For kAppend and kCopy, the payload is the command or configuration, or only the checksum of a command stored
+  // outside the log. For kCompact and kReset it is the configuration, and for kMetadata the key and the value.
   Payload payload;
 
   uint64_t encoded_bytes() const { return kRecordHeadBytes + payload.bytes.size(); }
@@ -85,10 +87,10 @@ GroupRecord MakeReplicaRecord(uint64_t group, LoggedGroup::State state, NodeId r
 GroupRecord MakeBaseRecord(Op op, uint64_t group, LogPosition base, const ConfigurationEntry& configuration);
 GroupRecord MakeMetadataRecord(uint64_t group, std::string_view key, std::string_view value);
 
-// ---- Frames. A frame is one group commit, and counts only as a whole.
+// ---- Frames. A frame is one group commit, and recovery accepts all of its records or none.
 
 struct FrameHeader {
-  uint32_t previous_crc = 0;  // The checksum of the previous frame's header.
+  uint32_t previous_crc = 0;  // Holds the checksum of the previous frame's header.
   // The log was durable up to here when the frame was written. For the first frame of a segment, this is also where the
   // previous part of the log ends.
   LogAddress synced;
@@ -98,7 +100,7 @@ struct FrameHeader {
   uint32_t crc = 0;
   uint32_t records = 0;
   uint32_t heads_crc = 0;
-  uint32_t bytes = 0;  // The size of the whole frame, with padding.
+  uint32_t bytes = 0;  // Holds the size of the whole frame, with padding.
 };
 
 // Returns the size of a frame whose records' encoded_bytes() add up to `record_bytes`.
@@ -106,7 +108,7 @@ inline uint64_t FrameBytes(uint64_t record_bytes) { return kFrameHeaderBytes + R
 // Returns the offset of a frame's first payload within the frame. The other payloads follow without gaps.
 inline uint64_t FirstPayloadOffset(uint64_t records) { return kFrameHeaderBytes + records * kRecordHeadBytes; }
 
-// A sequence of bytes that refers to large payloads instead of copying them.
+// GatheredBytes is a sequence of bytes that refers to large payloads instead of copying them.
 struct GatheredBytes {
   std::vector<SharedBytes> parts;
   std::string last;  // These bytes follow the parts.

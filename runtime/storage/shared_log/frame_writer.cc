@@ -31,7 +31,8 @@ absl::Status FrameWriter::Resume(const RecoveredFiles& recovered) {
   if (!file.ok()) return file.status();
   file_ = *std::move(file);
   // A killed process or a failed sync may have left the last frame only in the page cache, so it is written again. The
-  // zeros erase the headers of a torn mark and of the frame behind it, which could otherwise come back.
+  // zeros erase the headers of a torn empty frame (see Mark) and of the frame after it, which a later recovery could
+  // otherwise accept.
   const std::string bytes = recovered.unproven + std::string(std::min(free_bytes(), 2 * kFrameHeaderBytes), '\0');
   absl::Status status = file_->Write(end_.address.offset - recovered.unproven.size(), bytes);
   if (status.ok()) status = file_->Sync();
@@ -42,7 +43,8 @@ absl::Status FrameWriter::Resume(const RecoveredFiles& recovered) {
   return status.ok() ? AdoptNextSegment(recovered) : status;
 }
 
-// A segment that has been written to is never begun again, because its frames could be mistaken for new ones.
+// A segment that has been written to is never restarted from its beginning, because its old frames could be mistaken
+// for new ones.
 absl::Status FrameWriter::AdoptNextSegment(const RecoveredFiles& recovered) {
   const auto [highest, size] = *recovered.segments.rbegin();
   if (!recovered.ends_with_unused_segment) {
@@ -114,7 +116,8 @@ void FrameWriter::Mark() {
                      .last_segment = last_segment_};
   GatheredBytes bytes;
   EncodeFrame(salt_, end_.address, {}, header, bytes);
-  if (!file_->Write(end_.address.offset, bytes.last).ok()) return;  // The next frame takes its place.
+  // If the write fails, the next frame takes this one's place.
+  if (!file_->Write(end_.address.offset, bytes.last).ok()) return;
   end_ = {{current_segment(), end_.address.offset + header.bytes}, header.crc};
   tail_ += bytes.last;
   needs_mark_ = false;

@@ -59,7 +59,7 @@ class FrameWriter {
   uint32_t synced_segment() const { return synced_.address.segment; }
 
  private:
-  // The end of a frame, and the checksum to which the next frame is chained.
+  // End holds the address at which a frame ends, and the checksum to which the next frame is chained.
   struct End {
     LogAddress address;
     uint32_t chain = 0;
@@ -73,12 +73,12 @@ class FrameWriter {
   SegmentPool& pool_;
   uint32_t salt_ = 0;
   std::map<uint32_t, SegmentSize> segments_;
-  uint32_t last_segment_ = 0;  // The value in the last durable frame.
+  uint32_t last_segment_ = 0;  // Holds FrameHeader::last_segment of the last durable frame.
 
-  std::unique_ptr<File> file_;  // The current segment.
+  std::unique_ptr<File> file_;  // Frames are appended to this segment file.
   End synced_;
-  End end_;           // It is ahead of `synced_` after a mark and at the start of a segment.
-  std::string tail_;  // The bytes before `end_`, from the start of the first block that the next write covers.
+  End end_;           // The written end is ahead of `synced_` after Mark and at the start of a segment.
+  std::string tail_;  // Holds the bytes before `end_`, from the start of the first block that the next write covers.
   bool needs_mark_ = false;
   bool is_abandoned_ = false;
   Lifetime lifetime_;

@@ -35,7 +35,7 @@ absl::Status CheckEntry(const GroupRecord& record) {
   return absl::InvalidArgumentError(absl::StrCat("an entry of ", record.size, " bytes has a payload of ", bytes));
 }
 
-// Joins the strays to the entries. Returns false if there is a gap.
+// Moves the entries that a replay found out of order (`strays`) into `entries`. Returns false if there is a gap.
 bool JoinStrays(ReplicaSlots& slots) {
   if (slots.entries.empty()) slots.first = (slots.strays.empty() ? slots.base.index : slots.strays.rbegin()->first) + 1;
   for (auto stray = slots.strays.rbegin(); stray != slots.strays.rend(); ++stray) {
@@ -271,7 +271,8 @@ std::optional<uint32_t> LiveIndex::first_live_segment() const {
 
 std::vector<SlotName> LiveIndex::SlotsIn(uint32_t segment) const {
   std::vector<SlotName> names;
-  std::vector<std::pair<uint32_t, size_t>> order;  // The payload's offset, and the position in `names`.
+  // Each pair holds a payload's offset and its slot's position in `names`.
+  std::vector<std::pair<uint32_t, size_t>> order;
   const auto add = [&](const Location& at, uint64_t group, Op op, Index index = 0, const std::string& key = {}) {
     if (at.payload.segment != segment) return;
     order.emplace_back(at.payload.offset, names.size());

@@ -24,7 +24,7 @@
 
 namespace lockstep::runtime::shared_log {
 
-// The location of a record. Segment 0 means that there is no record.
+// A Location says where a record is stored. Segment 0 means that there is no record.
 struct Location {
   LogAddress payload;
   uint32_t payload_bytes = 0;
@@ -37,11 +37,11 @@ struct EntrySlot {
   EntryMeta meta;
   Location at;
 
-  // Returns true for a command that the log only refers to.
+  // Returns true if the command is stored outside the log, which holds only its checksum.
   bool is_outside() const { return meta.kind == EntryKind::kCommand && at.payload_bytes == 0 && meta.bytes > 0; }
 };
 
-// The slots of a live replica, except for its metadata.
+// ReplicaSlots holds the vote, the base and the entries of a live replica. Its metadata is kept separately.
 struct ReplicaSlots {
   Term term = 0;
   NodeId voted_for;
@@ -51,30 +51,31 @@ struct ReplicaSlots {
   Payload base_configuration;
   Location base_at;
 
-  Index first = 0;  // The index of entries.front(). After a complete replay, it follows the base.
+  Index first = 0;  // Holds the index of entries.front(). After a complete replay, it is base.index + 1.
   std::deque<EntrySlot> entries;
-  // During a replay, these are the copies whose neighbors have not been seen yet. They precede `entries`.
+  // During a replay, this map holds the rewritten entries whose neighbors have not been seen yet. They precede
+  // `entries`.
   std::map<Index, EntrySlot> strays;
-  std::map<Index, Payload> configurations;  // The payloads of the configuration entries.
+  std::map<Index, Payload> configurations;  // Holds the payloads of the configuration entries.
 
   Index last_index() const { return base.index + entries.size(); }
   // Requires: base.index < index <= last_index().
   const EntrySlot& At(Index index) const { return entries[index - first]; }
 };
 
-// Names a slot.
+// A SlotName identifies one piece of a group's state, such as its vote or one entry.
 struct SlotName {
   uint64_t group = 0;
-  Op op = Op::kReplica;  // The operation that copies it: kReplica, kVote, kCompact, kCopy or kMetadata.
-  Index index = 0;       // kCopy.
-  std::string key;       // kMetadata.
+  Op op = Op::kReplica;  // This operation copies the slot: kReplica, kVote, kCompact, kCopy or kMetadata.
+  Index index = 0;       // Identifies the entry if `op` is kCopy.
+  std::string key;       // Identifies the metadata value if `op` is kMetadata.
 };
 
 class LiveIndex {
  public:
   // Applies the records of the frame at `frame`. Errors: InvalidArgument if a record cannot follow the earlier ones.
   absl::Status Apply(std::span<const GroupRecord> records, LogAddress frame);
-  // Call it once after a replay. Errors: InvalidArgument if records of a group are missing.
+  // Completes a replay. Call it once. Errors: InvalidArgument if records of a group are missing.
   absl::Status FinishReplay();
 
   // ---- Groups.
@@ -82,7 +83,8 @@ class LiveIndex {
   std::vector<uint64_t> LiveGroups() const;
   LoggedGroup Find(uint64_t group) const;
   std::optional<std::string> GetMetadata(uint64_t group, std::string_view key) const;
-  // These two require a live replica. The reference is valid until its tombstone is applied.
+  // The next two methods require a live replica. The returned reference is valid until the replica's tombstone is
+  // applied.
   const ReplicaSlots& Slots(uint64_t group) const { return *groups_.at(group).slots; }
   StoredLog ToStoredLog(uint64_t group) const;
 
@@ -114,7 +116,7 @@ class LiveIndex {
     LoggedGroup summary;
     Location replica_at;
     std::map<std::string, MetadataSlot, std::less<>> metadata;
-    std::unique_ptr<ReplicaSlots> slots;  // It is null for a tombstone and for the process.
+    std::unique_ptr<ReplicaSlots> slots;  // This pointer is null for a tombstone and for group 0, the process.
   };
   struct IndexRange {
     Index low = UINT64_MAX;
@@ -122,7 +124,8 @@ class LiveIndex {
   };
   struct SegmentUse {
     uint64_t live_bytes = 0;
-    std::map<uint64_t, IndexRange> groups;  // The groups that have written here, and the range of their entries.
+    // Maps each group that has written to the segment to the range of its entries there.
+    std::map<uint64_t, IndexRange> groups;
   };
 
   absl::Status ApplyRecord(const GroupRecord& record, const Location& at, GroupSlots& group);
@@ -136,7 +139,7 @@ class LiveIndex {
   void Relocate(Location& slot, const Location& to, GroupSlots& group);
 
   std::map<uint64_t, GroupSlots> groups_;
-  std::map<uint32_t, SegmentUse> segments_;  // After each frame, the first one has a live record.
+  std::map<uint32_t, SegmentUse> segments_;  // After each frame, the first segment in this map has a live record.
   uint64_t live_bytes_ = 0;
 };
 

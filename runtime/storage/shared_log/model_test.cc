@@ -86,7 +86,7 @@ class RandomFaults final : public DiskFaults {
   Entropy& entropy_;
 };
 
-// The situations that the seeds must reach together.
+// Reached counts the situations that must each occur for at least one seed.
 struct Reached {
   uint64_t rewritten_bytes = 0;
   uint64_t released_segments = 0;
@@ -122,7 +122,7 @@ class ModelRun {
   uint64_t Below(uint64_t bound) { return entropy_.Draw() % bound; }
 
   void Step() {
-    // The high groups are nearly idle, so that their records have to be rewritten.
+    // The groups with high numbers are nearly idle, so that their records have to be rewritten.
     const uint64_t group = 1 + Below(Below(8) == 0 ? kGroups : 2);
     const uint64_t choice = Below(100);
     if (choice < 50) {
@@ -351,7 +351,7 @@ class ModelRun {
     return seen;
   }
 
-  // The log may also hold one unacknowledged frame, which is a run of the failed and pending requests.
+  // The log may also hold one unacknowledged frame, which consists of consecutive failed and pending requests.
   bool IsPossible(const Model& seen) {
     if (seen == model_) return true;
     ++reached_.unacknowledged_survivors;
@@ -399,7 +399,8 @@ class ModelRun {
     pending_.clear();
   }
 
-  // On a healthy disk all requests end, the size follows the live bytes, and the log stops writing.
+  // Checks that on a healthy disk all requests end, the log's size is bounded by a multiple of its live bytes, and the
+  // log stops writing.
   void CheckAtRest() {
     clock_.Advance(1'000'000);
     EXPECT_TRUE(pending_.empty());
@@ -421,8 +422,8 @@ class ModelRun {
   std::unique_ptr<SharedLog> log_;
   std::map<uint64_t, std::unique_ptr<LogStore>> stores_;
 
-  Model model_ = Model(kGroups + 1);  // The effect of the acknowledged requests.
-  std::vector<Change> failed_;        // The requests that have failed since the last success.
+  Model model_ = Model(kGroups + 1);  // Holds the effect of the acknowledged requests.
+  std::vector<Change> failed_;        // Lists the requests that have failed since the last success.
   std::deque<Change> pending_;
 };
 

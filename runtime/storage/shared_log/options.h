@@ -1,4 +1,4 @@
-// The options of a SharedLog, and the values that it reports.
+// This header defines the options of a SharedLog, and the values that it reports.
 #ifndef LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_OPTIONS_H_
 #define LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_OPTIONS_H_
 
@@ -13,11 +13,12 @@ namespace lockstep::runtime {
 
 struct SharedLogOptions {
   std::string directory = "shared-log";
-  // These two identify the process. A log that another process created is refused.
+  // `cluster` and `process` identify the log's owner. A log that another process created is refused.
   uint64_t cluster = 0;
   NodeId process;
-  // The usual size of a segment, from 4 KiB to 128 MiB. An empty log takes two segments. Large commits get segments of
-  // up to 16 times this size, or as large as they need. Raise it if the log fills dozens of segments per second.
+  // Segments usually have this size, which must be from 4 KiB to 128 MiB. An empty log takes two segments. Large
+  // commits get segments of up to 16 times this size, or as large as they need. Raise it if the log fills dozens of
+  // segments per second.
   uint64_t segment_bytes = 4 << 20;
   // Released segments are kept for reuse up to this total size, because a new segment must first be filled with zeros.
   // Choose about as much as the groups compact at once.
@@ -32,35 +33,35 @@ struct SharedLogOptions {
   int64_t retry_micros = 1'000'000;
 };
 
-// What the log knows about a group.
+// LoggedGroup describes what the log knows about a group.
 struct LoggedGroup {
   enum class State : uint8_t {
     kUnknown,    // The log has no record of the group.
     kLive,       // The log holds a replica.
     kRemoved,    // A tombstone refuses incarnations up to that of `replica`.
-    kDestroyed,  // A tombstone refuses the group's number for good.
+    kDestroyed,  // A tombstone refuses the group's number permanently.
   };
   State state = State::kUnknown;
-  NodeId replica;  // The live replica or the last one, if there was one.
-  // The size of the group's records that a restart needs.
+  NodeId replica;  // Identifies the live replica, or else the last one, if there was one.
+  // Holds the size of the group's records that a restart needs.
   uint64_t live_bytes = 0;
 };
 
 struct SharedLogStats {
-  size_t segments = 0;      // The number of segments that a restart would read.
-  uint64_t file_bytes = 0;  // The size of all files, including the preallocated segment and the spares.
-  uint64_t live_bytes = 0;  // The size of the records that a restart needs.
-  // These count from the opening of the log.
-  uint64_t syncs = 0;            // Successful group commits.
-  uint64_t commits = 0;          // The requests that those carried.
-  uint64_t written_bytes = 0;    // Their size, including rewritten records.
-  uint64_t rewritten_bytes = 0;  // The size of the records that were copied out of old segments.
+  size_t segments = 0;      // A restart would read this many segments.
+  uint64_t file_bytes = 0;  // Holds the size of all files, including preallocated and spare segments.
+  uint64_t live_bytes = 0;  // Holds the size of the records that a restart needs.
+  // The following counters start at 0 when the log is opened.
+  uint64_t syncs = 0;            // Counts the successful group commits.
+  uint64_t commits = 0;          // Counts the requests in successful group commits.
+  uint64_t written_bytes = 0;    // Counts the bytes of successful group commits, including rewritten records.
+  uint64_t rewritten_bytes = 0;  // Counts the bytes of the records that were copied out of old segments.
   uint64_t released_segments = 0;
-  // These describe the opening.
+  // The next two fields describe the recovery that Open performed.
   uint64_t replayed_bytes = 0;
-  uint64_t torn_bytes = 0;  // The size of the unacknowledged write that a crash had interrupted.
-  // The error of the last attempt to read records for rewriting. DataLoss names a damaged entry, which keeps its
-  // segment and all later ones until its group compacts it.
+  uint64_t torn_bytes = 0;  // Holds the size of the unacknowledged write that a crash had interrupted.
+  // Holds the error of the last attempt to read records for rewriting. DataLoss names a damaged entry, which keeps its
+  // segment and all later ones on disk until its group compacts it.
   absl::Status rewrite_status;
 };
 

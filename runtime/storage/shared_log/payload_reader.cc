@@ -9,7 +9,7 @@
 namespace lockstep::runtime::shared_log {
 namespace {
 
-// Payloads that are at most this far apart share a read, as long as it stays below the second limit.
+// Payloads that are at most this far apart share a read, as long as the read stays below kReadBytes.
 constexpr uint64_t kReadGapBytes = 4 << 10;
 constexpr uint64_t kReadBytes = 1 << 20;
 

@@ -1,4 +1,4 @@
-// Reads payloads from the segments of the shared log, and verifies them.
+// These functions read payloads from the segments of the shared log, and verify them.
 //
 // A segment is opened for each call, so the number of descriptors does not grow with the log.
 #ifndef LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_PAYLOAD_READER_H_
@@ -20,7 +20,7 @@ namespace lockstep::runtime::shared_log {
 absl::StatusOr<std::vector<Payload>> ReadPayloads(Files& files, const std::string& directory,
                                                   std::span<const Location> locations);
 
-// Does the same in the background of `files`. The caller guards `done` against its own destruction.
+// Runs ReadPayloads on the background thread of `files`. `done` must be safe to call after the caller is destroyed.
 void ReadPayloadsInBackground(Files& files, const std::string& directory, std::vector<Location> locations,
                               LogStore::ReadDone done);
 

@@ -88,8 +88,8 @@ class Recovery {
     return content;
   }
 
-  // Returns the segment's header. There is none if the segment has not been begun: a reused file still has the header
-  // of its previous number.
+  // Returns the segment's header, or nothing if the log has not started to use the segment: a reused file still has the
+  // header of its previous number.
   absl::StatusOr<std::optional<FileHeader>> HeaderOf(uint32_t segment, const SharedBytes& content) const {
     const auto header = DecodeFileHeader(content.view());
     if (absl::IsFailedPrecondition(header.status())) {
@@ -148,7 +148,7 @@ class Recovery {
     }
   }
 
-  // What follows the end is a torn write, unless a frame there says that the log was durable beyond the end.
+  // Data after the log's end is a torn write, unless a frame there says that the log was durable beyond the end.
   absl::Status CheckBehindEnd() {
     const LogAddress end = result_.end;
     for (auto at = result_.segments.find(end.segment); at != result_.segments.end(); ++at) {
@@ -240,8 +240,8 @@ class Recovery {
   const SharedLogOptions& options_;
   LiveIndex& index_;
   RecoveredFiles result_;
-  SharedBytes last_content_;       // The content of the segment in which the log ends.
-  std::optional<uint32_t> chain_;  // The checksum of the last frame that has been replayed.
+  SharedBytes last_content_;       // Holds the content of the segment in which the log ends.
+  std::optional<uint32_t> chain_;  // Holds the checksum of the last frame that has been replayed.
 };
 
 }  // namespace

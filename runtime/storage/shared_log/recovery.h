@@ -17,20 +17,20 @@ namespace lockstep::runtime::shared_log {
 
 struct SegmentSize {
   uint64_t file_bytes = 0;
-  uint64_t used_bytes = 0;  // The part of the file that belongs to the log.
+  uint64_t used_bytes = 0;  // This many bytes of the file belong to the log.
 };
 
-// What a writer needs to continue the log.
+// RecoveredFiles holds what a writer needs to continue the log.
 struct RecoveredFiles {
   uint32_t salt = 0;
-  // These are all segments from the first needed one on. Those after `end` were never begun successfully.
+  // Lists all segments from the first needed one on. Those after `end` do not start with a complete frame.
   std::map<uint32_t, SegmentSize> segments;
   bool ends_with_unused_segment = false;  // Nothing has been written to the highest segment.
-  std::vector<std::string> garbage;       // The paths of released segments and of spares.
+  std::vector<std::string> garbage;       // Lists the paths of released segments and of spares.
 
   FrameHeader last_frame;
   LogAddress end;
-  // These are the bytes before `end`, from the start of the first block that is not proven to be durable.
+  // Holds the bytes before `end`, from the start of the first block that is not proven to be durable.
   std::string unproven;
 
   uint64_t replayed_bytes = 0;

@@ -67,8 +67,8 @@ void ReplicaLog::Compact(LogPosition base, const ConfigurationEntry& configurati
   Collect(MakeBaseRecord(Op::kCompact, group_, base, configuration));
 }
 
-// A replay may not have seen the entry at a compaction's base, so the writer decides whether the log holds it. This
-// also checks each record before it is written, because one that no replay accepts would stop all groups.
+// A replay may not have seen the entry at a compaction's base, so this method decides before the write whether the log
+// holds that entry. It also checks each record, because a record that no replay accepts would stop all groups.
 void ReplicaLog::Resolve(std::vector<GroupRecord>& records) const {
   LogPosition base = durable_.base;
   Index last = durable_.last_index();

@@ -10,7 +10,7 @@ Rewriter::Rewriter(Files& files, const std::string& directory, const LiveIndex& 
     : files_(files), directory_(directory), index_(index), step_read_(std::move(step_read)) {}
 
 void Rewriter::ReadStep(uint32_t segment, uint64_t bytes) {
-  // If a pass has ended and left live records, a read or a write has failed. The next pass finds them.
+  // If a pass over the segment has left live records behind, a read or a write has failed. The next pass finds them.
   if (segment != segment_ || planned_ == plan_.size()) {
     segment_ = segment;
     plan_ = index_.SlotsIn(segment);

@@ -26,7 +26,7 @@ class Rewriter {
 
   // Returns true if the next call should be ReadStep, provided that rewriting is wanted.
   bool is_idle() const { return !is_reading_ && staged_.empty(); }
-  // Returns true if copies of the records of `segment` have been started.
+  // Returns true if the rewriting of `segment` has started.
   bool has_begun(uint32_t segment) const { return segment_ == segment; }
   // Starts to prepare the copies of about `bytes` of the live records of `segment`. Requires: is_idle(), and no copies
   // are being written.
@@ -50,8 +50,8 @@ class Rewriter {
   const LiveIndex& index_;
   const Completion step_read_;
   uint32_t segment_ = 0;
-  std::vector<SlotName> plan_;  // The slots that were live in the segment when the pass over it began.
-  size_t planned_ = 0;          // This many of them have been handled.
+  std::vector<SlotName> plan_;  // Lists the slots that were live in the segment when the pass over it began.
+  size_t planned_ = 0;          // This many slots of `plan_` have been handled.
   std::deque<Staged> staged_;
   bool is_reading_ = false;
   Lifetime lifetime_;

@@ -21,11 +21,11 @@ absl::Status FillWithZeros(File& file, uint64_t bytes) {
   return status;
 }
 
-// The input and the result of the background work that allocates a segment.
+// Allocation holds the input and the result of the background work that allocates a segment.
 struct Allocation {
   uint64_t needed = 0;
   uint64_t wanted = 0;
-  std::string spare;  // The path of a file to reuse. It is cleared once that file is gone.
+  std::string spare;  // Holds the path of a file to reuse, and is cleared once that file is gone.
   SegmentPool::Segment segment;
 };
 
@@ -42,7 +42,7 @@ absl::Status OpenSegment(Files& files, const std::string& directory, SegmentPool
 // Gives the segment's name to a file that is large enough.
 absl::Status ProvideFile(Files& files, const std::string& directory, Allocation& allocation) {
   const uint32_t number = allocation.segment.number;
-  // An earlier attempt may have left one, and the disk may have no space for another.
+  // An earlier attempt may have left such a file, and the disk may have no space for another.
   SegmentPool::Segment left{number, 0, nullptr};
   if (OpenSegment(files, directory, left).ok() && left.bytes >= allocation.needed)
     return files.SyncDirectory(directory);
@@ -71,7 +71,7 @@ absl::Status CreateSegment(Files& files, const std::string& directory, uint32_t 
   }
   if (status.ok()) status = files.Rename(path, FilePath(directory, kSegmentPrefix, number));
   if (status.ok()) return files.SyncDirectory(directory);
-  files.Remove(path).IgnoreError();  // It holds no records, and would only take space.
+  files.Remove(path).IgnoreError();  // The file holds no records, and would only take space.
   return status;
 }
 
@@ -83,7 +83,8 @@ SegmentPool::Segment SegmentPool::TakeNext() { return std::exchange(next_, {next
 void SegmentPool::Allocate(uint64_t needed, uint64_t wanted) {
   if (is_allocating_) return;
   is_allocating_ = true;
-  next_.file.reset();  // If there is one, it is too small. It may lose its name even if the allocation fails.
+  // An existing next segment is too small. Its file may lose its name even if the allocation fails.
+  next_.file.reset();
   // Without space for a new file, any spare that is large enough will do.
   const uint64_t least = allocation_.ok() ? wanted : needed;
   Spare spare;
@@ -92,7 +93,7 @@ void SegmentPool::Allocate(uint64_t needed, uint64_t wanted) {
     spare = std::move(*fits);
     spares_.erase(fits);
   } else {
-    RemoveSpares();  // They are too small for the present load, and their space may be needed.
+    RemoveSpares();  // The spares are too small for the present load, and their space may be needed.
   }
   const auto made = std::make_shared<Allocation>(Allocation{needed, wanted, spare.path, {next_.number, 0, nullptr}});
   files_.RunInBackground(

@@ -1,7 +1,7 @@
 // SegmentPool preallocates the next segment of the shared log in the background, and recycles released ones.
 //
-// A file gets a segment's name only once it has its full size, and is written only once that name is durable. The
-// background of Files is serial, so a read that was queued before a segment's release finds the segment intact.
+// A file gets a segment's name only once it has its full size, and is written only once that name is durable. Files
+// runs background work in order, so a read that was queued before a segment's release finds the segment intact.
 #ifndef LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_SEGMENT_POOL_H_
 #define LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_SEGMENT_POOL_H_
 
@@ -29,7 +29,7 @@ class SegmentPool {
   struct Segment {
     uint32_t number = 0;
     uint64_t bytes = 0;
-    std::unique_ptr<File> file;  // It is null until the segment has been allocated.
+    std::unique_ptr<File> file;  // The file is null until the segment has been allocated.
   };
 
   // `allocated` reports the result of each allocation. `files` and `options` must outlive this object.
@@ -71,9 +71,9 @@ class SegmentPool {
   Segment next_;
   bool is_allocating_ = false;
   absl::Status allocation_;
-  std::deque<Spare> spares_;            // The oldest is first. Its renaming may still be queued.
+  std::deque<Spare> spares_;            // The oldest spare is first. A spare's rename may still be queued.
   uint32_t last_spare_ = 0;             // Spare 0 is the name of a segment that is being created.
-  std::vector<std::string> unremoved_;  // The paths that could not be removed or renamed.
+  std::vector<std::string> unremoved_;  // Lists the paths that could not be removed or renamed.
   uint64_t released_segments_ = 0;
   Lifetime lifetime_;
 };

@@ -62,7 +62,7 @@ class SharedLog {
   // with file and offset, for damage or a missing segment; InvalidArgument for the options; those of the disk.
   static absl::StatusOr<std::unique_ptr<SharedLog>> Open(Files& files, Scheduler& scheduler,
                                                          const SharedLogOptions& options);
-  // Writes nothing. Every LogStore must have been destroyed.
+  // The destructor writes nothing. Every LogStore must have been destroyed.
   ~SharedLog();
   SharedLog(const SharedLog&) = delete;
   SharedLog& operator=(const SharedLog&) = delete;
@@ -91,7 +91,7 @@ class SharedLog {
   // Replaces a replica's vote, entries and metadata with a tombstone. Delete its other files only after `done` reports
   // success. Errors: NotFound without a live replica; FailedPrecondition if its LogStore exists.
   absl::Status RemoveReplica(uint64_t group, Completion done);
-  // Does the same with a tombstone that refuses the group for good. The group need not have a replica.
+  // Works like RemoveReplica, but the tombstone refuses the group permanently. The group need not have a replica.
   absl::Status DestroyGroup(uint64_t group, Completion done);
 
   // ---- Metadata: small values that are stored and removed with a replica.
@@ -109,8 +109,8 @@ class SharedLog {
   // by itself after `mark_micros` without a commit. Call it on a clean shutdown.
   void Flush();
   // Returns ResourceExhausted if the disk has no space for the next segment, and `pending_bytes` more would reach the
-  // last quarter of the current one. Writes still succeed then, so the caller can keep the rest for votes and
-  // compactions. The log retries the allocation every `retry_micros`.
+  // last quarter of the current one. Writes still succeed then, so the caller can keep the remaining space for votes
+  // and compactions. The log retries the allocation every `retry_micros`.
   absl::Status space(uint64_t pending_bytes) const;
   // Removes the segments that are kept for reuse.
   void RemoveSpares();
@@ -123,8 +123,8 @@ class SharedLog {
   // Marks the group as changing until the returned callback has been called.
   Completion BeginChange(uint64_t group, Completion done);
 
-  std::set<uint64_t> changing_;  // The groups whose creation or removal is pending.
-  std::set<uint64_t> open_;      // The groups whose LogStore exists.
+  std::set<uint64_t> changing_;  // Lists the groups whose creation or removal is pending.
+  std::set<uint64_t> open_;      // Lists the groups whose LogStore exists.
   const std::unique_ptr<shared_log::Committer> committer_;
 };
 

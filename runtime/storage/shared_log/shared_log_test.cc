@@ -92,7 +92,7 @@ class SharedLogTest : public testing::Test {
     return status;
   }
 
-  // Writes about `segments` of entries. They are garbage at once if the group `compacts`.
+  // Writes enough entries to fill about `segments` segments. If `compacts` is true, they become garbage at once.
   void Fill(uint64_t group, uint64_t segments, bool compacts) {
     for (uint64_t i = 0; i < segments * kTestSegmentBytes / 500; ++i) ASSERT_TRUE(Append(group, 400, compacts).ok());
   }
@@ -357,7 +357,8 @@ TEST_F(SharedLogTest, ADamagedEntryIsNotCopiedAndHoldsItsSegmentUntilItIsCompact
   EXPECT_TRUE(Reopen().ok());
 }
 
-// The frame behind a torn mark is intact, and would be chained to the same mark if that were written again.
+// A mark is the empty frame that Flush writes. The frame after a torn mark is intact, and would become valid again if
+// the same mark were rewritten.
 TEST_F(SharedLogTest, AFrameBehindATornMarkDoesNotComeBack) {
   ASSERT_TRUE(Create(1).ok());
   Settle();

@@ -1,4 +1,5 @@
-// Serializes a checkpoint as an image (FORMAT.md, version 2): a head that lists the files, followed by their contents.
+// This header serializes a checkpoint as a snapshot image (FORMAT.md, version 2): a head that lists the files, followed
+// by their contents.
 #ifndef LOCKSTEP_RUNTIME_STORAGE_SNAPSHOTS_CHECKPOINT_IMAGE_H_
 #define LOCKSTEP_RUNTIME_STORAGE_SNAPSHOTS_CHECKPOINT_IMAGE_H_
 
@@ -22,20 +23,20 @@ struct CheckpointHead {
   ImageHeader header;
   std::string form;
   std::vector<Checkpoint::Part> parts;
-  std::string bytes;  // The encoded head.
+  std::string bytes;  // Holds the head in encoded form.
 };
 
 CheckpointHead MakeCheckpointHead(const ImageHeader& header, const Checkpoint& checkpoint);
 // Decodes the head at the start of `image`. Returns nullopt if it is incomplete. Errors: DataLoss naming `path`.
 absl::StatusOr<std::optional<CheckpointHead>> DecodeCheckpointHead(std::string_view image, const std::string& path);
 
-// Returns true if `front`, the first bytes of an image, shows a checkpoint whose form is not `form`.
+// Returns true if `front`, the first bytes of an image, shows a checkpoint whose storage format is not `form`.
 bool IsCheckpointOfOtherForm(std::string_view front, const std::string& form);
 
 // Reads and verifies all files. Errors: DataLoss naming the damaged file; I/O errors.
 absl::Status Verify(const Checkpoint& checkpoint);
 
-// Presents a checkpoint as a single read-only image file.
+// CheckpointImage presents a checkpoint as a single read-only image file.
 class CheckpointImage final : public File {
  public:
   CheckpointImage(const ImageHeader& header, std::shared_ptr<const Checkpoint> checkpoint);
@@ -56,7 +57,7 @@ class CheckpointImage final : public File {
 
   const std::shared_ptr<const Checkpoint> checkpoint_;
   const std::string head_;
-  std::vector<uint64_t> ends_;  // The end offsets of the head and of each file within the image.
+  std::vector<uint64_t> ends_;  // Holds the end offsets of the head and of each file within the image.
 };
 
 }  // namespace lockstep::runtime

@@ -110,7 +110,7 @@ absl::StatusOr<std::shared_ptr<const StoredCheckpoint>> IncomingImage::Keep(cons
   if (status.ok()) status = (*file)->Sync();
   if (status.ok()) status = files_.SyncDirectory(directory_);
   if (!status.ok()) return status;
-  // Open it before the rename, so that a failure leaves an older snapshot of that name intact.
+  // Open the checkpoint before the rename, so that a failure leaves an older snapshot of that name intact.
   const auto stored = StoredCheckpoint::Open(files_, head_path, path);
   if (!stored.ok()) return stored.status();
   status = files_.Rename(head_path, path);

@@ -37,7 +37,7 @@ class IncomingImage final {
   absl::Status Begin();
   absl::Status Store(std::string_view bytes);
   absl::Status AppendParts(std::string_view bytes);
-  // Syncs the unsynced part, if there is one, and makes `next` the unsynced part.
+  // Syncs the file in `unsynced_`, if there is one, and replaces it with `next`.
   absl::Status SyncPart(std::unique_ptr<File> next);
   absl::Status KeepImage(const ImageHeader& expected, const std::string& path);
   std::string PartPath(size_t part) const;
@@ -50,11 +50,11 @@ class IncomingImage final {
   std::string front_;  // Buffers the first bytes until the kind of snapshot is known.
   bool is_image_ = false;
   std::optional<CheckpointHead> head_;
-  size_t part_ = 0;                 // The index of the checkpoint part being received.
-  std::unique_ptr<File> file_;      // The file of the image or of that part.
-  std::unique_ptr<File> unsynced_;  // The file of the previous part.
-  uint64_t written_ = 0;            // The number of bytes written to `file_`.
-  uint32_t crc_ = 0;                // The checksum of the current part so far.
+  size_t part_ = 0;                 // Holds the index of the checkpoint part being received.
+  std::unique_ptr<File> file_;      // Receives the image, or the current part of a checkpoint.
+  std::unique_ptr<File> unsynced_;  // Keeps the previous part's file open until it is synced.
+  uint64_t written_ = 0;            // Counts the bytes written to `file_`.
+  uint32_t crc_ = 0;                // Holds the checksum of the current part so far.
 };
 
 }  // namespace lockstep::runtime

@@ -29,18 +29,18 @@ class ReadAhead {
   void Retain(const std::vector<LogPosition>& in_use);
 
  private:
-  using Place = std::tuple<Index, Term, uint64_t>;  // The snapshot's position, and the chunk's offset.
+  using Place = std::tuple<Index, Term, uint64_t>;  // A Place is a snapshot's log position and a chunk's offset.
   struct Chunk {
     uint32_t bytes = 0;
     std::optional<absl::StatusOr<Payload>> content;
-    Done done;  // Set once the chunk has been requested.
+    Done done;  // This callback is set once the chunk has been requested.
   };
 
   void Begin(LogPosition last_included, uint64_t offset, uint32_t bytes_max);
   void MaybeDeliver(const Place& place);
 
   const Source source_;
-  std::map<Place, Chunk> chunks_;  // One chunk for each node that is receiving a snapshot.
+  std::map<Place, Chunk> chunks_;  // Holds one chunk for each node that is receiving a snapshot.
 };
 
 }  // namespace lockstep::runtime

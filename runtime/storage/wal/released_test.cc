@@ -1,4 +1,4 @@
-// Tests the log on segments that released commits wrote, and that those commits can still read a new header.
+// Tests that the log reads segments that earlier releases wrote, and that those releases can still read a new header.
 //
 // Each file in testdata/ is the first segment of a lockstepd that was killed after 40 puts, without the blocks of zeros
 // that filled it to 64 MiB.

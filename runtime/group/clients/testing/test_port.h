@@ -14,7 +14,7 @@
 
 namespace lockstep::runtime {
 
-// The client's view of one connection.
+// TestPeer is the client's end of one connection.
 struct TestPeer {
   // Delivers `bytes` until the port pauses or closes the connection. Returns how many it delivered.
   size_t Send(std::string_view bytes) {
@@ -33,7 +33,7 @@ struct TestPeer {
     if (handler != nullptr) handler->OnProgress();
   }
 
-  ConnectionHandler* handler = nullptr;  // Null once the port has closed the connection.
+  ConnectionHandler* handler = nullptr;  // The handler is null once the port has closed the connection.
   size_t unread_bytes = 0;
   bool is_paused = false;
 };

@@ -1,4 +1,4 @@
-#include "runtime/rocks/ingestion_file_system.h"
+#include "runtime/rocks/verifying_file_system.h"
 
 #include <rocksdb/env.h>
 #include <rocksdb/iterator.h>
@@ -25,10 +25,11 @@ using rocksdb::IODebugContext;
 using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 
-// The results of reads, by offset and size. They comprise a table's index, its filter and a few data blocks.
+// ReadResults maps the offset and size of a read to its bytes. It holds a table's index, its filter and a few data
+// blocks.
 using ReadResults = std::map<std::pair<uint64_t, size_t>, std::string>;
 
-// A file on which a read that has succeeded once always returns the same bytes. It is not thread-safe.
+// On a RepeatableFile, a read that has succeeded once always returns the same bytes. The class is not thread-safe.
 class RepeatableFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
  public:
   RepeatableFile(std::unique_ptr<FSRandomAccessFile> base, std::shared_ptr<ReadResults> results)
@@ -44,14 +45,15 @@ class RepeatableFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
     if (status.ok()) results_->emplace(std::pair(offset, size), result->ToString());
     return status;
   }
-  // RocksDB reads ahead by itself if a file cannot. This way it reads each data block with a call of its own.
+  // RocksDB does its own read-ahead if a file does not support Prefetch. Reporting success makes it read each data
+  // block with a separate call.
   IOStatus Prefetch(uint64_t, size_t, const IOOptions&, IODebugContext*) override { return IOStatus::OK(); }
 
  private:
   const std::shared_ptr<ReadResults> results_;
 };
 
-// Opens one table any number of times, as RepeatableFiles that share their results.
+// RepeatableTable opens one table any number of times, as RepeatableFiles that share their results.
 class RepeatableTable final : public rocksdb::FileSystemWrapper {
  public:
   using FileSystemWrapper::FileSystemWrapper;
@@ -68,12 +70,12 @@ class RepeatableTable final : public rocksdb::FileSystemWrapper {
   const std::shared_ptr<ReadResults> results_ = std::make_shared<ReadResults>();
 };
 
-// A table file that is verified if RocksDB reads its footer without having prefetched its tail. RocksDB does that only
-// to fetch the properties of a table that is not open, on one thread, and then parses the metaindex block without
+// GuardedTable verifies a table file if RocksDB reads its footer without having prefetched its tail. RocksDB does that
+// only to fetch the properties of a table that is not open, on one thread, and then parses the metaindex block without
 // checking its checksum. Damage there would fail an assertion.
 class GuardedTable final : public rocksdb::FSRandomAccessFileOwnerWrapper {
  public:
-  // This function verifies the table, and opens it so that the verified bytes are read again.
+  // This function verifies the table, and opens it so that later reads return the verified bytes.
   using OpenVerified = std::function<IOStatus(std::unique_ptr<FSRandomAccessFile>*)>;
 
   GuardedTable(std::unique_ptr<FSRandomAccessFile> base, OpenVerified open_verified)
@@ -94,17 +96,17 @@ class GuardedTable final : public rocksdb::FSRandomAccessFileOwnerWrapper {
   }
 
  private:
-  // These change only at the first access, before RocksDB shares the file between threads.
+  // These members change only at the first access, before RocksDB shares the file between threads.
   mutable OpenVerified open_verified_;
   mutable std::unique_ptr<FSRandomAccessFile> verified_;
 };
 
-class IngestionFileSystem final : public rocksdb::FileSystemWrapper {
+class VerifyingFileSystem final : public rocksdb::FileSystemWrapper {
  public:
-  IngestionFileSystem(const std::shared_ptr<rocksdb::FileSystem>& base, StorageEnvironment& environment)
+  VerifyingFileSystem(const std::shared_ptr<rocksdb::FileSystem>& base, StorageEnvironment& environment)
       : FileSystemWrapper(base), environment_(environment) {}
 
-  const char* Name() const override { return "lockstep.IngestionFileSystem"; }
+  const char* Name() const override { return "lockstep.VerifyingFileSystem"; }
   IOStatus NewRandomAccessFile(const std::string& path, const FileOptions& options,
                                std::unique_ptr<FSRandomAccessFile>* file, IODebugContext* debug) override {
     if (IsUnfinishedPath(path)) return OpenVerified(path, options, file);
@@ -123,7 +125,7 @@ class IngestionFileSystem final : public rocksdb::FileSystemWrapper {
     return status.ok() ? table->NewRandomAccessFile(path, options, file, nullptr) : status;
   }
 
-  // Reads the table's metadata, and both ends of an unfinished table.
+  // Reads the table's metadata. If the table awaits ingestion, also reads its first and last rows.
   rocksdb::Status Verify(const std::shared_ptr<RepeatableTable>& table, const std::string& path) const {
     const std::unique_ptr<rocksdb::Env> env = environment_.MakeEnv(table);
     rocksdb::BlockBasedTableOptions uncached;
@@ -145,9 +147,9 @@ class IngestionFileSystem final : public rocksdb::FileSystemWrapper {
 
 }  // namespace
 
-std::shared_ptr<rocksdb::FileSystem> MakeIngestionFileSystem(const std::shared_ptr<rocksdb::FileSystem>& base,
+std::shared_ptr<rocksdb::FileSystem> MakeVerifyingFileSystem(const std::shared_ptr<rocksdb::FileSystem>& base,
                                                              StorageEnvironment& environment) {
-  return std::make_shared<IngestionFileSystem>(base, environment);
+  return std::make_shared<VerifyingFileSystem>(base, environment);
 }
 
 }  // namespace lockstep::runtime
