@@ -20,11 +20,11 @@ namespace {
 
 // The new files are staged in this directory. Once they are complete, it also holds one of the two marker files below.
 constexpr const char* kFolder = "new-cluster";
-constexpr const char* kWhole = "whole";    // The old files must be removed next.
-constexpr const char* kMoving = "moving";  // The old files are gone, and the new ones must be moved into place.
-constexpr const char* kFolders[] = {"log", "snapshots"};
+constexpr const char* kCompleteMarker = "whole";  // The old files must be removed next.
+constexpr const char* kMoving = "moving";         // The old files are gone, and the new ones must be moved into place.
+constexpr const char* kStagedSubdirectories[] = {"log", "snapshots"};
 // These files describe the former members (/runtime/group/bootstrap), so they are obsolete in the new cluster.
-constexpr const char* kOfOthers[] = {"refused", "testimonies"};
+constexpr const char* kFormerMemberFiles[] = {"refused", "testimonies"};
 
 constexpr uint64_t kBatchBytes = 4 << 20;
 constexpr size_t kBatchEntries = 4096;
@@ -226,7 +226,7 @@ absl::Status CheckHasNoNode(Files& files) {
   const absl::Status identity = files.Open("identity", OpenMode::kRead).status();
   if (!identity.ok() && !absl::IsNotFound(identity)) return identity;
   bool is_used = identity.ok();
-  for (const char* folder : kFolders) {
+  for (const char* folder : kStagedSubdirectories) {
     const auto names = files.List(folder);
     if (!names.ok() && !absl::IsNotFound(names.status())) return names.status();
     is_used = is_used || (names.ok() && !names->empty());
@@ -253,7 +253,7 @@ absl::Status StageSnapshot(OfflineFiles& staged, Entropy& entropy, const DataDir
 absl::Status MakeNewCluster(Files& files, Entropy& entropy, const DataDirectoryOptions& options) {
   absl::Status status = files.MakeDirectory(kFolder);
   if (status.ok()) status = Fill(files, entropy, options);
-  if (status.ok()) status = ReplaceFile(files, kFolder, kWhole, "");
+  if (status.ok()) status = ReplaceFile(files, kFolder, kCompleteMarker, "");
   return status.ok() ? FinishNewCluster(files) : status;
 }
 
@@ -262,13 +262,13 @@ absl::Status MakeClusterFromSnapshot(Files& files, Entropy& entropy, const DataD
                                      const std::function<absl::Status(Files&)>& add_files) {
   absl::Status status = FinishNewCluster(files);
   if (status.ok()) status = CheckHasNoNode(files);
-  for (const char* folder : {kFolders[0], kFolders[1], kFolder}) {
+  for (const char* folder : {kStagedSubdirectories[0], kStagedSubdirectories[1], kFolder}) {
     if (status.ok()) status = files.MakeDirectory(folder);
   }
   OfflineFiles staged(files, kFolder);
   if (status.ok()) status = StageSnapshot(staged, entropy, options, last, std::move(source));
   if (status.ok()) status = add_files(staged);
-  if (status.ok()) status = ReplaceFile(files, kFolder, kWhole, "");
+  if (status.ok()) status = ReplaceFile(files, kFolder, kCompleteMarker, "");
   return status.ok() ? FinishNewCluster(files) : status;
 }
 
@@ -278,36 +278,36 @@ absl::Status FinishNewCluster(Files& files) {
   if (!names.ok()) return names.status();
   const auto has = [&names](std::string_view name) { return std::count(names->begin(), names->end(), name) != 0; };
   absl::Status status;
-  if (has(kWhole) || has(kMoving)) {
+  if (has(kCompleteMarker) || has(kMoving)) {
     // The process that wrote the marker may have crashed before syncing it. Make it durable before relying on it.
     if (status = files.SyncDirectory(kFolder); !status.ok()) return status;
   }
-  if (has(kWhole)) {
-    for (const char* folder : kFolders) {
+  if (has(kCompleteMarker)) {
+    for (const char* folder : kStagedSubdirectories) {
       status = Empty(files, folder);
       if (status.ok()) status = files.SyncDirectory(folder);
       if (!status.ok()) return status;
     }
-    for (const char* name : kOfOthers) {
+    for (const char* name : kFormerMemberFiles) {
       if (status = files.Remove(name); !status.ok() && !absl::IsNotFound(status)) return status;
     }
     if (status = files.SyncDirectory(""); !status.ok()) return status;
-    status = files.Rename(In(kFolder, kWhole), In(kFolder, kMoving));
+    status = files.Rename(In(kFolder, kCompleteMarker), In(kFolder, kMoving));
     if (status.ok()) status = files.SyncDirectory(kFolder);
     if (!status.ok()) return status;
   }
-  if (has(kWhole) || has(kMoving)) {
-    for (const char* folder : kFolders) {
+  if (has(kCompleteMarker) || has(kMoving)) {
+    for (const char* folder : kStagedSubdirectories) {
       if (status = Move(files, In(kFolder, folder), folder); !status.ok()) return status;
     }
     for (const std::string& name : *names) {
-      if (name == kWhole || name == kMoving) continue;
+      if (name == kCompleteMarker || name == kMoving) continue;
       if (status = files.Rename(In(kFolder, name), name); !status.ok()) return status;
     }
     if (status = files.SyncDirectory(""); !status.ok()) return status;
   }
   // This removes all staged files of an incomplete conversion, or only the marker of a complete one.
-  for (const char* folder : kFolders) {
+  for (const char* folder : kStagedSubdirectories) {
     if (status = Empty(files, In(kFolder, folder)); !status.ok()) return status;
   }
   return Empty(files, kFolder);
@@ -317,7 +317,7 @@ absl::StatusOr<ClusterId> FindCluster(Files& files) {
   const auto names = files.List(kFolder);
   if (!names.ok() && !absl::IsNotFound(names.status())) return names.status();
   const bool is_decided = names.ok() && std::any_of(names->begin(), names->end(), [](const std::string& name) {
-                            return name == kWhole || name == kMoving;
+                            return name == kCompleteMarker || name == kMoving;
                           });
   absl::StatusOr<std::string> text = absl::NotFoundError("");
   if (is_decided) text = ReadWholeFile(files, In(kFolder, "identity"), kIdentityBytesMax);

@@ -201,10 +201,10 @@ TEST_F(NewClusterTest, TheFormerClustersNameIsRefusedAfterwards) {
   EXPECT_EQ(refused.code(), absl::StatusCode::kFailedPrecondition) << refused;
 }
 
-// Ending simulates a crash at one file operation: no later operation takes effect.
-class Ending final : public DiskFaults {
+// CrashingFaults simulates a crash at one file operation: no later operation takes effect.
+class CrashingFaults final : public DiskFaults {
  public:
-  explicit Ending(int operations) : left_(operations) {}
+  explicit CrashingFaults(int operations) : left_(operations) {}
   absl::Status OnWrite(const std::string&, uint64_t, size_t) override { return Next(); }
   absl::Status OnSync(const std::string&) override { return Next(); }
   absl::Status OnNames(const std::string&) override { return Next(); }
@@ -237,13 +237,13 @@ TEST_F(NewClusterTest, CrashAtAnyPointLosesNothing) {
     for (int again = 0; again < 8; ++again) {
       MemoryDisk disk = before.Durable();
       {
-        Ending faults(operations);
+        CrashingFaults faults(operations);
         MemoryFiles files(disk, clock, faults);
         ended = !OpenDataDirectory(files, entropy, next).ok();
         ASSERT_EQ(ended, faults.ended());
       }
       if (again > 0) {
-        Ending faults(static_cast<int>(draws() % 40));
+        CrashingFaults faults(static_cast<int>(draws() % 40));
         MemoryFiles files(disk, clock, faults);
         (void)OpenDataDirectory(files, entropy, again % 2 == 0 ? next : former);
       }

@@ -17,7 +17,7 @@ namespace {
 // At most this many lookups run at once. Each host name takes two, one for each address family.
 constexpr int kThreadsMax = 64;
 
-NameLookup::Found Ask(const std::string& host, int family) {
+NameLookup::Found ResolveBlocking(const std::string& host, int family) {
   addrinfo hints{};
   hints.ai_family = family;
   hints.ai_socktype = SOCK_STREAM;
@@ -47,7 +47,7 @@ struct SystemNames::Shared {
   EventLoop* loop = nullptr;  // `mutex` guards all members. The loop is null after SystemNames is destroyed.
   int threads = 0;
 
-  void Tell(std::function<void(Found)> done, Found found) {
+  void Deliver(std::function<void(Found)> done, Found found) {
     const std::lock_guard lock(mutex);
     --threads;
     if (loop == nullptr) return;
@@ -68,15 +68,17 @@ void SystemNames::Look(const std::string& host, int family, std::function<void(F
     ++shared_->threads;
     if (shared_->threads <= kThreadsMax) {
       try {
-        std::thread([shared = shared_, host, family, done] { shared->Tell(done, Ask(host, family)); }).detach();
+        std::thread([shared = shared_, host, family, done] {
+          shared->Deliver(done, ResolveBlocking(host, family));
+        }).detach();
         return;
       } catch (const std::system_error&) {
         // A failure to start a thread is reported in the same way as too many lookups.
       }
     }
   }
-  shared_->Tell(std::move(done),
-                absl::UnavailableError(absl::StrCat("looking up ", host, ": too many names are being looked up")));
+  shared_->Deliver(std::move(done),
+                   absl::UnavailableError(absl::StrCat("looking up ", host, ": too many names are being looked up")));
 }
 
 }  // namespace lockstep::runtime

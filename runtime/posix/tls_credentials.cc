@@ -75,9 +75,9 @@ void SetProtocol(SSL_CTX* context, const TlsPolicy& policy) {
   SSL_CTX_set_verify(context, VerifyMode(policy.verify), OnVerified);
   // Clients store sessions in tickets that only this context can decrypt. A changed authority or revocation list
   // creates a new context, which invalidates them. A server that requests certificates must set a session id context.
-  static constexpr unsigned char kSessionsOf[] = "lockstep";
+  static constexpr unsigned char kSessionIdContext[] = "lockstep";
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
-  SSL_CTX_set_session_id_context(context, kSessionsOf, sizeof kSessionsOf - 1);
+  SSL_CTX_set_session_id_context(context, kSessionIdContext, sizeof kSessionIdContext - 1);
   if (policy.speaks_http) {
     SSL_CTX_set_alpn_select_cb(context, SelectProtocol, nullptr);
   } else {

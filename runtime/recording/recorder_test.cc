@@ -19,8 +19,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// Troubles lets the test make the disk full or slow.
-class Troubles final : public DiskFaults {
+// FaultyDisk lets the test make the disk full or slow.
+class FaultyDisk final : public DiskFaults {
  public:
   absl::Status OnWrite(const std::string&, uint64_t, size_t) override { return write; }
   int64_t DelayMicros() override { return delay_micros; }
@@ -32,7 +32,7 @@ class Troubles final : public DiskFaults {
 class RecorderTest : public ::testing::Test {
  protected:
   void Begin(uint64_t bytes_max) {
-    files_ = std::make_unique<MemoryFiles>(disk_, clock_, troubles_);
+    files_ = std::make_unique<MemoryFiles>(disk_, clock_, faults_);
     RecorderOptions options;
     options.bytes_max = bytes_max;
     options.cluster = 7;
@@ -103,7 +103,7 @@ class RecorderTest : public ::testing::Test {
 
   MemoryClock clock_;
   MemoryDisk disk_;
-  Troubles troubles_;
+  FaultyDisk faults_;
   std::unique_ptr<MemoryFiles> files_;
   std::unique_ptr<Recorder> recorder_;
   State state_;
@@ -162,10 +162,10 @@ TEST_F(RecorderTest, TheRingStaysWithinItsBytesAndBeginsWithAWholeState) {
 TEST_F(RecorderTest, AFullDiskCostsTheRecordingAndNothingElse) {
   Begin(1 << 20);
   TakeMany(1'000);
-  troubles_.write = absl::ResourceExhaustedError("no space");
+  faults_.write = absl::ResourceExhaustedError("no space");
   TakeMany(3'000);
   EXPECT_FALSE(recorder_->status().ok());
-  troubles_.write = absl::OkStatus();
+  faults_.write = absl::OkStatus();
   TakeMany(10'000);
   EXPECT_TRUE(recorder_->status().ok());
   End();
@@ -177,7 +177,7 @@ TEST_F(RecorderTest, AFullDiskCostsTheRecordingAndNothingElse) {
 
 TEST_F(RecorderTest, HangingDiskBlocksNothingAndUsesBoundedMemory) {
   Begin(64 << 20);
-  troubles_.delay_micros = 3600'000'000;
+  faults_.delay_micros = 3600'000'000;
   std::vector<input::Proposal> many(1'000);
   for (int i = 0; i < 20'000; ++i) {
     for (input::Proposal& proposal : many) proposal = {static_cast<RequestId>(++requests_), 1};

@@ -27,7 +27,7 @@ namespace {
 constexpr std::string_view kServes = "serves";
 constexpr std::string_view kLast = "last";
 // A parallel read uses one helper thread per this many keys.
-constexpr size_t kKeysOfReader = 8;
+constexpr size_t kKeysPerReader = 8;
 
 absl::Status StatusIn(const std::string& folder, const rocksdb::Status& status) {
   if (status.ok()) return absl::OkStatus();
@@ -216,7 +216,7 @@ std::unique_ptr<rocksdb::Iterator> StateFiles::Iterate(rocksdb::ColumnFamilyHand
 void StateFiles::SideBySide(size_t count, absl::FunctionRef<void(Next next)> read) const {
   std::atomic<size_t> taken = 0;
   const auto next = [&](size_t& at) { return (at = taken++) < count; };
-  const size_t helpers = options_.memory == nullptr ? count / kKeysOfReader : 0;
+  const size_t helpers = options_.memory == nullptr ? count / kKeysPerReader : 0;
   options_.environment->RunInParallel(helpers, [&] { read(next); });
 }
 

@@ -10,8 +10,8 @@ namespace {
 
 constexpr int64_t kAskMicros = 100'000;
 // The first byte of a message says whether the sender wants a response.
-constexpr char kAsks = '?';
-constexpr char kTells = '!';
+constexpr char kBootstrapRequest = '?';
+constexpr char kBootstrapResponse = '!';
 
 }  // namespace
 
@@ -60,15 +60,15 @@ void Founder::Ask() {
 
 void Founder::Receive(NodeId source, std::string_view bytes) {
   if (bytes.empty()) return;
-  const auto told = ParseFoundingRecord(bytes.substr(1));
-  if (!told.ok()) return;
+  const auto received = ParseFoundingRecord(bytes.substr(1));
+  if (!received.ok()) return;
   if (saving_) {
     deferred_[source] = bytes;
     return;
   }
-  const bool asks = bytes[0] == kAsks;
+  const bool asks = bytes[0] == kBootstrapRequest;
   Founding next = founding_;
-  const absl::Status objection = Hear(next, source, *told);
+  const absl::Status objection = Hear(next, source, *received);
   objections_[source] = objection;
   const bool changed = next.record != founding_.record;
   if (changed && callbacks_.save_async != nullptr) {
@@ -107,8 +107,9 @@ void Founder::Adopt(Founding next, NodeId source, bool asks, const absl::Status&
 }
 
 void Founder::SendRecord(NodeId dest, bool asks) {
-  peers_.SendNote(group_, Topic::kBootstrap, dest,
-                  absl::StrCat(std::string(1, asks ? kAsks : kTells), ToText(founding_.record)));
+  peers_.SendNote(
+      group_, Topic::kBootstrap, dest,
+      absl::StrCat(std::string(1, asks ? kBootstrapRequest : kBootstrapResponse), ToText(founding_.record)));
 }
 
 void Founder::BroadcastRecord(bool asks) {

@@ -17,8 +17,8 @@ constexpr int64_t kFirstPollMicros = 50'000;
 constexpr int kFirstPolls = 40;
 
 // The first byte of a message is its kind.
-constexpr char kAsks = '?';     // Carries the sender's known positions, and requests the receiver's.
-constexpr char kTells = '!';    // Carries the sender's known positions.
+constexpr char kPositionsRequest = '?';   // Carries the sender's known positions, and requests the receiver's.
+constexpr char kPositionsResponse = '!';  // Carries the sender's known positions.
 constexpr char kRefused = '-';  // The sender stops, because the receiver has shown its disk to be an older copy.
 
 }  // namespace
@@ -45,7 +45,7 @@ void RollbackDetector::Poll() {
   unsaved_ = Learn(state, positions_) || unsaved_;
   if (++polls_ > kFirstPolls && polls_ % kLooksPerSave == 0) Save();
   for (NodeId member : state.configuration().Members()) {
-    if (member != state.id && !answered_.contains(member)) SendPositions(member, kAsks);
+    if (member != state.id && !answered_.contains(member)) SendPositions(member, kPositionsRequest);
   }
 }
 
@@ -82,7 +82,7 @@ void RollbackDetector::Receive(NodeId source, std::string_view bytes) {
         absl::StrCat("node ", ToString(source), " was started with an older copy of its files, and has ended")));
   }
   answered_.insert(source);
-  if (bytes[0] == kAsks) SendPositions(source, kTells);
+  if (bytes[0] == kPositionsRequest) SendPositions(source, kPositionsResponse);
   const auto received = ParseAcknowledgedPositions(bytes.substr(1));
   const State& state = host_.state();
   // The sender need not be in this node's configuration: a rolled-back node does not know who has joined since.
