@@ -275,9 +275,6 @@ void DeferringFileSystem::ExpectFlush(const std::string& path) {
 IOStatus DeferringFileSystem::NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
                                               std::unique_ptr<rocksdb::FSWritableFile>* file, IODebugContext* debug) {
   const std::string_view name = BaseName(path);
-  // RocksDB reads its options file back right after writing it, so the write cannot be deferred. RocksDB works without
-  // the file, and nothing else reads it.
-  if (name.starts_with("OPTIONS-")) return IOStatus::NotSupported(path);
   if (IsMetadata(name)) {
     auto metadata = std::make_unique<MetadataFile>(*this);
     IOStatus status = metadata->Create(path, options);

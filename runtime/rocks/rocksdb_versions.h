@@ -38,6 +38,18 @@ rocksdb::Status OpenOwned(std::unique_ptr<Db>& db, const Open& open) {
   }
 }
 
+// Is true if this version of RocksDB can open a database without writing an OPTIONS file.
+template <typename Options = rocksdb::DBOptions>
+inline constexpr bool kOptionsFileIsOptional = requires(Options options) {
+  options.fail_if_options_file_error;
+};
+
+// Makes RocksDB tolerate a failure to write its OPTIONS file, if this version can.
+template <typename Options>
+void TolerateMissingOptionsFile(Options& options) {
+  if constexpr (kOptionsFileIsOptional<Options>) options.fail_if_options_file_error = false;
+}
+
 // Undoes one call of DisableFileDeletions.
 template <typename Db>
 rocksdb::Status ResumeFileDeletions(Db& db) {

@@ -14,6 +14,7 @@
 
 #include "runtime/rocks/background_work.h"
 #include "runtime/rocks/deferring_file_system.h"
+#include "runtime/rocks/options_file_system.h"
 #include "runtime/rocks/rocksdb_options.h"
 #include "runtime/rocks/rocksdb_versions.h"
 #include "runtime/rocks/state_copy.h"
@@ -94,7 +95,9 @@ StateFiles::StateFiles(const StateFilesOptions& options, const std::vector<State
       folder_number_(folder_number),
       folder_(StateFolder(options.folder, folder_number)),
       disk_(std::make_shared<DeferringFileSystem>(options.environment)),
-      disk_env_(options.environment->MakeEnv(MakeVerifyingFileSystem(disk_, *options.environment))),
+      disk_env_(options.environment->MakeEnv(
+          MakeOptionsFileSystem(MakeVerifyingFileSystem(disk_, *options.environment),
+                                kOptionsFileIsOptional<> ? OptionsFile::kRefused : OptionsFile::kInMemory))),
       background_(std::make_shared<BackgroundWork>(disk_)) {}
 
 rocksdb::Env& StateFiles::env() const { return options_.environment->env(); }
@@ -125,6 +128,7 @@ absl::Status StateFiles::OpenFiles(bool exists) {
   rocksdb::DBOptions options = MakeDatabaseOptions(*options_.environment);
   options.env = disk_env_.get();
   options.create_if_missing = !exists;
+  TolerateMissingOptionsFile(options);
   options.statistics = statistics_;
   options.listeners.push_back(background_);
   if (!in_memory) {
