@@ -1,5 +1,6 @@
 #include "runtime/group/group.h"
 
+#include <algorithm>
 #include <functional>
 #include <utility>
 #include <vector>
@@ -183,6 +184,7 @@ absl::Status Group::StartPeers() {
   peers.hello_timeout_micros = options_.hello_timeout_micros;
   peers.silence_micros = options_.driver.election_timeout_micros;
   peers.ping_micros = peers.silence_micros / 4;
+  peers.notice_delay_micros = std::min(peers.notice_delay_micros, options_.driver.heartbeat_micros / 10);
   peers_ = std::make_unique<Peers>(host_.scheduler, host_.entropy, parts_->network, peers, relay_.get());
   transport_ = peers_.get();
   for (const auto& [peer, address] : options_.addresses) {

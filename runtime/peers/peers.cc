@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "runtime/codec/message_codec.h"
 #include "runtime/little_endian.h"
+#include "runtime/peers/notice_buffer.h"
 #include "runtime/peers/outgoing.h"
 
 namespace lockstep::runtime {
@@ -35,6 +36,7 @@ struct Peers::Peer {
   // The chunk of a snapshot that was sent last, and its group.
   std::pair<uint64_t, InstallSnapshot> chunk;
   uint64_t received_bytes = 0;
+  std::unique_ptr<NoticeBuffer> notices;  // The first message creates it.
 };
 
 // A connection that another node made to this one.
@@ -240,6 +242,7 @@ void Peers::Send(Envelope envelope) {
   const NodeId dest = envelope.message.dest;
   const auto at = peers_.find(dest);
   if (at == peers_.end()) return LoseContact(dest);
+  if (NoticesTo(dest, *at->second).Hold(envelope)) return;
   const Channel channel =
       std::holds_alternative<InstallSnapshot>(envelope.message.body) ? Channel::kSnapshots : Channel::kMessages;
   const bool urgent = IsUrgent(envelope.message);
@@ -251,6 +254,16 @@ void Peers::Send(Envelope envelope) {
     at->second->chunk = std::move(sent);
   }
   outgoing.Send(EncodeMessage(envelope), urgent);
+}
+
+NoticeBuffer& Peers::NoticesTo(NodeId dest, Peer& peer) {
+  if (peer.notices == nullptr) {
+    peer.notices = std::make_unique<NoticeBuffer>(
+        scheduler_, options_.notice_delay_micros, [this, dest, &peer](const Envelope& notice) {
+          ChannelTo(dest, peer, Channel::kMessages).Send(EncodeMessage(notice), IsUrgent(notice.message));
+        });
+  }
+  return *peer.notices;
 }
 
 bool Peers::IsWritable(NodeId dest, Channel channel) const {
@@ -328,6 +341,8 @@ void Peers::SendNote(uint64_t group, Topic topic, NodeId dest, std::string_view 
                                                  options_.frames.header_bytes_max - sizeof group, " can be")));
   }
   if (at == peers_.end()) return;
+  // A note may answer a forwarded write, whose commit the follower should know before it answers its client.
+  if (at->second->notices != nullptr) at->second->notices->Flush();
   std::vector<SharedBytes> parts = {EncodeFrameHead(FrameKind::kNote, header, group == 0 ? 0 : kNoteLabelBytes)};
   if (group != 0) {
     std::string label;
@@ -378,7 +393,7 @@ void Peers::LoseContact(NodeId peer) {
   for (const auto& [group, receiver] : receivers_) receiver->LoseContact(peer);
 }
 
-void Peers::Deliver(Envelope envelope) {
+void Peers::Deliver(Envelope&& envelope) {
   const auto at = receivers_.find(envelope.group);
   if (at != receivers_.end()) at->second->Receive(std::move(envelope));
 }

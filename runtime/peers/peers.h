@@ -32,6 +32,7 @@
 
 namespace lockstep::runtime {
 
+class NoticeBuffer;
 class Outgoing;
 
 struct PeersOptions {
@@ -53,6 +54,9 @@ struct PeersOptions {
   int64_t ping_micros = 250'000;       // How often a connection is tested ...
   int64_t silence_micros = 1'000'000;  // ... and how long the other side may not answer.
   uint32_t application_version = 0;    // Peers are told this version in each hello (codec/hello.h).
+  // Limits how long a commit notice waits for other traffic to the same peer (notice_buffer.h). An idle follower learns
+  // of a commit this much later. 0 sends every notice at once.
+  int64_t notice_delay_micros = 1'000;
 };
 
 // A program's own state machine states version N as this number plus N, so that it can count from 1 although released
@@ -150,10 +154,11 @@ class Peers final : public GroupTransport {
   struct Peer;
 
   void LoseContact(NodeId peer);
-  void Deliver(Envelope envelope);
+  void Deliver(Envelope&& envelope);
   void DeliverNote(NodeId source, const Frame& frame);
   const ReceiveNote* FindUnlabelledReceiver(uint64_t key) const;
   Outgoing& ChannelTo(NodeId dest, Peer& peer, Channel channel);
+  NoticeBuffer& NoticesTo(NodeId dest, Peer& peer);
   void Accept(std::unique_ptr<Connection> connection);
   void Greet(Incoming* incoming, const Hello& hello);
   absl::Status CheckCertificate(const Incoming& incoming, const Hello& hello) const;
