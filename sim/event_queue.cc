@@ -6,6 +6,7 @@ namespace lockstep::sim {
 
 void EventQueue::Push(QueuedEvent event) {
   event.order = next_order_++;
+  if (event.time == immediate_time_) return immediate_.push_back(event);
   size_t at = heap_.size();
   heap_.push_back(event);
   while (at != 0) {
@@ -18,6 +19,19 @@ void EventQueue::Push(QueuedEvent event) {
 }
 
 QueuedEvent EventQueue::Pop() {
+  if (!IsImmediateFirst()) {
+    if (immediate_.empty()) immediate_time_ = heap_.front().time;
+    return PopHeap();
+  }
+  const QueuedEvent first = immediate_[next_immediate_];
+  if (++next_immediate_ == immediate_.size()) {
+    immediate_.clear();
+    next_immediate_ = 0;
+  }
+  return first;
+}
+
+QueuedEvent EventQueue::PopHeap() {
   const QueuedEvent first = heap_.front();
   const QueuedEvent last = heap_.back();
   heap_.pop_back();
@@ -28,7 +42,7 @@ QueuedEvent EventQueue::Pop() {
     size_t least = child;
     const size_t end = std::min(child + 4, size);
     for (size_t other = child + 1; other < end; ++other) {
-      if (Before(heap_[other], heap_[least])) least = other;
+      least = Before(heap_[other], heap_[least]) ? other : least;
     }
     if (!Before(heap_[least], last)) break;
     heap_[at] = heap_[least];

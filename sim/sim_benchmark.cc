@@ -43,6 +43,24 @@ void BM_Swarm(benchmark::State& state) {
 }
 BENCHMARK(BM_Swarm)->Arg(0)->Arg(3)->Unit(benchmark::kMillisecond);
 
+// Runs the first 200 seeds of a stack of whole nodes that use the memory engine.
+void BM_WholeNodes(benchmark::State& state, Stack stack) {
+  uint64_t seed = 0, steps = 0;
+  for (auto _ : state) {
+    Scenario scenario;
+    do {
+      scenario = DrawScenario(++seed, {.stack = stack});
+    } while (scenario.disk_engine);
+    Choices choices = Choices::Seeded(seed);
+    const RunResult result = Run(scenario, choices);
+    if (result.violation.has_value()) state.SkipWithError(result.violation->evidence.c_str());
+    steps += result.steps;
+  }
+  state.counters["steps/s"] = benchmark::Counter(static_cast<double>(steps), benchmark::Counter::kIsRate);
+}
+BENCHMARK_CAPTURE(BM_WholeNodes, full, Stack::kFull)->Unit(benchmark::kMillisecond)->Iterations(200);
+BENCHMARK_CAPTURE(BM_WholeNodes, service, Stack::kService)->Unit(benchmark::kMillisecond)->Iterations(200);
+
 // All that the clients of a run asked and were told.
 class Conversations : public Observer {
  public:

@@ -1,6 +1,9 @@
 #include "kvsm/model/model.h"
 
 #include <algorithm>
+#include <string_view>
+
+#include "absl/container/flat_hash_map.h"
 
 namespace lockstep::kvsm::model {
 namespace {
@@ -30,11 +33,14 @@ mvccpb::KeyValue Pair(const Change& change) {
 }  // namespace
 
 std::map<std::string, Change> Model::StateAt(int64_t at) const {
-  Keys keys;
+  absl::flat_hash_map<std::string_view, const Change*> last;
   for (const Change& change : changes_) {
     if (change.mod > at) break;
-    keys.erase(change.key);
-    if (change.version > 0) keys.emplace(change.key, change);
+    last[change.key] = &change;
+  }
+  Keys keys;
+  for (const auto& [key, change] : last) {
+    if (change->version > 0) keys.emplace(key, *change);
   }
   return keys;
 }
@@ -239,7 +245,8 @@ Error Model::Range(const etcdserverpb::RangeRequest& request, etcdserverpb::Rang
   if (request.revision() > 0 && request.revision() < compacted_) return Error::kCompacted;
   std::vector<Change> found;
   int64_t count = 0;
-  for (const auto& [key, change] : request.revision() <= 0 ? newest_ : StateAt(request.revision())) {
+  const Keys past = request.revision() <= 0 ? Keys() : StateAt(request.revision());
+  for (const auto& [key, change] : request.revision() <= 0 ? newest_ : past) {
     if (!InRange(key, request.key(), request.range_end())) continue;
     ++count;
     if (request.min_mod_revision() != 0 && change.mod < request.min_mod_revision()) continue;

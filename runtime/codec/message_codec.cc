@@ -1,6 +1,9 @@
 #include "runtime/codec/message_codec.h"
 
+#include <google/protobuf/arena.h>
+
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -12,6 +15,17 @@ namespace lockstep::runtime {
 namespace {
 
 using Header = proto::MessageHeader;
+
+// Keeps a header and its nested messages on the stack. Only an unusually large one allocates memory.
+class StackHeader {
+ public:
+  Header& operator*() { return *header_; }
+
+ private:
+  alignas(uint64_t) std::array<char, 2048> block_;
+  google::protobuf::Arena arena_{block_.data(), block_.size()};
+  Header* const header_ = Header::default_instance().New(&arena_);
+};
 
 // ---- To bytes ------------------------------------------------------------------------------------------
 
@@ -203,7 +217,8 @@ absl::Status TakePayloads(const Header& header, const SharedBytes& bytes, Envelo
 }  // namespace
 
 std::vector<SharedBytes> EncodeMessage(const Envelope& envelope) {
-  Header header;
+  StackHeader storage;
+  Header& header = *storage;
   Put(envelope.message.source, *header.mutable_source());
   Put(envelope.message.dest, *header.mutable_dest());
   header.set_term(envelope.message.term);
@@ -225,16 +240,15 @@ std::vector<SharedBytes> EncodeMessage(const Envelope& envelope) {
 
 absl::StatusOr<Envelope> DecodeMessage(const Frame& frame) {
   LOCKSTEP_CHECK(frame.kind == FrameKind::kMessage);
-  Header header;
+  StackHeader storage;
+  Header& header = *storage;
   if (!header.ParseFromArray(frame.header.data(), static_cast<int>(frame.header.size()))) {
     return Invalid("a message's header is no protobuf of its kind");
   }
   absl::StatusOr<MessageBody> body = TakeBody(header);
   if (!body.ok()) return body.status();
-  Envelope envelope;
-  envelope.group = header.group();
-  envelope.checkpoint_form = header.checkpoint_form();
-  envelope.message = {Take(header.source()), Take(header.dest()), header.term(), *std::move(body)};
+  Envelope envelope{header.group(), {Take(header.source()), Take(header.dest()), header.term(), *std::move(body)}, {}};
+  if (!header.checkpoint_form().empty()) envelope.checkpoint_form = header.checkpoint_form();
   if (absl::Status status = ValidateMessage(envelope.message); !status.ok()) return status;
   if (absl::Status status = TakePayloads(header, frame.payload, envelope); !status.ok()) return status;
   return envelope;

@@ -190,7 +190,7 @@ absl::Status Driver::Begin(const StoredLog& stored) {
 
 // ---- Turns ---------------------------------------------------------------------------------------------
 
-void Driver::Enqueue(Event event, std::vector<Payload> payloads) {
+void Driver::Enqueue(Event&& event, std::vector<Payload> payloads) {
   if (!stopped_.ok()) return;
   // Heartbeats are all that an idle group does, and a task for each would cost a process with many groups more than the
   // step. Without open requests, no caller's callback can run within the transport's call.
@@ -212,6 +212,7 @@ void Driver::ScheduleTurn() {
 
 // The lines with pointers come first, so that what they point to loads together with the rest of this object.
 void Driver::Prefetch() const {
+  if (host_.shared == nullptr) return;  // A process's only group stays in the cache.
   PrefetchObjects(&host_);
   PrefetchLine(&step_observer_);
   PrefetchObjects(&state_);
@@ -267,9 +268,9 @@ void Driver::TimeOut(effect::Timer timer) {
 // Behind what came before them: a leader that is heard after all sets the timer anew, and has been promised that nobody
 // gives up on it so soon.
 void Driver::TakeTimeouts() {
-  const auto take = [this](effect::Timer timer, Event event) {
+  const auto take = [this](effect::Timer timer, auto event) {
     if (stopped_.ok() && std::exchange(timed_out_[static_cast<size_t>(timer)], false))
-      TakeInput({std::move(event), {}});
+      TakeInput({event, {}});
   };
   take(effect::Timer::kElection, input::ElectionTimeout{Lags()});
   take(effect::Timer::kHeartbeat, input::HeartbeatTimeout{});
@@ -294,8 +295,9 @@ void Driver::QueueProposals() {
   inputs_.push_back({std::move(propose), std::move(payloads)});
 }
 
-void Driver::TakeInput(Queued queued) {
-  input_ = {std::move(queued.event), ReadClock()};
+void Driver::TakeInput(Queued&& queued) {
+  input_.now = ReadClock();
+  input_.event = std::move(queued.event);
   const Index last_before = state_.log.last_index();
   if (!std::holds_alternative<input::Propose>(input_.event)) {
     AssignPayloads(std::move(queued.payloads), last_before);

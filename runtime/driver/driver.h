@@ -112,7 +112,7 @@ class Driver final : public Consensus, public MessageReceiver {
   absl::StatusOr<Snapshot> OpenState(const StoredLog& stored, bool& is_there) const;
 
   // driver.cc: turns.
-  void Enqueue(Event event, std::vector<Payload> payloads = {});
+  void Enqueue(Event&& event, std::vector<Payload> payloads = {});
   void ScheduleTurn();
   // Loads the memory that the step of a heartbeat uses.
   void Prefetch() const;
@@ -122,7 +122,7 @@ class Driver final : public Consensus, public MessageReceiver {
   bool Lags() const;
   void ShrinkCache(Index disposable);
   void QueueProposals();
-  void TakeInput(Queued queued);
+  void TakeInput(Queued&& queued);
   void FindCatchUpIndex();
   void AssignPayloads(std::vector<Payload> payloads, Index last_before);
   Now ReadClock() const { return host_.clock.ReadMonotonic(); }

@@ -15,6 +15,11 @@ std::string DirectoryOf(const std::string& path) {
   return slash == std::string::npos ? "" : path.substr(0, slash);
 }
 
+uint64_t DirectoryBit(std::string_view path) {
+  const size_t slash = path.rfind('/');
+  return uint64_t{1} << (std::hash<std::string_view>()(path.substr(0, slash == path.npos ? 0 : slash)) % 64);
+}
+
 bool IsBelow(const std::string& path, const std::string& directory) {
   return path.size() > directory.size() && path[directory.size()] == '/' && path.starts_with(directory);
 }
@@ -157,7 +162,9 @@ uint64_t MemoryDisk::used_bytes() const {
 }
 
 std::shared_ptr<MemoryDisk::Inode> MemoryDisk::DurableInode(const std::string& path) const {
+  const uint64_t bit = DirectoryBit(path);
   for (const NameChange& change : unsynced_names_) {
+    if ((change.directory_bits & bit) == 0) continue;
     for (const auto& [changed, before] : change.before) {
       if (changed == path) return before;
     }
@@ -218,8 +225,9 @@ MemoryDisk MemoryDisk::Durable() const {
 }
 
 void MemoryDisk::ChangeNames(const std::string& directory, const std::vector<std::string>& paths) {
-  NameChange change{directory, {}, {}};
+  NameChange change{directory, {}, {}, 0};
   for (const std::string& path : paths) {
+    change.directory_bits |= DirectoryBit(path);
     const auto at = names_.find(path);
     change.before.emplace_back(path, at == names_.end() ? nullptr : at->second);
   }
@@ -264,7 +272,8 @@ class MemoryFile final : public File {
       for (const auto& [sector, before] : inode_->unsynced) inode_->doubtful.insert(sector);
       return status;
     }
-    std::erase_if(inode_->unsynced, [this](const auto& entry) { return !inode_->doubtful.contains(entry.first); });
+    if (inode_->doubtful.empty()) inode_->unsynced.clear();
+    absl::erase_if(inode_->unsynced, [this](const auto& entry) { return !inode_->doubtful.contains(entry.first); });
     inode_->synced_size = inode_->bytes.size();
     ++files_.disk_.durable_changes_;
     return absl::OkStatus();
@@ -297,9 +306,12 @@ class MemoryFile final : public File {
 
   void Touch(uint64_t sector) {
     inode_->doubtful.erase(sector);
-    const uint64_t offset = sector * kSectorBytes;
-    if (!inode_->unsynced.contains(sector))
-      inode_->unsynced.emplace(sector, inode_->bytes.substr(offset, kSectorBytes));
+    const auto [entry, is_new] = inode_->unsynced.try_emplace(sector);
+    if (!is_new) return;
+    // Readers pad the saved content with zeros, so a sector of zeros, as most are, needs no copy.
+    static constexpr char kZeros[kSectorBytes] = {};
+    const std::string_view before = std::string_view(inode_->bytes).substr(sector * kSectorBytes, kSectorBytes);
+    if (before != std::string_view(kZeros, before.size())) entry->second = before;
   }
 
   MemoryFiles& files_;

@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/btree_map.h"
 #include "runtime/clock.h"
 #include "runtime/files.h"
 
@@ -88,7 +89,7 @@ class MemoryDisk {
   struct Inode {
     std::string bytes;
     uint64_t synced_size = 0;
-    std::map<uint64_t, std::string> unsynced;  // Sector -> its content when it was last vouched for.
+    absl::btree_map<uint64_t, std::string> unsynced;  // Sector -> its content when it was last vouched for.
     std::set<uint64_t> doubtful;               // Those of them that a failed sync had been asked for.
   };
   // A name as it was before a change that is not synced.
@@ -96,6 +97,8 @@ class MemoryDisk {
     std::string directory;
     std::vector<std::pair<std::string, std::shared_ptr<Inode>>> before;  // Null: no such name.
     std::vector<std::pair<std::string, bool>> directories_before;        // The flag is true if the directory existed.
+    // Each path in `before` sets one bit, chosen by its directory, so that searches can skip most changes.
+    uint64_t directory_bits = UINT64_MAX;
   };
 
   void ChangeNames(const std::string& directory, const std::vector<std::string>& paths);

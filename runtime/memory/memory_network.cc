@@ -9,13 +9,26 @@
 #include "absl/strings/str_cat.h"
 
 namespace lockstep::runtime {
+namespace {
+
+template <typename Parts>
+SharedBytes Join(const Parts& parts) {
+  size_t size = 0;
+  for (const SharedBytes& part : parts) size += part.size();
+  std::string joined;
+  joined.reserve(size);
+  for (const SharedBytes& part : parts) joined += part.view();
+  return SharedBytes(std::move(joined));
+}
+
+}  // namespace
 
 // A connection: two sides and what travels to each of them.
 struct MemoryLink {
   struct Side {
     MemoryHost* host = nullptr;            // Null once this side has closed, or its host ended.
     ConnectionHandler* handler = nullptr;  // Null until it is set, and once this side has closed.
-    std::deque<std::string> arriving;      // Written by the other side, oldest first.
+    std::deque<SharedBytes> arriving;      // Written by the other side, oldest first.
     size_t unsent = 0;                     // Bytes written here that have not arrived.
   };
   const uint64_t number = 0;
@@ -40,8 +53,7 @@ class MemoryConnection final : public Connection {
   void SetHandler(ConnectionHandler& handler) override { link_->sides[side_].handler = &handler; }
 
   void Write(std::vector<SharedBytes> parts) override {
-    std::string bytes;
-    for (const SharedBytes& part : parts) bytes += part.view();
+    SharedBytes bytes = parts.size() == 1 ? std::move(parts.front()) : Join(parts);
     MemoryLink::Side& mine = link_->sides[side_];
     MemoryLink::Side& theirs = link_->sides[1 - side_];
     if (link_->cut || mine.host == nullptr || theirs.host == nullptr || bytes.empty()) return;
@@ -105,10 +117,6 @@ MemoryHost::~MemoryHost() {
   }
 }
 
-void MemoryHost::RunAfter(int64_t delay_micros, Task task) {
-  scheduler_.RunAfter(delay_micros, lifetime_.Guard([task = std::move(task)] { task(); }));
-}
-
 std::unique_ptr<Connection> MemoryHost::Connect(const std::string& address, ConnectionHandler& handler) {
   auto link = std::make_shared<MemoryLink>(MemoryLink{network_.next_link_++, {}, false});
   link->sides[0] = {this, &handler, {}, 0};
@@ -148,7 +156,7 @@ absl::StatusOr<std::unique_ptr<Listener>> MemoryHost::Listen(const std::string& 
 void MemoryHost::Deliver(const std::shared_ptr<MemoryLink>& link, size_t to) {
   MemoryLink::Side& side = link->sides[to];
   if (side.arriving.empty() || side.host == nullptr) return;
-  std::string bytes = std::move(side.arriving.front());
+  SharedBytes bytes = std::move(side.arriving.front());
   side.arriving.pop_front();
   MemoryLink::Side& from = link->sides[1 - to];
   LinkFaults& faults = side.host->network_.faults_;
@@ -156,11 +164,12 @@ void MemoryHost::Deliver(const std::shared_ptr<MemoryLink>& link, size_t to) {
     return side.host->Cut(link, absl::UnavailableError("the network is cut"));
   }
   if (!side.arriving.empty() && faults.Joins()) {
-    for (const std::string& more : side.arriving) bytes += more;
+    side.arriving.push_front(std::move(bytes));
+    bytes = Join(side.arriving);
     side.arriving.clear();
   }
   from.unsent -= bytes.size();
-  std::string_view left = bytes;
+  std::string_view left = bytes.view();
   while (!left.empty() && !link->cut && side.handler != nullptr) {
     const std::span<char> space = side.handler->SpaceForBytes();
     const size_t piece = std::max<size_t>(1, faults.PieceBytes(left.size()));

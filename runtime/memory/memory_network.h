@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "runtime/clock.h"
 #include "runtime/lifetime.h"
@@ -75,7 +76,10 @@ class MemoryHost final : public Network {
   friend class MemoryConnection;
 
   // Runs `task` on this host's scheduler, unless the host has ended before.
-  void RunAfter(int64_t delay_micros, Task task);
+  template <typename Function>
+  void RunAfter(int64_t delay_micros, Function task) {
+    scheduler_.RunAfter(delay_micros, lifetime_.Guard(std::move(task)));
+  }
   void Meet(const std::shared_ptr<MemoryLink>& link, const std::string& address);
   static void Deliver(const std::shared_ptr<MemoryLink>& link, size_t to);
   static void Break(const std::shared_ptr<MemoryLink>& link, int64_t delay_micros, const absl::Status& why);

@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "runtime/group/group.h"
 #include "runtime/memory/memory_clock.h"
 #include "runtime/memory/memory_files.h"
@@ -175,7 +176,7 @@ class StackNode final : public Server, private runtime::NodeObserver {
 
   // node_events.cc: the event loop.
   // Runs code of the node. If that ends its process (ProcessExit), the node has stopped, and Settle must follow.
-  void RunNodeCode(const std::function<void()>& code);
+  void RunNodeCode(absl::FunctionRef<void()> code);
   void RunTask(const QueuedEvent& event);
   // Between two calls of a task: others may go on before this node does.
   void MayStandStill(uint32_t weight = 1);

@@ -39,7 +39,7 @@ void StackNode::Handle(const QueuedEvent& event) {
   if (runs() && (stopped_ || faults_.dying())) Settle();
 }
 
-void StackNode::RunNodeCode(const std::function<void()>& code) {
+void StackNode::RunNodeCode(absl::FunctionRef<void()> code) {
   try {
     code();
   } catch (const ProcessExit& exit) {

@@ -121,6 +121,10 @@ lockstep_library(lockstep.runtime.driver.main.group
     lockstep.core.start lockstep.core.step lockstep.core.types lockstep.runtime.codec.main.group
     lockstep.runtime.crc32c lockstep.runtime.files lockstep.runtime.machine.sessions
     lockstep.runtime.storage.blobs.data_log lockstep.runtime.storage.snapshots.main.group)
+lockstep_library(lockstep.runtime.peers.notice_buffer
+  DIRECTORY runtime/peers
+  SOURCES notice_buffer.cc
+  LINKS lockstep.core.message lockstep.core.types lockstep.runtime.crc32c)
 lockstep_library(lockstep.runtime.peers.outgoing
   DIRECTORY runtime/peers
   SOURCES outgoing.cc
@@ -129,7 +133,8 @@ lockstep_library(lockstep.runtime.peers.peers
   DIRECTORY runtime/peers
   SOURCES peers.cc
   LINKS absl::status absl::statusor absl::strings lockstep.core.message lockstep.core.types
-    lockstep.runtime.codec.main.group lockstep.runtime.crc32c lockstep.runtime.peers.outgoing)
+    lockstep.runtime.codec.main.group lockstep.runtime.crc32c lockstep.runtime.peers.notice_buffer
+    lockstep.runtime.peers.outgoing)
 lockstep_library(lockstep.runtime.group.bootstrap.main.group
   DIRECTORY runtime/group/bootstrap
   SOURCES founding.cc founding_text.cc founder.cc acknowledged_position.cc rollback_detector.cc
@@ -323,9 +328,9 @@ lockstep_component(groups
   LINKS Lockstep::node lockstep.runtime.node.multi.main.group)
 lockstep_library(lockstep.runtime.rocks.main.group
   DIRECTORY runtime/rocks
-  SOURCES storage_environment.cc state_copy.cc state_folders.cc deferring_file_system.cc rocksdb_options.cc
-    state_files.cc state_files_writes.cc verifying_file_system.cc sorted_files.cc disk_tables.cc
-  PARTS 2
+  SOURCES storage_environment.cc state_copy.cc state_folders.cc deferring_file_system.cc options_file_system.cc
+    rocksdb_options.cc state_files.cc state_files_writes.cc verifying_file_system.cc sorted_files.cc disk_tables.cc
+  PARTS 3
   LINKS absl::function_ref absl::status absl::statusor lockstep.core.check lockstep.core.effect lockstep.core.log
     lockstep.core.message lockstep.core.options lockstep.core.types lockstep.runtime.crc32c lockstep.runtime.files
     pkg:rocksdb)
@@ -670,7 +675,8 @@ lockstep_library(lockstep.runtime.memory.main.group
   DIRECTORY runtime/memory
   SOURCES memory_clock.cc memory_files.cc memory_network.cc
   PARTS 1
-  LINKS absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.types lockstep.runtime.files)
+  LINKS absl::btree absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.types
+    lockstep.runtime.files)
 lockstep_library(lockstep.runtime.machine.file_machine
   DIRECTORY runtime/machine
   SOURCES file_machine.cc
@@ -712,7 +718,7 @@ lockstep_library(lockstep.sim.full.main.group
 lockstep_library(lockstep.kvsm.model.model
   DIRECTORY kvsm/model
   SOURCES model.cc users.cc
-  LINKS lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.main.group)
+  LINKS absl::flat_hash_map lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.main.group)
 lockstep_library(lockstep.kvsm.memory.poisoning_engine
   DIRECTORY kvsm/memory
   SOURCES poisoning_engine.cc
@@ -866,9 +872,10 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     runtime/objects/reclaimer.cc runtime/objects/reclaimer.h runtime/objects/replica_host.h
     runtime/objects/scrubber.cc runtime/objects/scrubber.h runtime/objects/space_guard.cc
     runtime/objects/space_guard.h runtime/objects/state_encoding.cc runtime/peers/group_transport.h
-    runtime/peers/outgoing.cc runtime/peers/outgoing.h runtime/peers/peers.cc runtime/peers/peers.h
-    runtime/peers/topic.h runtime/rocks/background_work.h runtime/rocks/deferring_file_system.cc
-    runtime/rocks/deferring_file_system.h runtime/rocks/disk_tables.cc runtime/rocks/disk_tables.h
+    runtime/peers/notice_buffer.cc runtime/peers/notice_buffer.h runtime/peers/outgoing.cc runtime/peers/outgoing.h
+    runtime/peers/peers.cc runtime/peers/peers.h runtime/peers/topic.h runtime/rocks/background_work.h
+    runtime/rocks/deferring_file_system.cc runtime/rocks/deferring_file_system.h runtime/rocks/disk_tables.cc
+    runtime/rocks/disk_tables.h runtime/rocks/options_file_system.cc runtime/rocks/options_file_system.h
     runtime/rocks/rocksdb_options.cc runtime/rocks/rocksdb_options.h runtime/rocks/rocksdb_versions.h
     runtime/rocks/sorted_files.cc runtime/rocks/sorted_files.h runtime/rocks/state_copy.cc runtime/rocks/state_copy.h
     runtime/rocks/state_files.cc runtime/rocks/state_files.h runtime/rocks/state_files_writes.cc
