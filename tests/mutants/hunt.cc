@@ -3,6 +3,7 @@
 //     hunt PATCH               each "caught by" line of the patch must come true: the test of one mutant
 //     hunt --matrix PATCH      every layer with its full budget: one row of the zoo's table
 //     hunt --matrix --from=SEED PATCH     the same with other seeds
+//     hunt --time [--from=SEED] PATCH     prints what whole nodes spend until a check fails
 //
 // Exit status: 0 if all is as the patch says, 1 if not, 2 for a patch that cannot be read.
 #include <algorithm>
@@ -156,13 +157,26 @@ int PrintRow(const Header& header, uint64_t first_seed) {
   return as_said ? 0 : 1;
 }
 
+// Prints the id, the property, the seeds and the CPU seconds, separated by tabs. A miss has an empty property.
+int PrintTime(const Header& header, uint64_t first_seed) {
+  const Catch caught = Pursue({.layer = header.runs == Layer::kSimulation ? Layer::kFullStack : header.runs,
+                               .budget = UINT32_MAX,
+                               .first_seed = first_seed,
+                               .seconds_max = kVerifySecondsMax,
+                               .disk_engine = header.disk_engine});
+  std::printf("%s%s\n", header.id.c_str(), Cell(caught.property, caught.spent, caught.seconds).c_str());
+  return 0;
+}
+
 int Main(const std::vector<std::string>& arguments) {
-  bool matrix = false;
+  bool matrix = false, time = false;
   uint64_t first_seed = 1;
   std::string path;
   for (absl::string_view argument : arguments) {
     if (argument == "--matrix") {
       matrix = true;
+    } else if (argument == "--time") {
+      time = true;
     } else if (absl::ConsumePrefix(&argument, "--from=")) {
       if (!absl::SimpleAtoi(argument, &first_seed)) first_seed = 0;
     } else {
@@ -171,7 +185,7 @@ int Main(const std::vector<std::string>& arguments) {
   }
   std::ifstream file(path);
   if (!file || first_seed == 0) {
-    std::fprintf(stderr, "usage: hunt [--matrix [--from=SEED]] PATCH\n");
+    std::fprintf(stderr, "usage: hunt [--matrix|--time [--from=SEED]] PATCH\n");
     return 2;
   }
   const std::string patch{std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
@@ -180,6 +194,7 @@ int Main(const std::vector<std::string>& arguments) {
     std::fprintf(stderr, "%s: %s\n", path.c_str(), std::string(header.status().message()).c_str());
     return 2;
   }
+  if (time) return PrintTime(*header, first_seed);
   return matrix ? PrintRow(*header, first_seed) : Verify(*header);
 }
 
