@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
 # Builds the simulator with profile-guided and link-time optimization, for `./run fuzz --optimized`. It needs g++.
 #
-#   optimize.sh OUTPUT TARGET [BAZEL_OPTION...]
+#   optimize.sh OUTPUT SIMULATOR [BAZEL_OPTION...]
 #
-# The script builds an instrumented simulator, runs seeds of every stack to collect a profile, and then builds TARGET
-# with that profile as OUTPUT. Assertions and all checks stay on.
+# SIMULATOR is //cli:lockstep-fuzz or //cli:lockstep-fuzz-nodes. The script builds it with instrumentation, runs seeds of
+# each of its stacks to collect a profile, and builds it again with that profile, as OUTPUT. All checks stay on. If TARGET
+# is set, the second build makes that program instead, for example //sim:sim_benchmark.
 set -euo pipefail
 shopt -s inherit_errexit
-output="$(readlink -m "${1:?usage: optimize.sh OUTPUT TARGET [BAZEL_OPTION...]}")"
-target="${2:?the target is missing}"
+output="$(readlink -m "${1:?usage: optimize.sh OUTPUT SIMULATOR [BAZEL_OPTION...]}")"
+simulator="${2:?the simulator is missing}"
 options=("${@:3}")
 cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.."
 
@@ -16,7 +17,8 @@ base="$HOME/.cache/lockstep-bazel-optimized"
 hot='^//(client|core|kvsm|runtime|server|sim|spec)[/:]'
 # The profile is valid only for the code that was measured, so both builds use the same options otherwise.
 common=-fomit-frame-pointer
-declare -A training_seeds=([core]=400 [full]=400 [service]=300 [member]=60 [multi]=60)
+declare -A training_seeds=([core]=400 [full]=400 [service]=300)
+if [[ $simulator == //cli:lockstep-fuzz ]]; then training_seeds+=([member]=150 [multi]=150); fi
 
 # Builds the target $1 with the remaining options, and prints the path of the program.
 build() {
@@ -28,7 +30,7 @@ build() {
 
 # Bazel does not track the profile. Its directory is therefore named after the instrumented program, and is part of the
 # compiler's command line, so that a new profile makes Bazel compile again.
-instrumented="$(build //cli:lockstep-fuzz "--per_file_copt=$hot@$common,-fprofile-generate=/profile" --linkopt=-fprofile-generate)"
+instrumented="$(build "$simulator" "--per_file_copt=$hot@$common,-fprofile-generate=/profile" --linkopt=-fprofile-generate)"
 profile="$base.profiles/$(cksum <"$instrumented" | tr ' ' -)"
 if [[ ! -d $profile ]]; then
   rm -rf "$base.profiles"
@@ -40,6 +42,7 @@ if [[ ! -d $profile ]]; then
   done
   mv "$profile.new" "$profile"
 fi
-optimized="$(build "$target" "--per_file_copt=$hot@$common,-flto,-fprofile-use=$profile,-fprofile-correction,-Wno-missing-profile" \
+optimized="$(build "${TARGET:-$simulator}" \
+  "--per_file_copt=$hot@$common,-flto,-fprofile-use=$profile,-fprofile-correction,-Wno-missing-profile" \
   "--linkopt=-flto=$(nproc)" --linkopt=-O2)"
 cp -f "$optimized" "$output"

@@ -1,0 +1,5 @@
+// This program fuzzes the stacks `core`, `full` and `service`.
+#include "cli/fuzz_program.h"
+#include "sim/disk_runner.h"
+
+int main(int argc, char** argv) { return lockstep::cli::RunFuzzProgram(lockstep::sim::RunWithDiskEngine, argc, argv); }

@@ -1,0 +1,29 @@
+// This header has the body of the programs that offer only the verb `fuzz`. They exist so that `./run fuzz` need not
+// build the other verbs, or the stacks that it does not run.
+#ifndef LOCKSTEP_CLI_FUZZ_PROGRAM_H_
+#define LOCKSTEP_CLI_FUZZ_PROGRAM_H_
+
+#include <cstdio>
+#include <exception>
+
+#include "cli/program.h"
+#include "cli/verbs.h"
+
+namespace lockstep::cli {
+
+// Runs the command line `PROGRAM fuzz OPTION...` with the runner `run`, and returns the exit status.
+template <typename Run>
+int RunFuzzProgram(Run run, int argc, char** argv) {
+  try {
+    Program program = Lockstep();
+    program.recorder.run = run;
+    return RunFuzz(program, argc - 1, argv + 1);
+  } catch (const std::exception& error) {
+    std::fprintf(stderr, "lockstep: %s\n", error.what());
+    return 2;
+  }
+}
+
+}  // namespace lockstep::cli
+
+#endif  // LOCKSTEP_CLI_FUZZ_PROGRAM_H_
