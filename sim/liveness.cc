@@ -220,6 +220,9 @@ std::string Simulation::NotHandedOver() {
   const Server* leader = Leader();
   const NodeId target = servers_[target_ - 1].id();
   if (leader != nullptr && leader->id() == target) return "";
+  // A leader that has lost its lease hands over by itself, perhaps to a server that is cut off from the target.
+  if (leader != nullptr && wires_.cut().contains(leader->id().number, target_)) return "";
+  if (leader != nullptr && wires_.cut().contains(target_, leader->id().number)) return "";
   if (leader != nullptr) servers_[leader->id().number - 1].Operate(input::TransferLeadership{0, target});
   return "leadership has not been handed to node " + ToString(target) + ", a healthy voter";
 }
