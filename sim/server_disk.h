@@ -27,8 +27,8 @@ struct ServerDisk {
   // Returns true once the process has ended. From then on the engine uses neither the disk, the faults nor the
   // scheduler, and its file operations fail.
   std::function<bool()> ended;
-  // Ends the process, so that `ended` returns true. The engine calls it if a thread blocks on a full disk, because
-  // simulated time cannot pass within the call.
+  // Ends the process, so that `ended` returns true. The engine calls it if a write blocks on a full disk. That wait
+  // would never end, because simulated time stands still until the engine returns.
   std::function<void()> kill;
 };
 

@@ -69,7 +69,7 @@ class Contender final : public Activity, public std::enable_shared_from_this<Con
   int64_t expiry_micros_ = 0;
   std::shared_ptr<LeaseKeeper> keeper_;
   std::shared_ptr<WatchStream> watch_;
-  runtime::Lifetime lease_lifetime_;  // Guards the callbacks that concern the current lease.
+  runtime::Lifetime lease_lifetime_;  // Disables the current lease's callbacks when that lease is given up.
   runtime::Lifetime watch_lifetime_;
   runtime::Timer deadline_timer_;
 };

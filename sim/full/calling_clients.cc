@@ -55,7 +55,7 @@ class ClientScheduler final : public runtime::Scheduler {
   std::vector<runtime::TaskId> due_;
 };
 
-// ClientNetwork resolves the alias under which a server may announce its client port.
+// A server may advertise its client address with a suffix. ClientNetwork removes that suffix before it connects.
 class ClientNetwork final : public runtime::Network {
  public:
   ClientNetwork(World& world, runtime::Network& inner) : world_(world), inner_(inner) {}

@@ -141,7 +141,8 @@ for release in "$first" "$second"; do
 done
 roll 'upgraded again' "$current" 3
 
-# Under the released daemons, m3 skips every authenticated write. The upgrade must detect that divergence.
+# m3 runs the first release, which skips the authenticated writes that the second release accepts. The upgraded cluster
+# must detect that divergence.
 begin already-diverged "$first"
 roll 'second release' "$second" 1 2
 replace 3 "$first"

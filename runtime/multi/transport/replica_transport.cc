@@ -173,8 +173,8 @@ absl::Status ReplicaTransport::DeliverMessage(Route& route, const TransportRecor
 absl::Status ReplicaTransport::DeliverNote(const TransportRecord& record) {
   const absl::StatusOr<DecodedNote> note = DecodeNoteRecord(record);
   if (!note.ok()) return note.status();
-  // Notes count as catch-up progress, because a state machine that installs a snapshot may fetch its data in notes
-  // while the core reports nothing.
+  // These messages outside Raft count as catch-up progress, because a state machine that installs a snapshot may use
+  // them to fetch its data while the core reports nothing.
   if (note->topic == Topic::kMachine || note->topic == Topic::kApplication) RecordProgress();
   const auto at = note_receivers_.find(note->topic);
   if (at != note_receivers_.end()) at->second(record.label.source, note->bytes);

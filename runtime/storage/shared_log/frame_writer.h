@@ -49,7 +49,8 @@ class FrameWriter {
   // Requires: the frame fits, and no write is pending.
   using Done = std::function<void(const absl::StatusOr<LogAddress>&)>;
   void Write(std::span<const GroupRecord> records, uint32_t first_segment, Done done);
-  // Writes an empty frame, without a sync, as proof that the last frame is durable. Requires: no write is pending.
+  // Writes an empty frame without syncing it. If recovery finds this frame, it knows that the preceding one was synced.
+  // Requires: no write is pending.
   void Mark();
 
   // Returns the segments from the first needed one to the one before the pool's next.

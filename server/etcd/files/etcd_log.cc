@@ -102,8 +102,8 @@ absl::Status EtcdLog::TakeEntry(const proto::EtcdLogRecord& record) {
   proto::EtcdEntry entry;
   if (!entry.ParseFromString(record.data())) return absl::DataLossError("the entry cannot be parsed");
   if (entry.index() <= after_) {
-    // The database has applied this index, so the entry is not collected. It still truncates the entries that were
-    // written before it.
+    // The database already contains this entry, so the result omits it. The entries read so far have higher indexes,
+    // which means that this one overwrote them.
     entries_.clear();
     return absl::OkStatus();
   }
