@@ -42,7 +42,8 @@ if [[ ! -d $profile ]]; then
   done
   mv "$profile.new" "$profile"
 fi
+# Without -u, gold does not link the part of libgcc that detects the CRC instructions.
 optimized="$(build "${TARGET:-$simulator}" \
   "--per_file_copt=$hot@$common,-flto,-fprofile-use=$profile,-fprofile-correction,-Wno-missing-profile" \
-  "--linkopt=-flto=$(nproc)" --linkopt=-O2)"
+  "--linkopt=-flto=$(nproc)" --linkopt=-O2 --linkopt=-Wl,-u,__cpu_model)"
 cp -f "$optimized" "$output"
