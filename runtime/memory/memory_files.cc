@@ -58,15 +58,11 @@ void MemoryDisk::Crash(const Keep& keep) {
   ++durable_changes_;
   // Names: of each directory the first few changes are there, the others never happened.
   std::set<std::string> cut;
-  size_t kept = 0;
   std::vector<NameChange> lost;
   for (NameChange& change : unsynced_names_) {
-    if (!cut.contains(change.directory) && keep()) {
-      ++kept;
-    } else {
-      cut.insert(change.directory);
-      lost.push_back(std::move(change));
-    }
+    if (!cut.contains(change.directory) && keep()) continue;
+    cut.insert(change.directory);
+    lost.push_back(std::move(change));
   }
   for (auto change = lost.rbegin(); change != lost.rend(); ++change) Revert(*change);
   unsynced_names_.clear();

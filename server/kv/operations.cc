@@ -27,7 +27,7 @@ void Invoke(Caller& caller, const Method& method, const google::protobuf::Messag
         if (!failure.status.ok()) return done(failure);
         Response response;
         if (response.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return done(decode(response));
-        done(Failure{absl::InternalError("the server's response is no " + response.GetTypeName()),
+        done(Failure{absl::InternalError("the server's response is no " + std::string(response.GetTypeName())),
                      reads ? Outcome::kRefused : Outcome::kUnknown});
       });
 }

@@ -67,7 +67,7 @@ std::string LargeToJson(const Descriptor* type, const std::string& bytes,
   json.reserve(EstimateJsonBytes(type, input) + kWrapperBytes);
   const std::unique_ptr<google::protobuf::util::TypeResolver> resolver(
       google::protobuf::util::NewTypeResolverForDescriptorPool("type.googleapis.com", type->file()->pool()));
-  const std::string url = "type.googleapis.com/" + type->full_name();
+  const std::string url = "type.googleapis.com/" + std::string(type->full_name());
   if (!google::protobuf::util::BinaryToJsonString(resolver.get(), url, bytes, &json, options).ok()) return "{}";
   return json;
 }

@@ -98,7 +98,7 @@ void ServiceContext::Reply(RpcCall& call, int64_t revision, kvsm::Encoded body) 
 
 bool ParseRequest(std::string_view bytes, google::protobuf::MessageLite& request, RpcCall& call) {
   if (request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return true;
-  call.Finish({RpcCode::kInternal, "grpc: the request is no " + request.GetTypeName()});
+  call.Finish({RpcCode::kInternal, "grpc: the request is no " + std::string(request.GetTypeName())});
   return false;
 }
 
