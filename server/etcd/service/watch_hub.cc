@@ -143,7 +143,7 @@ bool WatchHub::BeginPass() {
   const bool has_past = !behind_.empty() && (wants_past_ || compacted != compacted_);
   const bool has_news = now > told_;
   if (!has_past && !has_news) return false;
-  pass_.emplace();
+  pass_.emplace(Pass{});
   pass_->is_past = was_past_ = has_past && (!has_news || !was_past_);
   if (pass_->is_past) {
     ++passes_;
