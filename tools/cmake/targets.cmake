@@ -1256,8 +1256,8 @@ lockstep_library(lockstep.sim.rocks.main.group
   SOURCES fiber.cc rocksdb_hooks.cc simulated_environment.cc simulated_file_system.cc simulated_threads.cc
     disk_tables_options.cc
   PARTS 1
-  LINKS absl::function_ref absl::status lockstep.core.check lockstep.core.types lockstep.runtime.memory.main.group
-    lockstep.runtime.rocks.main.group lockstep.sim.full.main.group pkg:rocksdb)
+  LINKS -ldl absl::function_ref absl::status lockstep.core.check lockstep.core.types
+    lockstep.runtime.memory.main.group lockstep.runtime.rocks.main.group lockstep.sim.full.main.group pkg:rocksdb)
 lockstep_component(sim_disk
   LINKS Lockstep::disk Lockstep::sim lockstep.sim.rocks.main.group)
 lockstep_protos(lockstep.spec.linearizability.format.history_proto
