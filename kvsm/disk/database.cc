@@ -146,6 +146,8 @@ bool DiskDatabase::ReadValue(StateNumber state, const rocksdb::Snapshot* snapsho
     bool is_in_memory = false;
     // KeyMayExist also sets `is_in_memory` when it knows that the key is absent, so both results are checked.
     if (!db_->KeyMayExist(options, changes_, place, space.GetSelf(), &is_in_memory) || !is_in_memory) return false;
+    // RocksDB 11 may leave the flag set although it would have had to read a file. No stored change is empty.
+    if (space.GetSelf()->empty()) return false;
     space.PinSelf();
   }
   VersionView change;
