@@ -46,10 +46,10 @@ absl::StatusOr<Script> ScheduleOf(uint64_t seed) {
   return ParseScript(ToString(written->script), "schedule");
 }
 
-// In these runs, members crash several times per second, and each crash loses their last steps. A few schedules
-// therefore have a different outcome, and are not exported.
+// In these runs, members crash several times per second, and each crash loses their last steps. About one
+// schedule in nine therefore has a different outcome, and is not exported.
 TEST(ScheduleTest, WhatHappenedPlaysInTheSimulator) {
-  constexpr int kSeeds = 10;
+  constexpr int kSeeds = 40;
   int written = 0;
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     const absl::StatusOr<Script> script = ScheduleOf(seed);
@@ -64,7 +64,7 @@ TEST(ScheduleTest, WhatHappenedPlaysInTheSimulator) {
     EXPECT_FALSE(result->violation.has_value());
     ++written;
   }
-  EXPECT_GE(written, kSeeds - 1);
+  EXPECT_GE(written, kSeeds * 3 / 4);
 }
 
 }  // namespace
