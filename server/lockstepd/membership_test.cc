@@ -169,6 +169,22 @@ TEST(MembershipTest, AJoiningMemberIsIdentifiedByItsUrls) {
   EXPECT_NE(RecordOfJoining(settings, page).status().message().find("etcdctl member add m3"), std::string::npos);
 }
 
+// A member that is replaying its log lists an earlier owner of the URL as one that has yet to start.
+TEST(MembershipTest, AJoiningMemberTakesNoIdFromAnOutdatedPage) {
+  const Settings settings = SettingsOf("m3", true);
+  const MembersPage started = PageOfFounders(settings);
+  MembersPage outdated = started, removed = started, replaced = started;
+  outdated.members[2].client_urls.clear();
+  removed.members.pop_back();
+  removed.last_number = 3;
+  replaced.members[2] = {.id = 4, .peer_urls = {"http://localhost:3"}};
+  EXPECT_EQ(RecordOfJoining(settings, std::vector{outdated, replaced}).value().self, (NodeId{4, 0}));
+  EXPECT_FALSE(RecordOfJoining(settings, std::vector{outdated, removed}).ok());
+  EXPECT_FALSE(RecordOfJoining(settings, std::vector{outdated, started}).ok());
+  // A page that predates the addition is no obstacle.
+  EXPECT_EQ(RecordOfJoining(settings, std::vector{removed, replaced}).value().self, (NodeId{4, 0}));
+}
+
 TEST(MembershipTest, ARecordIsReadAsItWasWritten) {
   Process process;
   const std::string folder = testing::TempDir() + "/member";

@@ -66,9 +66,8 @@ void Introduction::DecideAsFounder() {
 }
 
 void Introduction::DecideAsJoiner() {
-  // A member that does not list this one may only be lagging.
-  for (const MembersPage& page : pages_) {
-    const auto record = RecordOfJoining(settings_, page);
+  if (!pages_.empty()) {
+    const auto record = RecordOfJoining(settings_, pages_);
     if (record.ok()) return Finish(record);
     last_refusal_ = record.status();
   }

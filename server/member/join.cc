@@ -94,6 +94,24 @@ absl::StatusOr<MemberRecord> RecordOfJoining(const Settings& settings, const Mem
                                                     " --peer-urls=", absl::StrJoin(settings.peer_urls, ","), ")"));
 }
 
+absl::StatusOr<MemberRecord> RecordOfJoining(const Settings& settings, const std::vector<MembersPage>& pages) {
+  const auto is_used = [&pages](uint64_t cluster, uint64_t id) {
+    return std::ranges::any_of(pages, [&](const MembersPage& page) {
+      if (page.cluster_id != cluster) return false;
+      const auto listed = std::ranges::find(page.members, id, &ListedMember::id);
+      return listed == page.members.end() ? ShowsRemoval(page, id) : !listed->client_urls.empty();
+    });
+  };
+  absl::Status refusal;
+  for (const MembersPage& page : pages) {
+    auto record = RecordOfJoining(settings, page);
+    if (record.ok() && !is_used(record->cluster_id, MemberOf(record->self))) return record;
+    if (!record.ok()) refusal = record.status();
+  }
+  if (!refusal.ok()) return refusal;
+  return absl::FailedPreconditionError("the members disagree about who has these peer URLs: try again in a moment");
+}
+
 absl::Status CheckNotBootstrapped(const Settings& settings, const MembersPage& page) {
   if (page.cluster_id != FoundedClusterId(settings)) return absl::OkStatus();
   const uint64_t self = kvsm::MemberId(RecordOfFounding(settings).self.number, 0);

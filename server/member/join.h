@@ -29,6 +29,9 @@ Configuration FoundingConfiguration(const Settings& settings, const MemberRecord
 // Which of the members that `page` lists has this one's peer URLs: who it is to be.
 // Errors: FailedPrecondition with what to do.
 absl::StatusOr<MemberRecord> RecordOfJoining(const Settings& settings, const MembersPage& page);
+// Does the same with the pages of several members. Some may be outdated, so it takes no id that another page shows as
+// removed or already started. Requires: `pages` is not empty.
+absl::StatusOr<MemberRecord> RecordOfJoining(const Settings& settings, const std::vector<MembersPage>& pages);
 MemberRecord RecordOfFounding(const Settings& settings);
 // Errors: FailedPrecondition if `page`, another member's, says that this founder has been there before: its files are
 // lost, and it may have voted.

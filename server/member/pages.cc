@@ -1,5 +1,6 @@
 #include "server/member/pages.h"
 
+#include <algorithm>
 #include <iterator>
 #include <string>
 #include <string_view>
@@ -31,6 +32,17 @@ void KeepRequesterIfNeeded(const State& state, const std::string& query, Members
     page.members.emplace_back().id = requester;
 }
 
+// While a restarted node replays its log, its table can list a removed member as one that has yet to start. The log's
+// configurations already show the removal. Without peer URLs, no joining member can take that id.
+void HideUrlsOfRemovedMembers(const Log& log, MembersPage& page) {
+  for (ListedMember& member : page.members) {
+    const auto has_it = [&member](const ConfigurationEntry& entry) {
+      return entry.configuration.IsMember(NodeOf(member.id));
+    };
+    if (!has_it(log.configuration()) && std::ranges::any_of(log.configurations(), has_it)) member.peer_urls.clear();
+  }
+}
+
 }  // namespace
 
 // A single member that has added a second voter and then restarted cannot replay its log without that voter, which in
@@ -41,6 +53,7 @@ void KeepRequesterIfNeeded(const State& state, const std::string& query, Members
 MembersPage Pages::ListMembers() const {
   MembersPage page = book_.ListMembers();
   const Log& log = node_.state().log;
+  HideUrlsOfRemovedMembers(log, page);
   const ConfigurationEntry& entry = log.configuration();
   const MemberRecord& record = book_.record();
   const NodeSet members = entry.configuration.Members();
