@@ -24,7 +24,7 @@ def _precompiled_header_impl(ctx):
             output_file = compiled.path,
             quote_include_directories = depset(["."]),
             # The header works only with the options that it was compiled with, and -Wpedantic changes predefined macros.
-            user_compile_flags = ctx.fragments.cpp.copts + ctx.fragments.cpp.cxxopts + ["-Wpedantic"],
+            user_compile_flags = ctx.fragments.cpp.copts + ctx.fragments.cpp.cxxopts + ["-Wpedantic"] + ctx.attr.copts,
         ),
     )
     ctx.actions.run(
@@ -47,6 +47,7 @@ def _precompiled_header_impl(ctx):
 precompiled_header = rule(
     implementation = _precompiled_header_impl,
     attrs = {
+        "copts": attr.string_list(),
         "header": attr.label(allow_single_file = [".h"], mandatory = True),
         "_headers": attr.label_list(default = ["//tools/cc:common.h"], allow_files = True),
         "_cc_toolchain": attr.label(default = "@bazel_tools//tools/cpp:current_cc_toolchain"),
