@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <string_view>
 
-#include "absl/container/flat_hash_map.h"
-
 namespace lockstep::kvsm::model {
 namespace {
 
@@ -33,14 +31,14 @@ mvccpb::KeyValue Pair(const Change& change) {
 }  // namespace
 
 std::map<std::string, Change> Model::StateAt(int64_t at) const {
-  absl::flat_hash_map<std::string_view, const Change*> last;
+  std::map<std::string_view, const Change*> last;
   for (const Change& change : changes_) {
     if (change.mod > at) break;
     last[change.key] = &change;
   }
   Keys keys;
   for (const auto& [key, change] : last) {
-    if (change->version > 0) keys.emplace(key, *change);
+    if (change->version > 0) keys.emplace_hint(keys.end(), key, *change);
   }
   return keys;
 }

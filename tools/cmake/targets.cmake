@@ -718,7 +718,7 @@ lockstep_library(lockstep.sim.full.main.group
 lockstep_library(lockstep.kvsm.model.model
   DIRECTORY kvsm/model
   SOURCES model.cc users.cc
-  LINKS absl::flat_hash_map lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.main.group)
+  LINKS lockstep.kvsm.api.api_proto lockstep.kvsm.command_proto lockstep.kvsm.main.group)
 lockstep_library(lockstep.kvsm.memory.poisoning_engine
   DIRECTORY kvsm/memory
   SOURCES poisoning_engine.cc
