@@ -12,7 +12,7 @@
 namespace lockstep::lean_load {
 namespace {
 
-using std::string_literals::operator""s;
+using namespace std::string_literals;
 using Results = std::vector<std::string>;
 
 constexpr char kEndAll = NGHTTP2_FLAG_END_HEADERS | NGHTTP2_FLAG_END_STREAM;
