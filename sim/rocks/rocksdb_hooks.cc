@@ -3,8 +3,15 @@
 #include <dlfcn.h>
 #include <pthread.h>
 #include <rocksdb/env.h>
+#include <rocksdb/listener.h>
+#include <rocksdb/version.h>
 
+#include <algorithm>
+#include <cstdint>
 #include <string_view>
+#include <unordered_map>
+#include <utility>
+#include <vector>
 
 #include "core/check.h"
 
@@ -45,9 +52,24 @@ class InstrumentedCondVar {
   SystemClock* clock;
 };
 
+class ColumnFamilyData {
+ public:
+  uint32_t id;
+};
+
+template <class T, size_t kSize>
+class autovector;
+
 class DBImpl {
  public:
+  struct FlushRequest {
+    FlushReason reason;
+    std::unordered_map<ColumnFamilyData*, uint64_t> families;
+  };
+
   static std::string GenerateDbSessionId(Env* env);
+  void GenerateFlushRequest(const autovector<ColumnFamilyData*, 8>& families, FlushReason reason,
+                            FlushRequest* request);
 };
 
 void InstrumentedCondVar::Wait() {
@@ -71,5 +93,30 @@ std::string DBImpl::GenerateDbSessionId(Env* env) {
   LOCKSTEP_CHECK(original != nullptr);
   return reinterpret_cast<std::string (*)(Env*)>(original)(env);
 }
+
+#if ROCKSDB_MAJOR >= 8 && ROCKSDB_MAJOR <= 11
+// These versions flush column families in the order of a hash map whose keys are pointers. That order depends only on
+// the order of insertion if no two keys share a bucket, so the map is rebuilt with enough buckets.
+void DBImpl::GenerateFlushRequest(const autovector<ColumnFamilyData*, 8>& families, FlushReason reason,
+                                  FlushRequest* request) {
+  using Function = void (*)(DBImpl*, const autovector<ColumnFamilyData*, 8>&, FlushReason, FlushRequest*);
+  static void* const original =
+      dlsym(RTLD_NEXT,
+            "_ZN7rocksdb6DBImpl20GenerateFlushRequestERKNS_10autovectorIPNS_16ColumnFamilyData"
+            "ELm8EEENS_11FlushReasonEPNS0_12FlushRequestE");
+  LOCKSTEP_CHECK(original != nullptr);
+  reinterpret_cast<Function>(original)(this, families, reason, request);
+
+  auto& map = request->families;
+  std::vector<std::pair<ColumnFamilyData*, uint64_t>> sorted(map.begin(), map.end());
+  std::ranges::sort(sorted, {}, [](const auto& entry) { return entry.first->id; });
+  const auto is_alone = [&map](const auto& entry) { return map.bucket_size(map.bucket(entry.first)) == 1; };
+  do {
+    map.clear();
+    map.rehash(map.bucket_count() + 1);
+    for (const auto& entry : sorted) map.insert(entry);
+  } while (!std::ranges::all_of(sorted, is_alone));
+}
+#endif
 
 }  // namespace rocksdb

@@ -3,6 +3,8 @@
 //
 // rocksdb_hooks.cc defines these two functions of RocksDB's again, and the dynamic linker prefers a program's own
 // definitions. They call a database's clock if that is a HookedClock. All other databases behave as before.
+//
+// With RocksDB 8 to 11, a third hook fixes the order in which any database flushes its column families.
 #ifndef LOCKSTEP_SIM_ROCKS_ROCKSDB_HOOKS_H_
 #define LOCKSTEP_SIM_ROCKS_ROCKSDB_HOOKS_H_
 
