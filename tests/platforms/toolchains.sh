@@ -11,9 +11,9 @@ build_programs() {
     --copt=-O0 --copt=-U_FORTIFY_SOURCE "$@" //cli:lockstep //server/lockstepd)
 }
 
-# Prints the counts of ten seeds of stack $1, without the time that they took. The other arguments start the simulator.
+# Prints the counts of ten seeds of stack $1, without their duration and command line. The other arguments start the simulator.
 seed_results() {
-  "${@:2}" fuzz --stack="$1" --start-seed=1 --seeds=10 --json | python3 -m json.tool | grep -v '"seconds"'
+  "${@:2}" fuzz --stack="$1" --start-seed=1 --seeds=10 --json | python3 -m json.tool | grep -vE '"(seconds|again)"'
 }
 
 # Fails unless the simulator that the arguments start gives the same results as the default build.
