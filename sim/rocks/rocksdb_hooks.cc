@@ -4,7 +4,6 @@
 #include <pthread.h>
 #include <rocksdb/env.h>
 #include <rocksdb/listener.h>
-#include <rocksdb/version.h>
 
 #include <algorithm>
 #include <cstdint>
@@ -94,9 +93,9 @@ std::string DBImpl::GenerateDbSessionId(Env* env) {
   return reinterpret_cast<std::string (*)(Env*)>(original)(env);
 }
 
-#if ROCKSDB_MAJOR >= 8 && ROCKSDB_MAJOR <= 11
-// These versions flush column families in the order of a hash map whose keys are pointers. That order depends only on
-// the order of insertion if no two keys share a bucket, so the map is rebuilt with enough buckets.
+// RocksDB 8 to 11 flush column families in the order of a hash map whose keys are pointers. That order depends only on
+// the order of insertion if no two keys share a bucket, so the map is rebuilt with enough buckets. RocksDB 7.8 has no
+// function with this signature, and so never calls the hook.
 void DBImpl::GenerateFlushRequest(const autovector<ColumnFamilyData*, 8>& families, FlushReason reason,
                                   FlushRequest* request) {
   using Function = void (*)(DBImpl*, const autovector<ColumnFamilyData*, 8>&, FlushReason, FlushRequest*);
@@ -117,6 +116,5 @@ void DBImpl::GenerateFlushRequest(const autovector<ColumnFamilyData*, 8>& famili
     for (const auto& entry : sorted) map.insert(entry);
   } while (!std::ranges::all_of(sorted, is_alone));
 }
-#endif
 
 }  // namespace rocksdb
