@@ -76,6 +76,8 @@ class ExamplesTest(unittest.TestCase):
                 # `./run` handles --guided itself, with another program.
                 if verb.split()[0] in verbs and "--guided" not in rest:
                     known = re.findall(r"--[\w-]+", lockstep(*verb.split(), "--help").stdout)
+                    if verb == "fuzz":
+                        known.append("--optimized")  # `./run` removes this option, and passes the others on.
                     for option in re.findall(r"--[\w-]+", rest):
                         self.assertIn(option, known, f"docs/{name}.md: ./run {verb}{rest}")
 
