@@ -48,7 +48,11 @@ check_aarch64() {
   # The cross compiler has its own C library.
   find "$libraries" "$sysroot/lib/aarch64-linux-gnu" -maxdepth 1 -name 'lib*.so*' ! -name 'lib[cm].so*' \
     -exec ln -sf {} libraries \;
-  build_programs --repo_env=CC=aarch64-linux-gnu-gcc --define=precompiled=off \
+  # Bazel registers the compiler in CC for the processor that uname reports.
+  mkdir bin
+  printf '%s\n' '#!/bin/sh' "/bin/uname \"\$@\" | sed s/$(uname -m)/aarch64/" >bin/uname
+  chmod +x bin/uname
+  build_programs --repo_env={CC=aarch64-linux-gnu-gcc,"PATH=$PWD/bin:$PATH"} --{,host_}cpu=aarch64 --define=precompiled=off \
     --{repo,action}_env="CPLUS_INCLUDE_PATH=$PWD/include" "--linkopt=-L$PWD/libraries"
   expect_same_runs qemu-aarch64 -L /usr/aarch64-linux-gnu -E "LD_LIBRARY_PATH=$PWD/libraries" bazel-bin/cli/lockstep
 }
