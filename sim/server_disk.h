@@ -33,8 +33,8 @@ struct ServerDisk {
 };
 
 // ProcessExit is thrown where production code ends its process, for example by a storage engine's `failed` callback.
-// The host catches it around every call into the process, and then destroys the process. It is no std::exception, so
-// that the process itself does not catch it.
+// The simulator catches it around every call into the process, and then destroys the process. It does not derive from
+// std::exception, so that the code in the process does not catch it.
 struct ProcessExit : runtime::HostException {
   explicit ProcessExit(absl::Status reason) : why(std::move(reason)) {}
 

@@ -21,7 +21,7 @@ std::string MissingRemovalNotice(StackNode& node, const Nodes& live) {
   for (const auto& [index, configuration] : state.log.configurations()) {
     if (configuration.IsMember(state.id)) member_at = index;
   }
-  // A node that still hears from a leader does not ask whether it has been removed.
+  // A node that still knows a leader does not ask its peers whether it has been removed, so it is not checked.
   if (!member_at.has_value() || state.leader != kNoNode || !node.group().status().removed.ok()) return "";
   for (const StackNode* other : live) {
     const auto& [index, configuration] = CommittedConfiguration(other->state());
@@ -73,7 +73,7 @@ std::string MissingConvergence(const Nodes& nodes, ServerSet healthy) {
     const ConfigurationEntry& committed = CommittedConfiguration(node->state());
     if (newest == nullptr || committed.index > newest->index) newest = &committed;
   }
-  // The liveness phase checks that members receive the newest configuration.
+  // Only members that have the newest configuration are checked here. The liveness phase checks that all get it.
   Nodes members;
   for (StackNode* node : live) {
     const State& state = node->state();

@@ -1,4 +1,5 @@
-// This file checks what healthy nodes must learn about each other outside the log, once the faults have stopped.
+// This file checks that, once the faults have stopped, healthy nodes learn the facts that the Raft log does not
+// replicate to them: each other's addresses, and their own removal.
 #ifndef LOCKSTEP_SIM_FULL_CONVERGENCE_H_
 #define LOCKSTEP_SIM_FULL_CONVERGENCE_H_
 
@@ -10,10 +11,10 @@
 
 namespace lockstep::sim {
 
-// Returns what is still missing among the `healthy` nodes, or an empty string if all of this holds:
+// Returns an empty string if the `healthy` nodes meet all these conditions, and otherwise describes what is missing:
 //  - A member knows every other member's address, and does not believe that it was removed.
-//  - A member tells its clients the current client address of every healthy member, and none of a former member.
-//  - A removed node knows of its removal, if its configuration names a healthy node that knows.
+//  - A member gives its clients the current client address of every healthy member, and none of a former member.
+//  - A removed node knows of its removal, if its configuration includes a healthy node that knows of it.
 std::string MissingConvergence(const std::vector<StackNode*>& nodes, ServerSet healthy);
 
 }  // namespace lockstep::sim

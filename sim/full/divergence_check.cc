@@ -44,7 +44,8 @@ std::unique_ptr<runtime::SnapshotSource> DivergenceCheck::Wrap(NodeId node,
 }
 
 void DivergenceCheck::OnDiverged(const State& reporter, NodeId accused) {
-  // If the seemingly diverged server is the only voter, its state is the majority's, so the learners are accused.
+  // If the server with the altered state is the only voter, its state counts as the majority's. A correct report
+  // then names a learner as diverged.
   const NodeSet& voters = reporter.configuration().voters;
   const bool is_majority = voters.size() == 1 && voters.begin()->number == server_;
   if (has_differed_ && (accused == kNoNode || accused.number == server_ || is_majority)) {

@@ -30,7 +30,7 @@ class DurableMonitor final : public runtime::DurableMachine {
     if (status.ok()) Reach(last.index);
     return status;
   }
-  // The sync makes exactly the last committed state durable.
+  // Reports the index of the last commit, because a sync makes exactly that state durable.
   std::function<absl::Status()> Sync() override {
     Reach(last_);
     return machine_.Sync();

@@ -78,7 +78,7 @@ void EmbedderFaults::BackUp(StackNode& node) {
 
 void EmbedderFaults::TakeOver(StackNode& node) {
   if (!node.is_durable() || !node.disk_intact()) return;
-  // A node that has never heard of a leader has nothing to take over.
+  // A node whose stored term is 0 has never had a leader, so it has no state from which to form a new cluster.
   if (StoredTerm(node.disk().Durable(), node.identity()) == 0) return;
   const uint32_t version = world_.scenario.fault_ppm[Fault::kUpgrade] != 0 ? VersionCheck::kNewRelease : 0;
   const std::string problem =

@@ -43,7 +43,8 @@ void LogTimeCheck::CheckRate(NodeId node, Term term, int64_t millis) {
     return world_.Fail("LogTimeFromLeaderProp", node,
                        absl::StrCat("log time is ", millis, " ms, which no leader has written into a command"));
   }
-  // Each term's leader subtracts one reading of its clock from another, and each may be off by the clock's error.
+  // In each term, the leader advances log time by the difference of two clock readings. Each reading may be off by
+  // the clock's error, so twice that error is allowed per term.
   const Scenario& scenario = world_.scenario;
   const int64_t error =
       scenario.clock_error_max_micros + (world_.now * scenario.clock_drift_ppm_max + 999'999) / 1'000'000;

@@ -66,7 +66,8 @@ void MemberOperator::Add(NodeId node, const std::string& address) {
 }
 
 void MemberOperator::Promote(NodeId node) {
-  // The leader cannot know of more entries than the learner really has.
+  // Determines from the learner's real log whether it is too far behind to be promoted. The leader's match index
+  // for the learner cannot be higher than the end of that log.
   const Server& learner = servers_[node.number - 1];
   const Index has = learner.state().log.last_index();
   const Index last = group_.state().log.last_index();
@@ -124,7 +125,8 @@ void MemberOperator::OnStep(const Input& input, const State& state) {
   }
 }
 
-// A voter counts as silent if none of its messages has reached the core for an election timeout before the request.
+// Checks that a majority of the voters that remain after a removal is responsive. A voter is responsive if this
+// node has received a message from it since one election timeout before the request.
 void MemberOperator::CheckRemovalKeepsQuorum(const State& state, int64_t requested_micros) {
   const NodeSet& voters = state.configuration().voters;
   const auto is_heard = [&](NodeId voter) {
@@ -145,7 +147,7 @@ runtime::AnswerDone MemberOperator::Expect(Check check) {
     if (open_.erase(request) == 0) return Fail("AnsweredOnceProp", kNoNode, "a membership request got two answers");
     if (!answer.status.ok()) return check(answer, nullptr, nullptr);
     const Log& log = group_.state().log;
-    if (answer.index <= log.base_index()) return;  // A snapshot has replaced the configuration before it.
+    if (answer.index <= log.base_index()) return;  // The previous configuration has been compacted away.
     // The configurations are copied, because `check` may make another request, which can change the log.
     const Configuration before = log.ConfigurationAt(answer.index - 1).configuration;
     const Configuration after = log.ConfigurationAt(answer.index).configuration;

@@ -86,7 +86,8 @@ absl::Status StackNode::TryWrongName() {
 }
 
 void StackNode::StallDisk(int64_t until) {
-  // In runs that stall state machines, the liveness phase disables a server with a permanent stall of its machine.
+  // The liveness phase disables a server with a permanent stall. In runs that stall state machines, that stall is
+  // applied to the state machine instead of the disk.
   if (until == DiskStall::kForGood && stalls_machines()) return StallMachine(until);
   faults_.Stall(until);
   stall_.Begin(until);

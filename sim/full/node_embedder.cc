@@ -12,13 +12,14 @@ namespace lockstep::sim {
 
 // ---- Options -------------------------------------------------------------------------------------------
 
-// The limits are small enough for a run to reach them.
+// Sets the options that the run's faults exercise. The limits are small enough for a run to reach them.
 void StackNode::AddEmbedderOptions(runtime::GroupOptions& options) const {
   const Scenario& scenario = world_.scenario;
   if (stalls_machines()) {
     options.driver.apply_timeout_micros = scenario.election_timeout_micros;
     options.driver.backlog_entries_max = uint64_t{4} << scenario.seed % 4;
-    // A derived lease assumes that no clock drifts or jumps by a tenth of the election timeout, which holds here.
+    // `derives_lease` is safe only if no clock drifts or jumps by a tenth of the election timeout. That is true of
+    // these runs.
     options.derives_lease = true;
   }
   if (scenario.fault_ppm[Fault::kDivergence] != 0) {
@@ -42,7 +43,7 @@ void StackNode::Upgrade() {
 }
 
 void StackNode::BackUp(runtime::ReadLevel level, std::function<void(Index, const runtime::MemoryDisk&)> written) {
-  // The backup's files must outlive the group. The faults of this node's disk strike them too.
+  // The backup's files must outlive the group. They are subject to the same faults as this node's disk.
   BackupDisk& backup = *backups_.emplace_back(std::make_unique<BackupDisk>(faults_));
   is_backing_up_ = true;
   WithGroup([&](runtime::Group& group) {

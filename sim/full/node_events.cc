@@ -89,7 +89,8 @@ void StackNode::Resume() {
   TakeBacklog();
 }
 
-// Runs all delayed tasks. Each lane keeps its order, and the lanes are interleaved at random.
+// Reschedules the tasks that a pause has delayed. Each lane (timers, network, disk, machine) keeps its order,
+// and the lanes are interleaved at random.
 void StackNode::TakeBacklog() {
   std::vector<QueuedEvent> events;
   events.swap(backlog_);

@@ -41,7 +41,8 @@ TEST(NodeGoalsTest, RunsWithMembersAndSharedCallersReachEveryGoal) {
     all.Add(result.counters);
   }
   ASSERT_EQ(all.service.size(), kNodeGoalNames.size());
-  // The remaining goals need late founders and lagging learners, which a campaign's own scenarios have.
+  // The remaining coverage goals need initial members that start late and learners that lag. The scenarios that
+  // DrawScenario generates have both.
   for (uint64_t seed = 1; seed <= 600 && std::ranges::count(all.service, 0u) != 0; ++seed) {
     const RunResult result = RunOf(DrawScenario(seed, {.stack = Stack::kFull}));
     EXPECT_FALSE(result.violation.has_value()) << "seed " << seed << ": " << result.violation->evidence;

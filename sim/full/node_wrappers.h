@@ -35,7 +35,7 @@ class StackNode::Machine final : public runtime::ForwardingMachine, private runt
  private:
   int64_t log_millis() const override { return inner_.timed()->log_millis(); }
   std::string ProposedAt(int64_t millis, std::string_view command) const override;
-  // Returns true if the fault `machine-exception` strikes the current call.
+  // Returns true if the fault `machine-exception` is injected into the current call.
   bool Throws();
   size_t ApplyAndCheck(std::span<const runtime::Command> commands, std::vector<std::string>& replies);
   void CheckAlone(const char* call);

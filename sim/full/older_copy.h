@@ -1,9 +1,9 @@
 // This file checks that a node which is started from an older copy of its files is detected.
 //
-// The leader's rollback detector (runtime/group/bootstrap/rollback_detector.h) saves its state and restarts from it. On
-// a separate network, it then meets the detector of the copy, which must refuse to continue if the copy lacks committed
-// entries that its node has acknowledged. The run itself is not affected, because such a copy violates Raft's
-// assumptions about disks until it is detected.
+// The check saves the state of the leader's rollback detector (runtime/group/bootstrap/rollback_detector.h), and
+// restarts the detector from it. On a separate network, that detector then connects to the detector of the copy. The
+// copy must refuse to continue if it lacks committed entries that its node has acknowledged. The copy never joins the
+// simulated cluster, because it violates Raft's assumptions about disks until it is detected.
 #ifndef LOCKSTEP_SIM_FULL_OLDER_COPY_H_
 #define LOCKSTEP_SIM_FULL_OLDER_COPY_H_
 

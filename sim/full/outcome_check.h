@@ -1,6 +1,7 @@
-// OutcomeCheck checks that a command which the shipped client reports as refused is never applied, before or after.
+// OutcomeCheck checks that a command is never applied if the client library reports it as refused, whether before or
+// after that report.
 //
-// The history of a run shows such a command only if somebody happens to read what it wrote.
+// The linearizability check would detect such a command only if a client happened to read the value that it wrote.
 #ifndef LOCKSTEP_SIM_FULL_OUTCOME_CHECK_H_
 #define LOCKSTEP_SIM_FULL_OUTCOME_CHECK_H_
 

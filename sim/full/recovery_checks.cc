@@ -44,7 +44,8 @@ absl::Status RestoreWithPowerLoss(Laboratory& laboratory, runtime::MemoryDisk& b
       Restore(laboratory, backup, disk, options, MachineKind::kSessions, choices.Below(kInterruptionsMax));
   CutPower(disk, choices.Bits());
   if (first.ok()) return first;
-  // If the first attempt got far enough, the second finds the directory in use. The start that follows checks that.
+  // Repeats the interrupted restore. If the first attempt had written enough, the second is refused because the
+  // directory is in use. That counts as success, and the caller verifies it by starting the node.
   const absl::Status second = Restore(laboratory, backup, disk, options, MachineKind::kSessions);
   return absl::IsFailedPrecondition(second) ? absl::OkStatus() : second;
 }
@@ -86,7 +87,7 @@ absl::StatusOr<uint64_t> TakeOver(Application& application, runtime::MemoryDisk&
       if (!status.ok()) return status;
       if (!is_durable || starts == 2) return application.HashMachineState(node.plain_machine());
     }
-    // The operator removes the option for later starts.
+    // An operator sets `former` only for the first start, and removes it for later ones.
     options.former.reset();
     CutPower(disk, choices.Bits());
   }

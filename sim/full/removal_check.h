@@ -1,6 +1,6 @@
-// RemovalCheck checks that a node is told of its removal (NodeObserver::OnRemoved) only if it has been removed.
+// RemovalCheck checks that a node is notified of its removal (NodeObserver::OnRemoved) only if it has been removed.
 //
-// A program usually exits on that notice, so a false one takes a member away from the cluster.
+// A program usually exits on that notification, so a false one would shut down a valid member.
 #ifndef LOCKSTEP_SIM_FULL_REMOVAL_CHECK_H_
 #define LOCKSTEP_SIM_FULL_REMOVAL_CHECK_H_
 

@@ -13,7 +13,7 @@
 namespace lockstep::sim {
 namespace {
 
-// WithDataStore gives the driver a data store, because a server's log may refer to commands stored outside the log.
+// WithDataStore adds a DataStore to a machine, because a server's log may refer to commands that are stored in one.
 class WithDataStore final : public runtime::ForwardingMachine {
  public:
   WithDataStore(runtime::StateMachine& inner, runtime::Files& files)

@@ -1,6 +1,7 @@
 // SoloNode runs a runtime::Group outside the simulated cluster, for experiments on copies of a server's disk.
 //
-// It has its own clock and network, so an experiment takes no simulated time and makes no draws.
+// It has its own clock and network, so an experiment takes no simulated time and consumes none of the run's random
+// choices.
 #ifndef LOCKSTEP_SIM_FULL_SOLO_NODE_H_
 #define LOCKSTEP_SIM_FULL_SOLO_NODE_H_
 

@@ -10,7 +10,8 @@
 namespace lockstep::sim {
 namespace {
 
-// Inputs that were queued before the backlog filled up are processed within this time, unless the process is paused.
+// A node may still append entries for this long after its apply backlog has filled up, because inputs were already
+// queued. The limit does not apply while the process is paused.
 constexpr int64_t kQueuedMicrosMax = 10;
 
 }  // namespace

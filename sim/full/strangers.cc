@@ -68,7 +68,8 @@ void Strangers::Strike() {
   if (!node.up() || peer == node.id().number) return;
   world_.Inject(Fault::kWrongAddress, FaultPhase::kOnce, node.id(), nodes_[peer - 1]->id());
   if (world_.choices.Below(2) == 0) return node.MistakeAddress(nodes_[peer - 1]->id(), AddressOf(peer));
-  // In the opposite case, a foreign node connects to a simulated node, using a peer id that both clusters have.
+  // In the other half of the cases, the foreign node has the wrong address. It connects to a simulated node, using
+  // a peer id that both clusters have.
   Member& caller = *members_[peer - 1];
   caller.peers.SetAddress(node.id(), StackWires::Address(node.id().number));
   caller.peers.Send({0, {{peer, 0}, node.id(), kTheirTerm, Heartbeat{0, 1}}, {}});

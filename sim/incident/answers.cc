@@ -19,8 +19,8 @@ namespace {
 using linearizability::RevisionedAnswer;
 namespace proto = traces::proto;
 
-// A larger change of the clock offset means that the wall clock was set. Smaller ones come from rounding to
-// milliseconds.
+// If the offset between a member's wall clock and its monotonic clock changes by more than this, the wall clock was
+// set. Smaller changes come from rounding to milliseconds.
 constexpr int64_t kClockSetMicros = 5'000;
 
 const char* InWords(uint32_t kind) {

@@ -6,11 +6,11 @@
 namespace lockstep::sim {
 
 std::optional<ForcedRestart> ForcedRestarts::Take(const Happened& happened) {
-  const Moment& moment = happened.moment;
+  const RecordedEvent& recorded = happened.moment;
   const State& state = happened.state;
-  if (moment.kind == MomentKind::kLost || moment.kind == MomentKind::kNote) return std::nullopt;
-  const bool is_fresh = !clusters_.contains(moment.cluster);
-  Cluster& cluster = clusters_[moment.cluster];
+  if (recorded.kind == RecordedEventKind::kLost || recorded.kind == RecordedEventKind::kNote) return std::nullopt;
+  const bool is_fresh = !clusters_.contains(recorded.cluster);
+  Cluster& cluster = clusters_[recorded.cluster];
   cluster.committed_index = std::max(cluster.committed_index, state.commit_index);
   if (const std::optional<Term> term = state.log.TermAt(state.commit_index)) {
     if (!cluster.first_committed.contains(*term) && state.commit_index > state.log.base_index()) {
@@ -18,15 +18,15 @@ std::optional<ForcedRestart> ForcedRestarts::Take(const Happened& happened) {
     }
   }
   const uint64_t before =
-      std::exchange(cluster_of_.try_emplace(happened.member, moment.cluster).first->second, moment.cluster);
-  if (before == moment.cluster || !is_fresh || state.log.last_index() == 0) return std::nullopt;
+      std::exchange(cluster_of_.try_emplace(happened.member, recorded.cluster).first->second, recorded.cluster);
+  if (before == recorded.cluster || !is_fresh || state.log.last_index() == 0) return std::nullopt;
 
   Cluster& former = clusters_[before];
   former.is_abandoned = true;
   // The forced start appends one entry, which tells the state machine of the new membership.
   const Index last = state.log.last_index() - 1;
-  ForcedRestart restart{state.id, moment.time_micros, before, last, last, former.committed_index};
-  // The logs have diverged where the former cluster committed an entry of another term than this log has.
+  ForcedRestart restart{state.id, recorded.time_micros, before, last, last, former.committed_index};
+  // This log diverges at the first index where the former cluster committed an entry with a different term.
   for (const auto& [term, index] : former.first_committed) {
     if (index <= restart.kept_index && state.log.TermAt(index).value_or(term) != term) restart.kept_index = index - 1;
   }

@@ -9,18 +9,21 @@ namespace lockstep::sim {
 
 namespace {
 
-// Returns the time between the events `moment` and `next` if the member must have been paused in between, and otherwise
-// 0. Timers bound the silence of a running member: a leader has a heartbeat timer, and any other voter times out within
-// two election timeouts.
-int64_t PauseAfter(const Moment& moment, const State& state, const Moment& next) {
-  const auto is_running = [](const Moment& m) { return m.kind == MomentKind::kStep || m.kind == MomentKind::kNote; };
-  if (!is_running(moment) || !is_running(next) || state.halted ||
+// Returns the time between the events `recorded` and `next` if the member must have been paused in between, and
+// otherwise 0. A running member records events at bounded intervals: a leader has a heartbeat timer, and any other
+// voter times out within two election timeouts.
+int64_t PauseAfter(const RecordedEvent& recorded, const State& state, const RecordedEvent& next) {
+  const auto is_running = [](const RecordedEvent& m) {
+    return m.kind == RecordedEventKind::kStep || m.kind == RecordedEventKind::kNote;
+  };
+  if (!is_running(recorded) || !is_running(next) || state.halted ||
       !state.log.configuration().configuration.IsVoter(state.id)) {
     return 0;
   }
-  const int64_t limit = moment.election_timeout_micros * (state.role == Role::kLeader ? 2 : 5) / 2;
-  const int64_t silence = next.time_micros - moment.time_micros;
-  const bool has_failed = moment.kind == MomentKind::kNote && moment.note.kind() == traces::proto::NOTE_KIND_FAILED;
+  const int64_t limit = recorded.election_timeout_micros * (state.role == Role::kLeader ? 2 : 5) / 2;
+  const int64_t silence = next.time_micros - recorded.time_micros;
+  const bool has_failed =
+      recorded.kind == RecordedEventKind::kNote && recorded.note.kind() == traces::proto::NOTE_KIND_FAILED;
   return limit > 0 && silence > limit && !has_failed ? silence : 0;
 }
 
@@ -45,23 +48,23 @@ IncidentTotals Incident::Run(IncidentObserver& observer) {
   while (const std::optional<size_t> at = order.Next()) {
     Member& member = (*members_)[*at];
     const State& state = member.state();
-    const Moment& moment = member.taken();
-    Happened happened{*at, moment, state, member.effects(), state.role, state.current_term, state.commit_index};
+    const RecordedEvent& recorded = member.taken();
+    Happened happened{*at, recorded, state, member.effects(), state.role, state.current_term, state.commit_index};
     const std::optional<Difference> difference = member.Take();
     if (difference.has_value()) {
       ++totals_.differences;
       observer.OnDifference(*at, *difference);
     }
-    const bool begins = moment.kind == MomentKind::kStart || moment.kind == MomentKind::kResume;
+    const bool begins = recorded.kind == RecordedEventKind::kStart || recorded.kind == RecordedEventKind::kResume;
     if (begins) {
-      Begin(*at, moment);
-    } else if (moment.kind == MomentKind::kStep && !difference.has_value()) {
+      Begin(*at, recorded);
+    } else if (recorded.kind == RecordedEventKind::kStep && !difference.has_value()) {
       ++totals_.steps;
       order.Sent(*at);
-      Check(*at, moment);
+      Check(*at, recorded);
     }
     happened.next = &member.next();
-    happened.pause_micros = PauseAfter(moment, state, member.next());
+    happened.pause_micros = PauseAfter(recorded, state, member.next());
     observer.OnMoment(happened);
   }
   observer.OnEnd();
@@ -69,48 +72,48 @@ IncidentTotals Incident::Run(IncidentObserver& observer) {
   return totals_;
 }
 
-void Incident::Begin(size_t at, const Moment& moment) {
+void Incident::Begin(size_t at, const RecordedEvent& recorded) {
   const State& state = (*members_)[at].state();
   Checks& checks = checks_[at];
   checks.commit_index = state.commit_index;
-  const bool is_known = checks.laws.has_value() && checks.id == state.id && checks.cluster == moment.cluster;
-  checks.cluster = moment.cluster;
+  const bool is_known = checks.laws.has_value() && checks.id == state.id && checks.cluster == recorded.cluster;
+  checks.cluster = recorded.cluster;
   checks.id = state.id;
-  if (moment.kind == MomentKind::kStart && is_known) {
-    const auto violation = checks.laws->Restarted(state, moment.is_whole);
+  if (recorded.kind == RecordedEventKind::kStart && is_known) {
+    const auto violation = checks.laws->Restarted(state, recorded.is_whole);
     if (violation.has_value()) {
-      Report(*violation, at, moment.time_micros);
+      Report(*violation, at, recorded.time_micros);
       checks.laws.emplace(state);
     }
   } else {
     checks.laws.emplace(state);
   }
   checks.refinement.emplace();
-  if (moment.kind == MomentKind::kStart) {
+  if (recorded.kind == RecordedEventKind::kStart) {
     const auto mismatch = checks.refinement->Start(state);
-    if (mismatch.has_value()) Report({"Refinement", state.id, 0, moment.time_micros, ToString(*mismatch)});
+    if (mismatch.has_value()) Report({"Refinement", state.id, 0, recorded.time_micros, ToString(*mismatch)});
   }
   checks.refinement->Begin(state);
   const auto contradiction = facts_[checks.cluster].Began(state);
-  if (contradiction.has_value()) Report(*contradiction, at, moment.time_micros);
+  if (contradiction.has_value()) Report(*contradiction, at, recorded.time_micros);
 }
 
-void Incident::Check(size_t at, const Moment& moment) {
+void Incident::Check(size_t at, const RecordedEvent& recorded) {
   const Member& member = (*members_)[at];
   const State& state = member.state();
   Checks& checks = checks_[at];
-  const auto violation = checks.laws->Stepped(member.step(), moment.input, member.effects(), state);
+  const auto violation = checks.laws->Stepped(member.step(), recorded.input, member.effects(), state);
   if (violation.has_value()) {
-    Report(*violation, at, moment.time_micros);
+    Report(*violation, at, recorded.time_micros);
     checks.laws.emplace(state);
   }
-  const auto mismatch = checks.refinement->Step(moment.input, member.effects(), state);
+  const auto mismatch = checks.refinement->Step(recorded.input, member.effects(), state);
   if (mismatch.has_value()) {
-    Report({"Refinement", state.id, member.step(), moment.time_micros, ToString(*mismatch)});
+    Report({"Refinement", state.id, member.step(), recorded.time_micros, ToString(*mismatch)});
     checks.refinement->Begin(state);
   }
-  const auto contradiction = facts_[checks.cluster].Stepped(member.step(), moment.input, state, checks.commit_index);
-  if (contradiction.has_value()) Report(*contradiction, at, moment.time_micros);
+  const auto contradiction = facts_[checks.cluster].Stepped(member.step(), recorded.input, state, checks.commit_index);
+  if (contradiction.has_value()) Report(*contradiction, at, recorded.time_micros);
   checks.commit_index = state.commit_index;
 }
 

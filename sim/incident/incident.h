@@ -35,15 +35,15 @@ struct Finding {
 // Happened describes one recorded event of a member, together with the member's state after that event.
 struct Happened {
   size_t member = 0;
-  const Moment& moment;
+  const RecordedEvent& moment;
   const State& state;
   const EffectSink& effects;
   Role role_before = Role::kFollower;
   Term term_before = 0;
   Index commit_before = 0;
-  const Moment* next = nullptr;  // Points to the member's next recorded event.
-  // Holds how long the member does not run after this event, if that is longer than its timers allow. Otherwise it is
-  // 0.
+  const RecordedEvent* next = nullptr;  // Points to the member's next recorded event.
+  // Holds the length of the member's pause after this event, or 0 if there is none. A pause is an interval without
+  // events that is longer than the member's timers allow.
   int64_t pause_micros = 0;
 };
 
@@ -86,8 +86,8 @@ class Incident {
     Index commit_index = 0;
   };
 
-  void Begin(size_t at, const Moment& moment);
-  void Check(size_t at, const Moment& moment);
+  void Begin(size_t at, const RecordedEvent& recorded);
+  void Check(size_t at, const RecordedEvent& recorded);
   void Report(Finding finding);
   void Report(const spec::Violation& violation, size_t at, int64_t time_micros);
 

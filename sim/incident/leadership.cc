@@ -9,25 +9,25 @@ namespace {
 
 namespace proto = traces::proto;
 
-// A crash loses less than this much time from the end of a recording.
+// A crash loses at most this much of the end of a recording, because the last records were not written yet.
 constexpr int64_t kLostTailMicros = 2'000'000;
 
 // Returns the message that the step received, if it is of the node's current term and is not a vote request. Otherwise
 // returns null.
 const Message* ReceivedInTerm(const Happened& happened) {
-  if (happened.moment.kind != MomentKind::kStep) return nullptr;
+  if (happened.moment.kind != RecordedEventKind::kStep) return nullptr;
   const auto* receive = std::get_if<input::Receive>(&happened.moment.input.event);
   if (receive == nullptr || receive->message.term != happened.state.current_term) return nullptr;
   return std::holds_alternative<RequestVote>(receive->message.body) ? nullptr : &receive->message;
 }
 
 bool Continues(const Happened& happened) {
-  return happened.next == nullptr || happened.next->kind == MomentKind::kStep ||
-         happened.next->kind == MomentKind::kNote;
+  return happened.next == nullptr || happened.next->kind == RecordedEventKind::kStep ||
+         happened.next->kind == RecordedEventKind::kNote;
 }
 
-bool IsNote(const Moment& moment, proto::NoteKind kind) {
-  return moment.kind == MomentKind::kNote && moment.note.kind() == kind;
+bool IsNote(const RecordedEvent& recorded, proto::NoteKind kind) {
+  return recorded.kind == RecordedEventKind::kNote && recorded.note.kind() == kind;
 }
 
 bool HandsOver(const EffectSink& effects) {
@@ -46,20 +46,20 @@ const char* ToString(OutageCause cause) {
 }
 
 const Pause* Leadership::Take(const Happened& happened) {
-  const Moment& moment = happened.moment;
+  const RecordedEvent& recorded = happened.moment;
   const State& state = happened.state;
   const size_t known = outages_.size();
   View& view = views_[happened.member];
   view.id = state.id;
-  now_ = std::max(now_, moment.time_micros);
-  if (moment.election_timeout_micros > 0) timeout_micros_ = moment.election_timeout_micros;
-  has_gap_ = has_gap_ || (moment.kind == MomentKind::kLost && moment.is_damage) ||
-             (moment.kind == MomentKind::kResume && view.last_micros != 0);
-  NoteAbsence(happened, view);
-  if (moment.kind == MomentKind::kLost) return nullptr;
+  now_ = std::max(now_, recorded.time_micros);
+  if (recorded.election_timeout_micros > 0) timeout_micros_ = recorded.election_timeout_micros;
+  has_gap_ = has_gap_ || (recorded.kind == RecordedEventKind::kLost && recorded.is_damage) ||
+             (recorded.kind == RecordedEventKind::kResume && view.last_micros != 0);
+  RecordAbsence(happened, view);
+  if (recorded.kind == RecordedEventKind::kLost) return nullptr;
 
   const Message* message = ReceivedInTerm(happened);
-  const bool leads = state.role == Role::kLeader && moment.kind != MomentKind::kNote;
+  const bool leads = state.role == Role::kLeader && recorded.kind != RecordedEventKind::kNote;
   bool follows = message != nullptr && state.role == Role::kFollower && message->source == state.leader;
   const View* leader_view = ViewOf(state.leader);
   const bool stands_in = follows && (leader_view == nullptr || !leader_view->is_recorded);
@@ -75,7 +75,7 @@ const Pause* Leadership::Take(const Happened& happened) {
   if (happened.role_before == Role::kFollower && state.role != Role::kFollower) view.campaign_micros = now_;
   if (leads || follows) {
     const NodeId leader = leads ? state.id : state.leader;
-    NoteReign(leader, state.current_term);
+    RecordLeader(leader, state.current_term);
     if (leads) TakeLeader(happened, view);
     if (state.current_term > term_ && state.log.TermAt(state.commit_index) == state.current_term) {
       Serve(leader, state.current_term);
@@ -99,29 +99,29 @@ void Leadership::BeginNewCluster() {
   term_ = 0;
 }
 
-void Leadership::NoteReign(NodeId leader, Term term) {
+void Leadership::RecordLeader(NodeId leader, Term term) {
   const auto [reign, is_new] = reign_of_.try_emplace(term, reigns_.size());
   if (is_new) reigns_.push_back({leader, term, now_, now_});
   if (term == reign_of_.rbegin()->first) reigns_[reign->second].until_micros = now_;
 }
 
-void Leadership::NoteAbsence(const Happened& happened, View& view) {
-  const Moment& moment = happened.moment;
-  if (!view.absences.empty() && moment.kind != MomentKind::kLost) {
+void Leadership::RecordAbsence(const Happened& happened, View& view) {
+  const RecordedEvent& recorded = happened.moment;
+  if (!view.absences.empty() && recorded.kind != RecordedEventKind::kLost) {
     view.absences.back().until_micros = std::min(view.absences.back().until_micros, now_);
   }
   std::erase_if(view.absences, [&](const Absence& absence) { return absence.until_micros < contact_micros_; });
-  if (moment.kind == MomentKind::kLost) return;
+  if (recorded.kind == RecordedEventKind::kLost) return;
   view.last_micros = now_;
-  const bool goes_down = !Continues(happened) && happened.next->kind != MomentKind::kResume;
+  const bool goes_down = !Continues(happened) && happened.next->kind != RecordedEventKind::kResume;
   if (happened.pause_micros > 0 || goes_down) view.absences.push_back({now_, INT64_MAX});
 }
 
 void Leadership::TakeLeader(const Happened& happened, View& view) {
   const State& state = happened.state;
-  if (happened.moment.kind == MomentKind::kResume || happened.role_before != Role::kLeader)
+  if (happened.moment.kind == RecordedEventKind::kResume || happened.role_before != Role::kLeader)
     view.answered_micros.clear();
-  if (happened.moment.kind == MomentKind::kStep && happened.role_before != Role::kLeader) {
+  if (happened.moment.kind == RecordedEventKind::kStep && happened.role_before != Role::kLeader) {
     view.elected_term = state.current_term;
     view.elected_micros = now_;
   }
@@ -136,16 +136,16 @@ void Leadership::TakeLeader(const Happened& happened, View& view) {
 
 // Records the first event that may have ended the leader's service. Later contact with a majority clears it.
 void Leadership::Suspect(const Happened& happened) {
-  const Moment& moment = happened.moment;
-  const bool is_step = moment.kind == MomentKind::kStep;
+  const RecordedEvent& recorded = happened.moment;
+  const bool is_step = recorded.kind == RecordedEventKind::kStep;
   if (happened.role_before != Role::kLeader || happened.term_before != term_) return;
   OutageCause cause = OutageCause::kUnknown;
-  if (IsNote(moment, proto::NOTE_KIND_FAILED) || happened.state.halted) {
+  if (IsNote(recorded, proto::NOTE_KIND_FAILED) || happened.state.halted) {
     cause = OutageCause::kFailed;
-  } else if (IsNote(moment, proto::NOTE_KIND_STOPPED)) {
+  } else if (IsNote(recorded, proto::NOTE_KIND_STOPPED)) {
     cause = OutageCause::kStopped;
-  } else if (!Continues(happened) && happened.next->kind != MomentKind::kResume &&
-             !(happened.next->kind == MomentKind::kLost && happened.next->is_damage)) {
+  } else if (!Continues(happened) && happened.next->kind != RecordedEventKind::kResume &&
+             !(happened.next->kind == RecordedEventKind::kLost && happened.next->is_damage)) {
     cause = OutageCause::kCrashed;
   } else if (happened.pause_micros > 0) {
     cause = OutageCause::kPaused;
@@ -162,7 +162,7 @@ void Leadership::Suspect(const Happened& happened) {
 }
 
 void Leadership::Contact(int64_t micros, bool is_from_leader) {
-  // Old responses that a deposed leader still reads do not count as contact.
+  // A deposed leader may still receive delayed responses. They do not count as contact with a majority.
   if (micros <= contact_micros_ || reign_of_.rbegin()->first > term_) return;
   const bool is_gap_known = !has_gap_ && (is_from_leader || 2 * views_.size() > voters_);
   if (micros - contact_micros_ > timeout_micros_ && is_gap_known) Close(leader_, term_, micros);

@@ -81,8 +81,8 @@ class Leadership {
     std::vector<Absence> absences;
   };
 
-  void NoteReign(NodeId leader, Term term);
-  void NoteAbsence(const Happened& happened, View& view);
+  void RecordLeader(NodeId leader, Term term);
+  void RecordAbsence(const Happened& happened, View& view);
   void TakeLeader(const Happened& happened, View& view);
   void Suspect(const Happened& happened);
   void Contact(int64_t micros, bool is_from_leader);

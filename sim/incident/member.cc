@@ -13,13 +13,13 @@
 namespace lockstep::sim {
 namespace {
 
-// A larger change of the clock offset means that the wall clock was set. Smaller ones come from rounding to
-// milliseconds.
+// If the offset between a member's wall clock and its monotonic clock changes by more than this, the wall clock was
+// set. Smaller changes come from rounding to milliseconds.
 constexpr int64_t kClockSetMicros = 5'000;
 
-// Returns true if the batch's wall time can be taken as the time of its last step. A batch without a digest was
-// closed by a later note, and has that note's wall time. That time is used only if the steps have no timestamps of
-// their own, as is the case for a simulated bare core.
+// Returns true if the wall time of a batch of inputs can be taken as the time of its last step. A batch without a state
+// digest was closed when a later Note record was written, and has that record's wall time. That time is used only if
+// the steps have no timestamps of their own, as is the case for a simulated core without the runtime.
 bool HasWallTime(const traces::proto::Inputs& inputs) {
   if (inputs.inputs().empty() || inputs.wall_millis() == 0) return false;
   return inputs.digest_high() != 0 || inputs.digest_low() != 0 || inputs.inputs().rbegin()->now_micros() == 0;
@@ -53,7 +53,7 @@ void Member::FindNext() {
         Lose(absl::StrCat(reader_.Place(), ": ", std::string(input.status().message())));
         break;
       }
-      next_.kind = MomentKind::kStep;
+      next_.kind = RecordedEventKind::kStep;
       next_.time_micros = WallMicros(input->now.micros);
       next_.input = *std::move(input);
       break;
@@ -76,7 +76,7 @@ bool Member::ReadRecord() {
   }
   if (!*more) {
     record_.Clear();
-    next_.kind = MomentKind::kEnd;
+    next_.kind = RecordedEventKind::kEnd;
     return true;
   }
   if (record_.has_header()) {
@@ -85,7 +85,7 @@ bool Member::ReadRecord() {
   }
   if (record_.has_state()) {
     TakeState(record_.state());
-    return coming_.has_value() || next_.kind == MomentKind::kLost;
+    return coming_.has_value() || next_.kind == RecordedEventKind::kLost;
   }
   if (record_.has_note()) {
     TakeNote(record_.note());
@@ -120,12 +120,12 @@ void Member::TakeState(const traces::proto::State& from) {
   if (!state.ok()) return Lose(absl::StrCat(reader_.Place(), ": ", std::string(state.status().message())));
   const bool goes_on = !is_lost_ && !is_stopped_ && state->start == state_.start && file_.steps() == step_;
   if (goes_on) {
-    // The same process has started a new file, whose complete state can be compared with the replayed one.
+    // The same process has started a new file. The state at the start of that file must equal the replayed state.
     if (*state == state_) return;
     pending_ = Difference{step_, step_, WallMicros(file_.now_micros()),
-                          "the node's whole state was another one than the replay leads to"};
+                          "the recorded complete state differs from the replayed one"};
   }
-  next_.kind = file_.steps() == 0 ? MomentKind::kStart : MomentKind::kResume;
+  next_.kind = file_.steps() == 0 ? RecordedEventKind::kStart : RecordedEventKind::kResume;
   next_.time_micros = WallMicros(file_.now_micros());
   next_.is_whole = is_stopped_;
   coming_ = *std::move(state);
@@ -135,14 +135,14 @@ void Member::TakeState(const traces::proto::State& from) {
 void Member::TakeNote(const traces::proto::Note& note) {
   const int64_t offset = note.wall_millis() * 1000 - note.now_micros();
   if (note.wall_millis() != 0 && std::llabs(offset - wall_offset_) > kClockSetMicros) wall_offset_ = offset;
-  next_.kind = MomentKind::kNote;
+  next_.kind = RecordedEventKind::kNote;
   next_.time_micros = WallMicros(note.now_micros());
   next_.note = note;
   is_stopped_ = note.kind() == traces::proto::NOTE_KIND_STOPPED && !is_lost_;
 }
 
 void Member::Lose(const std::string& words) {
-  next_.kind = MomentKind::kLost;
+  next_.kind = RecordedEventKind::kLost;
   next_.words = words;
   next_.is_damage = true;
   is_lost_ = true;
@@ -156,7 +156,7 @@ std::optional<Difference> Member::Take() {
   std::swap(next_, taken_);
   next_.time_micros = taken_.time_micros;
   std::optional<Difference> difference;
-  if (taken_.kind == MomentKind::kStep) {
+  if (taken_.kind == RecordedEventKind::kStep) {
     difference = Step();
   } else if (coming_.has_value()) {
     state_ = *std::exchange(coming_, std::nullopt);
@@ -181,11 +181,12 @@ std::optional<Difference> Member::Step() {
   }
   const auto check = static_cast<uint8_t>(inputs.checks()[static_cast<size_t>(at_++)]);
   if (traces::StepCheck(state_, effects_) != check) {
-    return Differ(step_, step_, absl::StrCat(lockstep::ToString(taken_.input.event), " led to something else then"));
+    return Differ(step_, step_,
+                  absl::StrCat(lockstep::ToString(taken_.input.event), " had a different result in the recording"));
   }
   if (at_ < inputs.inputs_size() || (inputs.digest_high() == 0 && inputs.digest_low() == 0)) return std::nullopt;
   if (traces::StateDigest(state_) == Fingerprint{inputs.digest_high(), inputs.digest_low()}) return std::nullopt;
-  return Differ(inputs.first_step(), step_, "the node's state was another one then");
+  return Differ(inputs.first_step(), step_, "the recorded state digest differs from the replayed one");
 }
 
 std::optional<Difference> Member::Differ(uint64_t from, uint64_t to, std::string words) {

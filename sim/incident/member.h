@@ -21,18 +21,18 @@
 
 namespace lockstep::sim {
 
-// MomentKind is the kind of a Moment, which is one event in a member's recording.
-enum class MomentKind : uint8_t {
+// RecordedEventKind says what happened in a RecordedEvent, which is one event in a member's recording.
+enum class RecordedEventKind : uint8_t {
   kStep,    // The core processes `input`.
   kStart,   // The node starts. Take sets its state.
   kResume,  // The replay resumes from a complete state after a gap.
-  kNote,    // The host recorded `note`.
+  kNote,    // The runtime recorded an event outside the core, such as a shutdown, in `note`.
   kLost,    // The file is corrupt or truncated here, as `words` describes.
   kEnd,
 };
 
-struct Moment {
-  MomentKind kind = MomentKind::kEnd;
+struct RecordedEvent {
+  RecordedEventKind kind = RecordedEventKind::kEnd;
   int64_t time_micros = 0;  // This is a Unix time, read from this member's clock.
   Input input;
   traces::proto::Note note;
@@ -64,8 +64,8 @@ class Member {
   const traces::proto::Header& header() const { return header_; }
   NodeId id() const { return state_.id; }
 
-  const Moment& next() const { return next_; }
-  const Moment& taken() const { return taken_; }  // Returns the event that the last call of Take replayed.
+  const RecordedEvent& next() const { return next_; }
+  const RecordedEvent& taken() const { return taken_; }  // Returns the event that the last call of Take replayed.
   // Replays the next event, and reads the one after it. If the result differs from the recording, returns the
   // difference and skips the steps up to the next complete state.
   std::optional<Difference> Take();
@@ -96,7 +96,7 @@ class Member {
 
   traces::proto::Record record_;
   int at_ = 0;  // Holds the index of the next input in record_.
-  Moment next_, taken_;
+  RecordedEvent next_, taken_;
 
   State state_;
   std::optional<State> coming_;  // Holds the state that the next kStart or kResume sets.

@@ -22,35 +22,35 @@ const Member* Order::Find(NodeId id) const {
   return nullptr;
 }
 
-// Returns true if the event `moment` receives a message that its sender has not sent yet. Sets `*message` to the
+// Returns true if the event `recorded` receives a message that its sender has not sent yet. Sets `*message` to the
 // message's key, or to 0 if the event receives no message from a recorded member.
-bool Order::IsEarly(const Moment& moment, uint64_t* message) const {
+bool Order::IsEarly(const RecordedEvent& recorded, uint64_t* message) const {
   *message = 0;
-  if (moment.kind != MomentKind::kStep) return false;
-  const auto* receive = std::get_if<input::Receive>(&moment.input.event);
+  if (recorded.kind != RecordedEventKind::kStep) return false;
+  const auto* receive = std::get_if<input::Receive>(&recorded.input.event);
   if (receive == nullptr) return false;
   const Member* sender = Find(receive->message.source);
   if (sender == nullptr) return false;
   *message = KeyOf(receive->message);
   if (sent_.contains(*message) || sent_before_.contains(*message)) return false;
-  const Moment& next = sender->next();
-  const bool is_known = next.kind == MomentKind::kStep || next.kind == MomentKind::kNote;
-  return is_known && next.time_micros < moment.time_micros + kSkewMicros;
+  const RecordedEvent& next = sender->next();
+  const bool is_known = next.kind == RecordedEventKind::kStep || next.kind == RecordedEventKind::kNote;
+  return is_known && next.time_micros < recorded.time_micros + kSkewMicros;
 }
 
 std::optional<size_t> Order::Next() {
   std::optional<size_t> first, first_of_all;
   uint64_t received = 0;
   for (size_t at = 0; at < members_.size(); ++at) {
-    const Moment& moment = members_[at].next();
-    if (moment.kind == MomentKind::kEnd) continue;
+    const RecordedEvent& recorded = members_[at].next();
+    if (recorded.kind == RecordedEventKind::kEnd) continue;
     const auto is_before = [&](const std::optional<size_t>& other) {
-      return !other.has_value() || moment.time_micros < members_[*other].next().time_micros;
+      return !other.has_value() || recorded.time_micros < members_[*other].next().time_micros;
     };
     if (is_before(first_of_all)) first_of_all = at;
     if (!is_before(first)) continue;
     uint64_t message = 0;
-    if (IsEarly(moment, &message)) continue;
+    if (IsEarly(recorded, &message)) continue;
     first = at;
     received = message;
   }

@@ -1,6 +1,6 @@
-// Order merges the events of several members by their clocks, but never receives a message before it is sent.
+// Order merges the events of several members by timestamp, but never puts the receipt of a message before its send.
 //
-// Messages are identified by their content. A message without a recorded send is still received, and counted, if its
+// Messages are identified by their content. A receipt without a recorded send is still emitted, and counted, if the
 // sender's recording has a gap or if no member could advance otherwise.
 #ifndef LOCKSTEP_SIM_INCIDENT_ORDER_H_
 #define LOCKSTEP_SIM_INCIDENT_ORDER_H_
@@ -30,7 +30,7 @@ class Order {
   uint64_t unexplained() const { return unexplained_; }
 
  private:
-  bool IsEarly(const Moment& moment, uint64_t* message) const;
+  bool IsEarly(const RecordedEvent& recorded, uint64_t* message) const;
   const Member* Find(NodeId id) const;
 
   const std::vector<Member>& members_;

@@ -14,12 +14,13 @@ namespace lockstep::sim {
 namespace {
 
 constexpr uint32_t kServersOfAFile = 7;
-// A scenario is about leaders and logs, so it keeps only this many client requests, and then one per kRequestMicros.
+// An exported scenario reproduces elections and logs, and needs few client requests. It keeps this many, and after
+// that one per kRequestMicros.
 constexpr uint64_t kRequestsMin = 100;
 constexpr int64_t kRequestMicros = 10'000;
 // This id stands for a disk write that is not in any recording.
 constexpr WriteId kUnrecorded = UINT64_MAX;
-// The interval is halved until it is this many times shorter than the requested one.
+// The shortest interval that Schedules tries is the requested length divided by this number.
 constexpr int64_t kShortest = 8;
 
 Directive Line(Verb verb, uint32_t node, uint64_t number = 0, std::string word = "") {
@@ -37,7 +38,8 @@ uint32_t ServerOf(const Directive& directive) {
   return directive.verb == Verb::kDeliver ? directive.nodes[1] : directive.nodes[0];
 }
 
-// A crash is detected only at the following start. This moves each crash back to just after its node's last event.
+// Moves each crash directive back to just after its node's last event. A recording reveals a crash only at the node's
+// next start, so the directive is first written there.
 void MoveCrashes(std::vector<Directive>& lines) {
   for (size_t i = 0; i < lines.size(); ++i) {
     if (lines[i].verb != Verb::kCrash) continue;
@@ -182,18 +184,18 @@ void Schedule::OnFinding(const Finding& finding) {
 }
 
 void Schedule::OnMoment(const Happened& happened) {
-  const Moment& moment = happened.moment;
+  const RecordedEvent& recorded = happened.moment;
   const NodeId id = happened.state.id;
-  if (is_over_ || id == kNoNode || moment.time_micros < from_micros_ || moment.time_micros > until_micros_) return;
+  if (is_over_ || id == kNoNode || recorded.time_micros < from_micros_ || recorded.time_micros > until_micros_) return;
   if (!has_begun_) return Begin();
   Server& server = ServerOf(id);
   if (!server.has_begun) {
     BeginServer(server, happened.state);
-  } else if (moment.kind == MomentKind::kStart) {
+  } else if (recorded.kind == RecordedEventKind::kStart) {
     transcriber_.OnCrash({0, Named(id)});
     transcriber_.OnStart({0, Named(id), DurableState(), happened.state, happened.effects});
     milestones_.Started(server.number);
-  } else if (moment.kind == MomentKind::kStep) {
+  } else if (recorded.kind == RecordedEventKind::kStep) {
     TakeStep(happened);
   }
   // OnFinding is called before OnMoment for the same step. So if there is a finding, this event caused it, and the
@@ -266,8 +268,8 @@ std::vector<Directive> Schedule::SetupLines() const {
 std::vector<Directive> Schedule::LogLines() const {
   std::vector<Directive> lines;
   if (leader_ != 0) {
-    // Each founder's log gets one entry of the preceding term, so that the leader is elected in the same term as in
-    // the incident.
+    // Each initial member's log gets one entry of the preceding term, so that the leader is elected in the same term
+    // as in the incident.
     for (uint32_t number = 1; number <= founders_ && term_ > 1; ++number) {
       lines.push_back(Line(Verb::kLog, number));
       lines.back().words = {absl::StrCat(term_ - 1)};
@@ -380,7 +382,7 @@ absl::StatusOr<Script> Schedule::Write(const ShrinkOptions& options) {
     return finding_.has_value() ? std::move(lines->script) : WithExpectations(lines->script);
   }
   return absl::FailedPreconditionError(
-      absl::StrCat("the simulator comes to something else with this schedule. Recorded: ",
+      absl::StrCat("this schedule has a different outcome in the simulator. Recorded: ",
                    finding_.has_value() ? "it breaks " + finding_->property : ToString(milestones_.all()),
                    "; in the simulator: ", PlayedInstead(whole)));
 }

@@ -14,14 +14,14 @@ namespace {
 std::string Name(NodeId id) { return "member " + ToString(id); }
 
 template <typename T>
-const T* Body(const Moment& moment) {
-  const auto* receive = std::get_if<input::Receive>(&moment.input.event);
+const T* Body(const RecordedEvent& recorded) {
+  const auto* receive = std::get_if<input::Receive>(&recorded.input.event);
   return receive == nullptr ? nullptr : std::get_if<T>(&receive->message.body);
 }
 
 template <typename T>
-bool Is(const Moment& moment) {
-  return std::holds_alternative<T>(moment.input.event);
+bool Is(const RecordedEvent& recorded) {
+  return std::holds_alternative<T>(recorded.input.event);
 }
 
 const char* InWords(effect::Reason reason) {
@@ -86,30 +86,30 @@ void Story::OnMoment(const Happened& happened) {
   if (happened.state.id != kNoNode) view_->id = happened.state.id;
   if (happened.moment.time_micros != 0) now_ = happened.moment.time_micros;
   switch (happened.moment.kind) {
-    case MomentKind::kStep:
-      NoteLeaderContact(happened);
+    case RecordedEventKind::kStep:
+      RecordLeaderContact(happened);
       ReportStep(happened);
       break;
-    case MomentKind::kStart:
+    case RecordedEventKind::kStart:
       ReportStart(happened);
       break;
-    case MomentKind::kResume:
+    case RecordedEventKind::kResume:
       AddLine("resumed", absl::StrCat("is recorded from here on: ", ToString(happened.state.role), " of term ",
                                       happened.state.current_term, ", log up to ", happened.state.log.last_index()));
       break;
-    case MomentKind::kNote:
+    case RecordedEventKind::kNote:
       ReportNote(happened.moment.note);
       break;
-    case MomentKind::kLost:
+    case RecordedEventKind::kLost:
       AddLine("unknown", "something is not known here: " + happened.moment.words);
       break;
-    case MomentKind::kEnd:
+    case RecordedEventKind::kEnd:
       break;
   }
   if (const std::optional<ForcedRestart> restart = forced_.Take(happened)) ReportForced(*restart);
   if (!forced_.IsAbandoned(happened.moment.cluster)) {
     if (const Pause* outage = leadership_.Take(happened)) ReportOutage(*outage);
-  } else if (happened.moment.kind == MomentKind::kStep && happened.state.role == Role::kLeader &&
+  } else if (happened.moment.kind == RecordedEventKind::kStep && happened.state.role == Role::kLeader &&
              happened.state.commit_index > happened.commit_before &&
              !std::exchange(has_reported_former_cluster_, true)) {
     AddLine("formerCluster", "STILL COMMITS in the former cluster: the new cluster will never have these entries");
@@ -118,7 +118,7 @@ void Story::OnMoment(const Happened& happened) {
     AddLine("paused", absl::StrCat("is paused: it does not run for ", DurationText(happened.pause_micros),
                                    " (or its clock is set forward)"));
   }
-  if (happened.moment.kind == MomentKind::kLost) return;
+  if (happened.moment.kind == RecordedEventKind::kLost) return;
   view_->last_micros = now_;
   view_->open_proposals = happened.state.leading.proposals.size();
 }
@@ -175,7 +175,7 @@ void Story::ReportStart(const Happened& happened) {
 }
 
 // Records when the member last heard from a leader.
-void Story::NoteLeaderContact(const Happened& happened) {
+void Story::RecordLeaderContact(const Happened& happened) {
   const auto* receive = std::get_if<input::Receive>(&happened.moment.input.event);
   if (receive == nullptr || happened.state.leader != receive->message.source) return;
   if (!view_->heard.number || view_->heard != happened.state.leader) view_->heard = happened.state.leader;

@@ -51,7 +51,7 @@ class Story final : public IncidentObserver {
   };
 
   void AddLine(const char* kind, const std::string& words);
-  void NoteLeaderContact(const Happened& happened);
+  void RecordLeaderContact(const Happened& happened);
   void ReportStart(const Happened& happened);
   void ReportStep(const Happened& happened);
   void ReportCampaign(const Happened& happened);

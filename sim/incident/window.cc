@@ -17,12 +17,12 @@ void Window::OnMoment(const Happened& happened) {
   const int64_t time = happened.moment.time_micros;
   if (time < from_micros_ || time > until_micros_) return;
   const State& state = happened.state;
-  const MomentKind kind = happened.moment.kind;
-  if (kind == MomentKind::kLost) return;
+  const RecordedEventKind kind = happened.moment.kind;
+  if (kind == RecordedEventKind::kLost) return;
   EndSilentLanes(happened, time - from_micros_);
-  if (kind == MomentKind::kStep) {
+  if (kind == RecordedEventKind::kStep) {
     TakeStep(happened, time - from_micros_);
-  } else if (kind == MomentKind::kStart || kind == MomentKind::kResume) {
+  } else if (kind == RecordedEventKind::kStart || kind == RecordedEventKind::kResume) {
     const DurableState durable{state.current_term, state.voted_for, state.snapshot, state.log};
     recorder_.OnStart({time - from_micros_, state.id, durable, state, happened.effects});
   }
@@ -30,13 +30,13 @@ void Window::OnMoment(const Happened& happened) {
     recorder_.OnFault(
         {time - from_micros_, Fault::kPause, FaultPhase::kOnce, state.id, kNoNode, happened.pause_micros});
   }
-  const MomentKind next = happened.next == nullptr ? MomentKind::kStep : happened.next->kind;
-  if (next == MomentKind::kStart) recorder_.OnCrash({time - from_micros_, state.id});
-  if (next == MomentKind::kEnd || next == MomentKind::kLost) silent_[state.id] = time - from_micros_;
+  const RecordedEventKind next = happened.next == nullptr ? RecordedEventKind::kStep : happened.next->kind;
+  if (next == RecordedEventKind::kStart) recorder_.OnCrash({time - from_micros_, state.id});
+  if (next == RecordedEventKind::kEnd || next == RecordedEventKind::kLost) silent_[state.id] = time - from_micros_;
 }
 
-// A recording also ends when it is saved, so a member is drawn as down only once the other recordings continue past its
-// end.
+// Marks a member as down once the other recordings continue past the end of its own. The end of its recording alone
+// does not prove a crash, because a recording also ends when it is saved.
 void Window::EndSilentLanes(const Happened& happened, int64_t time_micros) {
   const bool elects = happened.state.role != happened.role_before;
   std::erase_if(silent_, [&](const auto& silent) {

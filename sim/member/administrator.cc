@@ -115,7 +115,7 @@ void Administrator::Maintain(const Host& host) {
           host, {"/etcdserverpb.Maintenance/MoveLeader", "/v3/maintenance/transfer-leadership"}, request);
     }
     case 5: {
-      // Member ids recur in other clusters, with other URLs.
+      // The update must stay within one cluster, because another cluster may have the same member id with another URL.
       if (other == nullptr || other->cluster() != host.cluster()) return;
       pb::MemberUpdateRequest request;
       request.set_id(other_id);
@@ -198,7 +198,7 @@ void Administrator::ChangeUser(const Host& host) {
       return Send<pb::AuthStatusResponse>(host, {"/etcdserverpb.Auth/AuthStatus", "/v3/auth/status"},
                                           pb::AuthStatusRequest());
     default: {
-      // The three calls race, so the grant sometimes comes too early.
+      // The three calls are concurrent, so the grant sometimes arrives before the user or the role exists.
       auto add = Named<pb::AuthUserAddRequest>();
       add.mutable_options()->set_no_password(true);
       Send<pb::AuthUserAddResponse>(host, kUserAdd, add);

@@ -31,8 +31,8 @@ bool IsInjectedIoError(const World& world, const RpcStatus& status) {
          (faults[Fault::kSyncFailure] != 0 && mentions("cannot sync: Input/output error"));
 }
 
-// Adds `token` to `call`. Browsers cannot set Authorization on a WebSocket, so a WebSocket has two more places for a
-// token.
+// Adds the auth token to `call`. Browsers cannot set the Authorization header on a WebSocket, so a WebSocket request
+// has two additional ways to carry the token.
 void AddToken(const std::string& token, Choices& choices, HttpCall& call) {
   if (token.empty()) return;
   const uint64_t place = choices.Below(call.protocol == Protocol::kWebSocket ? 4 : 2);

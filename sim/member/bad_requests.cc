@@ -110,8 +110,8 @@ void CheckBufferBytes(Context& context, const Host& host, const HttpResult& metr
   }
   const double bytes = ReadMetric(metrics.body, "lockstep_client_buffer_bytes");
   if (8 * bytes > kClientBufferBytes) context.Reach(Goal::kUnreadResponsesHeld);
-  // Besides the budget, there is a pool for oversized buffers. It is as large as the largest response, which is half
-  // the budget here, and the last response that it admits may overfill it (runtime/buffer_budget.h).
+  // The limit is twice the budget, because oversized buffers have an additional pool (runtime/buffer_budget.h). That
+  // pool is as large as the largest response, which is half the budget here, and may be exceeded by one response.
   constexpr uint64_t kBytesMax = 2 * kClientBufferBytes;
   if (bytes <= kBytesMax) return;
   context.world.Fail("BuffersBounded", {host.number(), 0},
@@ -124,7 +124,7 @@ void Flood(Context& context, Api& api, const Host& host, HttpCall call, int64_t 
   call.headers["token"] = api.token(*host.cluster(), kWriter);
   const int64_t micros = context.Pick<int64_t>({kFloodMicros, kLongFloodMicros});
   for (; connections > 0; --connections) api.Fetch(call, micros, [](const HttpResult&) {});
-  // The metrics port has its own budget, so it responds while the client port's is used up.
+  // The metrics port has its own buffer budget, so it still responds when the client port's budget is exhausted.
   for (const int64_t delay_micros : {kFloodMicros / 2, micros}) {
     context.tasks.RunAfter(delay_micros, [&context, &api, &host] {
       api.Fetch({.address = MetricsAddress(host.number()), .method = "GET", .target = "/metrics"},

@@ -87,7 +87,8 @@ bool HasStoredAddress(const Host& host, uint32_t member) {
 
 size_t CountVoters(const Host& host) { return host.state()->configuration().voters.size(); }
 
-// If the first member restarted with the new configuration but without the address, the second could never join.
+// A single member adds a second voter. If the first member restarted with the new configuration but without the new
+// voter's address, that voter could never join.
 TEST(MembershipTest, AVotersAddressIsStoredBeforeTheConfigurationChanges) {
   // The disk begins to fail this many tasks after the member table has changed.
   for (int delay = 0; delay < 10; ++delay) {
@@ -104,8 +105,9 @@ TEST(MembershipTest, AVotersAddressIsStoredBeforeTheConfigurationChanges) {
   }
 }
 
-// The remaining member has applied the removal to its table, but cannot store the new configuration. After a restart it
-// would need the removed member's vote. One of the two cases removes the leader.
+// One of two members is removed. The remaining member updates its member table, but cannot store the new configuration.
+// After a restart it would need the removed member's vote, so that member must not exit yet. One of the two test
+// cases removes the leader.
 TEST(MembershipTest, ARemovedMemberStaysUntilTheConfigurationIsCommitted) {
   for (const uint32_t number : {1u, 2u}) {
     SCOPED_TRACE(number);

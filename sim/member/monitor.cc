@@ -14,7 +14,7 @@
 namespace lockstep::sim::member {
 namespace {
 
-// This timeout exceeds the one second for which a health check waits for a read.
+// This timeout is longer than the one second that the server's health check waits for its own read.
 constexpr int64_t kPageTimeoutMicros = 1'500'000;
 
 HttpCall PageRequest(Context& context, const Host& host, std::string target) {

@@ -32,9 +32,9 @@ void Nemesis::Tick() {
   tick_timer_.Set(world_.scenario.fault_interval_micros, [this] { Tick(); });
   CopyStrangersDirectory();
   StartProcedures();
-  StrikeDirectories();
-  StrikeNetwork();
-  StrikeProcesses();
+  InjectDirectoryFaults();
+  InjectNetworkFaults();
+  InjectProcessFaults();
 }
 
 void Nemesis::Heal() {
@@ -70,7 +70,7 @@ void Nemesis::Cut(Fault fault, LinkSet links) {
   cut_timer_.Set(duration, [this] { context_.wires.Cut({}, 0, 0); });
 }
 
-void Nemesis::StrikeNetwork() {
+void Nemesis::InjectNetworkFaults() {
   if (cut_timer_.is_set()) return;
   const auto draw_side = [this] { return static_cast<ServerSet>(world_.choices.Below(1 << kServersMax) << 1); };
   if (world_.Strikes(Fault::kPartition)) {
@@ -108,7 +108,7 @@ void Nemesis::MaybeSetWallClock() {
   tasks.SetWallOffset(world_.choices.Between(least, kOffsetMillisMax));
 }
 
-void Nemesis::StrikeProcesses() {
+void Nemesis::InjectProcessFaults() {
   MaybeSetWallClock();
   if (Host* host = Victim(Fault::kSyncFailure)) {
     host->process()->FailSyncsUntil(world_.now + context_.DrawDuration() / 4);
@@ -161,7 +161,7 @@ void Nemesis::CopyStrangersDirectory() {
   });
 }
 
-void Nemesis::StrikeDirectories() {
+void Nemesis::InjectDirectoryFaults() {
   const auto damage = [this](Fault fault, Host::DamageMaker make) {
     if (!world_.Strikes(fault)) return;
     Host* const host = fleet_.Pick([this](const Host& any) { return fleet_.IsMember(any) && any.is_ready(); });

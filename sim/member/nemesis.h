@@ -25,12 +25,12 @@ class Nemesis {
 
  private:
   void Tick();
-  void StrikeNetwork();
-  void StrikeProcesses();
+  void InjectNetworkFaults();
+  void InjectProcessFaults();
   // Draws whether to pause or suspend a process. `fault` is kPause or kSuspend.
   void MaybePause(Fault fault);
   void MaybeSetWallClock();
-  void StrikeDirectories();
+  void InjectDirectoryFaults();
   void StartProcedures();
   void CopyStrangersDirectory();
   void Cut(Fault fault, LinkSet links);

@@ -25,13 +25,14 @@ constexpr Method kMemberPromote{"/etcdserverpb.Cluster/MemberPromote", "/v3/clus
 constexpr Method kSnapshot{"/etcdserverpb.Maintenance/Snapshot", "/v3/maintenance/snapshot",
                            Method::Kind::kWholeStream};
 
-// A restored member logs the peers that it is waiting for twice per second.
+// This wait is long enough for a restored member to log which peers it is waiting for. It does so twice per second.
 constexpr int64_t kRefusalReportMicros = 1'200'000;
-// This is twice the time for which a joining member looks for itself in the list of members before it exits.
+// A member is added at most this long after it was started. This is twice as long as a joining member waits to
+// appear in the member list before it exits.
 constexpr int64_t kLateAdditionMicrosMax = 5'000'000;
 constexpr size_t kMembersMax = 5;
 constexpr size_t kClustersMax = 3;
-// A leader samples its peers' acknowledged positions once per second.
+// This wait is long enough for a leader to sample its peers' acknowledged log positions. It does so once per second.
 constexpr int64_t kPositionSampleMicros = 1'200'000;
 
 bool HasStored(const Host& host, const NodeSet& voters) {
@@ -238,7 +239,7 @@ void Operator::Restore() {
 }
 
 void Operator::ImportFromZooKeeper(const std::vector<uint32_t>& servers) {
-  // Each member imports the files of another ZooKeeper server. The ZooKeeper clients' ledger checks the result.
+  // Each member imports the files of a different ZooKeeper server. The Ledger of sim/zookeeper checks the result.
   ZooKeeperImport source = DrawZooKeeperImport(world_.choices, servers.size());
   const int64_t bump = world_.choices.Below(4) == 3 ? 1000 : 0;
   std::vector<std::shared_ptr<const Backup>> backups;
@@ -258,7 +259,8 @@ void Operator::InstallRestored(const std::vector<uint32_t>& servers,
   if (begins_wrong) InstallDifferently(servers, backups.back());
   for (size_t i = 0; i < servers.size(); ++i) {
     const uint32_t server = servers[i];
-    // The member that was restored with other data or flags comes last, so that the others meet it first.
+    // The last server was restored with the wrong data or flags. Its correct restore is delayed, so that the other
+    // members first connect to the wrong one.
     if (begins_wrong && server == servers.back()) procedure_.Sleep(kRefusalReportMicros);
     procedure_.Do([this, server, servers, backup = backups[i]] {
       Host& host = fleet_[server];

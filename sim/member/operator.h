@@ -33,9 +33,9 @@ class Operator {
 
   // Keeps a copy of a member's directory.
   void CopyDirectory();
-  // Appends steps that restart a member on the copy made by CopyDirectory, and require that it is refused. The manual
-  // promises this only if a member that has seen the newer state is reachable, so call it after the faults have ended.
-  // Requires: procedure().is_idle().
+  // Appends steps that restart a member on the copy made by CopyDirectory, and check that the member refuses to run.
+  // That is guaranteed only if a member that has seen the newer state is reachable, so call this after the faults have
+  // ended. Requires: procedure().is_idle().
   void TryOlderCopy();
 
   Procedure& procedure() { return procedure_; }
@@ -51,7 +51,8 @@ class Operator {
   CommandLine DrawCommandLine(std::vector<uint32_t> initial_cluster);
   std::vector<uint32_t> MemberNumbers();
   ClusterRecord& AddCluster();
-  // Each of the following appends steps. Add must come last, because its steps append further ones.
+  // Each of these methods appends steps to the procedure. Add must be called last, because its steps append more
+  // steps when they run.
   void Add(Host& host);
   // Runs `member add`.
   void Announce(const std::string& peer_url, bool as_learner);

@@ -17,7 +17,9 @@ namespace {
 
 // Returns an Ed25519 key in PKCS #8, whose signatures are deterministic. Its text also serves as an HMAC secret.
 std::string JwtKey() {
-  const std::string der = absl::HexStringToBytes("302e020100300506032b657004220420") + std::string(32, 'k');
+  // The DER encoding is a fixed header, followed by the 32 bytes of the private key.
+  std::string der("\x30\x2e\x02\x01\x00\x30\x05\x06\x03\x2b\x65\x70\x04\x22\x04\x20", 16);
+  der.append(32, 'k');
   return "-----BEGIN PRIVATE KEY-----\n" + absl::Base64Escape(der) + "\n-----END PRIVATE KEY-----\n";
 }
 
@@ -79,10 +81,12 @@ Process::Process(Context& context, uint32_t server, std::shared_ptr<runtime::Mem
 void Process::DrawStartupFaults(bool rewrites_directory) {
   if (is_stranger()) return;
   Choices& choices = world_.choices;
-  // A plain start has a few operations, and an engine switch or a restore has hundreds.
+  // A plain start has only a few file operations. A start that switches the storage engine or restores a backup
+  // has hundreds, so it crashes with a higher probability.
   const bool may_die = world_.faults_on && world_.scenario.fault_ppm[Fault::kCrashAtStartup] != 0;
   const bool dies = rewrites_directory && may_die ? choices.Below(3) != 0 : world_.Strikes(Fault::kCrashAtStartup);
-  // A start commits each stage by replacing a small file. A crash just before that leaves the most to repair.
+  // Startup commits each of its phases by atomically replacing a small file. A third of the crashes happen just
+  // before such a replacement, because that leaves the most for the next start to repair.
   if (dies && choices.Below(3) == 2) {
     replacements_until_death_ = 1 + choices.Below(3);
   } else if (dies) {
@@ -132,7 +136,8 @@ absl::Status Process::OnSync(const std::string& path) {
   return absl::DataLossError(path + ": cannot sync: Input/output error");
 }
 
-// A start cannot tell a damaged read at the end of its log from a torn write, so only later reads are damaged.
+// Corrupts some reads, but none during startup. Recovery cannot distinguish a corrupt read at the end of the log from a
+// torn write.
 absl::Status Process::OnRead(const std::string& /*path*/, uint64_t /*offset*/, std::span<char> bytes) {
   if (!can_have_io_error() || is_starting_ || bytes.empty() || !world_.Strikes(Fault::kDamagedRead)) {
     return absl::OkStatus();

@@ -27,7 +27,8 @@ absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenEtcdDirectory(const
   return runtime::ReplayEtcdWal(**database, replay, context.log);
 }
 
-// Returns a copy of `backup` with one wrong bit, in a place that a checksum covers, or without ZooKeeper's log.
+// Returns a damaged copy of `backup`. The copy has one flipped bit in a place that a checksum covers, or, for a
+// ZooKeeper import, may lack the transaction log instead.
 Backup WithDamage(Backup backup, Choices& choices) {
   backup.options.skip_hash_check = false;
   if (backup.zookeeper.has_value()) {
@@ -44,8 +45,8 @@ Backup WithDamage(Backup backup, Choices& choices) {
 }  // namespace
 
 void RestoreCommand::DrawRepetition(const runtime::MemoryDisk& disk) {
-  // A server that starts after an interrupted restore may either finish the restore or refuse to run. But it would take
-  // an empty directory for that of a new member, so in that case the restore is always repeated.
+  // A server that starts after an interrupted restore may either finish the restore or refuse to run. If the directory
+  // is still empty, however, the server would start as a new member. In that case the restore is always repeated.
   if (is_interrupted() && (disk.Paths().empty() || context_.world.choices.Below(3) == 0)) Repeat();
 }
 

@@ -24,7 +24,7 @@ RpcStatus TransportError(const HttpResult& result) {
 RpcResponse DecodeGrpcResponse(const HttpResult& result) {
   RpcResponse response;
   runtime::GrpcMessageReader reader(result.body.size());
-  // The reader fails only for a message that is longer than what has arrived.
+  // The reader's size limit is the size of the body, so it fails only for a message that has not arrived completely.
   const RpcStatus read = reader.Add(result.body, [&response](std::string_view message) {
     response.messages.emplace_back(message);
     return true;

@@ -84,7 +84,7 @@ class Simulation {
     if (next != nullptr && world_.scenario.fault_ppm[Fault::kVersionChange] != 0) CheckVersion(*next);
   }
 
-  // A cluster may not use a version that one of its members lacks, whether that member runs or not.
+  // Checks that the cluster version is one that every member supports, including members that are not running.
   void CheckVersion(const Host& host) {
     if (host.state() == nullptr) return;
     const uint32_t old_version = context_.tuning.old_release_version;
@@ -147,7 +147,7 @@ class Simulation {
     if (std::ranges::any_of(members, is_old)) recovery_.Do([this] { context_.Reach(Goal::kVersionRaised); });
   }
 
-  // The administrator may have left the cluster downgraded.
+  // Reports whether the cluster is at the newest version. Cancels any downgrade that the administrator has left active.
   void ReachNewestVersion(const Host& host, const Workload::Done& done) {
     if (!host.is_ready() || !host.is_listening()) return done(false);
     if (!host.store()->is_downgraded()) return done(host.store()->cluster_version() == kvsm::kClusterVersionMax);
@@ -163,7 +163,8 @@ class Simulation {
         [this, &host, kind, key](Workload::Done done) { workload_.CallOnce(host, kind, key, std::move(done)); });
   }
 
-  // Every key is read before anything overwrites it, so that a lost write shows.
+  // Appends the checks that the members serve clients again. Every key is read before anything overwrites it, so that
+  // a lost write is detected.
   void PlanService() {
     recovery_.Do([this] {
       workload_.Stop();

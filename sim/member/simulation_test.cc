@@ -96,7 +96,7 @@ TEST(MemberSimulationTest, AStartMakesTheMemberFileDurable) {
   EXPECT_TRUE(survives());
 }
 
-// The shrinker replaces draws by zeros.
+// A run must terminate even if every random choice is 0, because the shrinker replaces choices by zeros.
 TEST(MemberSimulationTest, ARunEndsIfEveryDrawIsZero) {
   Choices zeros = Choices::Replay({});
   EXPECT_EQ(Text(Simulate(DrawScenario(1, {.stack = Stack::kMember, .servers = 3}), zeros)), "");

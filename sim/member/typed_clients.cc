@@ -99,7 +99,7 @@ void TypedClients::ConnectRemote() {
                                          context_.tasks, context_.tasks, std::move(endpoints), DrawCredentials()));
 }
 
-// The writer may use only the registers once authentication is enabled.
+// Returns the credentials of root or of kWriter. Once authentication is enabled, kWriter may access only the registers.
 kv::Credentials TypedClients::DrawCredentials() {
   const char* const user = context_.world.choices.Below(4) == 3 ? kWriter : kRoot;
   return {user, user};

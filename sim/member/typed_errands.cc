@@ -79,7 +79,8 @@ void SaveBackup(const TypedContext& client, int64_t deadline) {
   client.caller().Spawn<api::BackupStream>(writer, deadline, client.Track<kv::BackupInfo>("a backup", deadline, check));
 }
 
-// The operator owns the membership, so these requests either change nothing or must be refused.
+// Makes membership requests that change nothing or must be refused, because only the Operator may change the
+// membership.
 void AskAboutMembers(const TypedContext& client, Fleet& fleet, int64_t deadline) {
   constexpr uint64_t kNobody = 0xbad0bad0bad;
   const auto must_fail = [&client](const auto& result) {

@@ -1,7 +1,7 @@
 // TypedRegisters reads, writes and watches the workload's registers through the typed API.
 //
-// Its operations join the cluster's history, in which a refused write counts as one that had no effect. Its watch must
-// deliver every write once and in order, and must show no refused write and no write twice.
+// Its operations are added to the cluster's history, where a refused write counts as having had no effect. Its watch
+// must deliver every write exactly once and in order, and must never deliver a refused write.
 #ifndef LOCKSTEP_SIM_MEMBER_TYPED_REGISTERS_H_
 #define LOCKSTEP_SIM_MEMBER_TYPED_REGISTERS_H_
 

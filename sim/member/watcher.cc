@@ -23,7 +23,7 @@ std::string FindWrongEvent(const ClusterRecord& cluster, int64_t first,
   for (const etcdserverpb::WatchResponse& response : responses) {
     for (const mvccpb::Event& event : response.events()) {
       const int64_t revision = event.kv().mod_revision();
-      // Each write of a register has a revision of its own.
+      // Revisions must strictly increase, because no two writes of registers share a revision.
       if (revision <= last) return absl::StrCat("revision ", revision, " follows revision ", last);
       events[last = revision] = &event.kv();
     }

@@ -1,7 +1,7 @@
 // Workload reads, writes and compare-and-sets registers in all clusters of a run, and checks the responses.
 //
-// Each cluster has its own keys and its own history, which must be linearizable. A cluster that was restored or forced
-// must also hold what its parent had written up to ClusterRecord::inherited_revision.
+// Each cluster has its own keys and its own history, which must be linearizable. A cluster created by a restore or by
+// --force-new-cluster must also hold what its parent had written up to ClusterRecord::inherited_revision.
 #ifndef LOCKSTEP_SIM_MEMBER_WORKLOAD_H_
 #define LOCKSTEP_SIM_MEMBER_WORKLOAD_H_
 

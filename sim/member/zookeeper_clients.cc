@@ -98,7 +98,8 @@ std::optional<zk::Target> ZooKeeperClients::Parts::PickTarget(const zk::Ledger* 
   const bool tries_old_clusters = zk_.OneIn(4);
   const Host* const host = fleet_.Pick([&](const Host& any) {
     if (any.cluster() == nullptr || !HasZooKeeperPort(context_, any.number(), any.command_line())) return false;
-    // Until a member has applied a command, the ledger does not know which sessions the cluster has inherited.
+    // A cluster gets no clients until a member has applied a command. Before that, the model does not know which
+    // sessions the cluster has inherited.
     const zk::Ledger& hosts_ledger = LedgerOf(*any.cluster());
     if (!hosts_ledger.has_begun()) return false;
     return ledger != nullptr ? ledger == &hosts_ledger : tries_old_clusters || fleet_.IsMember(any);
@@ -112,7 +113,8 @@ std::optional<zk::Target> ZooKeeperClients::Parts::PickTarget(const zk::Ledger* 
 }
 
 void ZooKeeperClients::Parts::BeforeApply(const Host& host, std::span<const runtime::Command> commands) {
-  // A dead process has no effect, and a member that must be refused does not share the cluster's state.
+  // Some hosts' commands are ignored. A dead process has no effect, and a member that is expected to be refused
+  // does not have the cluster's state.
   if (world_.over || &host == &fleet_.stranger() || host.cluster() == nullptr || host.process()->is_dead() ||
       host.expectation() == Host::Expectation::kRefusal) {
     return;
@@ -154,8 +156,9 @@ void ZooKeeperClients::Parts::Visit() {
   });
 }
 
-// A member that applies nothing cannot renew its lease, so it must close the connections of its sessions. It gets a
-// quarter of a lease period more, because it notices each of the two deadlines only at a timer's next tick.
+// Checks that a member which applies nothing, and so cannot renew its lease, closes its sessions' connections. It must
+// do so after the lease period plus the cut-off time. A quarter of a lease period is added, because the member notices
+// each of these two deadlines only at a timer's next tick.
 void ZooKeeperClients::Parts::CheckCutOffMembers() {
   check_timer_.Set(100'000, [this] { CheckCutOffMembers(); });
   const zookeeper::Options& options = zk_.options;

@@ -12,7 +12,8 @@ BatchingReplica::BatchingReplica(std::unique_ptr<runtime::StateMachine> machine,
 
 void BatchingReplica::Add(Applied applied) {
   batch_.push_back(std::move(applied));
-  // A batch is extended a little, so that it ends at a command after which a node's state hash is known.
+  // A batch grows to at most twice its size, so that it can end at a command for which a node has reported a state
+  // hash.
   if (batch_.size() < (batch_.back().state.has_value() ? batch_size_ : 2 * batch_size_)) return;
   ApplyBatch();
   batch_.clear();

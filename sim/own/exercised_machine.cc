@@ -74,8 +74,8 @@ void ExercisedMachine::ApplyBatch(std::span<const runtime::Command> commands, st
 }
 
 void ExercisedMachine::ApplyInSlices(std::span<const runtime::Command> commands, std::vector<std::string>& replies) {
-  // The last query is looked up before the batch. Lookups between slices must give the same answer, but only until
-  // the batch's first command has been applied completely.
+  // The most recent query is run before the batch, and again between calls of ApplySome. Its result must not change
+  // until the batch's first command has been applied completely.
   std::optional<std::string> answer;
   if (last_query_.has_value()) answer = TextOf(inner_.Lookup(*last_query_));
   for (uint64_t slices = 0; !commands.empty(); ++slices) {

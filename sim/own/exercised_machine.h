@@ -1,12 +1,12 @@
 // ExercisedMachine calls a user's machine in all the ways that runtime/machine/state_machine.h allows.
 //
-// A node uses most of these freedoms only under load, with large states or with other options, so a machine that
-// relies on their absence would pass its tests and fail in production. This class
+// A node makes most of these calls only under load, with large states or with other options. A machine that cannot
+// handle them would therefore pass its tests and fail in production. This class
 //   - splits batches, and applies them through Apply or ApplySome;
 //   - passes a vector that already holds a reply;
-//   - passes bytes that end without a zero and are overwritten after the call;
-//   - looks something up while ApplySome is in the middle of a command;
-//   - reads a frozen state in small pieces while later commands are applied;
+//   - passes bytes that are not null-terminated and are overwritten after the call;
+//   - calls Lookup while ApplySome is in the middle of a command;
+//   - reads a frozen state in small chunks while later commands are applied;
 //   - gives the machine a thread of its own in a quarter of the processes.
 #ifndef LOCKSTEP_SIM_OWN_EXERCISED_MACHINE_H_
 #define LOCKSTEP_SIM_OWN_EXERCISED_MACHINE_H_

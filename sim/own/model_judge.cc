@@ -207,13 +207,15 @@ void ModelJudge::Apply(NodeId node, const Carried& carried) {
   LOCKSTEP_CHECK(carried.number != 0 && carried.number <= exchanges_.size());
   Exchange& exchange = exchanges_[carried.number - 1];
   if (exchange.carried.command.index == 0) return ApplyFirst(node, carried, exchange);
-  // A command that is applied again at another index is reported by the monitor, as a violation of ExactlyOnce.
+  // Results are compared only at the same index. The property monitor reports a command that is applied at two
+  // different indexes, as a violation of ExactlyOnce.
   if (exchange.carried.command.index == carried.command.index && world_.checks.properties)
     Compare(node, carried, exchange);
 }
 
 void ModelJudge::ApplyFirst(NodeId node, const Carried& carried, Exchange& exchange) {
-  // Commands are first applied in index order, because a snapshot comes only from a node that has applied its commands.
+  // The first applications of commands occur in index order across the cluster. A node can skip commands only by
+  // installing a snapshot, and the snapshot's sender has applied them.
   LOCKSTEP_CHECK(last_ == 0 || exchanges_[last_ - 1].carried.command.index < carried.command.index);
   exchange.carried = carried;
   exchange.node = node;

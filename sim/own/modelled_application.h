@@ -91,14 +91,16 @@ class ModelledApplication : public Application {
   virtual std::unique_ptr<runtime::StateMachine> MakeMachine() { return nullptr; }
   // Returns the model of a new machine.
   virtual Model MakeModel() = 0;
-  // Draws a client's next operation. The smallest draws should yield a command, because the shrinker uses them.
+  // Generates a client's next operation from `choices`. If all choices are 0, the result should be a command and not
+  // a query, because the shrinker replaces choices by 0.
   virtual Operation Draw(Choices& choices) = 0;
 
   // ---- Optional methods ----
 
   // Opens a machine that keeps its state on a server's disk, which outlives the server's restarts
   // (lockstep/sim_disk.h). In a third of the runs, some or all servers call this instead of MakeMachine; without a
-  // MakeMachine, all of them always do. Null selects MakeMachine. An error is a failed start.
+  // MakeMachine, all of them always do. If the result is null, the server uses MakeMachine. If it is an error, the
+  // server's start fails.
   virtual absl::StatusOr<std::unique_ptr<runtime::StateMachine>> MakeDurableMachine(const ServerDisk& /*disk*/) {
     return nullptr;
   }

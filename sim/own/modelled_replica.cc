@@ -54,7 +54,7 @@ class NumberedMachine final : public UnjudgedMachine {
         on_command_(host.on_command) {}
 
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
-    // States are compared after certain operations, so a batch ends there.
+    // The batch is split after each operation at which the nodes' states are compared.
     size_t begin = 0;
     for (size_t i = 0; i < commands.size(); ++i) {
       const bool compares = ModelJudge::ComparesStates(NumberOf(commands[i]));

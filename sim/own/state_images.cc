@@ -23,7 +23,7 @@ std::string Excerpt(std::string_view image, size_t difference) {
 }  // namespace
 
 uint64_t StateImages::Hash(runtime::StateMachine& machine) {
-  // Reading a state on disk can let other nodes run, which hash their own states meanwhile.
+  // A local pointer is kept, because other nodes may run and overwrite `copy_` while a state is read from disk.
   const auto image = copy_ = std::make_shared<std::string>();
   const uint64_t hash = HashOf(machine);
   if (images_.contains(hash)) return hash;

@@ -132,7 +132,7 @@ void UserMachine::Apply(std::span<const runtime::Command> commands, std::vector<
   CallUser(context_.world, {"Apply", context_.node, {}, commands}, [&] { inner_.Apply(commands, replies); });
 }
 
-// Most machines have no ApplySome of their own, so a report names Apply.
+// Error reports call this "Apply", because most machines do not override ApplySome.
 size_t UserMachine::ApplySome(std::span<const runtime::Command> commands, std::vector<std::string>& replies) {
   return CallUser(context_.world, {"Apply", context_.node, {}, commands},
                   [&] { return inner_.ApplySome(commands, replies); });
@@ -168,7 +168,8 @@ absl::Status UserMachine::RestoreInPieces(runtime::SnapshotSource& source,
     try {
       return restore(pieces);
     } catch (const absl::BadStatusOrAccess&) {
-      // A node stops whether Restore returns a failed read's error or throws it.
+      // Restore may throw the error of a failed read instead of returning it. A node stops in both cases, so the
+      // exception is converted to a status.
       if (pieces.status().ok()) throw;
       return pieces.status();
     }

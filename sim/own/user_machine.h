@@ -1,7 +1,7 @@
 // UserMachine owns a user's state machine, and is the only class that calls it.
 //
-// Every call goes through CallUser. Restore gets a source that returns short pieces and may fail, as SnapshotSource
-// allows. ExercisedMachine exercises what else the interface allows.
+// Every call goes through CallUser. Restore gets a source whose reads are short and may fail, as SnapshotSource
+// allows. ExercisedMachine tests the other call patterns that the interface allows.
 #ifndef LOCKSTEP_SIM_OWN_USER_MACHINE_H_
 #define LOCKSTEP_SIM_OWN_USER_MACHINE_H_
 
@@ -31,8 +31,8 @@ struct MachineContext {
   // This is null, or returns the error, if any, to inject into the snapshot that is about to be restored.
   std::function<absl::Status()> restore_error;
 
-  // Fails the run, unless the process has ended. The disk of an ended process fails, and nobody sees what its machine
-  // does.
+  // Fails the run, unless the process has ended. After that, its disk operations fail and its machine's behaviour has
+  // no visible effect.
   void Fail(const char* property, std::string evidence) const;
   // Returns random numbers that depend only on the scenario's seed, the process and `purpose`. They are not among the
   // run's draws, so that shrinking, which replaces draws by 0, does not have to find them again.
@@ -56,7 +56,7 @@ class UserMachine final : public runtime::ForwardingMachine, private runtime::Du
   std::unique_ptr<runtime::SnapshotSource> Freeze() override;
   absl::Status Restore(runtime::SnapshotSource& source) override;
   void OnRestored() override;
-  // The machine's own store of large commands would be outside the simulated disk. The node provides one instead.
+  // Returns null, because the machine's own DataStore would not be on the simulated disk. The node provides one.
   runtime::DataStore* data() override { return nullptr; }
   runtime::DurableMachine* durable() override { return inner_.durable() != nullptr ? this : nullptr; }
 

@@ -14,7 +14,7 @@ runtime::DiskTablesOptions SimulatedTablesOptions(const ServerDisk& disk) {
   options.failed = ExitProcess;
   options.iterator_steps = 3;
   options.loaded_bytes_max = 500;
-  constexpr uint64_t kPrime = 1009;  // The remainder depends on all bits of the id.
+  constexpr uint64_t kPrime = 1009;  // Modulo a prime, every bit of the process id affects the variant.
   options.thresholds = SimulatedThresholds(disk.process_id % kPrime);
   return options;
 }

@@ -116,7 +116,7 @@ class Host final : public runtime::DiskFaults {
   Index loaded_ = 0;
 };
 
-// A Life drives a Host as a node's driver does, and remembers what must be durable.
+// A Life makes the calls to a Host that a node's driver would make, and tracks which state must be durable.
 class Life final {
  public:
   explicit Life(uint64_t seed) : host_(seed), donor_(seed + (1 << 20)) {
@@ -217,7 +217,7 @@ class Life final {
     return status;
   }
 
-  // Received hides where the donor's files are, since they are on another disk.
+  // Received wraps another host's checkpoint and omits the path of its files, because they are on another disk.
   struct Received final : runtime::Checkpoint {
     explicit Received(const runtime::Checkpoint& from) : files(from) {}
     const std::string& form() const override { return files.form(); }
@@ -271,7 +271,7 @@ TEST(RecoveryTest, ANewDatabaseSurvivesALossOfPower) {
   EXPECT_EQ(host.last, 1u);
 }
 
-// The second attempt replaces a state that is committed but not yet durable.
+// A restore that fails on a full disk is retried. The retry may replace a state that is committed but not yet durable.
 TEST(RecoveryTest, ARestoreThatMeetsAFullDiskCanBeRepeatedOrLost) {
   for (uint64_t room = 0; room < 16'000 && !HasFailure(); room += 500) {
     SCOPED_TRACE(room);
@@ -345,8 +345,8 @@ TEST(RecoveryTest, AMisreadCheckpointDoesNotReplaceTheState) {
   }
 }
 
-// A failed flush cannot be left for the next write to report. A leader may be unable to commit until a follower has
-// received its checkpoint, so it applies nothing and there is no next write.
+// A failed flush must be reported at once, because there may be no next write to report it. A leader may be unable to
+// commit until a follower has received its checkpoint, and until then it applies nothing.
 TEST(RecoveryTest, AFailedFlushEndsTheProcess) {
   for (const bool copies : {false, true}) {
     Host host(1);

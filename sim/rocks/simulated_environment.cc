@@ -36,7 +36,7 @@ class SimulatedClock final : public HookedClock {
   std::string TimeToString(uint64_t seconds) override { return std::to_string(seconds); }
 
   void AwaitSignal() override { threads_->AwaitSignal(); }
-  // The last 12 digits must not all be 0.
+  // RocksDB requires that the last 12 digits of a session id are not all 0.
   std::string NextSessionId() override { return Base36(++sessions_, 8) + Base36(threads_->disk().process_id + 1, 12); }
 
  private:
@@ -127,8 +127,8 @@ std::shared_ptr<runtime::StorageEnvironment> MakeSimulatedEnvironment(const Serv
   return std::make_shared<SimulatedEnvironment>(disk);
 }
 
-// RocksDB measures a memtable by asking the allocator, whose answers differ from run to run. So `flush_bytes` must
-// always start a flush long before a memtable is full.
+// `flush_bytes` must always start a flush long before a memtable is full. RocksDB gets a memtable's size from the
+// allocator, so a flush that RocksDB triggered itself would not be deterministic.
 runtime::StorageThresholds SimulatedThresholds(uint64_t variant) {
   constexpr std::array<uint64_t, 3> kFlushBytes = {700, 4000, 20'000};
   return {.table_file_bytes = 2000,

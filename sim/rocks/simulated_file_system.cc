@@ -31,7 +31,7 @@ IOStatus Operate(SimulatedThreads& process, absl::FunctionRef<absl::Status()> op
   const std::string text(status.message());
   if (absl::IsNotFound(status)) return IOStatus::PathNotFound(text);
   if (!absl::IsResourceExhausted(status)) return IOStatus::IOError(text);
-  process.NoteFullDisk();
+  process.RecordFullDisk();
   return IOStatus::NoSpace(text);
 }
 
@@ -77,7 +77,7 @@ class OpenFile final : public rocksdb::FSSequentialFile,
   IOStatus Flush(const IOOptions&, IODebugContext*) override { return IOStatus::OK(); }
   IOStatus Close(const IOOptions&, IODebugContext*) override { return IOStatus::OK(); }
   IOStatus Sync(const IOOptions&, IODebugContext*) override {
-    // Flushes and compactions hold no lock here, so this is where they overlap with other work.
+    // Flushes and compactions hold no lock here, so other work may run during the simulated disk latency.
     if (is_table_) process_.AwaitDisk();
     return Operate(process_, [&] { return file_->Sync(); });
   }
@@ -235,7 +235,7 @@ class SimulatedFileSystem final : public rocksdb::FileSystem {
   }
 
  private:
-  // RocksDB expects this code, instead of PathNotFound, from the calls that test for a name.
+  // Converts PathNotFound to NotFound, which RocksDB expects from the calls that test whether a path exists.
   static IOStatus AsNotFound(const IOStatus& status) { return status.IsPathNotFound() ? IOStatus::NotFound() : status; }
 
   // Returns the path in the form that MemoryFiles takes.

@@ -8,9 +8,10 @@
 namespace lockstep::sim {
 namespace {
 
-// RocksDB's signals are not visible here, so a waiting job also checks its condition at this interval.
+// The simulator cannot observe when RocksDB signals a condition variable, so a waiting job polls at this interval.
 constexpr int64_t kSignalPollMicros = 50'000;
-// This exceeds RocksDB's longest backoff and the slowest disk operation.
+// A wait that makes no progress for this long counts as a deadlock. The limit exceeds RocksDB's longest backoff and the
+// slowest disk operation.
 constexpr int64_t kBlockedMicrosMax = 10'000'000;
 
 }  // namespace
@@ -85,7 +86,7 @@ void SimulatedThreads::Run(Job& job) {
   if (!has_returned) return;
   const Pool pool = job.pool;
   jobs_.erase(std::ranges::find(jobs_, job.id, &Job::id));
-  NoteProgress();
+  RecordProgress();
   ArmFirst(pool);
   Wake(Wakes::kEndOfAnyJob);
 }
@@ -99,7 +100,7 @@ void SimulatedThreads::Suspend(int64_t micros, Wakes wakes) {
   job.fiber->Suspend();
 }
 
-void SimulatedThreads::NoteProgress() {
+void SimulatedThreads::RecordProgress() {
   blocked_micros_ = 0;
   is_disk_full_ = false;
 }
@@ -109,7 +110,7 @@ void SimulatedThreads::BlockForeground(int64_t deadline) {
     if (!is_disk_full_ || HasEnded()) throw std::runtime_error("the storage engine is deadlocked");
     disk_.kill();
     has_ended_ = true;
-    NoteProgress();
+    RecordProgress();
   }
   Job* first = nullptr;
   for (Job& job : jobs_) {
@@ -148,7 +149,7 @@ void SimulatedThreads::Sleep(int64_t micros) {
 
 void SimulatedThreads::AwaitDisk() {
   if (running_ == nullptr) return;
-  NoteProgress();
+  RecordProgress();
   Suspend(DiskDelay(), Wakes::kNothing);
 }
 

@@ -43,13 +43,14 @@ class SimulatedThreads final : public std::enable_shared_from_this<SimulatedThre
   void NotifyAll();
   // Waits for a condition variable of RocksDB's. It may return spuriously.
   void AwaitSignal();
-  // A job waits for the given time. The foreground only advances the clock, because it may hold RocksDB's write lock.
+  // Suspends a job for the given time. Outside a job, it only advances the engine's clock and runs no job, because
+  // the caller may hold RocksDB's write lock.
   void Sleep(int64_t micros);
   // Lets other work run for as long as a disk operation takes, if a job calls it. The caller must hold no lock.
   void AwaitDisk();
-  // Records that the disk has refused a write. If the foreground then blocks, the process is killed. Without a full
-  // disk that is a deadlock, and the wait throws std::runtime_error.
-  void NoteFullDisk() { is_disk_full_ = true; }
+  // Records that the disk has refused a write. If a wait outside a job then makes no progress, the process is killed.
+  // Without a refused write, such a wait is a deadlock and throws std::runtime_error.
+  void RecordFullDisk() { is_disk_full_ = true; }
 
  private:
   // Wakes says what resumes a job before it is due.
@@ -76,7 +77,7 @@ class SimulatedThreads final : public std::enable_shared_from_this<SimulatedThre
   void Suspend(int64_t micros, Wakes wakes);
   // Runs the job that is due first. If none is due by `deadline`, it advances the clock to then instead.
   void BlockForeground(int64_t deadline);
-  void NoteProgress();
+  void RecordProgress();
 
   const ServerDisk disk_;
   bool has_ended_ = false;

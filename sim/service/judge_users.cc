@@ -16,7 +16,8 @@ std::string Text(const std::string& user, const std::string& key, const std::str
 
 }  // namespace
 
-// The responding state had this revision, so the user needs the permission at some log position with that revision.
+// Checks a read that succeeded at `revision`. The user must have had the permission at some log position at which the
+// store had that revision.
 void Judge::ShownTo(const std::string& user, const Asked& asked, bool fresh, const std::string& key,
                     const std::string& end, int64_t revision) {
   Reached(ServiceGoal::kGuestServed);
@@ -29,7 +30,8 @@ void Judge::ShownTo(const std::string& user, const Asked& asked, bool fresh, con
                                   first, " to ", ledger_.LastAt(revision)));
 }
 
-// The event is delivered now, so the user needs the permission at some log position since the change.
+// Checks a watch event for a change at `revision`. The user must have had the permission at some log position between
+// that change and now.
 void Judge::ToldTo(const std::string& user, const std::string& key, int64_t revision) {
   Reached(ServiceGoal::kGuestWatchTold);
   const std::optional<size_t> first = ledger_.FirstWith(revision);

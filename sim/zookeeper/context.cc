@@ -8,7 +8,7 @@ namespace lockstep::sim::zk {
 zookeeper::Options DrawOptions(Choices& choices, const Scenario& scenario) {
   const auto election_millis = static_cast<int32_t>(scenario.election_timeout_micros / 1000);
   zookeeper::Options options;
-  // A member would override a shorter lease or a different cut-off time, so only values that it keeps are drawn.
+  // A member would override a shorter lease or a different cut-off time, so only values that it accepts are chosen.
   options.lease_millis = election_millis * static_cast<int32_t>(choices.Between(2, 3));
   options.cut_off_millis = election_millis * 4;
   options.session_timeout_millis_min = options.lease_millis * static_cast<int32_t>(choices.Between(1, 4)) / 2;

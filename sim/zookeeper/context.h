@@ -51,8 +51,8 @@ struct Context {
   T Pick(std::initializer_list<T> items) {
     return items.begin()[world.choices.Below(items.size())];
   }
-  // Returns an IPv4 address that no other connection of the run has, within 0.`client`.0.0/16. A write carries its
-  // connection's address into the log, which tells the ledger where it came from.
+  // Returns an IPv4 address that no other connection of the run has, within 0.`client`.0.0/16. Each write in the log
+  // includes its connection's address, by which the Ledger identifies the sender.
   std::string NewAddress(uint32_t client);
 
   World& world;

@@ -158,11 +158,12 @@ void Judge::CheckEvents(const std::vector<Event>& expected, bool is_complete) {
 }
 
 void Judge::OnClosed() {
-  // Without the response to a setWatches or an auth, it is unknown at which zxid that request took effect.
+  // The remaining events are not checked if a setWatches or auth request is unanswered. They depend on the zxid at
+  // which that request took effect, which is unknown.
   const bool is_unknown =
       !pending_.empty() && (IsSetWatches(pending_.front().op) || pending_.front().op == OpCode::kAuth);
   if (events_.empty() || is_unknown) return;
-  Judge ahead = *this;  // The client restores its watches as they were at the last response.
+  Judge ahead = *this;  // A copy is advanced, because a reconnect restores the watches of the last response.
   ahead.CheckEvents(ahead.AdvanceTo(events_.back().zxid), /*is_complete=*/false);
 }
 
@@ -232,7 +233,7 @@ bool Judge::CheckZxid(const Pending& request, const Response& response) {
 void Judge::CheckWrite(const Pending& request, const znodes::Request& write, const Response& response) {
   const WriteStream::Applied& applied = stream_->applied[answered_writes_++];
   if (response.error == Error::kOk && IsSequentialCreate(write)) {
-    ledger_.NoteSequentialNode(znodes::JuteReader(response.body).String(), response.zxid);
+    ledger_.RecordSequentialNode(znodes::JuteReader(response.body).String(), response.zxid);
   }
   Compare(request, response, applied.error, applied.body);
   if (applied.term > first_term_) context_.Reach(Goal::kElectionSurvived);
@@ -277,7 +278,7 @@ Outcome Judge::Execute(const znodes::Request& request, const Model& tree) {
   return outcome;
 }
 
-// The steps of a multiRead set no watches.
+// Executes a multiRead on the model. Its operations set no watches.
 Outcome Judge::ExecuteMultiRead(const znodes::Request& request, const Model& tree) {
   Outcome outcome;
   JuteWriter body(outcome.body);

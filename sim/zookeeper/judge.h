@@ -1,4 +1,4 @@
-// Judge checks everything that a client receives on one connection against the ledger of its cluster.
+// Judge checks everything that a client receives on one connection against its cluster's history (ledger.h).
 //
 // Every response names a zxid. The judge computes what the model would have sent on this connection up to that zxid,
 // and requires exactly those events, followed by exactly that response.

@@ -62,7 +62,8 @@ std::string Ledger::TryToBeginWith(const Model& tree) {
   const znodes::State* const state = machine_->znodes();
   if (state == nullptr) return tree == Model() ? "" : "there are no znodes";
   if (state->zxid() < tree.zxid()) return absl::StrCat("the zxid is ", state->zxid(), ", not ", tree.zxid());
-  // The new cluster has other members, and may have a higher zxid and another log time.
+  // The new cluster has other members, and may have a higher zxid and another log time. So the config node, the zxid
+  // and the expiry times are excluded from the comparison.
   auto nodes = tree.nodes();
   for (auto& [path, node] : nodes) node.due_millis = 0;
   nodes.at(kConfigPath).stat = state->Find(kConfigPath).value().stat;
@@ -278,7 +279,7 @@ void Ledger::CheckKept(SessionId id, const Session& session) {
                                    session.relied_on_until_micros, " us"));
 }
 
-void Ledger::NoteSequentialNode(std::string_view path, Zxid at) {
+void Ledger::RecordSequentialNode(std::string_view path, Zxid at) {
   constexpr size_t kDigits = 10;
   const std::string parent(path.substr(0, std::max<size_t>(1, path.rfind('/'))));
   const auto& nodes = versions_.at(at).tree.nodes();

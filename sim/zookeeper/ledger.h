@@ -78,7 +78,8 @@ class Ledger final : private znodes::Observer {
 
   // ---- The log.
 
-  // Takes a command that the member on `server` is about to apply. Only the first member's call executes it.
+  // Processes a command that the member on `server` is about to apply. The command is executed only once, when the
+  // first member reports it.
   void Follow(uint32_t server, const runtime::Command& command);
   // Returns when the member on `server` last applied a command. Requires: it has applied one.
   int64_t applied_micros(uint32_t server) const { return applied_micros_.at(server); }
@@ -90,10 +91,10 @@ class Ledger final : private znodes::Observer {
 
   // Registers the connection from `address`, on which the client has received the connect response for `session`.
   WriteStream& Establish(const std::string& address, znodes::SessionId session);
-  // Notes that a response allows the client to rely on `session` until the given time.
+  // Records that a response allows the client to rely on `session` until the given time.
   void Rely(znodes::SessionId session, int64_t until_micros);
-  // Notes that a sequential create has returned `path` at `zxid`, and checks that its number is new.
-  void NoteSequentialNode(std::string_view path, znodes::Zxid zxid);
+  // Records that a sequential create has returned `path` at `zxid`, and checks that its number is new.
+  void RecordSequentialNode(std::string_view path, znodes::Zxid zxid);
 
   // ---- The history.
 

@@ -93,7 +93,7 @@ void LockClient::Acquire(std::string path) {
                         absl::StrCat("the owners of ", held_path_, " and ", rival.held_path_, " both hold the lock"));
   }
   context_.Reach(Goal::kLockAcquired);
-  // Some holders pause, and some hold the lock for long enough to meet a fault.
+  // Some lock holders pause, and some hold the lock long enough for a fault to occur meanwhile.
   Choices& choices = context_.world.choices;
   if (context_.OneIn(8)) session_.FallSilent(choices.Between(0, 2 * session_.timeout_micros()));
   timer_.Set(choices.Between(0, context_.OneIn(3) ? 2 * session_.timeout_micros() : 200'000), [this] { Release(); });

@@ -86,7 +86,7 @@ TEST_F(ManyGroups, ThreadsAndDescriptorsDoNotGrowWithGroups) {
   Create(2, kGroups, {1, 2, 3});
   for (GroupId group = 1; group <= kGroups; ++group)
     ASSERT_EQ(node(3).WaitUntilReady(group, kTimeoutMicros), absl::OkStatus());
-  // Every group sends a snapshot, which leaves its file open.
+  // Process 3 is stopped and falls behind, so every group must send it a snapshot. That leaves each snapshot file open.
   Stop(3);
   for (GroupId group = 1; group <= kGroups; ++group) Put(group, "a", "c");
   for (GroupId group = 1; group <= kGroups; ++group) {
@@ -186,7 +186,8 @@ TEST_F(ManyGroups, AReplicaMovesAwayAndReturnsAsANewNode) {
   EXPECT_TRUE(Receives(4, 7, "a", "b"));
   ASSERT_TRUE(Eventually([&] { return absl::IsNotFound(node(1).status(7).status()); }));
 
-  // The tombstone survives a restart, and prevents re-creating the initial replica, which has lost its votes.
+  // The tombstone survives a restart. It prevents re-creating the replica under its original id, because that replica's
+  // stored votes have been deleted.
   Stop(1);
   Start({1});
   EXPECT_TRUE(absl::IsFailedPrecondition(node(1).CreateGroup(7, "map", {{1, 0}, {2, 0}, {3, 0}}, kTimeoutMicros)));

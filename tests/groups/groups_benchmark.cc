@@ -131,7 +131,8 @@ Rate RunLoad(HostProcesses& hosts, uint64_t groups) {
   return {.per_second = done / kLoadSeconds, .cpu_micros = 1e6 * cpu / done};
 }
 
-// A log reuses its segments only after the first snapshots. Until then it also fills each new one with zeros.
+// Writes until the log reuses its segments, which begins after the first snapshots. Before that, writes are slower
+// because each new segment is filled with zeros.
 void WarmUp(HostProcesses& hosts, uint64_t groups) {
   constexpr double kCommands = 2'000'000;
   constexpr int kLoadsMax = 20;

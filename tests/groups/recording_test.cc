@@ -33,14 +33,14 @@ class SharedRecording : public GroupCluster {
     if (!extracted.ok()) return replayed;
     sim::Member member = sim::Member::Open(recordings.paths().at(0)).value();
     EXPECT_EQ(member.header().recording().group(), group);
-    while (member.next().kind != sim::MomentKind::kEnd) {
-      const sim::MomentKind kind = member.next().kind;
-      EXPECT_NE(kind, sim::MomentKind::kLost) << member.next().words;
+    while (member.next().kind != sim::RecordedEventKind::kEnd) {
+      const sim::RecordedEventKind kind = member.next().kind;
+      EXPECT_NE(kind, sim::RecordedEventKind::kLost) << member.next().words;
       const std::optional<sim::Difference> difference = member.Take();
       EXPECT_FALSE(difference.has_value()) << difference->words;
-      replayed.steps += kind == sim::MomentKind::kStep ? 1 : 0;
-      replayed.starts += kind == sim::MomentKind::kStart ? 1 : 0;
-      replayed.gaps += kind == sim::MomentKind::kResume ? 1 : 0;
+      replayed.steps += kind == sim::RecordedEventKind::kStep ? 1 : 0;
+      replayed.starts += kind == sim::RecordedEventKind::kStart ? 1 : 0;
+      replayed.gaps += kind == sim::RecordedEventKind::kResume ? 1 : 0;
     }
     replayed.commit_index = member.state().commit_index;
     return replayed;
@@ -48,7 +48,7 @@ class SharedRecording : public GroupCluster {
 
   std::vector<std::string> RingFiles() { return traces::RecordingFiles(options(1).directory).value(); }
 
-  // Records two groups until the ring has lost its first file. Returns the commit index of the first group.
+  // Runs two groups until the recording has rotated and deleted its first file. Returns the first group's commit index.
   Index FillRing() {
     options(1).recording_bytes = 1 << 20;
     Start({1});
@@ -116,7 +116,7 @@ TEST_F(SharedRecording, DamageCostsOnlyTheRestOfItsFile) {
   std::mt19937 random(1);
   for (size_t round = 0; round < 12; ++round) {
     std::string damaged = intact;
-    // The first rounds hit the first line and the first frame's header.
+    // The first four rounds corrupt the file's first line and the first frame's header.
     const size_t at = round < 4 ? 10 * round + 1 : random() % intact.size();
     damaged[at] = static_cast<char>(damaged[at] ^ 0x10);
     if (round % 3 == 2) damaged.resize(at);

@@ -13,16 +13,16 @@
 namespace lockstep::proof {
 namespace {
 
-using sim::MomentKind;
+using sim::RecordedEventKind;
 
 // Returns the state in which the member started, for each of its starts in a recording, oldest first.
 absl::StatusOr<std::deque<State>> ReadStarts(const std::string& path) {
   absl::StatusOr<sim::Member> member = sim::Member::Open(path);
   if (!member.ok()) return member.status();
   std::deque<State> starts;
-  while (member->next().kind != MomentKind::kEnd) {
+  while (member->next().kind != RecordedEventKind::kEnd) {
     member->Take();
-    if (member->taken().kind == MomentKind::kStart) starts.push_back(member->state());
+    if (member->taken().kind == RecordedEventKind::kStart) starts.push_back(member->state());
   }
   return starts;
 }
@@ -61,25 +61,25 @@ void Replay(std::vector<sim::Member>& members, std::vector<std::deque<State>> st
       return writer.EndStopped(absl::StrCat("this build does not reproduce step ", difference->last_step, " of ",
                                             member.path(), ": ", difference->words));
     }
-    const sim::Moment& moment = member.taken();
-    if (moment.kind == MomentKind::kResume) {
+    const sim::RecordedEvent& recorded = member.taken();
+    if (recorded.kind == RecordedEventKind::kResume) {
       return writer.EndOutside(absl::StrCat(member.path(), " lacks the steps before step ", member.step() + 1,
                                             " of a running member; the checker needs all steps from the first start"));
     }
-    if (moment.kind == MomentKind::kStart) {
+    if (recorded.kind == RecordedEventKind::kStart) {
       writer.Start(member.state());
       if (!coming.empty()) coming.pop_front();
       is_running[*at] = true;
-    } else if (moment.kind == MomentKind::kStep) {
+    } else if (recorded.kind == RecordedEventKind::kStep) {
       order.Sent(*at);
-      writer.Step(member.step(), moment.input, member.effects(), member.state());
+      writer.Step(member.step(), recorded.input, member.effects(), member.state());
     }
 
     // A member writes its recording in the background, so a killed member leaves its last steps unrecorded.
-    const sim::Moment& next = member.next();
-    if (!is_running[*at] || next.kind == MomentKind::kStep || next.kind == MomentKind::kNote) continue;
+    const sim::RecordedEvent& next = member.next();
+    if (!is_running[*at] || next.kind == RecordedEventKind::kStep || next.kind == RecordedEventKind::kNote) continue;
     is_running[*at] = false;
-    if (next.kind == MomentKind::kStart && next.is_whole) continue;
+    if (next.kind == RecordedEventKind::kStart && next.is_whole) continue;
     writer.Gap(member.id(), !coming.empty() && coming.front().id == member.id() ? &coming.front() : nullptr);
   }
   writer.End();

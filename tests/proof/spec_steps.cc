@@ -127,7 +127,8 @@ class Walk {
     while (network_.size() > kMessagesMax) network_.erase(network_.begin() + choices_.Below(network_.size()));
   }
 
-  // The first `released` messages that the step sends had been waiting for a write, and were printed before.
+  // Returns the core's effects that correspond to `step`. It omits the first `released` messages that the step sends,
+  // because they were already printed when they began to wait for a write.
   EffectSink EffectsOf(const model::Local& before, model::LocalStep& step, size_t released, const State& state) {
     EffectSink effects;
     for (model::Pending& write : step.after.writes) {

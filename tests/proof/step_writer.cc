@@ -149,7 +149,7 @@ void StepWriter::PutEntry(Index index, const EntryMeta& entry, const std::vector
   const bool changes = entry.kind == EntryKind::kConfiguration && configuration != configurations.end();
   Put(index);
   Put(entry.term);
-  // The core never sees the bytes of a command, so its size stands for it.
+  // A command is identified by its size, because the core never sees its bytes.
   Put(entry.kind == EntryKind::kCommand ? uint64_t{entry.bytes} + 1 : 0);
   Put(changes);
   if (changes) Put(configuration->configuration);

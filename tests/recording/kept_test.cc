@@ -44,7 +44,7 @@ TEST(KeptRecordings, AreReadWhole) {
 class Lost final : public IncidentObserver {
  public:
   void OnMoment(const Happened& happened) override {
-    if (happened.moment.kind == MomentKind::kLost) words += happened.moment.words + "\n";
+    if (happened.moment.kind == RecordedEventKind::kLost) words += happened.moment.words + "\n";
   }
   std::string words;
 };

@@ -21,9 +21,9 @@ class Replaying final : public IncidentObserver {
  public:
   explicit Replaying(const Incident& incident) : incident_(incident) {}
   void OnMoment(const Happened& happened) override {
-    if (happened.moment.kind == MomentKind::kStep) {
+    if (happened.moment.kind == RecordedEventKind::kStep) {
       steps[happened.state.id.number].push_back(FingerprintOf(happened.state));
-    } else if (happened.moment.kind == MomentKind::kLost) {
+    } else if (happened.moment.kind == RecordedEventKind::kLost) {
       text += happened.moment.words + "\n";
     }
   }

@@ -97,7 +97,8 @@ void ExpectOutages(const Truth& truth, const Story& story) {
           << outage.commit_micros;
     }
   }
-  // The clients write all the time, but each waits up to 400 ms before it tries another member.
+  // The clients write continuously, so a long gap between commits must be a reported outage. The check allows for
+  // clients that wait up to 400 ms before they try another member.
   for (size_t i = 1; i < truth.commits.size(); ++i) {
     const int64_t from = truth.commits[i - 1].from, until = truth.commits[i].from;
     int64_t told = 0;
@@ -110,8 +111,8 @@ void ExpectOutages(const Truth& truth, const Story& story) {
 
 void ExpectCauses(const Truth& truth, const Story& story, std::map<OutageCause, int>& seen) {
   for (const Pause& outage : story.outages()) {
-    // The simulator does not report what it does to members in order to heal a majority, so outages from then on
-    // cannot be compared with the reported faults.
+    // When the simulator heals a majority at the end of the faults, it does not report its actions on the members.
+    // Outages from then on cannot be compared with the reported faults, and are skipped.
     if (outage.heard_micros > truth.healed - kSlackMicros) continue;
     SCOPED_TRACE(std::to_string(outage.heard_micros) + ": " + CauseText(outage));
     ++seen[outage.cause];
@@ -133,7 +134,7 @@ void ExpectCauses(const Truth& truth, const Story& story, std::map<OutageCause, 
         EXPECT_FALSE(at_start(truth.crashes, 30'000));
         break;
       default:
-        // Only a leader that lived too briefly to record anything can vanish without a cause.
+        // The cause may be unknown only if the leader crashed or was paused before it had recorded anything.
         EXPECT_TRUE(at_start(truth.crashes, kSlackMicros) || at_start(truth.stops, kSlackMicros));
     }
   }
