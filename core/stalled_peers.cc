@@ -19,8 +19,9 @@ bool HasLastChunk(const Progress& progress, const Options& options) {
          outgoing.snapshot.bytes - outgoing.offset <= options.snapshot_chunk_bytes;
 }
 
-// A peer's first counted check may come right after its last progress, so N checks prove only N - 1 whole intervals
-// without progress. The count must therefore exceed the limit.
+// Returns true if the peer responds but has made no progress for too long. Its first counted quorum check may come
+// right after its last progress, so N checks prove only N - 1 whole intervals. The count must therefore exceed the
+// limit.
 bool IsStalled(const Progress& progress, const Options& options, uint64_t factor) {
   if (HasLastChunk(progress, options)) factor = kInstallationFactor;
   return progress.recently_active && progress.stalled_checks > factor * options.stalled_checks_max;
@@ -70,7 +71,8 @@ bool QuorumIsStalled(const State& state) {
   if (std::all_of(peers.begin(), peers.end(), [&works](const Peer& peer) { return works(peer.progress); })) {
     return false;
   }
-  // Silent peers count as working here, because they may be healthy and reachable from another leader.
+  // Check whether a quorum is possible without the stalled peers. Unresponsive peers count toward that quorum,
+  // because they may be healthy and reachable from another leader.
   if (IsQuorum(state, /*with_leader=*/true, works)) return !HasWorkingQuorum(state, 1);
   const bool is_replaceable = IsQuorum(state, /*with_leader=*/false, [](const Progress&) { return true; });
   return is_replaceable && !HasWorkingQuorum(state, kIndispensableFactor);

@@ -26,7 +26,7 @@ void RecordSnapshotOffset(Progress& progress, const Options& options, uint64_t o
 // Updates Progress::stalled_checks of every peer. The leader calls this once in each quorum check.
 void CountStalledChecks(State& state);
 
-// Returns true if the leader has a quorum only with stalled peers, and another voter could take its place.
+// Returns true if the leader needs stalled peers to reach a quorum, and another voter could take over as leader.
 bool QuorumIsStalled(const State& state);
 
 }  // namespace lockstep

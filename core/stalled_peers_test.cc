@@ -185,7 +185,8 @@ TEST(StalledPeersTest, TheLeaseEndsWithTheLeadership) {
   EXPECT_EQ(node.All<effect::Outcome>().at(0).kind, effect::OutcomeKind::kRejected);
 }
 
-// Recordings of earlier releases are replayed with a limit of 0, and their recorded states have no stall counters.
+// A `stalled_checks_max` of 0 disables stall detection. Recordings made by earlier releases are replayed with that
+// setting, because their recorded states have no stall counters.
 TEST(StalledPeersTest, ZeroCountsEveryPeerThatResponds) {
   Options options;
   options.stalled_checks_max = 0;

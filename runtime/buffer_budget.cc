@@ -11,12 +11,14 @@ constexpr size_t kSharesPerBudget = 16;
 constexpr int64_t kTickMicros = 100'000;
 constexpr uint64_t kStallTicksUnderPressure = 20;
 constexpr uint64_t kStallTicksWhenFull = 3;
-// A connection is not stalled if it transfers 1/kProgressDivisor of the bytes that it holds, or kProgressBytes.
+// A connection's stall timer restarts once it has transferred 1/kProgressDivisor of the bytes that it holds, or
+// kProgressBytes if that is less.
 constexpr size_t kProgressDivisor = 32;
 constexpr size_t kProgressBytes = 1 << 20;
-// Under memory pressure, only other connections can free room, so waiting charges check for room at this interval.
+// Under memory pressure, buffers that wait for room are retried at this interval, because they depend on other
+// connections freeing memory.
 constexpr int64_t kPollMicros = 10'000;
-// One task wakes at most this many of an account's waiting charges.
+// One call of Wake resumes at most this many waiting buffers of each connection.
 constexpr size_t kWakesMax = 64;
 
 size_t Beyond(size_t bytes, size_t limit) { return bytes > limit ? bytes - limit : 0; }
@@ -49,8 +51,8 @@ bool BufferBudget::MakeRoom(Pool pool, const BufferAccount& requester, size_t wa
   if (wanted_bytes >= hopeless_bytes_[pool]) return false;
   Evict(pool, limit, [&](const BufferAccount& account) {
     if (&account == &requester) return false;
-    // A much larger holder is evicted even if it has not stalled. Otherwise a few busy connections could keep all
-    // others out of the shared pool.
+    // A connection that holds more than twice what the requester wants is evicted even if it has not stalled.
+    // Otherwise a few busy connections could keep all others out of the shared pool.
     if (pool == kShared && account.pooled_[kShared] > 2 * wanted_bytes) return true;
     return ticks_ - account.stalled_since_tick_ >= kStallTicksWhenFull;
   });
@@ -111,11 +113,12 @@ void BufferBudget::Wake() {
       BufferCharge& charge = *waiting.front();
       waiting.pop_front();
       charge.position_.reset();
-      // The callback may destroy the charge.
+      // Copy the callback first, because it may destroy the charge that owns it.
       const std::function<void()> on_room = charge.on_room_;
       on_room();
     }
-    // An account whose unsent bytes fill its share is left out. BufferCharge::Set adds it again once they no longer do.
+    // Retry the remaining waiters later, unless the connection's unsent bytes fill its share of the budget. In that
+    // case BufferCharge::Set schedules the retry once the unsent bytes fall below the share.
     if (!waiting.empty() && account->unsent_ < share_bytes_) to_wake_.emplace(number, account);
   }
   if (!to_wake_.empty()) ScheduleWake();
@@ -219,8 +222,8 @@ bool BufferCharge::MayStart() {
 
 bool BufferCharge::MayProduce() {
   if (!MayStart()) return false;
-  // One event can go to thousands of idle connections at once. If the shared pool is nearly full, their streams wait
-  // here instead of being refused.
+  // Pause streaming responses while the shared pool is nearly full. One event can go to thousands of idle connections
+  // at once, and their streams should wait rather than be refused memory.
   if (account_ == nullptr || !account_->budget_.is_nearly_full()) return true;
   Wait();
   return false;

@@ -17,7 +17,7 @@
 //    While the pool is three quarters full all streams pause, so after two seconds the largest are closed in any case.
 // 3. Admission. If a buffer needs a pool that is full, and no eviction makes room, the buffer may not grow.
 //
-// A connection that holds at most 32 KiB is never refused or evicted. All calls must come from the host's thread.
+// A connection that holds at most 32 KiB is never refused or evicted. All calls must come from the event loop thread.
 #ifndef LOCKSTEP_RUNTIME_BUFFER_BUDGET_H_
 #define LOCKSTEP_RUNTIME_BUFFER_BUDGET_H_
 
@@ -67,7 +67,8 @@ class BufferBudget {
   friend class BufferCharge;
   enum Pool : uint8_t { kShared, kOverflow, kOversize };
   using Pools = std::array<size_t, 3>;
-  // An Orphan keeps the bytes of an ended call charged until the service that holds them destroys `owner`.
+  // An Orphan keeps a finished call's bytes counted against the budget while the service still holds them, that is,
+  // until `owner` is destroyed.
   struct Orphan {
     std::weak_ptr<const void> owner;
     std::unique_ptr<BufferCharge> charge;
@@ -94,7 +95,7 @@ class BufferBudget {
   uint64_t nearly_full_ticks_ = 0;  // Counts the consecutive ticks at which the shared pool was nearly full.
   uint64_t next_account_ = 1;
   std::map<uint64_t, BufferAccount*> holders_;  // Lists the open accounts with bytes in a pool.
-  // Lists the accounts whose waiting charges may have room now.
+  // Lists the accounts whose buffers wait for memory and are to be retried by the next Wake.
   std::map<uint64_t, std::shared_ptr<BufferAccount>> to_wake_;
   Timer tick_timer_;
   Timer wake_timer_;
@@ -118,7 +119,7 @@ class BufferAccount : public std::enable_shared_from_this<BufferAccount> {
   friend class BufferBudget;
   friend class BufferCharge;
 
-  // Brings the pools up to date with held_ and oversize_.
+  // Updates the budget's pool totals after `held_` or `oversize_` has changed.
   void Settle();
 
   BufferBudget& budget_;
@@ -138,7 +139,7 @@ class BufferAccount : public std::enable_shared_from_this<BufferAccount> {
 // Charges the size of one buffer to an account. Without an account, it admits everything and is never congested.
 class BufferCharge {
  public:
-  // `on_room` is called in a later task after MayStart or MayProduce has returned false, when it is worth asking again.
+  // After MayStart or MayProduce has returned false, `on_room` is called in a later task, when a retry may succeed.
   explicit BufferCharge(std::shared_ptr<BufferAccount> account, std::function<void()> on_room = nullptr)
       : account_(std::move(account)), on_room_(std::move(on_room)) {}
   BufferCharge(const BufferCharge&) = delete;
@@ -149,14 +150,14 @@ class BufferCharge {
   void Set(size_t held_bytes, size_t unsent_bytes = 0);
   // Returns true if the buffer may grow by `bytes`. May evict other connections.
   bool Admits(size_t bytes);
-  // Calls Set and returns true, unless the buffer would grow and that is not admitted.
+  // Calls Set and returns true. Returns false instead if the buffer would grow and the budget refuses the growth.
   bool TrySet(size_t held_bytes, size_t unsent_bytes = 0);
 
   // Returns true if the owner may start another request.
   bool MayStart();
   // Returns true if the owner may produce another message of a streaming response.
   bool MayProduce();
-  // Asks for a call of `on_room` in a later task, after the charges that are waiting already.
+  // Queues this charge behind the account's other waiting charges. `on_room` is called in a later task.
   void Wait();
 
   // Gives the charged bytes back to the budget and detaches from the account. The destructor may then run on any

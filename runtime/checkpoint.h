@@ -1,7 +1,8 @@
-// A Checkpoint is a complete state in the form of a durable state machine's own files.
+// A Checkpoint is a snapshot that consists of a durable state machine's own storage files.
 //
-// An image holds the same state in a format that every state machine can read. A checkpoint works only between machines
-// with the same storage format, but neither side has to encode or decode it: the files are transferred unchanged.
+// The other kind of snapshot, an image, is a byte stream that is independent of the storage format. A checkpoint
+// works only between state machines with the same storage format, but neither side has to encode or decode it: the
+// files are transferred unchanged.
 #ifndef LOCKSTEP_RUNTIME_CHECKPOINT_H_
 #define LOCKSTEP_RUNTIME_CHECKPOINT_H_
 
@@ -32,7 +33,8 @@ class Checkpoint {
   virtual const std::vector<Part>& parts() const = 0;
   // Fills `out` from file `part`, starting at `offset`, like File::Read. Thread-safe.
   virtual absl::StatusOr<size_t> Read(size_t part, uint64_t offset, std::span<char> out) const = 0;
-  // Returns the file's path in the operating system, for hard links. If it is empty, only Read gives access.
+  // Returns the operating system's path of file `part`, so that the caller can hard-link it. Returns an empty string
+  // if the file is accessible only through Read.
   virtual std::string PlaceOf(size_t /*part*/) const { return {}; }
 };
 

@@ -2,7 +2,7 @@
 //
 //     scheduler_.RunAfter(0, lifetime_.Guard([this] { Resume(); }));   // Does nothing after destruction.
 //
-// Other threads may hold and destroy the result of Guard, but only the host's thread may call it or use the object.
+// Other threads may hold and destroy the result of Guard, but only the event loop thread may call it or use the object.
 #ifndef LOCKSTEP_RUNTIME_LIFETIME_H_
 #define LOCKSTEP_RUNTIME_LIFETIME_H_
 

@@ -26,7 +26,7 @@ RC_GTEST_PROP(TaskQueueTest, TasksComeByTheirTimeAndThenByTheirAgeHoweverTheyWer
       const int64_t due = now + below(4);
       expected.emplace(due, queue.Add(due, task));
     } else if (what == 2) {
-      // The task may have run already, or may never have existed.
+      // Pick a recent task id. That task may have run already, or may never have existed.
       const TaskId id = queue.next_id() - static_cast<TaskId>(below(8));
       queue.Cancel(id);
       std::erase_if(expected, [id](const auto& each) { return each.second == id; });

@@ -1,7 +1,7 @@
 // Lockstep::core is Raft as one pure function. It needs Abseil.
 //
-// `Start` builds a node's state from its stored data. `Step` takes one input, and returns the effects that the host
-// must perform.
+// `Start` builds a node's state from its stored data. `Step` takes one input, and returns the effects, such as disk
+// writes and messages, that the caller must perform.
 #ifndef LOCKSTEP_INCLUDE_LOCKSTEP_CORE_H_
 #define LOCKSTEP_INCLUDE_LOCKSTEP_CORE_H_
 

@@ -15,7 +15,7 @@ static_assert(__cplusplus >= 202002L, "Lockstep needs C++20: compile with -std=c
 
 namespace lockstep {
 
-// A program needs only the names in this namespace. Answer, Outcome and ReadLevel are declared in it.
+// These aliases let a program use the `lockstep` namespace alone. Answer, Outcome and ReadLevel are already in it.
 using runtime::Command;
 using runtime::CommandEncoding;
 using runtime::FormerCluster;
@@ -41,7 +41,7 @@ using runtime::TlsFiles;
 struct NodeOptions : runtime::NodeOptions {
   NodeOptions() {
     driver.machine_thread = true;
-    driver.apply_commands_max = 8192;  // A large batch delays only queries.
+    driver.apply_commands_max = 8192;  // A large batch delays only queries, not votes or heartbeats.
     state_check_micros = 600'000'000;
     log = LogToStandardError;
   }

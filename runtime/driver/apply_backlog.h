@@ -1,6 +1,7 @@
 // ApplyBacklog measures the committed entries that wait for the state machine.
 //
-// Entries that the log held at the start do not count, so a cluster can commit while its members replay their logs.
+// Entries that were already in the log at startup do not count, so a cluster can commit new entries while its members
+// replay their logs.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_APPLY_BACKLOG_H_
 #define LOCKSTEP_RUNTIME_DRIVER_APPLY_BACKLOG_H_
 

@@ -1,4 +1,4 @@
-// BackgroundSource reads and destroys a SnapshotSource in the background, so that the host's thread does not block.
+// BackgroundSource reads and destroys a SnapshotSource in the background, so that the event loop does not block.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_BACKGROUND_SOURCE_H_
 #define LOCKSTEP_RUNTIME_DRIVER_BACKGROUND_SOURCE_H_
 
@@ -36,7 +36,7 @@ class BackgroundSource final : public SnapshotSource {
           next->piece = next->source->Read(kPieceBytes);
           return absl::OkStatus();
         },
-        // This object may be destroyed before the read completes.
+        // The completion holds a weak pointer, because this object may be destroyed before the read completes.
         [next = std::weak_ptr(next_), found = std::move(found)](const absl::Status&) {
           const auto locked = next.lock();
           if (locked == nullptr) return;

@@ -2,7 +2,7 @@
 //
 // A log position alone does not identify a state, since two clusters can reach the same index and term. The driver
 // therefore stores the cluster's id with the first commit after each start and with every restore, and compares it when
-// it opens the state. This works for every DurableMachine, because all of them keep notes.
+// it opens the state. This works for every DurableMachine, because all of them store metadata rows (Note).
 #ifndef LOCKSTEP_RUNTIME_DRIVER_CLUSTER_NOTE_H_
 #define LOCKSTEP_RUNTIME_DRIVER_CLUSTER_NOTE_H_
 
@@ -15,11 +15,12 @@
 
 namespace lockstep::runtime {
 
-// Returns the notes that mark a state as that of `cluster`. Returns none if `cluster` is zero.
+// Returns the metadata rows that mark an on-disk state as belonging to `cluster`. Returns none if `cluster` is zero.
 std::vector<Note> ClusterNotes(uint64_t cluster);
 
-// Returns FailedPrecondition if `notes` name a cluster other than `cluster` and `former_cluster`. A state without the
-// note is accepted, because earlier releases did not write it. Everything is accepted if `cluster` is zero.
+// Returns FailedPrecondition if the metadata rows `notes` name a cluster other than `cluster` and `former_cluster`.
+// A state with no cluster id is accepted, because earlier releases did not write one. If `cluster` is zero, every
+// state is accepted.
 absl::Status CheckClusterNote(std::span<const Note> notes, uint64_t cluster, uint64_t former_cluster = 0);
 
 }  // namespace lockstep::runtime

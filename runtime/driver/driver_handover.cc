@@ -51,7 +51,8 @@ void Driver::OnStallChanged() {
   if (observer_ != nullptr) observer_->OnMachineStalled(machine_status_);
   if (!stalls_.is_stalled()) return;
   HandOverIfUnfit();
-  // Another member can answer the stale reads. A callback may add lookups, so the ids are collected first.
+  // Fail the pending stale reads, since another member can answer them. Their ids are collected first, because a
+  // read's callback may add to the lists of lookups.
   std::vector<RequestId> stale;
   for (const std::vector<Lookup>* const lookups : {&asking_, &lookups_}) {
     for (const Lookup& lookup : *lookups) {
@@ -61,9 +62,9 @@ void Driver::OnStallChanged() {
   for (const RequestId id : stale) Finish(id, {.status = machine_status_, .leader = state_.leader});
 }
 
-// A leader is unfit if its state machine is stalled or has no disk space, since it would commit entries but answer no
-// request. It is also unfit if a failed transfer has cost it the lease for the rest of its term, because OnLeading
-// would not be called again in that term.
+// Transfers leadership if this leader cannot serve. That is the case if its state machine is stalled or has no disk
+// space, since it would commit entries but answer no request. It is also the case if a failed transfer has revoked its
+// lease for the rest of its term, because OnLeading would not be called again in that term.
 void Driver::HandOverIfUnfit() {
   if (state_.role != Role::kLeader || state_.transfer.has_value()) return;
   const bool has_lost_lease = state_.options.lease_micros > 0 && state_.leading.lease_revoked;

@@ -290,8 +290,8 @@ TEST_F(DurableTest, TheStateOfAnotherClusterIsRefused) {
   for (const auto& [path, content] : foreign) EXPECT_EQ(disk.Content(path), content);
 }
 
-// Nothing is written after the restart. The leader may send its state before or after it learns that the node now keeps
-// its state in memory.
+// A follower restarts with an in-memory state machine while it receives a snapshot, and no client writes afterwards.
+// The pause varies, so that the leader sends its snapshot either before or after it learns of the switch.
 TEST_F(DurableTest, ANodeThatSwitchesToMemoryDuringATransferCatchesUp) {
   for (const int64_t pause_micros : {0, 60'000, 110'000, 160'000, 3'000'000}) {
     for (const uint32_t chunk_bytes : {100, 1 << 20}) {

@@ -27,8 +27,8 @@ class Leadership {
   Leadership(const Clock& clock, Scheduler& scheduler, Callbacks callbacks)
       : clock_(clock), callbacks_(std::move(callbacks)), timer_(scheduler) {}
 
-  // Reports a change of leadership to the program. Call it after each step of the core and before performing the step's
-  // effects, so that the program is notified before any message that ends the lease is sent.
+  // Notifies the program if this node has gained or lost leadership. Call it after each step of the core and before
+  // performing the step's effects, so that the program is notified before any message that ends the lease is sent.
   void Look(const State& state) {
     const LeaderState& leading = state.leading;
     const bool leads = state.role == Role::kLeader && state.options.lease_micros > 0 && !leading.lease_revoked &&
@@ -62,7 +62,7 @@ class Leadership {
   }
 
   void OnTimer() {
-    // The lease has usually been extended since the timer was set.
+    // Recompute the remaining time, because the lease has usually been extended since the timer was set.
     const int64_t left = Left();
     if (left <= 0) return End();
     timer_.Set(left, [this] { OnTimer(); });

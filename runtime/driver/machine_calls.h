@@ -1,6 +1,6 @@
 // MachineCalls runs the driver's calls to the state machine one at a time, in submission order.
 //
-//     on the host's thread       Apply  loop  Lookup  loop  Freeze ...     a call is complete when Run returns
+//     on the event loop          Apply  loop  Lookup  loop  Freeze ...     a call is complete when Run returns
 //     on a thread of its own     loop  loop  loop  loop ...                votes, heartbeats and log writes continue
 //                                  Apply    Lookup    Freeze ...
 #ifndef LOCKSTEP_RUNTIME_DRIVER_MACHINE_CALLS_H_
@@ -26,7 +26,7 @@ class MachineCalls {
   // Returns true if the state machine runs on its own thread.
   bool has_thread() const { return has_thread_; }
 
-  // Runs `call`, and then `done` on the host's thread.
+  // Runs `call` on the state machine's thread, and then `done` on the event loop.
   void Run(const std::function<absl::Status()>& call, const Completion& done) const {
     if (has_thread_) return RunInBackground(call, stalls_ != nullptr ? stalls_->Watch(done) : done);
     done(call());

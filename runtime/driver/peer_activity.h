@@ -1,7 +1,7 @@
 // PeerActivity records which peers respond to this node as their leader.
 //
-// The core's own flag is cleared at every quorum check and survives a closed connection, so it cannot tell whether a
-// peer is alive right now.
+// The core's flag Progress::recently_active cannot show whether a peer is alive right now: it is cleared at every
+// quorum check, and it stays set after a connection closes.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_PEER_ACTIVITY_H_
 #define LOCKSTEP_RUNTIME_DRIVER_PEER_ACTIVITY_H_
 

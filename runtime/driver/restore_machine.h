@@ -1,4 +1,4 @@
-// RestoreMachine restores a state machine from a snapshot, which may be an image or a checkpoint.
+// RestoreMachine restores a state machine from a snapshot, which is either a byte stream or a Checkpoint's files.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_RESTORE_MACHINE_H_
 #define LOCKSTEP_RUNTIME_DRIVER_RESTORE_MACHINE_H_
 

@@ -15,8 +15,8 @@ struct SharedBudget {
   uint64_t used = 0;
 };
 
-// A BudgetShare is one user's part of a SharedBudget. A user may hold at most as much as it leaves free, so a user that
-// never releases its part still leaves room for the others.
+// A BudgetShare is one user's part of a SharedBudget. A user may hold at most half of what the other users leave free,
+// so a user that never releases its part still leaves room for the others.
 class BudgetShare {
  public:
   // `budget` outlives this object. If it is null, there is no limit.

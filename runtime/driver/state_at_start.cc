@@ -9,7 +9,7 @@
 namespace lockstep::runtime {
 
 absl::StatusOr<bool> GoesOnFrom(LogPosition state, const std::optional<Snapshot>& snapshot, const Log& log) {
-  // A snapshot from before the log's base is obsolete, because the on-disk state has superseded it.
+  // Ignore a snapshot that is older than the log's compaction point: the on-disk state has superseded it.
   const bool has_snapshot = snapshot.has_value() && snapshot->last_included.index >= log.base_index();
   const LogPosition taken = has_snapshot ? snapshot->last_included : LogPosition{};
   if (state.index > std::max(log.last_index(), taken.index)) {
@@ -17,10 +17,11 @@ absl::StatusOr<bool> GoesOnFrom(LogPosition state, const std::optional<Snapshot>
         "the state on disk is the one after entry ", ToString(state), " but the log ends at ", log.last_index(), ":",
         log.last_term(),
         ": either the log has lost entries that this node acknowledged, and it must not vote: rejoin it under a new "
-        "incarnation; or the state is another node's or of an earlier life: remove it"));
+        "incarnation; or the state is another node's or an earlier incarnation's: remove it"));
   }
   if (has_snapshot) {
-    // A log that lacks the snapshot's last entry is discarded in favor of the snapshot.
+    // An on-disk state newer than the snapshot is usable only if the log contains both positions. A log that lacks the
+    // snapshot's last entry is about to be discarded in favor of the snapshot.
     return state == taken || (state.index > taken.index && log.Matches(taken) && log.Matches(state));
   }
   if (log.Matches(state)) return true;
@@ -33,8 +34,8 @@ absl::StatusOr<bool> GoesOnFrom(LogPosition state, const std::optional<Snapshot>
   return absl::DataLossError(absl::StrCat(
       "the state on disk is the one after entry ", ToString(state), ", which the log does not have: it begins after ",
       ToString(log.base()), " and ends at ", log.last_index(), ":", log.last_term(),
-      ", and there is no snapshot: the state is an older copy, another node's or of an earlier life; restore the one "
-      "that belongs here, or remove the state and rejoin this node under a new incarnation"));
+      ", and there is no snapshot: the state is an older copy, another node's or an earlier incarnation's; restore "
+      "the one that belongs here, or remove the state and rejoin this node under a new incarnation"));
 }
 
 }  // namespace lockstep::runtime

@@ -35,7 +35,7 @@ void StateExporter::Poll() {
     Refuse(*waiting_, absl::AbortedError("this node's state had moved on before it could be read"));
     return waiting_.reset();
   }
-  // Right after a snapshot has been installed, the core's log briefly lacks the last applied entry.
+  // `term` is briefly empty right after a snapshot is installed, while the core's log lacks the last applied entry.
   const std::optional<Term> term = state_.log.TermAt(applied);
   const bool can_freeze = !running_.has_value() && applier_.is_whole() && !snapshotter_.taking() &&
                           !snapshotter_.restoring() && term.has_value();
@@ -87,7 +87,8 @@ void StateExporter::ReadPiece() {
   if (!piece->empty()) {
     return ContinueAfter([sink = running_->sink, piece = *std::move(piece)] { return sink->Append(piece); });
   }
-  // A BackgroundSource destroys its source in the background. Resetting it now queues that before the next Freeze.
+  // Release the source now. A BackgroundSource destroys the frozen state in a background task, and that task must be
+  // queued before the next call of Freeze.
   source_.reset();
   host_.files.RunInBackground([sink = running_->sink] { return sink->Finish(); },
                               lifetime_.Guard([this](const absl::Status& status) { End(status); }));
@@ -104,7 +105,7 @@ void StateExporter::End(const absl::Status& status) {
   source_.reset();
   snapshotter_.SetExporting(false);
   Export ended = *std::exchange(running_, std::nullopt);
-  ended.sink.reset();  // The callback may destroy what the sink writes to.
+  ended.sink.reset();  // Release the sink first, because `done` may destroy the sink's destination.
   ended.done(status.ok() ? absl::StatusOr<Index>(ended.index) : status);
 }
 

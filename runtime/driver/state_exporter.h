@@ -1,7 +1,7 @@
 // StateExporter streams the state machine's state at one log position to a sink, for backups and state comparisons.
 //
-// It freezes the state between two batches of commands and reads it piece by piece, while commands are applied. At most
-// one export runs and one waits. An export never runs while a snapshot image is being written.
+// It freezes the state between two batches of commands, and reads it in chunks while later commands are applied. At
+// most one export runs and one waits. An export never runs while a snapshot image is being written.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_STATE_EXPORTER_H_
 #define LOCKSTEP_RUNTIME_DRIVER_STATE_EXPORTER_H_
 
@@ -66,7 +66,7 @@ class StateExporter {
   void Refuse(const Export& refused, const absl::Status& why);
   void Freeze(LogPosition position);
   void ReadPiece();
-  // Runs `work` in the background, and then reads the next piece.
+  // Runs `work` in the background, and then reads the next chunk of the frozen state.
   void ContinueAfter(std::function<absl::Status()> work);
   void End(const absl::Status& status);
 

@@ -39,7 +39,7 @@ TEST_F(AvailabilityTest, OnlyMembersThatHaveCaughtUpAnswerStaleReads) {
   EXPECT_THAT(std::string(Read(4, "k", ReadLevel::kStale).status.message()), HasSubstr("not a member"));
   ASSERT_EQ(Add(1, 4, AddressOf(4)), absl::OkStatus());
   Start(2);
-  // Each answer is a refusal or the value, and never the NotFound of an empty state.
+  // While a node catches up, a stale read must be refused or return the value. It must never see an empty state.
   for (const uint32_t number : {2, 4}) {
     Answer answer = Read(number, "k", ReadLevel::kStale);
     for (int i = 0; i < 20'000 && absl::IsUnavailable(answer.status); ++i) {
@@ -87,7 +87,8 @@ TEST_F(AvailabilityTest, ADerivedLeaseGivesOneLeaderAtATimeAndRecoversFromAFaile
   options_.derives_lease = true;
   Bootstrap();
   EXPECT_TRUE(ProcessOf(1).leads);
-  // Node 3 has just responded, so the leader gives up its lease to transfer leadership to it.
+  // Node 3 is isolated but has responded recently, so the leader starts the transfer and gives up its lease. The
+  // transfer then fails.
   links_.isolated = {"3"};
   EXPECT_FALSE(Transfer(1, 3).ok());
   for (int i = 0; i < 3000; ++i) {

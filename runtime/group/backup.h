@@ -1,8 +1,8 @@
 // This header writes and restores backups of a program's own state machine.
 //
-// A backup is a directory with one file, `backup`. That file is a snapshot image (storage/snapshots/FORMAT.md) whose
-// content is the line "lockstep backup, format 1: KIND", with KIND "plain" or "sessions", followed by what Freeze
-// yielded.
+// A backup is a directory with one file, `backup`. That file is a snapshot image (storage/snapshots/FORMAT.md). Its
+// content is the line "lockstep backup, format 1: KIND", with KIND "plain" or "sessions", followed by the state as
+// serialized by StateMachine::Freeze.
 #ifndef LOCKSTEP_RUNTIME_GROUP_BACKUP_H_
 #define LOCKSTEP_RUNTIME_GROUP_BACKUP_H_
 
@@ -24,7 +24,7 @@ namespace lockstep::runtime {
 // it is complete and durable, and an existing backup is never replaced.
 std::shared_ptr<StateSink> MakeBackupSink(Files& destination, const GroupOptions& options, MachineKind kind);
 
-// The state in a backup is `first_piece`, followed by what `reader` yields.
+// OpenedBackup gives access to the serialized state in a backup: `first_piece`, followed by the bytes from `reader`.
 struct OpenedBackup {
   std::unique_ptr<ImageReader> reader;
   std::string first_piece;

@@ -1,4 +1,4 @@
-// Tests backups, restores, and takeovers with a state on disk.
+// Tests backups, restores, and the recovery of a single survivor whose state machine keeps its state on disk.
 #include "runtime/group/backup.h"
 
 #include <gmock/gmock.h>
@@ -133,7 +133,7 @@ TEST_F(BackupTest, AStateOnDiskSurvivesALostMajorityAfterCompaction) {
   processes_.clear();
   options_.former = {options_.cluster++, {"told=yes"}};
   Start(1);
-  // The operator removes the option at once, before the node has applied anything in the new cluster.
+  // The operator restarts without `former` at once, before the node has applied anything in the new cluster.
   options_.former.reset();
   Start(1);
   ExpectNewCluster(1);

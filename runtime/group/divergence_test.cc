@@ -70,7 +70,8 @@ TEST_F(ReplicaDivergenceTest, AnOlderProgramAppliesNothingOfANewerVersion) {
   Restart(3, 1);
   EXPECT_TRUE(ProcessOf(3).own.applied.empty());
   EXPECT_FALSE(At(3).ready().ok());
-  // If all members are downgraded, none refuses the others' connections. The version recorded in the log stops them.
+  // If all members are downgraded together, their handshakes succeed. They must then stop when they find the newer
+  // cluster version in the log.
   processes_.clear();
   for (uint32_t number = 1; number <= 3; ++number) Restart(number, 1);
   int stopped = 0;

@@ -34,7 +34,8 @@ absl::Status NamingDirectory(const GroupOptions& options, const absl::Status& er
   return {error.code(), absl::StrCat(options.directory, ": ", error.message())};
 }
 
-// Checks a takeover against the state machine, and encodes its commands as Propose would.
+// Validates the recovery of a single survivor (GroupOptions::former) against the state machine, and encodes the
+// commands that the recovery appends to the log as Propose would.
 absl::Status PrepareTakeover(const GroupHost& host, const GroupOptions& options, FormerCluster& former) {
   if (host.machine == nullptr) return absl::OkStatus();
   const MachineKind kind = MachineKindOf(*host.machine);
@@ -238,8 +239,8 @@ absl::Status Group::StartDriver() {
                                parts_->machine, sender, parts_->machine_files, host_.shared},
                               options, data_.stored, relay_.get());
   if (!driver.ok()) return NamingDirectory(options_, driver.status());
-  // An inferred machine kind is confirmed only now that the on-disk state has been accepted. If the kind cannot be
-  // recorded, the next start infers it again.
+  // Record whether the state machine has sessions. This waits until the driver has accepted the on-disk state, which
+  // confirms an inferred kind. If the write fails, the next start infers the kind again.
   if (records_ == nullptr) RecordMachineKind(host_.files, MachineKindOf(parts_->machine)).IgnoreError();
   driver_ = *std::move(driver);
   data_.stored = {};
@@ -279,7 +280,7 @@ void Group::StartMachineParts() {
   comparison_ = std::make_unique<StateComparison>(host, version);
 }
 
-// The parts destroyed here refer to the driver, so they must be destroyed before it.
+// Destroys the components that monitor the state machine. They refer to the driver, so call this before destroying it.
 void Group::StopMachineParts() {
   comparison_.reset();
   version_keeper_.reset();
@@ -307,8 +308,8 @@ void Group::Flush() {
   if (rollback_detector_ != nullptr) rollback_detector_->Flush();
 }
 
-// The callbacks of pending requests run here, and may call this object. The parts are therefore destroyed in order,
-// while the other members are still valid.
+// The callbacks of pending requests run during destruction, and may call this object. The components are therefore
+// destroyed explicitly and in order, while the remaining data members are still valid.
 Group::~Group() {
   client_addresses_.reset();
   client_port_.reset();

@@ -9,7 +9,7 @@
 // does so on simulated disks, networks and clocks. A Group owns none of the process's resources.
 //
 // All calls and callbacks happen on the scheduler's thread. Every request is answered exactly once, and never within
-// the call that makes it. Until all founders have met (bootstrap/founding.h), requests are answered Unavailable.
+// the call that makes it. Until the bootstrap is complete (bootstrap/founding.h), requests are answered Unavailable.
 #ifndef LOCKSTEP_RUNTIME_GROUP_GROUP_H_
 #define LOCKSTEP_RUNTIME_GROUP_GROUP_H_
 
@@ -56,7 +56,8 @@ struct GroupHost {
   Scheduler& scheduler;
   Entropy& entropy;
   Files& files;  // The root of this file system is the group's data directory.
-  // Points to the state machine that Start will get. Only a takeover (GroupOptions::former) needs it this early.
+  // Points to the state machine that will be passed to Start. It is needed before Start only to recover a single
+  // survivor (GroupOptions::former).
   StateMachine* machine = nullptr;
   // If several groups run in one process, this points to their common timers and budgets.
   SharedResources* shared = nullptr;
@@ -71,7 +72,7 @@ struct GroupHooks {
   std::function<MessageSender&(MessageSender&)> wrap_sender;
   // Returns the receiver of the requests that arrive at the client port.
   std::function<Consensus&(Consensus&)> wrap_client_requests;
-  // Reports that the driver has started: within Start, or later when the founders have met.
+  // Reports that the driver has started: within Start, or later when the cluster's bootstrap completes.
   std::function<void(Driver&)> driver_started;
   // Reports that a peer has shown the data directory to be an older copy. The driver is destroyed right afterwards.
   std::function<void(const absl::Status&)> older_copy_found;
@@ -102,8 +103,9 @@ class Group final : public Consensus {
   // options `founding`, `former` and `unsafe_may_vote_twice` must not be set. Errors: InvalidArgument for the options.
   static absl::StatusOr<std::unique_ptr<Group>> Open(const GroupHost& host, const GroupOptions& options,
                                                      SharedStorage storage);
-  // Listens, restores the state machine, which must be freshly constructed, and takes part once the founders have met.
-  // Call it once. After an error the group can only be destroyed. Errors: those of the address and of Driver::Start.
+  // Listens for peers and restores the state machine, which must be freshly constructed. The node participates in Raft
+  // once the cluster's bootstrap is complete. Call it once. After an error the group can only be destroyed.
+  // Errors: those of listening at the address and of Driver::Start.
   absl::Status Start(const GroupParts& parts);
   // Saves data that speeds up the next start and helps to detect rollbacks. Call it before the destructor on a clean
   // shutdown.
@@ -167,7 +169,7 @@ class Group final : public Consensus {
   void AddMember(NodeId node, const std::string& address, AnswerDone done);
   // Makes a learner a voter. The answer is Unavailable until it has caught up.
   void Promote(NodeId node, AnswerDone done);
-  // Removes a member. That node's observer receives OnRemoved, now or when the node is back. The answer is Unavailable
+  // Removes a member. That node's observer receives OnRemoved, now or when it reconnects. The answer is Unavailable
   // if the remaining voters that respond would not be a majority.
   void Remove(NodeId node, AnswerDone done);
 
@@ -183,7 +185,7 @@ class Group final : public Consensus {
   // The next two methods support rolling upgrades; see Peers.
   std::optional<uint32_t> ApplicationVersionOf(NodeId peer) const { return transport_->ApplicationVersionOf(peer); }
   void RequireApplicationVersion(uint32_t minimum) { transport_->RequireApplicationVersion(minimum); }
-  // The next two methods carry the application's own messages outside the log; see Peers.
+  // The next two methods let the application exchange its own unreplicated messages with peers; see Peers.
   void SetNoteReceiver(Peers::ReceiveNote receive) {
     transport_->SetNoteReceiver(options_.group, Topic::kApplication, std::move(receive));
   }
@@ -205,7 +207,7 @@ class Group final : public Consensus {
   // Returns true once the driver has started, unless the data directory has turned out to be an older copy.
   bool has_driver() const { return driver_ != nullptr; }
   const GroupOptions& options() const { return options_; }
-  // Returns what was found when the log was opened.
+  // Returns the report of the log's recovery at startup.
   const LogReport& log_report() const { return data_.report; }
 
  private:
@@ -233,7 +235,7 @@ class Group final : public Consensus {
   const GroupOptions options_;
   std::optional<GroupParts> parts_;
   SessionMachine* sessions_ = nullptr;  // Points to the state machine's SessionMachine, if it has one.
-  // Each of the following members may use those before it.
+  // Declaration order matters from here on: each data member may use those declared before it.
   DataDirectory data_;  // With SharedStorage, `data_.log` and `data_.snapshots` are null.
   LogStore* log_ = nullptr;
   SnapshotStore* snapshots_ = nullptr;

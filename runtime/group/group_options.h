@@ -46,11 +46,12 @@ struct GroupOptions {
   // Nodes are numbered from 1. A node that lost its disk returns with the next incarnation and an empty directory, and
   // joins as a new member.
   NodeId id;
-  // A founder gives the first configuration here, the same on all founders. A node that joins later leaves it empty and
-  // waits to be added. This option is ignored once the node has files.
+  // Each member of a new cluster sets this to the same initial configuration. A node that joins later leaves it empty
+  // and waits to be added. This option is ignored once the node has files.
   std::optional<Configuration> founding;
-  // This option is dangerous. If it is true, a founder with an empty directory participates without asking the others
-  // whether it has participated before. If it has, it may vote twice in a term, and acknowledged writes may be lost.
+  // This option is dangerous. If it is true, an initial member with an empty directory starts voting without asking the
+  // others whether it has lost an earlier disk. If it has, it may vote twice in a term, and acknowledged writes may be
+  // lost.
   bool unsafe_may_vote_twice = false;
   // After the permanent loss of a majority, set this on the surviving node to the cluster that its files belong to. The
   // node becomes the only member of `cluster`, which must be a new id, and keeps its whole log. Writes that the lost

@@ -40,8 +40,8 @@ absl::StatusOr<RequestId> Group::Read(std::string query, ReadLevel level, Answer
   if (driver_ == nullptr) return Refuse(query.size(), std::move(done));
   if (level == ReadLevel::kStale && driver_->stopped().ok() && !ready().ok())
     return Refuse(query.size(), std::move(done));
-  // A derived lease is safe only if all members have the same election timeout. That is not guaranteed, so reads do not
-  // rely on it.
+  // Unless a lease is configured explicitly, serve lease reads as linearizable reads. A lease derived from the election
+  // timeout (`derives_lease`) is safe only if all members have the same timeout, which is not guaranteed.
   if (level == ReadLevel::kLease && options_.driver.core.lease_micros == 0) level = ReadLevel::kLinearizable;
   return driver_->Read(std::move(query), level, std::move(done));
 }
@@ -102,7 +102,7 @@ absl::StatusOr<RequestId> Group::Refuse(uint64_t bytes, AnswerDone done) {
 
 void Group::AnswerRefused() {
   if (!stopped_.ok()) return refused_.EndAll(stopped_, effect::Reason::kHalted);
-  // The node may have become ready since the request arrived.
+  // ready() can be OK here if the node became ready after the requests were refused. They still fail with Unavailable.
   const absl::Status why = ready();
   refused_.EndAll(absl::UnavailableError(why.ok() ? "this node has only just begun: try again" : why.message()),
                   effect::Reason::kNone);

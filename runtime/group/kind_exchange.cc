@@ -7,7 +7,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// Peer messages can be lost, so each announcement is sent this many times.
+// Peer messages can be lost, so a node sends its state machine's kind this many times after each cluster change.
 constexpr int kAnnouncements = 3;
 
 }  // namespace

@@ -1,7 +1,7 @@
-// KindExchange stops a follower whose state machine is of another kind than its leader's (machine_kind.h).
+// KindExchange stops a follower if it has a SessionMachine and its leader has none, or vice versa (machine_kind.h).
 //
 // This happens when an operator adds a SessionMachine to one member and gives it an empty directory. Only nodes with a
-// SessionMachine begin an exchange, and a node of an earlier release does not take part.
+// SessionMachine send their kind unprompted. A node of an earlier release ignores the messages.
 #ifndef LOCKSTEP_RUNTIME_GROUP_KIND_EXCHANGE_H_
 #define LOCKSTEP_RUNTIME_GROUP_KIND_EXCHANGE_H_
 

@@ -73,8 +73,9 @@ absl::Status CheckSnapshotHasSessions(SnapshotStore& snapshots) {
   return KindMismatch(MachineKind::kSessions, absl::StrCat("or its snapshot is damaged: ", status.message()));
 }
 
-// A command that refers to a session registered earlier in the log proves that a SessionMachine wrote the log. If there
-// is no such command, a single malformed command counts as proof that a plain machine wrote it.
+// Infers from the log whether a SessionMachine wrote it, and returns an error if not. A command that refers to a
+// session registered earlier in the log proves that one did. If there is no such command, a single command that is not
+// in the session format counts as proof that a plain machine wrote the log.
 absl::Status CheckLogHasSessions(DataDirectory& data) {
   const Log& log = data.stored.log;
   std::set<SessionId> registered;
@@ -117,11 +118,11 @@ absl::Status CheckMachineKind(Files& files, DataDirectory& data, MachineKind kin
   if (*recorded == kind) return absl::OkStatus();
   if (!HasCommands(data)) {
     const absl::Status status = RecordMachineKind(files, kind);
-    // A full disk must not prevent the start, unless the directory would keep a record of the wrong kind.
+    // Ignore a full disk, so that it does not prevent the start, unless the file on disk names the wrong kind.
     return absl::IsResourceExhausted(status) && !recorded->has_value() ? absl::OkStatus() : status;
   }
   if (recorded->has_value()) return KindMismatch(kind, "says the file 'machine'");
-  // A machine that looks plain may hide a SessionMachine behind a wrapper of its own, so nothing is inferred for it.
+  // Skip the inference for a machine that appears to have no sessions: it may be a custom wrapper of a SessionMachine.
   if (kind == MachineKind::kPlain) return absl::OkStatus();
   if (data.snapshots->current().has_value() && data.snapshots->checkpoint_form().empty()) {
     return CheckSnapshotHasSessions(*data.snapshots);

@@ -138,7 +138,8 @@ TEST_F(MachineKindTest, AReleasedDirectoryWithSessionsOpens) {
   ExpectValueAfterRestart();
 }
 
-// Earlier releases accepted raw commands for a SessionMachine and dropped them. A plain machine writes such a log here.
+// Earlier releases logged unencoded commands for a SessionMachine, which dropped them when applying. This test builds
+// such a log with a machine that has no sessions.
 TEST_F(MachineKindTest, AReleasedLogWithAStrayCommandOpensIfItShowsASession) {
   Bootstrap();
   ASSERT_EQ(Propose(1, "stray").status, absl::OkStatus());

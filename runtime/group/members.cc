@@ -50,7 +50,8 @@ void Members::Refuse(const absl::Status& why, AnswerDone done) {
   });
 }
 
-// Only the leader knows who can be reached and who has caught up.
+// Refuses the request and returns true unless this node leads. Only the leader knows which members are reachable and
+// which have caught up.
 bool Members::RefusesHere(const AnswerDone& done) {
   const State& state = host_.state();
   if (state.role == Role::kLeader) return false;
@@ -78,7 +79,7 @@ void Members::Add(NodeId node, const std::string& address, AnswerDone done) {
                     .timer = std::make_unique<Timer>(host_.scheduler),
                     .previous_address = host_.peers.AddressOf(node),
                     .previous_was_set = host_.peers.IsAddressSet(node)};
-  // A node cannot connect to itself, so the leader's own address is taken on trust.
+  // Skip the probe when the leader changes its own address, because a node cannot connect to itself.
   if (node == host_.state().id) return Join(node);
   host_.peers.SetAddress(node, address);
   AskJoining(node);
@@ -91,7 +92,8 @@ void Members::AskJoining(NodeId node) {
   joining.timer->Set(host_.poll_micros * kJoinPolls / kJoinTries, [this, node] { AskJoining(node); });
 }
 
-// The node has not answered at the new address. Restore its previous one, so that a typo does not cut off a member.
+// Fails an Add whose node has not responded at the new address. Restores the node's previous address, so that a typo
+// does not cut off a member.
 void Members::AbandonJoin(NodeId node) {
   Joining joining = std::move(joining_.extract(node).mapped());
   const absl::Status trouble = host_.peers.trouble(node);
@@ -101,7 +103,7 @@ void Members::AbandonJoin(NodeId node) {
   } else if (!joining.previous_address.empty()) {
     host_.peers.SuggestAddress(node, joining.previous_address);
   }
-  // An address may have been replicated meanwhile.
+  // Reapply the configuration's addresses, which may have changed while the probe was running.
   UseAddresses(host_.state().configuration().addresses);
   Refuse(absl::UnavailableError(absl::StrCat("nobody answers as node ", ToString(node), " at ", joining.address,
                                              ": start it, then add it",
@@ -118,7 +120,7 @@ void Members::Join(NodeId node) {
   // An existing voter stays a voter; only its address changes.
   change.members.push_back({now.IsVoter(node) ? ChangeKind::kAddVoter : ChangeKind::kAddLearner, node});
   for (NodeId member : now.Members()) {
-    // An address that another Add is still probing must not be replicated.
+    // If another Add is still probing a new address for this member, replicate the member's previous address instead.
     const auto tried = joining_.find(member);
     const std::string known = tried == joining_.end() ? host_.peers.AddressOf(member) : tried->second.previous_address;
     const bool is_anywhere = known.starts_with("0.0.0.0:") || known.starts_with("[::]:");
@@ -163,7 +165,7 @@ absl::Status Members::CheckQuorumWithout(NodeId removed) const {
       absl::StrAppend(&silent, silent.empty() ? "" : ", ", ToString(voter));
     }
   }
-  // The core refuses to remove the last voter.
+  // A request that would leave no voter passes this check, because the core refuses it.
   if (remaining == 0 || responsive > remaining / 2) return absl::OkStatus();
   return absl::UnavailableError(
       absl::StrCat("without node ", ToString(removed), ", only ", responsive, " of ", remaining,
@@ -210,7 +212,8 @@ void Members::UseAddresses(const std::vector<MemberAddress>& addresses) {
 
 // ---- Detecting this node's removal ---------------------------------------------------------------------
 
-// Only a configuration after `joined_` can remove this node. Earlier ones lack it because it had not joined yet.
+// Sets `joined_` to the index of the configuration that last added this node. Only a later configuration can remove
+// the node; earlier ones omit it because it had not joined yet.
 void Members::TrackMembership() {
   const State& state = host_.state();
   // An entry after the log's base may have been truncated, so `joined_` is kept only if the scan below finds it again.
@@ -233,7 +236,8 @@ void Members::Poll() {
   if (!latest.configuration.IsMember(state.id) && latest.index <= state.commit_index && state.role != Role::kLeader) {
     return Leave(latest.index);
   }
-  // A node that was down during its removal, or did not see it committed, hears from no leader. It asks the others.
+  // A node that was down during its removal, or did not see it committed, gets no messages from a leader. After several
+  // polls without a leader, this node therefore asks the other members whether it is still a member.
   polls_without_leader_ = state.leader == kNoNode ? polls_without_leader_ + 1 : 0;
   if (polls_without_leader_ < kPollsWithoutLeader) return;
   for (NodeId member : latest.configuration.Members()) {
@@ -251,7 +255,7 @@ void Members::Receive(NodeId source, std::string_view bytes) {
     case kProbe:
       return Send(source, kProbeResponse, text);
     case kProbeResponse:
-      // A late answer to an earlier Add says nothing about this address.
+      // Ignore a late response to an earlier probe of another address: it does not prove that the new address works.
       if (joining_.contains(source) && (text.empty() || text == joining_.at(source).address)) Join(source);
       return;
     case kAmIMember:

@@ -5,7 +5,7 @@
 //     Remove(4)               it is notified, now or when it returns
 //
 // Addresses are replicated with the configuration, so that every member knows them after a restart. Probes and removal
-// notices travel as peer notes outside the log, and are repeated until they arrive.
+// notices are peer messages outside Raft, and are repeated until they arrive.
 #ifndef LOCKSTEP_RUNTIME_GROUP_MEMBERS_H_
 #define LOCKSTEP_RUNTIME_GROUP_MEMBERS_H_
 
@@ -72,7 +72,7 @@ class Members {
     AnswerDone done;
     int tries = 0;
     std::unique_ptr<Timer> timer;
-    // This earlier address of the node is restored if the node does not answer at the new one.
+    // Holds the node's address before the Add. It is restored if the node does not respond at the new address.
     std::string previous_address;
     bool previous_was_set = false;
   };
@@ -94,8 +94,8 @@ class Members {
   const Host host_;
   Lifetime lifetime_;
   std::map<NodeId, Joining> joining_;
-  // Holds the addresses that Add has set. Replicated addresses override these, but not the addresses that the program
-  // sets.
+  // Holds the addresses that Add has set. An address in the replicated configuration overrides these, whereas it does
+  // not override an address that the program has set.
   std::map<NodeId, std::string> added_addresses_;
   std::optional<Index> joined_;  // Holds the index of the configuration that last added this node.
   Index left_ = 0;               // Holds the index of the configuration that removed this node, or 0 if none is known.

@@ -19,9 +19,9 @@ namespace lockstep::runtime {
 namespace {
 
 // The new files are staged in this directory. Once they are complete, it also holds one of the two marker files below.
-constexpr const char* kFolder = "new-cluster";
-constexpr const char* kCompleteMarker = "whole";  // The old files must be removed next.
-constexpr const char* kMoving = "moving";         // The old files are gone, and the new ones must be moved into place.
+constexpr const char* kStagingDirectory = "new-cluster";
+constexpr const char* kCompleteMarker = "whole";  // This marker means: remove the old files next.
+constexpr const char* kMoving = "moving";         // This marker means: the old files are removed; move the new ones in.
 constexpr const char* kStagedSubdirectories[] = {"log", "snapshots"};
 // These files describe the former members (/runtime/group/bootstrap), so they are obsolete in the new cluster.
 constexpr const char* kFormerMemberFiles[] = {"refused", "testimonies"};
@@ -30,17 +30,17 @@ constexpr uint64_t kBatchBytes = 4 << 20;
 constexpr size_t kBatchEntries = 4096;
 constexpr uint64_t kIdentityBytesMax = 64 << 10;
 
-std::string In(std::string_view folder, std::string_view name) {
-  return absl::StrCat(std::string(folder), "/", std::string(name));
+std::string In(std::string_view directory, std::string_view name) {
+  return absl::StrCat(std::string(directory), "/", std::string(name));
 }
 
 // Removes the files in a directory, if it exists. Does not sync the directory.
-absl::Status Empty(Files& files, const std::string& folder) {
-  const auto names = files.List(folder);
+absl::Status Empty(Files& files, const std::string& directory) {
+  const auto names = files.List(directory);
   if (absl::IsNotFound(names.status())) return absl::OkStatus();
   if (!names.ok()) return names.status();
   for (const std::string& name : *names) {
-    if (absl::Status status = files.Remove(In(folder, name)); !status.ok()) return status;
+    if (absl::Status status = files.Remove(In(directory, name)); !status.ok()) return status;
   }
   return absl::OkStatus();
 }
@@ -98,8 +98,8 @@ absl::Status AbsorbCheckpoint(const DataDirectory& data, StateMachine& machine, 
   return status;
 }
 
-// Returns the state with which the node's core would start from this directory. The snapshot has no bytes if only the
-// on-disk state covers the entries before the log.
+// Returns the state with which the Raft core would start from this directory. If the compacted entries exist only in
+// the state machine's on-disk state, the returned snapshot has a size of 0.
 absl::StatusOr<State> Begin(const DataDirectory& data, NodeId id, bool has_state_on_disk) {
   DurableState durable{data.stored.term, data.stored.voted_for, {}, data.stored.log};
   const Log& log = data.stored.log;
@@ -163,7 +163,7 @@ class Copy {
     uint64_t bytes = 0;
     for (; next <= state_.log.last_index() && bytes < kBatchBytes && append.entries.size() < kBatchEntries; ++next) {
       EntryMeta entry = state_.log.At(next);
-      // Drop the former configurations.
+      // Replace the former cluster's configuration entries with no-ops, which drops its members.
       if (entry.kind == EntryKind::kConfiguration) entry = {entry.term, 0, EntryKind::kNoOp};
       if (entry.kind == EntryKind::kCommand) {
         auto payload = Read(next);
@@ -182,7 +182,7 @@ class Copy {
     const auto at =
         std::lower_bound(outside.begin(), outside.end(), index,
                          [](const DataReference& reference, Index i) { return reference.position.index < i; });
-    // A payload outside the log stays in place, and its entry keeps the same checksum.
+    // A command stored in the DataStore is not copied. Its log entry holds only its checksum, as before.
     if (at != outside.end() && at->position.index == index) return Payload{{}, at->crc32c};
     auto payloads = from_.log->Read(index, index);
     if (!payloads.ok()) return payloads.status();
@@ -216,7 +216,7 @@ absl::Status Fill(Files& files, Entropy& entropy, const DataDirectoryOptions& op
     return absl::FailedPreconditionError(
         "this node has never heard of a leader: there is nothing that a new cluster could go on with");
   }
-  OfflineFiles beside(files, kFolder);
+  OfflineFiles beside(files, kStagingDirectory);
   auto to = OpenStaged(beside, entropy, options);
   if (!to.ok()) return to.status();
   return Copy(beside, *from, *to, *state, to->stored.log.configuration().configuration).Run(options.former->commands);
@@ -226,8 +226,8 @@ absl::Status CheckHasNoNode(Files& files) {
   const absl::Status identity = files.Open("identity", OpenMode::kRead).status();
   if (!identity.ok() && !absl::IsNotFound(identity)) return identity;
   bool is_used = identity.ok();
-  for (const char* folder : kStagedSubdirectories) {
-    const auto names = files.List(folder);
+  for (const char* directory : kStagedSubdirectories) {
+    const auto names = files.List(directory);
     if (!names.ok() && !absl::IsNotFound(names.status())) return names.status();
     is_used = is_used || (names.ok() && !names->empty());
   }
@@ -251,9 +251,9 @@ absl::Status StageSnapshot(OfflineFiles& staged, Entropy& entropy, const DataDir
 }  // namespace
 
 absl::Status MakeNewCluster(Files& files, Entropy& entropy, const DataDirectoryOptions& options) {
-  absl::Status status = files.MakeDirectory(kFolder);
+  absl::Status status = files.MakeDirectory(kStagingDirectory);
   if (status.ok()) status = Fill(files, entropy, options);
-  if (status.ok()) status = ReplaceFile(files, kFolder, kCompleteMarker, "");
+  if (status.ok()) status = ReplaceFile(files, kStagingDirectory, kCompleteMarker, "");
   return status.ok() ? FinishNewCluster(files) : status;
 }
 
@@ -262,65 +262,65 @@ absl::Status MakeClusterFromSnapshot(Files& files, Entropy& entropy, const DataD
                                      const std::function<absl::Status(Files&)>& add_files) {
   absl::Status status = FinishNewCluster(files);
   if (status.ok()) status = CheckHasNoNode(files);
-  for (const char* folder : {kStagedSubdirectories[0], kStagedSubdirectories[1], kFolder}) {
-    if (status.ok()) status = files.MakeDirectory(folder);
+  for (const char* directory : {kStagedSubdirectories[0], kStagedSubdirectories[1], kStagingDirectory}) {
+    if (status.ok()) status = files.MakeDirectory(directory);
   }
-  OfflineFiles staged(files, kFolder);
+  OfflineFiles staged(files, kStagingDirectory);
   if (status.ok()) status = StageSnapshot(staged, entropy, options, last, std::move(source));
   if (status.ok()) status = add_files(staged);
-  if (status.ok()) status = ReplaceFile(files, kFolder, kCompleteMarker, "");
+  if (status.ok()) status = ReplaceFile(files, kStagingDirectory, kCompleteMarker, "");
   return status.ok() ? FinishNewCluster(files) : status;
 }
 
 absl::Status FinishNewCluster(Files& files) {
-  const auto names = files.List(kFolder);
+  const auto names = files.List(kStagingDirectory);
   if (absl::IsNotFound(names.status())) return absl::OkStatus();
   if (!names.ok()) return names.status();
   const auto has = [&names](std::string_view name) { return std::count(names->begin(), names->end(), name) != 0; };
   absl::Status status;
   if (has(kCompleteMarker) || has(kMoving)) {
     // The process that wrote the marker may have crashed before syncing it. Make it durable before relying on it.
-    if (status = files.SyncDirectory(kFolder); !status.ok()) return status;
+    if (status = files.SyncDirectory(kStagingDirectory); !status.ok()) return status;
   }
   if (has(kCompleteMarker)) {
-    for (const char* folder : kStagedSubdirectories) {
-      status = Empty(files, folder);
-      if (status.ok()) status = files.SyncDirectory(folder);
+    for (const char* directory : kStagedSubdirectories) {
+      status = Empty(files, directory);
+      if (status.ok()) status = files.SyncDirectory(directory);
       if (!status.ok()) return status;
     }
     for (const char* name : kFormerMemberFiles) {
       if (status = files.Remove(name); !status.ok() && !absl::IsNotFound(status)) return status;
     }
     if (status = files.SyncDirectory(""); !status.ok()) return status;
-    status = files.Rename(In(kFolder, kCompleteMarker), In(kFolder, kMoving));
-    if (status.ok()) status = files.SyncDirectory(kFolder);
+    status = files.Rename(In(kStagingDirectory, kCompleteMarker), In(kStagingDirectory, kMoving));
+    if (status.ok()) status = files.SyncDirectory(kStagingDirectory);
     if (!status.ok()) return status;
   }
   if (has(kCompleteMarker) || has(kMoving)) {
-    for (const char* folder : kStagedSubdirectories) {
-      if (status = Move(files, In(kFolder, folder), folder); !status.ok()) return status;
+    for (const char* directory : kStagedSubdirectories) {
+      if (status = Move(files, In(kStagingDirectory, directory), directory); !status.ok()) return status;
     }
     for (const std::string& name : *names) {
       if (name == kCompleteMarker || name == kMoving) continue;
-      if (status = files.Rename(In(kFolder, name), name); !status.ok()) return status;
+      if (status = files.Rename(In(kStagingDirectory, name), name); !status.ok()) return status;
     }
     if (status = files.SyncDirectory(""); !status.ok()) return status;
   }
   // This removes all staged files of an incomplete conversion, or only the marker of a complete one.
-  for (const char* folder : kStagedSubdirectories) {
-    if (status = Empty(files, In(kFolder, folder)); !status.ok()) return status;
+  for (const char* directory : kStagedSubdirectories) {
+    if (status = Empty(files, In(kStagingDirectory, directory)); !status.ok()) return status;
   }
-  return Empty(files, kFolder);
+  return Empty(files, kStagingDirectory);
 }
 
 absl::StatusOr<ClusterId> FindCluster(Files& files) {
-  const auto names = files.List(kFolder);
+  const auto names = files.List(kStagingDirectory);
   if (!names.ok() && !absl::IsNotFound(names.status())) return names.status();
   const bool is_decided = names.ok() && std::any_of(names->begin(), names->end(), [](const std::string& name) {
                             return name == kCompleteMarker || name == kMoving;
                           });
   absl::StatusOr<std::string> text = absl::NotFoundError("");
-  if (is_decided) text = ReadWholeFile(files, In(kFolder, "identity"), kIdentityBytesMax);
+  if (is_decided) text = ReadWholeFile(files, In(kStagingDirectory, "identity"), kIdentityBytesMax);
   if (absl::IsNotFound(text.status())) text = ReadWholeFile(files, "identity", kIdentityBytesMax);
   if (!text.ok()) return text.status();
   constexpr std::string_view kLine = "\ncluster ";

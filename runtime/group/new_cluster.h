@@ -26,8 +26,8 @@ namespace lockstep::runtime {
 // Errors: FailedPrecondition if they hold no state to continue from; errors from opening them; I/O errors.
 absl::Status MakeNewCluster(Files& files, Entropy& entropy, const DataDirectoryOptions& options);
 
-// Creates the files of `options.identity`, the only member of its cluster, whose state is what `source` yields, as of
-// the entry `last`. `add_files` may add files that must appear together with them.
+// Creates the files of a new cluster whose only member is `options.identity`. Its state is the snapshot `source`, which
+// ends at the entry `last`. `add_files` may write further files, which appear atomically with the rest.
 // Errors: FailedPrecondition if the directory holds a node's files; those of `source` and of the disk.
 absl::Status MakeClusterFromSnapshot(Files& files, Entropy& entropy, const DataDirectoryOptions& options,
                                      LogPosition last, std::unique_ptr<SnapshotSource> source,

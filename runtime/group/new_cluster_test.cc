@@ -61,7 +61,7 @@ TEST_F(NewClusterTest, TheSurvivorLeadsAloneWithEverything) {
   EXPECT_TRUE(cluster.AwaitAllApplied());
   ExpectKeys(left, 50);
   Put(left, 50, 5);
-  // A repeated takeover has no further effect.
+  // Repeating the conversion to a new cluster has no further effect.
   cluster.LosePower(left);
   ASSERT_TRUE(TakeOver(left).ok());
   ASSERT_EQ(cluster.AwaitLeader(), left);
@@ -69,7 +69,8 @@ TEST_F(NewClusterTest, TheSurvivorLeadsAloneWithEverything) {
   ExpectKeys(left, 55);
 }
 
-// The lost leader may have acknowledged these entries to a client.
+// The survivor must keep entries that it does not know to be committed, because the lost leader may have acknowledged
+// them to a client.
 TEST_F(NewClusterTest, EntriesThatNobodyKnowsToBeCommittedAreTaken) {
   cluster.StartAll();
   const uint32_t leader = cluster.AwaitLeader();
@@ -96,7 +97,8 @@ TEST_F(NewClusterTest, JoinerGetsTheStateWithoutTheFormerMembers) {
   cluster.driver(leader).TakeSnapshot();
   ASSERT_TRUE(
       cluster.clock().RunUntil([&] { return cluster.driver(leader).state().snapshot.last_included.index > 0; }));
-  // The membership changes after the snapshot. When those entries are replicated later, they must name no members.
+  // Change the membership after the snapshot. When the new cluster replicates this part of its log later, the entries
+  // must not bring back the former members.
   const Answer added = cluster.Await([&](AnswerDone done) {
     return cluster.driver(leader).ChangeConfiguration({{{ChangeKind::kAddLearner, {4, 0}}}, Transition::kAuto},
                                                       std::move(done));
@@ -153,7 +155,8 @@ TEST_F(NewClusterTest, CommandsOutsideTheLogStayWhereTheyAre) {
   EXPECT_EQ(cluster.Read(leader, "small", ReadLevel::kLinearizable).reply, "2");
 }
 
-// A rolled-back directory is better than nothing, and no other member is left that it could harm.
+// A directory that was marked as rolled back may seed a new cluster: it may be the only data left, and no other member
+// remains whose data it could contradict.
 TEST_F(NewClusterTest, AcceptsADirectoryMarkedAsAnOlderCopy) {
   const uint32_t left = Lose(5, true);
   {
@@ -176,7 +179,7 @@ TEST_F(NewClusterTest, RefusesADirectoryWithoutState) {
   const absl::Status empty = TakeOver(1);
   EXPECT_EQ(empty.code(), absl::StatusCode::kFailedPrecondition) << empty;
   EXPECT_NE(empty.message().find("no files of a former cluster"), std::string::npos) << empty;
-  // This node has files, but has never heard from a peer.
+  // This node has files, but has never received a message from a peer.
   cluster.id = kFormer;
   cluster.former.reset();
   cluster.Stop(2);
@@ -184,7 +187,7 @@ TEST_F(NewClusterTest, RefusesADirectoryWithoutState) {
   cluster.Stop(2);
   const absl::Status idle = TakeOver(2);
   EXPECT_EQ(idle.code(), absl::StatusCode::kFailedPrecondition) << idle;
-  // The failed takeover has left the files unchanged.
+  // The failed conversion to a new cluster has left the files unchanged.
   cluster.Stop(2);
   cluster.id = kFormer;
   cluster.former.reset();
@@ -260,7 +263,7 @@ TEST_F(NewClusterTest, CrashAtAnyPointLosesNothing) {
       ASSERT_TRUE(data.ok()) << data.status() << " after " << operations << ", " << again;
       EXPECT_EQ(data->is_taken_over, *cluster_id == kFormer);
       EXPECT_EQ(data->stored.log.configuration().configuration.Members(), (NodeSet{{left, 0}}));
-      // The log has the leaders' no-op entries, the keys, and the takeover's commands.
+      // The log has the leaders' no-op entries, the writes of the keys, and the commands that the conversion appended.
       const auto commands = data->log->Read(1, data->stored.log.last_index());
       ASSERT_TRUE(commands.ok()) << commands.status();
       ASSERT_EQ(commands->size(), 21u) << "after " << operations << ", " << again;

@@ -17,7 +17,8 @@ namespace lockstep::runtime {
 // must not call the node or the group: schedule such work with RunAfter.
 class NodeObserver : public DriverObserver, public PeersObserver {
  public:
-  // NodeStatus::founding has changed, or this node has refused another founder for the given reason.
+  // Reports that the bootstrap status (NodeStatus::founding) has changed, or why this node has rejected another
+  // initial member.
   virtual void OnFounding(const absl::Status& /*status*/) {}
   // This node has been removed from the cluster. It keeps running without a vote until its program stops it.
   virtual void OnRemoved(const absl::Status& /*why*/) {}
@@ -50,7 +51,7 @@ struct NodeStatus {
   bool is_new = false;         // If true, this start created the data directory.
   absl::Status removed;        // Holds an error once the node has been removed from the cluster.
   absl::Status machine;        // Holds an error while the state machine is stalled.
-  absl::Status diverged;       // Holds an error if the last comparison confirmed a state other than this node's.
+  absl::Status diverged;       // Holds an error if the last comparison found that this node's state diverged.
   absl::Status ready;          // This status is OK if the node is a working member that has caught up since its start.
   uint32_t cluster_version = 0;      // Holds the cluster version of the applied state (SessionMachine).
   uint64_t state_checks_passed = 0;  // A majority has confirmed this node's state this many times since its start.

@@ -42,8 +42,8 @@ void OfflineFiles::Settle() {
 }
 
 std::string OfflineFiles::PathOf(const std::string& path) const {
-  if (folder_.empty()) return path;
-  return path.empty() ? folder_ : absl::StrCat(folder_, "/", path);
+  if (root_.empty()) return path;
+  return path.empty() ? root_ : absl::StrCat(root_, "/", path);
 }
 
 absl::StatusOr<std::unique_ptr<File>> OfflineFiles::Open(const std::string& path, OpenMode mode) {

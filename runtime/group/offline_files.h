@@ -17,8 +17,8 @@ namespace lockstep::runtime {
 
 class OfflineFiles final : public Files {
  public:
-  // Exposes the files of `below` under `folder`, or all of them if `folder` is empty.
-  OfflineFiles(Files& below, std::string folder) : below_(below), folder_(std::move(folder)) {}
+  // Exposes the files of `below` under `root`, or all of them if `root` is empty.
+  OfflineFiles(Files& below, std::string root) : below_(below), root_(std::move(root)) {}
 
   // Runs the queued operations, including those that they queue, until none is left.
   void Settle();
@@ -37,7 +37,7 @@ class OfflineFiles final : public Files {
   std::string PathOf(const std::string& path) const;
 
   Files& below_;
-  const std::string folder_;
+  const std::string root_;
   std::deque<std::function<void()>> pending_;
 };
 

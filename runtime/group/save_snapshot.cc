@@ -13,7 +13,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// The caller is about to delete the state on disk, so the snapshot that stands in for it must be readable.
+// Checks that the current snapshot is readable, because the caller is about to delete the on-disk state and rely on
+// the snapshot alone.
 absl::Status VerifyCurrent(SnapshotStore& snapshots) {
   constexpr size_t kPieceBytes = 1 << 20;
   if (!snapshots.current().has_value()) return absl::OkStatus();
@@ -42,7 +43,7 @@ absl::Status SaveSnapshot(Files& files, Entropy& entropy, const DataDirectoryOpt
   const bool is_checkpoint = !data->snapshots->checkpoint_form().empty();
   Snapshot snapshot;
   if (!*goes_on && is_checkpoint) {
-    // The node stopped before its state machine had restored this checkpoint.
+    // The node received this checkpoint but stopped before its state machine had restored it, so restore it now.
     const auto source = data->snapshots->OpenCurrent();
     if (!source.ok()) return source.status();
     if (absl::Status status = RestoreMachine(machine, current->last_included, **source, options.identity.cluster);

@@ -17,7 +17,7 @@ constexpr char kRoundBegins = 'b';     // The index follows.
 constexpr char kStateReport = 'r';     // The fields of a Report follow.
 
 constexpr int kFirstRoundRequests = 3;
-// A node waits for reports for this many poll intervals, plus twice the time that its own hash took.
+// A node waits this many poll intervals for the other members' hashes, plus twice the time that its own hash took.
 constexpr int64_t kReportPolls = 10;
 
 class HashSink final : public StateSink {
@@ -93,7 +93,7 @@ void StateComparison::Poll() {
   const State& state = host_.driver.state();
   if (!host_.driver.has_caught_up() || !host_.driver.stopped().ok() || state.leader == kNoNode) return;
   if (state.configuration().Members().size() < 2) return;
-  // No round begins while the current one is still hashing or waiting for reports.
+  // No new comparison begins while the current one is still hashing or waiting for the other members' hashes.
   if (is_hashing_ || overdue_timer_.is_set()) return;
   const bool wants_first_round = requests_left_ > 0 && now_micros() >= next_request_micros_;
   if (wants_first_round) {
@@ -116,7 +116,7 @@ void StateComparison::Announce() {
 
 void StateComparison::BeginRound(Index index) {
   Finish(absl::AbortedError("another leader has begun a new comparison"));
-  // Discard the reports of an earlier round at the same index, because they would hide a divergence since that round.
+  // If the previous comparison used the same index, discard its hashes: the states may have diverged since then.
   if (index == round_.index) reports_.clear();
   round_lifetime_.Renew();
   overdue_timer_.Stop();
@@ -138,7 +138,8 @@ void StateComparison::BeginRound(Index index) {
     host_.scheduler.RunAfter(0, [done, why = id.status()] { done(Answer{.status = why}); });
     return;
   }
-  // The index may never be reached, if this node is removed or a new leader drops the entry.
+  // Cancel the hashing if this node does not reach `index` in time. It may never do so if it is removed from the
+  // cluster or a new leader truncates the entry.
   overdue_timer_.Set(kReportPolls * host_.options.member_poll_micros, [this, id = *id] {
     if (is_hashing_ && host_.driver.state().applied_index < round_.index) host_.driver.Cancel(id);
   });

@@ -1,9 +1,9 @@
 // StateComparison finds replicas whose state has diverged. It works for any state machine and adds nothing to the log.
 //
-// The leader announces its last log index. No member can have applied a later entry yet, so each one freezes its state
-// at that index, hashes it in the background and reports the hash to all others. Each member then judges the reports
-// itself. A member that misses the announcement, or whose state passes the index by a snapshot, sits that round out.
-// Members whose programs support different versions are not compared, since their snapshots may differ in format.
+// A round begins when the leader broadcasts its last log index. No member can have applied a later entry yet, so each
+// one freezes its state at that index, hashes it in the background and reports the hash to all others. Each member then
+// compares the hashes itself. A member skips the round if it misses the broadcast or installs a snapshot beyond the
+// index. Members that support different versions are not compared, since their snapshots may differ in format.
 #ifndef LOCKSTEP_RUNTIME_GROUP_STATE_COMPARISON_H_
 #define LOCKSTEP_RUNTIME_GROUP_STATE_COMPARISON_H_
 
@@ -29,7 +29,7 @@ class StateComparison {
   StateComparison(const StateComparison&) = delete;
   StateComparison& operator=(const StateComparison&) = delete;
 
-  // Begins a round; see Group::CompareStates. `done` runs later, once.
+  // Begins a comparison of all members' states; see Group::CompareStates. `done` runs once, after this call returns.
   void Compare(AnswerDone done);
 
   // NodeStatus reports the next two values as `diverged` and `state_checks_passed`.
@@ -45,7 +45,7 @@ class StateComparison {
   };
   // Groups maps the size and checksum of a state to the members that have that state.
   using Groups = std::map<std::pair<uint64_t, uint64_t>, NodeSet>;
-  // Round describes the comparison in which this node last took part.
+  // Round describes the latest comparison that this node participated in.
   struct Round {
     Index index = 0;
     int64_t began_micros = 0;
@@ -72,11 +72,11 @@ class StateComparison {
   const uint32_t version_;
   Round round_;
   bool is_hashing_ = false;
-  // Holds each member's latest report, which may belong to a round that this node has not begun yet.
+  // Holds each member's latest state hash, which may belong to a comparison that this node has not begun yet.
   std::map<NodeId, Report> reports_;
   AnswerDone done_;
-  bool is_requested_ = false;  // A member has asked this leader for a round.
-  int requests_left_;          // This node asks the leader this many more times for its first round.
+  bool is_requested_ = false;  // A member has asked this leader to start a comparison.
+  int requests_left_;          // Counts the remaining attempts to request a comparison after startup.
   int64_t next_request_micros_ = INT64_MIN;
   int64_t next_round_micros_;
   absl::Status diverged_;

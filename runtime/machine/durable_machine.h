@@ -60,9 +60,9 @@ class DurableMachine {
   // all applied commands have been committed.
   virtual std::function<absl::Status()> Sync() = 0;
 
-  // Replaces StateMachine::Restore, which is not called for a durable machine. The new state must be durable, and have
-  // the position `last` and exactly these notes. It must replace the old state atomically (for example, write it
-  // separately and rename it), so that a crash leaves one of the two intact.
+  // Replaces the state with the snapshot in `source`. It is called instead of StateMachine::Restore. The new state must
+  // be durable, and have the position `last` and exactly the metadata rows `notes`. It must replace the old state
+  // atomically (for example, write it separately and rename it), so that a crash leaves one of the two intact.
   // Errors: ResourceExhausted if the disk is full; the call is then retried until there is space. Any other error stops
   // the node.
   virtual absl::Status Restore(LogPosition last, std::span<const Note> notes, SnapshotSource& source) = 0;

@@ -14,7 +14,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// A file consists of this magic number, a checksum of all that follows, the log position, the notes and the state.
+// A file consists of this magic number, a checksum of all that follows, the log position, the metadata rows (Note) and
+// the serialized state.
 constexpr std::string_view kMagic = "LKSTPST1";
 constexpr size_t kHeadBytes = 12;
 constexpr std::string_view kPrefix = "state-";
@@ -211,7 +212,7 @@ absl::Status FileMachine::Commit(LogPosition last, std::span<const Note> notes) 
   return absl::OkStatus();
 }
 
-// Writes a new file, because a file whose sync has ever failed cannot be trusted.
+// Writes and syncs a new file instead of syncing the current one, because a file cannot be trusted after a failed sync.
 std::function<absl::Status()> FileMachine::Sync() {
   return [&files = files_, directory = directory_, number = ++number_, bytes = Encode()] {
     return bytes.ok() ? Save(files, directory, number, *bytes) : bytes.status();

@@ -4,9 +4,9 @@
 //     FileMachine machine(files, "state", map);      // A restart resumes from the state in "state/".
 //
 // It is a minimal example of a DurableMachine, and suits only small states, since each batch writes the whole state. A
-// file holds a state, its position and its notes under one checksum, so a partly written file is ignored. Files are
-// numbered and written once; the newest intact one is the current state. Commit does not sync its file, so a power loss
-// may leave an older state, but none older than the last Sync.
+// file holds a state, its log position and its metadata rows under one checksum, so a partly written file is ignored.
+// Files are numbered and written once; the newest intact one is the current state. Commit does not sync its file, so a
+// power loss may leave an older state, but none older than the last Sync.
 #ifndef LOCKSTEP_RUNTIME_MACHINE_FILE_MACHINE_H_
 #define LOCKSTEP_RUNTIME_MACHINE_FILE_MACHINE_H_
 

@@ -22,7 +22,8 @@ namespace lockstep::runtime {
 
 class ForwardingMachine : public StateMachine {
  public:
-  // `inner` outlives this object. The constructor is a template so that another wrapper is wrapped, and not copied.
+  // `inner` outlives this object. The constructor is a template so that passing another ForwardingMachine wraps it
+  // instead of selecting the copy constructor.
   template <std::derived_from<StateMachine> Machine>
   explicit ForwardingMachine(Machine& inner) : inner_(inner) {}
 

@@ -1,4 +1,4 @@
-// Retired keeps the files of replaced states open while they still have readers.
+// Retired keeps the files of an on-disk state open after a restore has replaced it, for as long as they have readers.
 //
 // Closing them is slow, so it happens in the background, together with the next sync of the current state.
 #ifndef LOCKSTEP_RUNTIME_MACHINE_RETIRED_H_
@@ -18,9 +18,9 @@ class Retired {
  public:
   void Add(std::shared_ptr<Files> files) { all_.push_back(std::move(files)); }
 
-  // Returns a background task that closes the files without readers, and then runs `sync`.
+  // Returns a background task that closes the files that no longer have readers, and then runs `sync`.
   std::function<absl::Status()> CloseWith(std::function<absl::Status()> sync) {
-    // The list is shared, so that a copy of the task does not keep the files open.
+    // All copies of the task share this list, so that clearing it in one copy releases the files.
     const auto free = std::make_shared<std::vector<std::shared_ptr<Files>>>();
     std::erase_if(all_, [&free](std::shared_ptr<Files>& files) {
       if (files.use_count() > 1) return false;

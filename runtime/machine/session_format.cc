@@ -14,14 +14,15 @@ using session_format::Kind;
 using session_format::KindOf;
 using session_format::Verdict;
 
-// The encoders set a marker in the bits above the timestamp. The marker makes the field negative, so a release that
-// does not know it ignores the timestamp. The leader overwrites the whole field.
+// A command's 64-bit time field holds a timestamp in its low bits, and the Encode functions put kMark above them. The
+// mark makes the field negative, so a release that does not know it ignores the timestamp. The leader overwrites the
+// whole field with its own time.
 constexpr int kTimeBits = 44;
 constexpr int64_t kMillisMax = (int64_t{1} << kTimeBits) - 1;
 constexpr uint64_t kMark = 0xC5E55;
 
-// A version command consists of a head with kVersionKind, a fixed text and the version. The fixed text keeps malformed
-// commands in old logs from being mistaken for version commands.
+// The command that raises the cluster version consists of a header with kVersionKind, kVersionText and the version. The
+// fixed text keeps malformed commands in old logs from being mistaken for this command.
 constexpr auto kVersionKind = static_cast<Kind>(5);
 constexpr std::string_view kVersionText = "cluster version";
 
@@ -124,7 +125,7 @@ absl::StatusOr<std::string> DecodeSessionReply(std::string_view reply) {
     case Verdict::kMalformed:
       break;
   }
-  return absl::InvalidArgumentError("no command that this state machine knows");
+  return absl::InvalidArgumentError("the state machine does not recognize this command");
 }
 
 uint64_t SessionClient::Begin() {

@@ -1,7 +1,8 @@
 // This internal header describes the encoding of SessionMachine's commands and replies.
 //
-// A command is a head (its kind and a time), a fixed body that depends on the kind, and the inner machine's command if
-// there is one. A reply is a verdict followed by the inner machine's reply. sessions.h declares the public encoders.
+// A command is a header (its kind and a time), a fixed body that depends on the kind, and the inner machine's command
+// if there is one. A reply is a result code (Verdict) followed by the inner machine's reply. sessions.h declares the
+// public encoders.
 #ifndef LOCKSTEP_RUNTIME_MACHINE_SESSION_FORMAT_H_
 #define LOCKSTEP_RUNTIME_MACHINE_SESSION_FORMAT_H_
 
@@ -18,12 +19,12 @@ enum class Verdict : uint8_t { kDone = 1, kNoSession, kForgotten, kTooMany, kMal
 
 inline constexpr size_t kHeadBytes = 9;
 
-// Returns the size of the fixed body that follows the head.
+// Returns the size of the fixed body that follows a command's header.
 constexpr size_t BodyBytes(Kind kind) { return kind == Kind::kCommand ? 24 : kind == Kind::kPlain ? 0 : 8; }
 
 // Returns the kind of `command`, or nullopt if the kind is unknown or the command is too short for it.
 std::optional<Kind> KindOf(std::string_view command);
-// Returns the timestamp in the time field of a command's head, without the marker that the encoders put in its high
+// Returns the timestamp in the time field of a command's header, without the marker that the encoders put in its high
 // bits.
 int64_t MillisOf(uint64_t field);
 // Returns the version in a command of EncodeClusterVersion, or nullopt for any other bytes.

@@ -30,7 +30,7 @@ absl::Status CheckAddresses(const Options& options) {
 // Returns InvalidArgument if clients cannot be served at `address`, or would not learn where to connect.
 absl::Status CheckClientAddress(const std::string& address, const std::string& announced);
 
-// Returns the policy of a client port. It admits every certificate that the authority has signed.
+// Derives a client port's TLS policy from the members' policy. It accepts every certificate that the CA has signed.
 TlsPolicy ClientPortPolicy(TlsPolicy members);
 
 }  // namespace lockstep::runtime

@@ -93,7 +93,8 @@ void EventLogger::OnDisconnected(NodeId peer, Channel channel, const absl::Statu
 }
 
 void EventLogger::OnTrouble(const std::string& whom, const absl::Status& why) {
-  // The key differs from that of outgoing connections, so that two alternating problems are each logged once.
+  // Track incoming and outgoing problems under different keys. Otherwise two alternating problems with one peer would
+  // look like changes, and be logged again each time.
   LogProblem(whom + " (incoming)", why);
   ForwardingObserver::OnTrouble(whom, why);
 }

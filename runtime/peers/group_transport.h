@@ -3,7 +3,7 @@
 // Peers implements it on connections of its own. ReplicaTransport (runtime/multi/transport) implements it on
 // connections that all groups of a process share, and requires that every `group` argument is its own group.
 //
-// All calls and callbacks happen on the scheduler's thread. Messages and notes may be lost, delayed or reordered.
+// All calls and callbacks happen on the scheduler's thread. Any message may be lost, delayed or reordered.
 #ifndef LOCKSTEP_RUNTIME_PEERS_GROUP_TRANSPORT_H_
 #define LOCKSTEP_RUNTIME_PEERS_GROUP_TRANSPORT_H_
 
@@ -31,12 +31,12 @@ class GroupTransport : public MessageSender {
   // Delivers the messages of `group` to `receiver` from now on. Null discards them.
   virtual void SetReceiver(uint64_t group, MessageReceiver* receiver) = 0;
 
-  // ---- Notes are opaque messages outside the log. A note must be smaller than 4 MB, and one of at most 64 KiB
-  // overtakes queued entries.
+  // ---- Notes are opaque peer-to-peer messages that bypass Raft. A note must be smaller than 4 MB. A note of at most
+  // 64 KiB is sent ahead of queued log entries.
 
   // The bytes are valid only during the call.
   using ReceiveNote = std::function<void(NodeId source, std::string_view bytes)>;
-  // Delivers the notes of `group` and `topic` to `receive` from now on. Null discards them.
+  // Delivers the non-Raft messages (notes) of `group` and `topic` to `receive` from now on. Null discards them.
   virtual void SetNoteReceiver(uint64_t group, Topic topic, ReceiveNote receive) = 0;
   virtual void SendNote(uint64_t group, Topic topic, NodeId dest, std::string_view bytes) = 0;
 
@@ -45,7 +45,7 @@ class GroupTransport : public MessageSender {
   // Returns the address at which this node listens.
   virtual std::string address() const = 0;
   virtual void SetAddress(NodeId peer, const std::string& address) = 0;
-  // Sets an address that holds only until SetAddress is called or the peer announces another one in its handshake.
+  // Sets a provisional address, which is used until SetAddress is called or the peer's handshake announces another one.
   virtual void SuggestAddress(NodeId peer, const std::string& address) = 0;
   // Undoes SetAddress.
   virtual void UnsetAddress(NodeId peer) = 0;

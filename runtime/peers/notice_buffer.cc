@@ -5,7 +5,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// Returns true if the peer learns everything from `next` that `notice` would tell it.
+// Returns true if the message `next` carries all the information of the delayed message `notice`, which can then be
+// dropped.
 bool Supersedes(const Envelope& next, const Envelope& notice) {
   if (next.group != notice.group || next.message.term != notice.message.term) return false;
   if (const auto* const held = std::get_if<AppendEntries>(&notice.message.body)) {
@@ -37,7 +38,7 @@ bool NoticeBuffer::Hold(Envelope& envelope) {
     return false;
   }
   held_ = std::move(envelope);
-  // A notice that replaces another keeps its deadline, so that a stream of notices cannot postpone them all.
+  // A running timer is not restarted, so that delayed messages that keep replacing each other are still sent in time.
   if (!timer_.is_set()) timer_.Set(delay_micros_, [this] { Flush(); });
   return true;
 }

@@ -66,7 +66,7 @@ TEST_F(NoticeBufferTest, OnlyARepeatedAcknowledgementWaits) {
   clock_.Advance(kNoticeDelayMicros);
   EXPECT_EQ(TakeSent(), std::vector{Wrap(Accept(6))});
 
-  // A new leader has not heard it yet.
+  // The same acknowledgement in a new term is sent at once, because the new leader has not received it yet.
   Send(Wrap(Accept(6), /*term=*/4));
   EXPECT_EQ(TakeSent(), std::vector{Wrap(Accept(6), /*term=*/4)});
 }

@@ -31,7 +31,8 @@ inline constexpr std::array kTopics = {Topic::kApplication,     Topic::kBootstra
                                        Topic::kClientAddresses, Topic::kMembers,   Topic::kStateComparison,
                                        Topic::kMachineKind};
 
-// Returns the key in the frame header. Earlier releases use the same keys, so they must not change.
+// Returns the key that identifies `group` and `topic` in a frame header. Earlier releases use the same keys, so they
+// must not change.
 constexpr uint64_t NoteKey(uint64_t group, Topic topic) {
   switch (topic) {
     case Topic::kApplication:

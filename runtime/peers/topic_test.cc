@@ -1,4 +1,5 @@
-// Tests that the topics of different groups do not collide, and that nodes can exchange notes with earlier releases.
+// Tests that the topics of different groups do not collide, and that non-Raft peer messages (notes) remain compatible
+// with earlier releases.
 #include "runtime/peers/topic.h"
 
 #include <gtest/gtest.h>
@@ -21,14 +22,14 @@ constexpr NodeId kOne = {1, 0};
 constexpr NodeId kTwo = {2, 0};
 constexpr NodeId kReleased = {3, 0};
 constexpr uint64_t kBit60 = uint64_t{1} << 60;
-// The keys of these groups overlap with those of group 0 or of group 7.
+// For some topics, these group ids produce the same header key (NoteKey) as group 0 or group 7.
 constexpr uint64_t kGroups[] = {0, 7, ~uint64_t{0}, ~uint64_t{7}, kBit60, 2 * kBit60, 4 * kBit60, 3 * kBit60 + 7};
 
 std::string Name(uint64_t group, Topic topic) {
   return std::to_string(group) + "/" + std::to_string(static_cast<int>(topic));
 }
 
-// Returns the first eight bytes of a note as commit 3eb15a3 writes them.
+// Returns the key, the first eight bytes of a message's header, as the release at commit 3eb15a3 writes it.
 std::string ReleasedKey(uint64_t group, Topic topic) {
   constexpr uint64_t kMasks[] = {0, 0xffffffffffffffff, 0xbfffffffffffffff, 0xdfffffffffffffff, 0xefffffffffffffff};
   const uint64_t key = group ^ kMasks[static_cast<size_t>(topic)];
@@ -37,7 +38,7 @@ std::string ReleasedKey(uint64_t group, Topic topic) {
   return bytes;
 }
 
-// RawPeer accepts any handshake, and keeps the notes that it receives.
+// RawPeer accepts any handshake, and records the non-Raft messages (notes) that it receives.
 struct RawPeer final : ConnectionHandler {
   void OnConnected() override {}
   std::span<char> SpaceForBytes() override { return reader.Space(); }

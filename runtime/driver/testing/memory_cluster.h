@@ -71,7 +71,7 @@ class MemoryCluster {
   // Runs until every running node has applied as much as the leader. Returns false after a minute.
   bool AwaitAllApplied();
 
-  DriverOptions options;  // Nodes that start later use these options, with the id filled in.
+  DriverOptions options;  // Each node starts with these options and its own id.
   FrameLimits frames;
   // Nodes that start later record this cluster id in their files. Messages pass between all running nodes, whatever
   // their cluster ids.

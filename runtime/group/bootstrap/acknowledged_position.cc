@@ -61,7 +61,7 @@ absl::StatusOr<AcknowledgedPositions> ParseAcknowledgedPositions(std::string_vie
     const NodeId id{static_cast<uint32_t>(numbers[0]), static_cast<uint32_t>(numbers[1])};
     good = good && numbers[0] <= UINT32_MAX && numbers[1] <= UINT32_MAX;
     if (!good || !positions.emplace(id, AcknowledgedPosition{numbers[2], numbers[3], numbers[4]}).second) {
-      return absl::InvalidArgumentError(absl::StrCat("no testimony: '", line.substr(0, 100), "'"));
+      return absl::InvalidArgumentError(absl::StrCat("malformed acknowledged position: '", line.substr(0, 100), "'"));
     }
   }
   return positions;

@@ -34,8 +34,8 @@ using AcknowledgedPositions = std::map<NodeId, AcknowledgedPosition>;
 // Updates `positions` from a leader's `state`. Returns true if anything changed.
 bool Learn(const State& state, AcknowledgedPositions& positions);
 
-// Checks the local `state` against the position that `peer` knows this node to have acknowledged.
-// Errors: DataLoss, with advice for the operator, if the node has less, which means that its disk is an older copy.
+// Checks the local `state` against the position that `peer` knows this node to have acknowledged. Errors: DataLoss,
+// with advice for the operator, if the local term or log is behind it, which means that the disk is an older copy.
 absl::Status Examine(const State& state, NodeId peer, const AcknowledgedPosition& position);
 
 // Encodes the positions as lines of text.

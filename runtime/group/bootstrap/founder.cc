@@ -72,8 +72,8 @@ void Founder::Receive(NodeId source, std::string_view bytes) {
   objections_[source] = objection;
   const bool changed = next.record != founding_.record;
   if (changed && callbacks_.save_async != nullptr) {
-    // The old record stays in effect until the new one is durable, so no message announces a record that is not on
-    // disk.
+    // Keep using the old bootstrap record until the new one is durable, so that this node never sends a record that is
+    // not on its disk.
     saving_ = true;
     const auto saved = [this, next, source, asks, objection](const absl::Status& status) {
       OnSaved(status, next, source, asks, objection);

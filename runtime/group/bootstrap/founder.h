@@ -1,8 +1,8 @@
-// Founder runs the bootstrap protocol (founding.h): it asks the other founders whether this node may participate, and
-// answers their requests.
+// Founder runs the bootstrap protocol (founding.h) for a member of the initial configuration. It asks the other initial
+// members (founders) whether this node may participate in Raft, and answers their requests.
 //
-// The messages are sent as peer notes (peers.h). Older versions ignore them, so all founders of a new cluster must
-// support the protocol. Members that already have data never ask.
+// The messages travel outside Raft, through SendNote (peers.h). Older versions ignore them, so all founders of a new
+// cluster must support the protocol. A member that already has data sends no requests.
 #ifndef LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_FOUNDER_H_
 #define LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_FOUNDER_H_
 
@@ -44,8 +44,8 @@ class Founder final {
   Founder& operator=(const Founder&) = delete;
 
   const FoundingRecord& record() const { return founding_.record; }
-  // Returns OK if this node may participate. Unavailable names the founders that it waits for, and why.
-  // FailedPrecondition means that another founder has rejected it, and includes advice for the operator.
+  // Returns OK if this node may participate in Raft. Until then it returns Unavailable, naming the founders that it
+  // waits for and why, or FailedPrecondition, with advice for the operator, if another founder has rejected it.
   absl::Status status() const;
   std::vector<NodeId> awaited() const { return Awaited(founding_); }
   // Makes the interval between requests double until it reaches `micros`, instead of staying at 100 ms.

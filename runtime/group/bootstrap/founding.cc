@@ -5,7 +5,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// Returns advice for the operator on a founder that may have lost its votes and acknowledgements.
+// Returns the end of an error message: it advises the operator to replace `whom`, a member that may have lost its
+// votes and acknowledgements.
 std::string Replace(const std::string& whom) {
   return absl::StrCat(". Remove ", whom,
                       " from the cluster and add it anew, as after the loss of a disk: it may have "

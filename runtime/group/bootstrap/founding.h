@@ -13,8 +13,8 @@
 // other founders is enough. A majority cannot replace unanimity: with three members, two may acknowledge a write while
 // the third is down. If one of the two loses its disk, it forms a majority with the third, and neither has the write.
 //
-// All founders are needed only until the cluster is formed. After that, a founder that has recorded the ids but missed
-// the completion participates as soon as any participant tells it, and a restart needs no other node.
+// All founders are needed only until the cluster is formed. After that, a restart needs no other node. A founder that
+// has recorded the ids but missed the end of the bootstrap participates as soon as any participant sends its record.
 //
 // These functions perform no I/O. founder.h drives them, and /spec/Founding.tla specifies the protocol.
 #ifndef LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_FOUNDING_H_
@@ -43,7 +43,7 @@ struct FoundingRecord {
   Configuration founders;
   // Maps all founders to their disk ids. It is empty if they are unknown or not recorded yet.
   std::map<NodeId, DiskId> disks;
-  bool formed = false;  // This flag is set once this node participates.
+  bool formed = false;  // This flag is set once this node may participate in Raft.
 
   friend bool operator==(const FoundingRecord&, const FoundingRecord&) = default;
 };
@@ -64,7 +64,7 @@ struct Founding {
 // acted upon. Errors: FailedPrecondition, with advice for the operator, if the two cannot be founders of one cluster.
 absl::Status Hear(Founding& founding, NodeId source, const FoundingRecord& told);
 
-// Returns the founders that this node still waits for. The list is empty once it participates.
+// Returns the founders that this node still waits for. The list is empty once this node has completed the bootstrap.
 std::vector<NodeId> Awaited(const Founding& founding);
 
 // Encodes a record as lines of text, for files and messages. The parser skips unknown lines.

@@ -56,8 +56,8 @@ TEST(FoundingTest, TwoThatNeverHearEachOtherMeetThroughTheThird) {
 }
 
 TEST(FoundingTest, EachRefusalSaysWhatIsWrong) {
-  const auto refusal = [](Founding node, NodeId source, const FoundingRecord& told) {
-    return std::string(Hear(node, source, told).message());
+  const auto refusal = [](Founding node, NodeId source, const FoundingRecord& received) {
+    return std::string(Hear(node, source, received).message());
   };
   const FoundingRecord old{.formed = true};  // The files predate bootstrap records.
   EXPECT_NE(refusal(Begin(1, 11), {2, 0}, old).find("cannot say whether this node ever did"), std::string::npos);
@@ -98,9 +98,9 @@ TEST(FoundingTest, ARecordIsReadAsItWasWritten) {
 
 struct Cluster {
   Founding nodes[kNodes];
-  std::set<std::pair<uint32_t, std::string>> said;  // Holds the sender and the encoded record of each message.
+  std::set<std::pair<uint32_t, std::string>> sent;  // Holds the sender and the encoded record of each message.
   uint32_t emptied = 0;                             // This node's disk was wiped; 0 means none.
-  DiskId took_part[kNodes] = {0, 0, 0};             // Holds the disk with which each node first participated.
+  DiskId first_disk[kNodes] = {0, 0, 0};            // Holds the disk with which each node first participated.
   bool broken = false;                              // If true, a node participated again after losing its disk.
 
   std::string Key() const {
@@ -110,8 +110,8 @@ struct Cluster {
       for (const auto& [id, disk] : node.heard) key += std::to_string(id.number) + "=" + std::to_string(disk) + " ";
       for (NodeId id : node.agreed) key += "+" + std::to_string(id.number);
     }
-    for (const auto& [who, text] : said) key += std::to_string(who) + text;
-    for (DiskId disk : took_part) key += " " + std::to_string(disk);
+    for (const auto& [who, text] : sent) key += std::to_string(who) + text;
+    for (DiskId disk : first_disk) key += " " + std::to_string(disk);
     return key;
   }
 };
@@ -128,9 +128,9 @@ using Rule = std::function<bool(const Founding&)>;  // Decides whether a node ma
 void Settle(const Rule& rule, Cluster& cluster) {
   for (uint32_t n = 0; n < kNodes; ++n) {
     const Founding& node = cluster.nodes[n];
-    cluster.said.emplace(n + 1, ToText(node.record));
+    cluster.sent.emplace(n + 1, ToText(node.record));
     if (!rule(node)) continue;
-    DiskId& first = cluster.took_part[n];
+    DiskId& first = cluster.first_disk[n];
     cluster.broken = cluster.broken || (first != 0 && first != node.record.disk);
     if (first == 0) first = node.record.disk;
   }
@@ -144,7 +144,7 @@ std::vector<Cluster> After(const Cluster& cluster, const Rule& rule) {
     all.push_back(std::move(next));
   };
   for (uint32_t n = 0; n < kNodes; ++n) {
-    for (const auto& [who, text] : cluster.said) {
+    for (const auto& [who, text] : cluster.sent) {
       if (who == n + 1) continue;
       Cluster next = cluster;
       (void)Hear(next.nodes[n], {who, 0}, RecordOf(text));
@@ -221,7 +221,7 @@ TEST(FoundingTest, NoNodeParticipatesAgainAfterLosingItsDisk) {
   RecordProperty("states", static_cast<int>(all.states));
 }
 
-// The obvious rule, a majority as in elections (this node and one other of three), is unsafe.
+// Waiting only for a majority of the founders (this node and one other of three), as an election does, is unsafe.
 TEST(FoundingTest, AMajorityOfAnswersIsNotEnough) {
   const Explored majority = Explore([](const Founding& node) { return node.record.formed || !node.agreed.empty(); });
   EXPECT_TRUE(majority.broken);

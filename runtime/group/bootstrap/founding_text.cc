@@ -78,7 +78,7 @@ absl::StatusOr<FoundingRecord> ParseFoundingRecord(std::string_view text) {
   for (const std::string& line : std::vector<std::string>(absl::StrSplit(std::string(text), '\n', absl::SkipEmpty()))) {
     const std::vector<std::string> words = absl::StrSplit(line, ' ');
     if (!ReadLine(words, record)) {
-      return absl::InvalidArgumentError(absl::StrCat("no record of a founding: '", line.substr(0, 100), "'"));
+      return absl::InvalidArgumentError(absl::StrCat("malformed bootstrap record: '", line.substr(0, 100), "'"));
     }
   }
   return record;

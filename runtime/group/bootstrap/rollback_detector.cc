@@ -19,13 +19,13 @@ constexpr int kFirstPolls = 40;
 // The first byte of a message is its kind.
 constexpr char kPositionsRequest = '?';   // Carries the sender's known positions, and requests the receiver's.
 constexpr char kPositionsResponse = '!';  // Carries the sender's known positions.
-constexpr char kRefused = '-';  // The sender stops, because the receiver has shown its disk to be an older copy.
+constexpr char kRefused = '-';  // The sender is stopping: the receiver's positions prove its disk was rolled back.
 
 }  // namespace
 
 RollbackDetector::RollbackDetector(const Host& host, Callbacks callbacks)
     : host_(host), callbacks_(std::move(callbacks)), poll_timer_(host.scheduler), refuse_timer_(host.scheduler) {
-  // A missing or unreadable file is ignored, since that only weakens the detection.
+  // Load the saved positions. A missing or unreadable file is ignored, since that only weakens rollback detection.
   const absl::StatusOr<std::string> text =
       host_.store != nullptr ? host_.store->LoadPositions() : ReadWholeFile(host_.files, kName, kBytesMax);
   if (text.ok()) positions_ = ParseAcknowledgedPositions(*text).value_or(AcknowledgedPositions{});
@@ -85,7 +85,8 @@ void RollbackDetector::Receive(NodeId source, std::string_view bytes) {
   if (bytes[0] == kPositionsRequest) SendPositions(source, kPositionsResponse);
   const auto received = ParseAcknowledgedPositions(bytes.substr(1));
   const State& state = host_.state();
-  // The sender need not be in this node's configuration: a rolled-back node does not know who has joined since.
+  // Accept positions even from a sender outside this node's configuration: a rolled-back node does not know the
+  // members that joined after its copy was made.
   if (!received.ok() || !received->contains(state.id) || refused_) return;
   const absl::Status examined = Examine(state, source, received->at(state.id));
   if (examined.ok()) return;

@@ -2,7 +2,8 @@
 //
 // A leader records the positions that the other members have acknowledged, and saves them to a small file every few
 // seconds in the background, so the log never waits for it. After a start, each node exchanges these positions with its
-// peers. A rollback is thus detected whenever a peer that remembers is reachable, even if all members were restarted.
+// peers. A rollback is thus detected, even if all members were restarted, whenever a peer that has recorded a later
+// position of the node is reachable.
 #ifndef LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_ROLLBACK_DETECTOR_H_
 #define LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_ROLLBACK_DETECTOR_H_
 

@@ -1,4 +1,4 @@
-// This header keeps the names that earlier releases used for acknowledged_position.h.
+// This compatibility header provides the names that earlier releases used for the contents of acknowledged_position.h.
 #ifndef LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_TESTIMONY_H_
 #define LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_TESTIMONY_H_
 

@@ -1,4 +1,4 @@
-// This header keeps the name that earlier releases used for rollback_detector.h.
+// This compatibility header provides Witness, the name that earlier releases used for RollbackDetector.
 #ifndef LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_WITNESS_H_
 #define LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_WITNESS_H_
 

@@ -1,7 +1,7 @@
 // ClientAddresses exchanges the members' client addresses, so that each member can direct clients to the others.
 //
 // The addresses travel in messages outside Raft, which may be lost. A member therefore requests missing addresses
-// periodically, and all addresses every tenth time. A member that serves no clients reports an empty address.
+// periodically, and all addresses in every tenth period. A member that serves no clients reports an empty address.
 #ifndef LOCKSTEP_RUNTIME_GROUP_CLIENTS_CLIENT_ADDRESSES_H_
 #define LOCKSTEP_RUNTIME_GROUP_CLIENTS_CLIENT_ADDRESSES_H_
 

@@ -38,7 +38,8 @@ ClientVerdict VerdictOn(const absl::Status& status) {
   }
 }
 
-// An error that carries a reason comes from the node. Any other error comes from the state machine, and is final.
+// Classifies an answer for the client. A failed read that has an index but no Raft `reason` was refused by the state
+// machine, so a retry would fail too. All other answers are classified by their status code.
 ClientVerdict VerdictOn(const Answer& answer, bool is_read) {
   const bool is_machines = is_read && answer.reason == effect::Reason::kNone && answer.index != 0;
   return is_machines && !answer.status.ok() ? ClientVerdict::kRefused : VerdictOn(answer.status);
@@ -132,7 +133,7 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
     const size_t unsent = connection_->unsent_bytes();
     if (unsent < unsent_bytes_) {
       account_->RecordTransfer(unsent_bytes_ - unsent);
-      // The connection reports only bytes, so the number of messages that remain is an estimate.
+      // Estimate the number of unsent messages from the unsent bytes, since the connection counts only bytes.
       unsent_messages_ = unsent_messages_ * unsent / unsent_bytes_;
     }
     unsent_bytes_ = unsent;
@@ -247,7 +248,7 @@ absl::StatusOr<RequestId> ClientPort::Submit(const ClientCall& call, AnswerDone 
                    : member_.propose(call.bytes, std::move(done));
   }
   const absl::StatusOr<Consensus*> replica = find_group_(call.group);
-  // The replica may have just moved, so another process may accept the call.
+  // Return a retryable error: the replica may have just moved, so another process may accept the call.
   if (!replica.ok()) return absl::UnavailableError(replica.status().message());
   return is_read ? (*replica)->Read(std::string(call.bytes.view()), LevelOf(call.kind), std::move(done))
                  : (*replica)->Propose(call.bytes, std::move(done));

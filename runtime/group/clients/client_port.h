@@ -72,7 +72,8 @@ class ClientPort {
   void OnRoleChanged();
   // On a port for many groups, call this instead of OnRoleChanged, and also when FindGroup's result may have changed.
   void OnGroupChanged(uint64_t group);
-  // Sets the client addresses of the members, or of the known processes, which the port announces to its clients.
+  // Sets the client addresses that the port sends to its clients: those of the group's members or, on a port for many
+  // groups, those of all known processes.
   void SetMembers(std::vector<std::string> members);
   const std::vector<std::string>& members() const { return members_; }
 

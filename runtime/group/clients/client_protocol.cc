@@ -13,7 +13,7 @@ namespace {
 constexpr uint64_t kMagic = 0x7473'7465'7563'6f6c;
 constexpr uint32_t kTextBytesMax = 4096;
 constexpr uint32_t kMembersMax = 1000;
-// A call of at most this size is copied behind its prefix, which is cheaper than writing two buffers.
+// A call of at most this size is copied into one buffer with its prefix, which is cheaper than writing two buffers.
 constexpr size_t kCopiedBytesMax = 1024;
 
 // Writer encodes the fields of a message, one after the other.
@@ -71,7 +71,8 @@ class Reader {
   bool complete_ = true;
 };
 
-// A call or reply that names a group has a type of its own, because version 1 would skip an appended field.
+// Lists the message types on the wire. A call or reply that names a group has its own type, because a peer that speaks
+// protocol version 1 would silently ignore an appended group field.
 enum class Type : uint8_t {
   kHello = 1,
   kWelcome,

@@ -40,7 +40,7 @@ class LinuxProcess final : private ReplicaDisks {
   void Close(const std::function<void()>& done);
 
   absl::Status ServeClients(const std::string& address, const std::string& announced);
-  // Ends the balancing of leaders and the pending moves.
+  // Stops leader balancing, and ends the pending replica moves.
   void StopBalancing();
   std::string Metrics();
   std::string metrics_address() const { return metrics_port_ == nullptr ? "" : metrics_port_->address(); }
@@ -71,7 +71,8 @@ class LinuxProcess final : private ReplicaDisks {
   absl::StatusOr<std::shared_ptr<TlsContext>> LoadCertificates(const TlsPolicy& policy);
 
   const MultiNodeOptions options_;
-  // The caches and the pool outlive the loop, because the tasks that the loop never ran may hold files and views.
+  // The file caches and the worker pool must outlive the loop, because tasks that are still queued in the loop when it
+  // is destroyed may hold references into them.
   std::unique_ptr<FileCache> cache_;
   std::unique_ptr<FileCache> bulk_cache_;
   std::unique_ptr<WorkerPool> pool_;

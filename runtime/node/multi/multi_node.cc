@@ -27,7 +27,8 @@ absl::Status WaitsOnLoop() {
   return absl::FailedPreconditionError("a callback or an observer must not make a call of the MultiNode that waits");
 }
 
-// A process has two members in a group while a replica on its new disk replaces the one on its lost disk.
+// Selects one of a process's two members in a group. It has two while a replica on its new disk replaces the replica on
+// its lost disk.
 enum class Pick : uint8_t { kOldest, kNewest };
 
 // Returns the id of the voter or learner on `process`.
@@ -47,8 +48,8 @@ GroupSet::ReplicaDone AsReplicaDone(AnswerDone done) {
   return [done = std::move(done)](const absl::StatusOr<NodeId>& id) { done({.status = id.status()}); };
 }
 
-// Transfers all leaderships that can move. The answer's status is the first error, and its `index` is the number of
-// transfers.
+// Transfers the leadership of every group that this process leads and that has another voter. The answer's status is
+// the first error, and its `index` is the number of transfers.
 void HandOverAll(GroupSet& groups, AnswerDone done) {
   struct Round {
     size_t pending = 1;
@@ -124,7 +125,8 @@ class MultiNode::Impl {
   void Stop() {
     LOCKSTEP_CHECK(!IsOnLoop());
     requests.Close();
-    // The saved positions only help to detect a rolled-back disk, so a log that hangs does not hold up the shutdown.
+    // Wait at most this long for PrepareShutdown, so that a hung log cannot block the shutdown. It saves the peers'
+    // acknowledged positions, which serve only to detect a rolled-back disk.
     constexpr int64_t kPrepareMicros = 5'000'000;
     const auto prepared = std::make_shared<std::promise<void>>();
     const std::future<void> is_prepared = prepared->get_future();
@@ -150,7 +152,7 @@ class MultiNode::Impl {
 
   absl::Status Run(const std::function<void()>& work) {
     if (IsOnLoop()) return WaitsOnLoop();
-    // The task carries an exception of `work` to the caller.
+    // A packaged_task lets an exception thrown by `work` propagate to the calling thread.
     const auto task = std::make_shared<std::packaged_task<absl::Status()>>([this, &work] {
       if (is_closed_) return absl::FailedPreconditionError("this node is shutting down");
       work();
@@ -169,7 +171,8 @@ class MultiNode::Impl {
     return result;
   }
 
-  // `start` may run after this call has timed out, so it must not refer to the caller's variables.
+  // Submits a request to the event loop, and blocks until it is answered or times out. `start` may run after the
+  // timeout, so it must not refer to the caller's variables.
   Answer Await(GroupId group, SharedBytes payload, int64_t timeout_micros, RequestQueue::Start start) {
     if (IsOnLoop()) return {.status = WaitsOnLoop()};
     const auto promise = std::make_shared<std::promise<Answer>>();
@@ -177,7 +180,7 @@ class MultiNode::Impl {
     absl::Status queued = requests.Submit(group, std::move(payload), timeout_micros, std::move(start),
                                           [promise](Answer answer) { promise->set_value(std::move(answer)); });
     if (!queued.ok()) return {.status = std::move(queued)};
-    // The timeout holds even if the loop is stuck.
+    // The calling thread enforces the timeout too, so that the call returns even if the event loop is stuck.
     const std::chrono::microseconds timeout(std::clamp<int64_t>(timeout_micros, 0, kLongestTimeoutMicros));
     return future.wait_for(timeout) == std::future_status::ready ? future.get() : TimeoutAnswer();
   }
@@ -218,7 +221,7 @@ class MultiNode::Impl {
         .status;
   }
 
-  // The closure is small enough to need no allocation.
+  // Returns a request that proposes its payload to group `id`. The closure is small enough to need no allocation.
   RequestQueue::Start Proposal(GroupId id) {
     return [this, id](SharedBytes command, AnswerDone done) -> Started {
       Group* const group = groups().Find(id);
@@ -373,7 +376,7 @@ Answer MultiNode::RemoveMember(GroupId group, uint32_t process, int64_t timeout_
 Answer MultiNode::TransferLeadership(GroupId group, uint32_t process, int64_t timeout_micros) {
   return impl_->AwaitOnMember(
       group, process, Pick::kNewest, timeout_micros, [](Group& running, NodeId member, AnswerDone done) {
-        // A repeated call succeeds, once a quorum has confirmed that this replica leads.
+        // If this replica is the target and already leads, succeed once a quorum confirms it. That makes retries safe.
         const bool leads = running.state().role == Role::kLeader && member == running.options().id;
         return leads ? running.AwaitCurrentState(std::move(done)) : running.TransferLeadership(member, std::move(done));
       });
@@ -382,8 +385,8 @@ Answer MultiNode::TransferLeadership(GroupId group, uint32_t process, int64_t ti
 Answer MultiNode::MoveReplica(GroupId group, uint32_t from, const NewReplica& to, int64_t timeout_micros) {
   if (absl::Status status = CheckAddress("address", to.address, true); !status.ok()) return {.status = status};
   const auto start = [&process = impl_->process, group, from, to](Group& running, AnswerDone done) {
-    // If the move is already complete, the id of the replica that left is unknown, and any id of a non-member can be
-    // passed instead.
+    // If the move is already complete, `from` has no member to remove, and the id of the replica that left is unknown.
+    // Any id that is not in the configuration then serves as `leaving`.
     NodeId leaving = FindMember(running, from, Pick::kOldest).value_or(to.id);
     if (leaving == to.id) leaving = {from, 0};
     process.placement().MoveReplica({.group = group, .from = leaving, .to = to.id, .address = to.address},
@@ -395,8 +398,8 @@ Answer MultiNode::MoveReplica(GroupId group, uint32_t from, const NewReplica& to
 
 absl::Status MultiNode::HandOver(int64_t timeout_micros) {
   const int64_t deadline = impl_->Deadline(timeout_micros);
-  // A transfer that was under way can make this process a leader during a round, so rounds repeat until one finds no
-  // leadership to transfer.
+  // Repeat the pass over all groups until one finds no leadership to transfer, because a transfer that was already
+  // under way can make this process a leader during a pass.
   for (bool is_first = true;; is_first = false) {
     const Answer round = impl_->Await(0, {}, deadline - impl_->NowMicros(),
                                       [&impl = *impl_, is_first](const SharedBytes& /*payload*/, AnswerDone done) {
@@ -418,7 +421,7 @@ Answer MultiNode::Backup(GroupId group, const std::string& directory, ReadLevel 
   auto start = [&impl = *impl_, target = *std::move(created), level](Group& running, AnswerDone done) mutable {
     Files& files = *target->files;
     running.Backup(files, level, [&impl, target = std::move(target), done = std::move(done)](const Answer& answer) {
-      // The lock is released first, so that the caller can use the directory at once.
+      // Unlock the backup directory before answering, so that the caller can use the directory at once.
       target->lock.reset();
       if (answer.reason == effect::Reason::kHalted || absl::IsUnknown(answer.status)) {
         impl.interrupted_backups.push_back(target);

@@ -46,9 +46,9 @@ class MultiNode final {
   // Errors: InvalidArgument for the options; Unavailable if another process uses a directory; FailedPrecondition for a
   // directory of a Node or of another process; DataLoss; any error from the disk, the addresses or the certificates.
   static absl::StatusOr<std::unique_ptr<MultiNode>> Start(const MultiNodeOptions& options, MachineFactory make_machine);
-  // Waits for the calls of state machines that are running, and stops. Pending requests are answered, and may have
-  // taken effect. Call HandOver first, so that the groups need not wait for an election. It must not be called from a
-  // callback, or while another thread is in a call of this object.
+  // Waits for running state machine calls to return, and stops the node. Pending requests are answered, and may have
+  // taken effect. Call HandOver first, so that the groups need not wait for an election. The destructor must not run in
+  // a callback, or while another thread is in a call of this object.
   ~MultiNode();
   MultiNode(const MultiNode&) = delete;
   MultiNode& operator=(const MultiNode&) = delete;

@@ -36,7 +36,7 @@ struct MultiNodeOptions : GroupSetOptions {
   // The worker pool runs state machines, snapshots and bulk data I/O. The log and the recording have threads of their
   // own.
   WorkerPoolOptions workers;
-  // At most this many idle files of replicas stay open on each disk. An open file takes up to two descriptors.
+  // At most this many replica files that are not in use stay open on each disk. Each takes up to two descriptors.
   size_t idle_files_max = 128;
 
   // These options control leader balancing and replica moves. Use the same values on all processes.

@@ -11,7 +11,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// Owns the chain of a replica's observers: the recording, the log, and the program's observer.
+// Owns the chain of a replica's observers: the trace recorder, the event logger, and the program's observer.
 class ReplicaObserver final : public ForwardingObserver {
  public:
   // `logger` passes events to `program`. Either may be null.

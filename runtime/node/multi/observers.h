@@ -1,4 +1,4 @@
-// ProcessObservers passes the events of a process and of its replicas to the recording, the log and the program.
+// ProcessObservers passes the events of a process and its replicas to the trace recorder, the logger and the program.
 #ifndef LOCKSTEP_RUNTIME_NODE_MULTI_OBSERVERS_H_
 #define LOCKSTEP_RUNTIME_NODE_MULTI_OBSERVERS_H_
 

@@ -71,7 +71,8 @@ void RequestQueue::Finish(uint32_t index, uint32_t generation, Answer answer) {
   std::exchange(slot.done, nullptr)(std::move(answer));
 }
 
-// The timer is not reset when a request ends, so it may fire before any deadline is due.
+// Makes sure that Expire runs no later than `micros`. The timer is not reset when a request completes, so it may fire
+// when no request has expired.
 void RequestQueue::ExpireAt(int64_t micros) {
   if (timer_.is_set() && timer_due_micros_ <= micros) return;
   timer_due_micros_ = micros;
@@ -79,8 +80,8 @@ void RequestQueue::ExpireAt(int64_t micros) {
 }
 
 void RequestQueue::Expire() {
-  // The pause between two scans is at least one microsecond for every this many slots, so that scanning takes a small
-  // share of the loop's time.
+  // Expire scans all of `slots_`. The next scan waits at least one microsecond per kSlotsPerMicro elements, so that
+  // scanning takes a small share of the loop's time.
   constexpr size_t kSlotsPerMicro = 10;
   const int64_t now = loop_.ReadMonotonic().micros;
   int64_t next = INT64_MAX;

@@ -32,7 +32,8 @@ class RequestQueue {
   using Start = std::function<absl::StatusOr<RequestId>(SharedBytes payload, AnswerDone)>;
   using Cancel = std::function<void(GroupId, RequestId)>;
 
-  // `limits` bound the requests that have not started. `loop` outlives this object, and does not run afterwards.
+  // `limits` bound the requests that are still queued. `loop` must outlive this object, and must not run after this
+  // object is destroyed.
   RequestQueue(EventLoop& loop, const RequestLimits& limits, Cancel cancel);
 
   // Queues a request whose `payload` is passed to `start`. `done` runs on the loop, and gets TimeoutAnswer if the
@@ -53,7 +54,7 @@ class RequestQueue {
     AnswerDone done;
   };
   struct Slot {
-    uint32_t generation = 0;  // Counts the requests that have ended in this slot.
+    uint32_t generation = 0;  // Increases each time a request completes and frees this Slot for reuse.
     GroupId group = 0;
     RequestId id = 0;
     int64_t deadline_micros = 0;
