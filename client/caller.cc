@@ -85,7 +85,8 @@ void Caller::AddMember(const std::string& address) {
   connection = connect_(address, std::move(callbacks));
 }
 
-// If the addresses belong to several clusters by mistake, the client uses only one of them.
+// Returns true if `connection` is up and its member is in this client's cluster. If the configured addresses belong to
+// several clusters by mistake, the client uses only one cluster.
 bool Caller::IsOurs(const MemberConnection& connection) const {
   return connection.is_up() && connection.welcome().cluster == cluster_;
 }
@@ -146,7 +147,8 @@ void Caller::ChooseLeader() {
   leader_ = leader;
   if (!is_new) return;
   backoff_timer_.Stop();
-  // Resend the requests in flight to other members, since they may be lost. The session deduplicates them.
+  // Requests that are in flight to other members may be lost, so resend them to the new leader. The session
+  // deduplicates them.
   RequeueAttempts([this](const Attempt& attempt) {
     const bool is_stale = attempt.call != 0 && open_.at(attempt.call).kind == CallKind::kReadStale;
     return attempt.connection != leader_ && !is_stale;
@@ -289,7 +291,7 @@ void Caller::OnCommandDone(uint64_t id, Open& open, const ClientReply& reply) {
   auto inner = runtime::DecodeSessionReply(reply.bytes.view());
   if (inner.ok()) return End(id, {Outcome::kDone, absl::OkStatus(), *std::move(inner)});
   if (absl::IsNotFound(inner.status())) {
-    // The session is gone. This attempt had no effect, but earlier attempts may have.
+    // The session no longer exists. This attempt had no effect, but earlier attempts may have taken effect.
     if (open.session == session_) session_ = 0;
     return Requeue(id, open, false);
   }

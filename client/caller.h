@@ -65,15 +65,16 @@ class Caller {
 
   // Calls `done` exactly once, after this call has returned. A timeout of 0 means `default_timeout_micros`.
   void Call(CallKind kind, std::string bytes, Done done, int64_t timeout_micros = 0);
-  // Cancels all pending requests and ends the session, so that the members need not keep it until it expires. `closed`
-  // runs later, once the leader has confirmed that or `timeout_micros` have passed. Later calls are dropped.
+  // Cancels all pending requests and ends the session, so that the members need not keep it until it expires.
+  // `closed` runs later, once the leader has confirmed the end of the session or `timeout_micros` have passed.
+  // Requests submitted after Close are dropped.
   void Close(int64_t timeout_micros, std::function<void()> closed);
 
   // Connects to the member at `address`, unless it is known already.
   void AddMember(const std::string& address);
   // Sends later stale reads to the next member, for example because the current one has returned damaged data.
   void RotateStaleMember();
-  // Ends all pending requests with `why`, as a timeout would. Later requests are not affected.
+  // Fails all pending requests with the error `why`, as a timeout would. Later requests are not affected.
   void FailPending(const absl::Status& why);
 
  private:
@@ -142,7 +143,7 @@ class Caller {
   runtime::SessionId session_ = 0;  // The id is 0 while there is no session.
   uint64_t session_attempt_ = 0;    // Identifies the attempt that opens or ends the session, or is 0.
   uint64_t last_sequence_ = 0;      // Holds the last sequence number assigned in the session.
-  std::set<uint64_t> sequences_;    // Holds the sequence numbers whose replies are still needed.
+  std::set<uint64_t> sequences_;    // Holds the sequence numbers of the commands that still await a reply.
 
   bool ending_ = false;
   std::function<void()> closed_;  // This callback is set while Close waits for the leader.

@@ -152,8 +152,9 @@ class Client::Impl {
     return *caller_;
   }
 
-  // Returns the MultiCaller, and creates it on first use. The single-group Caller was started before it was known that
-  // the processes host many groups. They would refuse its connections, so it is destroyed if it has never been used.
+  // Returns the MultiCaller, and creates it on first use. The client also starts a single-group Caller, because it
+  // cannot know in advance that the servers host many groups. Such servers refuse that Caller's connections, so
+  // this method destroys the Caller if it has never been used.
   client::MultiCaller& UseMultiCaller() {
     if (multi_caller_ != nullptr) return *multi_caller_;
     if (!has_used_caller_ && closing_callers_ == 0) caller_.reset();

@@ -34,7 +34,7 @@ class MultiCaller;
 
 class GroupClient;
 
-// ClientTls holds the paths of PEM files. A client's certificate may have any name except a member's.
+// ClientTls holds the paths of PEM files. A client's certificate may have any name except that of a member.
 struct ClientTls {
   std::string certificate;
   std::string key;
@@ -98,7 +98,7 @@ class Client final {
   // meant for libraries built on Client. Requests made directly on the MultiCaller do not count against `requests_max`
   // and `bytes_max`. If status() is an error, Post returns that error and `task` does not run.
   absl::Status Post(std::function<void(client::MultiCaller&)> task);
-  // Returns true within a callback or a task of this client, where waiting for the client would never end.
+  // Returns true if called from a callback or a task of this client. Waiting for the client there would deadlock.
   bool IsOwnThread() const;
 
  private:

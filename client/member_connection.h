@@ -38,7 +38,7 @@ class MemberConnection {
 
   virtual bool is_up() const = 0;
   virtual const std::string& address() const = 0;
-  // The welcome message and the member's status are valid only while is_up().
+  // The results of welcome(), the member's handshake reply, and of member_status() are valid only while is_up().
   virtual const runtime::ClientWelcome& welcome() const = 0;
   virtual const runtime::ClientMemberStatus& member_status() const = 0;
   // Sends `call` with `prefix` in front of its bytes. Requires: is_up().

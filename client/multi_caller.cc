@@ -11,19 +11,20 @@
 namespace lockstep::client {
 namespace {
 
-// A process that no other process announces any more is forgotten after this many failed attempts to connect. It is not
-// forgotten at once, because a process that has just restarted announces only itself.
+// The client drops a server process after this many failed connection attempts, if no other server lists it as
+// a peer. It does not drop the process at once, because a server that has just restarted lists only itself.
 constexpr int kFailuresBeforeForgetting = 60;
-// An error message gives the reasons of at most this many processes.
+// An error message lists the errors of at most this many server processes.
 constexpr int kReasonsMax = 5;
 
 }  // namespace
 
 struct MultiCaller::Process {
   std::unique_ptr<PortConnection> connection;
-  // A process is usable if it is connected, belongs to this cluster, and has been asked to watch all groups.
+  // A process is usable if it is connected and belongs to this cluster. The client has then subscribed to its
+  // status updates for all groups in use.
   bool is_usable = false;
-  absl::Status trouble = absl::UnavailableError("not connected yet");
+  absl::Status last_error = absl::UnavailableError("not connected yet");
   int failures = 0;
 };
 
@@ -32,8 +33,8 @@ struct MultiCaller::Group {
       : id(group), call_id_offset(sent_calls), refusal_timer(scheduler) {}
 
   const uint64_t id;
-  // This offset is added to call ids. A group can be forgotten and used again, and its new call ids must differ from
-  // its earlier ones.
+  // This offset is added to the group's call ids. An idle group can be evicted and later used again, and its new
+  // call ids must then differ from its earlier ones.
   const uint64_t call_id_offset;
   std::unique_ptr<Caller> caller;
   // Both maps are keyed by process address. The Caller owns the connections.
@@ -153,7 +154,7 @@ void MultiCaller::OnProcessStatus(Process& process) {
   PortConnection& connection = *process.connection;
   if (cluster_ == 0) cluster_ = connection.welcome().cluster;
   if (connection.welcome().cluster != cluster_) {
-    process.trouble = absl::FailedPreconditionError("it belongs to another cluster");
+    process.last_error = absl::FailedPreconditionError("it belongs to another cluster");
     return;
   }
   for (const std::string& address : connection.member_status().members) AddProcess(address);
@@ -163,7 +164,7 @@ void MultiCaller::OnProcessStatus(Process& process) {
 }
 
 void MultiCaller::OnProcessLost(Process& process, const absl::Status& why) {
-  process.trouble = why;
+  process.last_error = why;
   process.failures = std::min(process.failures + 1, kFailuresBeforeForgetting);
   if (process.failures == kFailuresBeforeForgetting) ScheduleForgetting();
   if (!std::exchange(process.is_usable, false)) return;
@@ -175,7 +176,8 @@ void MultiCaller::OnProcessLost(Process& process, const absl::Status& why) {
   }
 }
 
-// Processes and groups are destroyed in a task of their own, because their callbacks may be running.
+// Schedules the removal of departed processes and idle groups. They are destroyed in a separate task, because
+// their callbacks may be running now.
 void MultiCaller::ScheduleForgetting() {
   if (forget_timer_.is_set()) return;
   forget_timer_.Set(0, [this] {
@@ -301,7 +303,7 @@ absl::Status MultiCaller::ExplainTimeout(const Group& group, const absl::Status&
   for (const auto& [address, process] : processes_) {
     const auto status = group.statuses.find(address);
     if (process->is_usable && status == group.statuses.end()) continue;
-    const absl::Status& why = process->is_usable ? status->second.serving : process->trouble;
+    const absl::Status& why = process->is_usable ? status->second.serving : process->last_error;
     if (why.ok() || absl::IsNotFound(why) || ++reasons > kReasonsMax) continue;
     absl::StrAppend(&message, "; ", absl::StartsWith(why.message(), address) ? "" : address + ": ", why.message());
   }

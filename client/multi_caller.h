@@ -33,8 +33,8 @@ struct MultiCallerOptions {
   // Requests are refused once no process has hosted their group for this long. The delay covers a group that is just
   // being created, and a process that has yet to be discovered.
   int64_t unknown_group_micros = 1'000'000;
-  // Beyond this many groups, the least recently used ones without pending requests are forgotten. Their sessions
-  // expire.
+  // If more groups than this are in use, the client evicts the least recently used ones that have no pending
+  // requests. Their sessions are left to expire.
   size_t groups_max = 10'000;
 };
 
@@ -53,8 +53,8 @@ class MultiCaller {
   // Calls `done` exactly once, after this call has returned. A timeout of 0 means `default_timeout_micros`. The bytes
   // of a large command are not copied. The error is NotFound if all known processes respond and none hosts `group`.
   void Call(uint64_t group, CallKind kind, std::string bytes, Done done, int64_t timeout_micros = 0);
-  // Cancels all pending requests and ends all sessions. `closed` runs later, once the leaders have confirmed that or
-  // `timeout_micros` have passed. Later calls are dropped.
+  // Cancels all pending requests and ends all sessions. `closed` runs later, once the leaders have confirmed the
+  // end of the sessions or `timeout_micros` have passed. Requests submitted after Close are dropped.
   void Close(int64_t timeout_micros, std::function<void()> closed);
   // Sends later stale reads of `group` to its next replica.
   void RotateStaleMember(uint64_t group);

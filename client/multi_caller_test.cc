@@ -164,8 +164,8 @@ TEST(MultiCallerTest, LateReplyDoesNotReachAGroupThatWasForgotten) {
   GroupsAndClient test({.groups_max = 0});
   test.groups.Place(7, {1});
   test.clock.Advance(100'000);
-  // The read times out while the process works on it, and the client forgets the group. The group's new Caller then
-  // numbers its calls from the start again.
+  // The read times out while the server is still working on it, and the client evicts the group. The group's new
+  // Caller then restarts its call ids from the beginning.
   std::optional<Answer> read;
   test.caller->Call(
       7, Kind::kReadLinearizable, "", [&read](Answer answer) { read = std::move(answer); }, 700);

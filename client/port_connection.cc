@@ -58,7 +58,8 @@ void PortConnection::OnConnected() {
   connection_->Write(EncodeClientMessage(Hello()));
 }
 
-// Counts timer ticks rather than elapsed time, so that a pause of this process does not count against the member.
+// Measures the member's silence in timer ticks rather than elapsed time, so that a pause of this process is not
+// mistaken for an unresponsive member.
 void PortConnection::Ping() {
   silent_micros_ += options_.ping_micros;
   const int64_t allowed = stage_ == Stage::kUp ? options_.silence_micros : options_.connect_timeout_micros;

@@ -22,7 +22,8 @@ using lockstep::Event;
 using lockstep::Index;
 using lockstep::NodeId;
 
-// The core never sees commands. The host sends them with the messages and stores them with the entries.
+// The Raft core never sees command payloads. The Host class sends them with the messages, and stores them with
+// the log entries.
 using Commands = std::vector<std::string>;
 struct Packet {
   lockstep::Message message;

@@ -38,7 +38,7 @@ class JobQueue final : public lockstep::StateMachine {
 
   absl::StatusOr<std::string> Lookup(std::string_view /*query*/) override { return std::to_string(jobs_.size()); }
 
-  // The map is ordered, so equal states give equal bytes, which the state comparison needs.
+  // The map is ordered, so equal states yield equal snapshots. The "compare" command relies on that.
   std::unique_ptr<lockstep::SnapshotSource> Freeze() override {
     std::ostringstream out;
     for (const auto& [id, job] : jobs_) {

@@ -13,7 +13,8 @@
 
 namespace kv = lockstep::kv;
 
-// Printer stands for a system outside the store. It rejects a writer once it has seen a newer one.
+// Printer stands for a system outside the store. It rejects a write whose fencing token is older than the newest
+// token that it has seen.
 class Printer {
  public:
   void Print(int64_t fencing_token, const std::string& job) {

@@ -12,7 +12,7 @@ namespace {
 
 using Route = ObjectChannel::Route;
 
-// A Piece is a verified reply to a read. `read.bytes` points into `reply`.
+// A Piece is a verified reply to a read of one byte range of the object. `read.bytes` points into `reply`.
 struct Piece {
   std::shared_ptr<const std::string> reply;
   format::ReadReply read;
@@ -31,8 +31,8 @@ bool IsGone(const Answer& answer, const absl::Status& status) {
   return answer.done() && (absl::IsNotFound(status) || absl::IsFailedPrecondition(status));
 }
 
-// Download runs one get. Its first read is linearizable and determines the version. A version never changes, so any
-// replica that has it can serve the other reads.
+// Download reads one object. Its first read is linearizable and determines the object's version. A version is
+// immutable, so any replica that has it can serve the remaining reads.
 class Download : public std::enable_shared_from_this<Download> {
  public:
   Download(Target target, const ObjectRange& range, ObjectCaller::Sink sink, ObjectProgress progress,
@@ -59,7 +59,7 @@ class Download : public std::enable_shared_from_this<Download> {
     uint64_t switches = 0;
   };
 
-  // Reads end at the boundaries of chunks, so that a replica reads no chunk twice.
+  // Returns the length of the read at `offset`. Reads end at chunk boundaries, so that no chunk is read twice.
   uint64_t PieceLength(uint64_t offset, uint64_t remaining) const {
     const uint64_t chunk_bytes = target_.options.chunk_bytes;
     return std::min(remaining, chunk_bytes - offset % chunk_bytes);
@@ -88,7 +88,8 @@ class Download : public std::enable_shared_from_this<Download> {
     });
   }
 
-  // Returns false if the range does not apply to the object. The download has then ended.
+  // Records the object's metadata. If the requested version or offset does not match the object, it fails the
+  // download and returns false.
   bool SetObject(const ObjectInfo& object) {
     if (range_.version != 0 && object.version != range_.version) {
       done_(absl::FailedPreconditionError(
@@ -146,9 +147,10 @@ class Download : public std::enable_shared_from_this<Download> {
     }
   }
 
-  // Passes pieces to the sink in order, keeps the window full, and ends the download.
+  // Passes the received data to the sink in order, and sends reads until the window is full. Completes the
+  // download when all data is delivered or an error has occurred.
   void Pump() {
-    if (is_pumping_) return;  // The sink has called its completion callback synchronously.
+    if (is_pumping_) return;  // This is a reentrant call from the sink's completion callback.
     is_pumping_ = true;
     while (failure_.ok() && !is_delivering_ && pieces_.contains(delivered_)) Deliver();
     is_pumping_ = false;
@@ -164,7 +166,7 @@ class Download : public std::enable_shared_from_this<Download> {
     done_(object_);
   }
 
-  // Returns the number of pieces that have been requested, and that the sink has not consumed.
+  // Returns the number of chunks that have been requested, but that the sink has not consumed yet.
   uint64_t open_pieces() const {
     const uint64_t chunk_bytes = target_.options.chunk_bytes;
     return requested_ / chunk_bytes - delivered_ / chunk_bytes;

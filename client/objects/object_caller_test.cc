@@ -312,7 +312,7 @@ TEST_F(ObjectCallerTest, ReadErrors) {
   EXPECT_TRUE(absl::IsFailedPrecondition(Get({.version = version + 1}).status()));
   EXPECT_TRUE(Get({.version = version}).ok());
   EXPECT_EQ(Get({}, 35).status(), absl::InternalError("sink"));
-  group_->objects["key"].bytes[50] ^= 1;  // Each reply is consistent, but the whole is not what was written.
+  group_->objects["key"].bytes[50] ^= 1;  // Each chunk's checksum is valid, but the object's is not.
   EXPECT_TRUE(absl::IsDataLoss(Get().status()));
   OnRequest(RequestKind::kRead, 4, [this](const ObjectRequest&) {
     ++group_->objects["key"].info.version;

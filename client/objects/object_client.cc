@@ -103,7 +103,8 @@ class ObjectClient::Impl : public std::enable_shared_from_this<Impl> {
 
   Impl(Client& client, const ObjectClientOptions& options) : client_(client), options_(options) {}
 
-  // Calls `start(caller, done)` on the client's thread. `bytes` counts against the limit until the operation ends.
+  // Calls `start(caller, done)` on the client's thread. `bytes` counts against kPendingBytesMax until the
+  // operation ends.
   template <typename Result, typename Start>
   void Submit(uint64_t bytes, Done<Result> done, Start start) {
     const size_t count = ++pending_;

@@ -9,10 +9,10 @@
 namespace lockstep::client {
 namespace {
 
-// A failed put waits only briefly for its abort, because the upload expires anyway.
+// A failed put waits only this long for the reply to its abort command, because the upload expires anyway.
 constexpr int64_t kAbortTimeoutMicros = 1'000'000;
 
-// Converts the answer to the command that makes an object visible.
+// Converts the answer to a put's final command, which makes the object visible, into the result of the put.
 ObjectWriteResult ToWriteResult(const Answer& answer) {
   if (!answer.done()) return {answer.outcome, answer.why, {}};
   auto object = format::DecodeInfoReply(answer.reply);
@@ -20,8 +20,8 @@ ObjectWriteResult ToWriteResult(const Answer& answer) {
   return {Outcome::kDone, absl::OkStatus(), *std::move(object)};
 }
 
-// Reports an expired upload as such. The group either does not know an expired upload, or finds gaps in it if a later
-// chunk has opened it again.
+// Converts the errors that an expired upload causes to Aborted. The group returns NotFound for an expired upload,
+// or FailedPrecondition if a late chunk has reopened the upload and the earlier chunks are missing.
 absl::Status ExplainExpiry(const absl::Status& reply) {
   if (!absl::IsNotFound(reply) && !absl::IsFailedPrecondition(reply)) return reply;
   return absl::AbortedError(absl::StrCat("the upload expired because it was idle for too long; put the object again (",
@@ -37,20 +37,20 @@ class Upload : public std::enable_shared_from_this<Upload> {
         done_(std::move(done)),
         id_(target_.channel->DrawUploadId()) {}
 
-  // Fills the window, and ends the upload once nothing is pending.
+  // Sends chunks until the window is full. Commits or aborts the upload once no chunk is pending.
   void Pump() {
-    if (is_pumping_) return;  // The source has called its completion callback synchronously.
+    if (is_pumping_) return;  // This is a reentrant call from the source's completion callback.
     is_pumping_ = true;
     while (!is_reading_ && !is_at_end_ && failure_.ok() && in_flight_ < target_.options.window_chunks) ReadChunk();
     is_pumping_ = false;
     if (is_reading_ || in_flight_ > 0) return;
     if (!failure_.ok()) return Fail({Outcome::kRefused, failure_, {}});
-    if (sent_bytes_ > 0) Commit();  // Otherwise PutSmall has taken over.
+    if (sent_bytes_ > 0) Commit();  // If no chunk was sent, PutSmall is storing the object.
   }
 
  private:
-  // The source writes directly into the command's buffer, because the size of the command's header does not depend on
-  // the checksum.
+  // Reads the next chunk from the source directly into the command's buffer, after the space for the header. The
+  // header's size is known in advance, because it does not depend on the chunk's checksum.
   void ReadChunk() {
     const size_t header_bytes = format::EncodeChunk(id_, sent_bytes_, 0, "").size();
     auto command = std::make_shared<std::string>(header_bytes + target_.options.chunk_bytes, '\0');
@@ -89,7 +89,8 @@ class Upload : public std::enable_shared_from_this<Upload> {
                  [self = shared_from_this(), count](const Answer& answer) { self->OnChunk(answer, count); });
   }
 
-  // Even if a chunk's outcome is unknown, the put fails definitely, because no commit follows.
+  // Handles the answer to a chunk. If the chunk's outcome is unknown, the put still definitely has no effect,
+  // because the upload is then never committed.
   void OnChunk(const Answer& answer, size_t count) {
     --in_flight_;
     is_closed_ = is_closed_ || absl::IsCancelled(answer.why);

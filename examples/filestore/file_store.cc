@@ -25,7 +25,8 @@ absl::Status Unexpected(const std::string& reply) {
   return absl::InternalError("unexpected response from the names group: " + absl::CEscape(reply));
 }
 
-// Renews a reservation for as long as it exists. It has a thread because a source may block for any length of time.
+// Renewer periodically renews the reservation of an object id until it is destroyed. It has its own thread,
+// because the upload's data source may block for any length of time.
 class Renewer {
  public:
   Renewer(lockstep::GroupClient names, uint64_t object, int64_t lease_millis)

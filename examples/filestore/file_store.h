@@ -27,7 +27,8 @@ class FileStore {
                    const lockstep::ObjectProgress& progress, int64_t lease_millis);
   // Returns the entry of the file `name`, or NotFound if there is no such file.
   absl::StatusOr<File> Stat(const std::string& name);
-  // Reads a range of a file that Stat returned. Errors: Aborted if the file has since been replaced and collected.
+  // Reads a range of a file that Stat returned. Errors: Aborted if the file has since been replaced and its data
+  // garbage-collected.
   absl::Status Get(const File& file, const lockstep::ObjectRange& range, const lockstep::ObjectSink& sink,
                    const lockstep::ObjectProgress& progress);
   // Visits the files whose names begin with `prefix`, in the order of their names' bytes.

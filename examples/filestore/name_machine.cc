@@ -62,7 +62,7 @@ std::string NameMachine::ApplyOne(const lockstep::Command& command) {
 }
 
 std::string NameMachine::Publish(const File& file) {
-  // Without its reservation the object is dead, and the garbage collector may already have deleted it.
+  // Refuse an object whose reservation has expired, because the garbage collector may already have deleted it.
   if (reserved_.erase(file.object) == 0) return "expired";
   Remove(file.name);
   files_[file.name] = file;
@@ -77,7 +77,8 @@ std::string NameMachine::Remove(const std::string& name) {
   return "ok";
 }
 
-// SelectDead is a command and not a query, because it cancels the reservations that have expired.
+// Returns those of `objects` that are garbage: allocated, but neither reserved nor used by a file. It runs as a
+// command and not as a query, because it also cancels the expired reservations.
 std::string NameMachine::SelectDead(const std::vector<uint64_t>& objects, int64_t now_millis) {
   std::erase_if(reserved_, [now_millis](const auto& reservation) { return reservation.second <= now_millis; });
   std::vector<uint64_t> dead;

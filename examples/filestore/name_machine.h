@@ -19,7 +19,7 @@
 
 namespace filestore {
 
-// The machine must be wrapped in a SessionMachine, which provides log time.
+// The machine must be wrapped in a SessionMachine, which gives each command a replicated timestamp (log time).
 class NameMachine final : public lockstep::StateMachine {
  public:
   void Apply(std::span<const lockstep::Command> commands, std::vector<std::string>& replies) override;

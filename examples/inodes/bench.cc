@@ -73,8 +73,8 @@ struct Usage {
 
 class Masters {
  public:
-  Masters(std::string program, std::string folder, int count, std::vector<std::string> options)
-      : program_(std::move(program)), folder_(std::move(folder)), options_(std::move(options)) {
+  Masters(std::string program, std::string data_directory, int count, std::vector<std::string> options)
+      : program_(std::move(program)), data_directory_(std::move(data_directory)), options_(std::move(options)) {
     for (int i = 0; i < count; ++i) {
       clients_.push_back("127.0.0.1:" + std::to_string(FreePort()));
       addresses_.push_back("127.0.0.1:" + std::to_string(FreePort()) + "," + clients_.back());
@@ -86,7 +86,7 @@ class Masters {
   void Start() {
     processes_.resize(addresses_.size());
     for (size_t i = 0; i < addresses_.size(); ++i) {
-      std::vector<std::string> words = {program_, std::to_string(i + 1), folder_ + "/" + std::to_string(i + 1)};
+      std::vector<std::string> words = {program_, std::to_string(i + 1), data_directory_ + "/" + std::to_string(i + 1)};
       words.insert(words.end(), options_.begin(), options_.end());
       words.insert(words.end(), addresses_.begin(), addresses_.end());
       std::vector<char*> arguments;
@@ -125,7 +125,7 @@ class Masters {
   }
   uint64_t file_bytes() const {
     uint64_t bytes = 0;
-    for (const auto& file : std::filesystem::recursive_directory_iterator(folder_ + "/1")) {
+    for (const auto& file : std::filesystem::recursive_directory_iterator(data_directory_ + "/1")) {
       std::error_code gone;
       const uint64_t size = file.is_regular_file(gone) ? file.file_size(gone) : 0;
       if (!gone) bytes += size;
@@ -144,7 +144,7 @@ class Masters {
   }
 
   const std::string program_;
-  const std::string folder_;
+  const std::string data_directory_;
   const std::vector<std::string> options_;
   std::vector<std::string> addresses_;
   std::vector<std::string> clients_;
@@ -247,7 +247,8 @@ class Bench {
   void Do(const std::string& verb) {
     if (verb == "restart") return Restart();
     lockstep::Client client(masters_.clients(), client_options_);
-    // A listing of 1000 names takes a master half a millisecond, and Raft messages wait behind all listings in flight.
+    // Fewer listings are kept in flight. A listing of 1000 names takes a master half a millisecond, and Raft
+    // messages wait behind all pending listings.
     Load load(client, verb == "list" ? std::min<size_t>(open_, 32) : open_);
     if (const lockstep::Answer ready = client.Read("/"); !ready.done()) Fail(std::string(ready.why.message()));
     if (verb == "load") return LoadAll(load);

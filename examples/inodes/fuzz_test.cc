@@ -57,7 +57,7 @@ TEST(InodeFuzzTest, ASnapshotAddedToTheState) {
 
 TEST(InodeFuzzTest, AQuestionThatChangesTheState) { EXPECT_NE(FailureOf<MakesWhatIsAskedFor>(), ""); }
 
-// Sessions store replies, so replies are a part of the state too.
+// Client sessions store replies for deduplication, so replies are part of the replicated state too.
 TEST(InodeFuzzTest, RepliesToOtherCommandsOfABatch) {
   EXPECT_THAT(FailureOf<TurnsRepliesRound>(),
               AnyOf(HasSubstr("ModelAgreesProp"), HasSubstr("RepliesAgreeProp"), HasSubstr("StatesAgreeProp")));

@@ -170,7 +170,7 @@ class InodeApplication : public lockstep::sim::ModelledApplication {
   }
 
  protected:
-  // There are only a few names, so that clients conflict.
+  // Draws a path from only a few names, so that the clients' operations conflict.
   static std::string DrawPath(lockstep::sim::Choices& choices) {
     std::string path;
     do {

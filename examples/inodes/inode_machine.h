@@ -1,11 +1,11 @@
 // InodeMachine is the inode tree as a replicated state machine. Changes are commands, and reads are queries.
 //
-//     command                              question            answer
-//     create PATH                          PATH                the names in that directory, each on a line
-//     mkdir PATH                           stat PATH\nPATH...  a line for each: "file 3", "directory 2", or why not
-//     delete PATH                          path 3              the path of that inode
+//     command                              query               reply to the query
+//     create PATH                          PATH                the names in that directory, one per line
+//     mkdir PATH                           stat PATH\nPATH...  a line per path: "file 3", "directory 2", or an error
+//     delete PATH                          path 3              the path of inode 3
 //     rename PATH\nPATH
-//     createmany PATH\nNAME\nNAME/...      in that directory, all or none; "/" behind a directory's name
+//     createmany PATH\nNAME\nNAME/...      (creates all names in PATH or none; a name that ends in "/" is a directory)
 //
 // The reply to a command is empty on success, and an error message otherwise.
 #ifndef LOCKSTEP_EXAMPLES_INODES_INODE_MACHINE_H_

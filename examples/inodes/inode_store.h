@@ -24,7 +24,7 @@ namespace inodes {
 using InodeId = uint64_t;
 inline constexpr InodeId kRoot = 1;
 
-// Entry is the target of an edge.
+// An Entry is the child inode to which an edge (parent, name) points.
 struct Entry {
   InodeId id = 0;  // The id is 0 if there is no such edge.
   bool is_directory = false;
@@ -62,7 +62,7 @@ class InodeStore {
   // name.
   virtual std::unique_ptr<lockstep::runtime::SnapshotSource> Freeze() = 0;
   virtual absl::Status Restore(lockstep::runtime::SnapshotSource& source) = 0;
-  // Returns null unless the store is on disk and resumes from there after a restart.
+  // Returns null unless the store keeps its state on disk and recovers it from there after a restart.
   virtual lockstep::runtime::DurableMachine* durable() { return nullptr; }
 };
 

@@ -41,7 +41,7 @@ class InodeTree {
   using Edge = InodeStore::Edge;
 
   absl::StatusOr<InodeId> FindDirectory(std::string_view path) const;
-  // Returns the last edge of a path. The edge need not exist.
+  // Returns the edge (parent, name) for the last component of `path`. The edge need not exist.
   absl::StatusOr<Edge> FindEdge(std::string_view path) const;
   bool IsEmpty(InodeId directory) const;
   absl::StatusOr<InodeId> Add(std::string_view path, bool is_directory);

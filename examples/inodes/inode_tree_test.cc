@@ -188,7 +188,7 @@ TEST(InodeMachineTest, InMemoryAndOnDiskItIsTheSameMachine) {
       machine.Apply(commands, replies);
       return replies;
     };
-    for (int turn = 0; turn < 100; ++turn) {
+    for (int iteration = 0; iteration < 100; ++iteration) {
       const size_t first = log.size();
       for (uint32_t count = 1 + drawn.Below(5); count > 0; --count) log.push_back(drawn.Command());
       ASSERT_EQ(apply(*on_disk, first), apply(*in_memory, first));

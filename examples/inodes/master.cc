@@ -57,8 +57,8 @@ int main(int argc, char** argv) {
   options.driver.election_timeout_micros = 200'000;
   options.driver.election_spread_percent = 50;
   options.driver.core.lease_micros = 150'000;  // The lease ensures that there is one primary at a time.
-  // A restart replays the log after the last snapshot, which takes about half a second with this interval. In memory,
-  // each snapshot writes all inodes, so use the disk storage for many millions of them.
+  // A restart replays the log after the last snapshot, which takes about half a second with this interval. With
+  // the memory storage, each snapshot writes all inodes, so use --storage=disk for many millions of inodes.
   options.driver.core.snapshot_interval_entries = 50'000;
   options.founding.emplace();
   std::string clients;

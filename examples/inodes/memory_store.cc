@@ -11,23 +11,23 @@ class MemoryStore::Frozen {
       : text_(absl::StrCat(last_id, "\n")), edges_(std::move(edges)) {}
 
   // Saves the edge's current value, because the store is about to change it.
-  void Leave(const Key& key) {
+  void SaveOldValue(const Key& key) {
     if (has_begun_ && key <= last_) return;
     const auto at = edges_->find(key);
     // Only the first saved value is kept, which is the one from the time of the snapshot.
-    left_.emplace(key, at == edges_->end() ? Entry{} : at->second);
+    saved_.emplace(key, at == edges_->end() ? Entry{} : at->second);
   }
 
   std::string Read(size_t bytes_wanted) {
     auto edge = has_begun_ ? edges_->upper_bound(last_) : edges_->begin();
-    while (text_.size() < bytes_wanted && (edge != edges_->end() || !left_.empty())) {
-      const bool is_left = !left_.empty() && (edge == edges_->end() || left_.begin()->first <= edge->first);
-      const auto& [key, entry] = is_left ? *left_.begin() : *edge;
+    while (text_.size() < bytes_wanted && (edge != edges_->end() || !saved_.empty())) {
+      const bool is_saved = !saved_.empty() && (edge == edges_->end() || saved_.begin()->first <= edge->first);
+      const auto& [key, entry] = is_saved ? *saved_.begin() : *edge;
       if (entry.id != 0) AppendLine(key.first, key.second, entry, text_);
       last_ = key;
       has_begun_ = true;
       if (edge != edges_->end() && edge->first == last_) ++edge;
-      if (is_left) left_.erase(left_.begin());
+      if (is_saved) saved_.erase(saved_.begin());
     }
     return std::exchange(text_, {});
   }
@@ -35,15 +35,15 @@ class MemoryStore::Frozen {
  private:
   std::string text_;
   const std::shared_ptr<const Edges> edges_;
-  Edges left_;  // Holds the old values of changed edges not yet read. An id of 0 means that the edge did not exist.
-  Key last_;    // Holds the last key that the snapshot has read.
+  Edges saved_;  // Holds the old values of changed edges not yet read. An id of 0 means that the edge did not exist.
+  Key last_;     // Holds the last key that the snapshot has read.
   bool has_begun_ = false;  // This is true once the snapshot has read a key.
 };
 
-void MemoryStore::Leave(const Key& key) {
+void MemoryStore::SaveOldValue(const Key& key) {
   std::erase_if(frozen_, [&key](const std::weak_ptr<Frozen>& frozen) {
     const std::shared_ptr<Frozen> reader = frozen.lock();
-    if (reader != nullptr) reader->Leave(key);
+    if (reader != nullptr) reader->SaveOldValue(key);
     return reader == nullptr;
   });
 }
@@ -68,13 +68,13 @@ void MemoryStore::Scan(InodeId parent, const Visitor& visitor) {
 
 void MemoryStore::Add(InodeId parent, std::string_view name, const Entry& entry) {
   const Key key(parent, name);
-  Leave(key);
+  SaveOldValue(key);
   inodes_[entry.id] = edges_->emplace(key, entry).first;
 }
 
 void MemoryStore::Remove(InodeId parent, std::string_view name, const Entry& entry) {
   const Key key(parent, name);
-  Leave(key);
+  SaveOldValue(key);
   inodes_.erase(entry.id);
   edges_->erase(key);
 }

@@ -3,8 +3,8 @@
 // Snapshots are copy-on-write. A snapshot reads the live table, and the store saves the old value of an edge before it
 // changes one that the snapshot has not read yet.
 //
-//     edges     a  b  c' d  f            has read a and b; c was changed and e removed since it began
-//     snapshot        c     e            yields c, d, e, f
+//     live table     a  b  c' d  f       c was changed and e removed after the snapshot began
+//     saved values         c     e       the snapshot has read a and b, and will read c, d, e, f
 #ifndef LOCKSTEP_EXAMPLES_INODES_MEMORY_STORE_H_
 #define LOCKSTEP_EXAMPLES_INODES_MEMORY_STORE_H_
 
@@ -41,7 +41,7 @@ class MemoryStore final : public InodeStore {
   class Frozen;
 
   // Saves the edge's old value in each open snapshot. Call it before changing the edge.
-  void Leave(const Key& key);
+  void SaveOldValue(const Key& key);
 
   std::shared_ptr<Edges> edges_ = std::make_shared<Edges>();
   std::vector<std::weak_ptr<Frozen>> frozen_;  // Lists the snapshots that are still being read.

@@ -27,7 +27,7 @@ class MixedApplication final : public InodeApplication {
     using lockstep::sim::Operation;
     switch (choices.Below(8)) {
       case 5: {
-        // Two draws in one expression would happen in an order that depends on the compiler.
+        // The random draws are separate statements, because the order within one expression depends on the compiler.
         const std::string names = DrawNames(choices);
         return Operation::Command("createmany " + DrawPath(choices) + "\n" + names);
       }

@@ -174,7 +174,8 @@ absl::Status ReadAddresses(const FlagValues& flags, Settings& settings) {
   return absl::OkStatus();
 }
 
-// etcd has two periodic checks and Lockstep has one, which runs at the shorter interval of those that are turned on.
+// Reads the flags of the corruption checks. etcd has two periodic checks, and Lockstep has one, which runs at the
+// shorter interval of the enabled etcd checks.
 void ReadCorruptionCheck(const FlagValues& flags, Settings& settings) {
   settings.checks_state_at_start = flags.Switch("experimental-initial-corrupt-check");
   bool checks_compactions = flags.Switch("experimental-compact-hash-check-enabled");

@@ -26,7 +26,7 @@ int OpenToAppend(const std::string& path) {
   return open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, S_IRUSR | S_IWUSR);
 }
 
-// Returns the path for a file that is rotated at `now`.
+// Returns the timestamped path to which the log file is renamed if it is rotated at `now`.
 std::string OldPath(const std::filesystem::path& path, const timespec& now, bool local_time) {
   tm parts{};
   local_time ? localtime_r(&now.tv_sec, &parts) : gmtime_r(&now.tv_sec, &parts);

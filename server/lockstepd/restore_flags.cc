@@ -83,8 +83,8 @@ absl::StatusOr<CommandLine> ReadCommandLine(const std::vector<std::string>& argu
   CommandLine line{.flags = *std::move(flags)};
   if (line.flags.Switch("help") || line.flags.Switch("version")) return line;
 
-  // The restore flags are read separately, because --config-file replaces all other flags, and a revision bump must not
-  // be dropped silently.
+  // The restore flags are parsed separately, because --config-file makes ReadFlags ignore all other flags, and
+  // --bump-revision must not be dropped silently.
   const auto own = ReadFlags(split.restore_flags, [](const std::string&) { return std::nullopt; });
   if (!own.ok()) return own.status();
   for (const char* name : kRestoreFlags) {

@@ -90,7 +90,8 @@ std::string StartedDaemon::NextNotice() {
 void StartedDaemon::Signal(int signal) const { kill(pid_, signal); }
 
 void StartedDaemon::AwaitCatchesSignals() const {
-  // The daemon blocks the signals in order to read them from a descriptor. See proc(5) for the status file.
+  // The daemon blocks SIGTERM when it starts to read signals from a descriptor, so poll its mask of blocked
+  // signals in /proc/PID/status (see proc(5)).
   constexpr std::string_view kBlocked = "SigBlk:";
   for (uint64_t blocked = 0; (blocked & (uint64_t{1} << (SIGTERM - 1))) == 0; usleep(10'000)) {
     std::ifstream status(absl::StrCat("/proc/", pid_, "/status"));

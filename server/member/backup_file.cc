@@ -12,8 +12,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// A backup is an etcd database, or an image followed by zeros and the image's size. Either is a whole number of blocks.
-// The SHA-256 of all blocks follows.
+// A backup is either an etcd database, or a Lockstep snapshot (kvsm/image.h) followed by zero padding and the
+// snapshot's size. Both forms consist of whole blocks of this size, followed by the SHA-256 of all blocks.
 constexpr uint64_t kBlockBytes = 512;
 constexpr size_t kPieceBytes = 1 << 20;
 
@@ -22,7 +22,7 @@ absl::Status In(const std::string& path, const absl::Status& status) {
   return absl::Status(status.code(), absl::StrCat(path, ": ", std::string(status.message())));
 }
 
-// Streams all of an input.
+// InputSource streams the whole of a BboltInput as a snapshot.
 class InputSource final : public SnapshotSource {
  public:
   explicit InputSource(BboltInput input) : input_(std::move(input)) {}
@@ -39,7 +39,8 @@ class InputSource final : public SnapshotSource {
   uint64_t offset_ = 0;
 };
 
-// Returns an input that reports its reads as `step`, which is expected to read all of it `passes` times.
+// Wraps `input` so that its reads are reported to `progress` under the name `step`. The expected total is
+// `passes` times the size of the input.
 BboltInput Reporting(BboltInput input, std::string_view step, uint64_t passes, RestoreProgress& progress) {
   input.read = [read = std::move(input.read), total = input.size * passes, bytes = uint64_t{0}, step, &progress](
                    uint64_t offset, std::span<char> out) mutable {

@@ -1,4 +1,5 @@
-// Reads a backup that `etcdctl snapshot save` made of this program or of etcd, as a stream of an image (kvsm/image.h).
+// Reads a backup that `etcdctl snapshot save` took from lockstepd or from etcd, and streams it in Lockstep's
+// snapshot format (kvsm/image.h).
 #ifndef LOCKSTEP_SERVER_MEMBER_BACKUP_FILE_H_
 #define LOCKSTEP_SERVER_MEMBER_BACKUP_FILE_H_
 
@@ -16,7 +17,7 @@ namespace lockstep::runtime {
 
 class EtcdState;
 
-// These objects must outlive the source that is opened with them.
+// The referenced objects must outlive any SnapshotSource that is opened with this context.
 struct RestoreContext {
   // `files` is rooted at the data directory, on which BeginRestore has run. Temporary files go into its restore
   // directory.

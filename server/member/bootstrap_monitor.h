@@ -19,9 +19,9 @@ namespace lockstep::runtime {
 
 class BootstrapMonitor {
  public:
-  // For the first `wait_micros`, calls wait as they would for a leader; after that they are refused with the reason
-  // from apart(). `status` returns the node's status, and is called only after the node has started. All references
-  // must outlive this object.
+  // If the bootstrap is incomplete, client calls wait during the first `wait_micros`, as they would for a leader.
+  // After that they are refused with the message from apart(). `status` returns the node's status, and is called
+  // only after the node has started. All references must outlive this object.
   BootstrapMonitor(MemberEnvironment& env, const Settings& settings, const LogLines& log, const MemberBook& book,
                    int64_t wait_micros, std::function<NodeStatus()> status)
       : env_(env),
@@ -31,7 +31,7 @@ class BootstrapMonitor {
         status_(std::move(status)),
         wait_deadline_micros_(env.clock().ReadMonotonic().micros + wait_micros) {}
 
-  // Handles NodeObserver::OnFounding.
+  // Handles NodeObserver::OnFounding, which reports the progress of the bootstrap. OK means that it is complete.
   void OnFounding(const absl::Status& status);
 
   // Returns the message that tells clients why this member does not participate in its cluster yet. It is empty if the

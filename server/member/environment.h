@@ -39,14 +39,14 @@ class SeldomLines;
 class StateMachine;
 struct GroupOptions;
 
-// Keeps other processes out of a directory until it is destroyed.
+// A DirectoryLock keeps other processes out of a directory until the lock is destroyed.
 class DirectoryLock {
  public:
   virtual ~DirectoryLock() = default;
 };
 
-// Runs jobs one after the other, away from the scheduler's thread. The destructor waits for the job that is running and
-// drops the others; no `done` runs after that.
+// An Executor runs jobs one at a time, off the scheduler's thread. The destructor waits for the running job and
+// drops the queued ones; no `done` callback runs after that.
 class Executor {
  public:
   virtual ~Executor() = default;
@@ -54,7 +54,7 @@ class Executor {
   virtual void Run(std::function<void()> work, std::function<void()> done) = 0;
 };
 
-// Returns when the certificate in use expires, in seconds since 1970. It is null where there is no TLS.
+// This callback returns the expiry time of the certificate in use, in seconds since 1970. It is null without TLS.
 using CertificateExpiry = std::function<int64_t()>;
 
 struct PeerNetwork {
@@ -96,7 +96,7 @@ class RunningNode {
  public:
   virtual ~RunningNode() = default;
   virtual Group& group() = 0;
-  // Returns null if nothing is recorded.
+  // Returns the recorder that captures the node's run for replay, or null if recording is off.
   virtual Recorder* recorder() = 0;
   // Returns an error for each of the node's directories that other users can enter.
   virtual std::vector<absl::Status> exposed_directories() const = 0;
@@ -119,7 +119,7 @@ class MemberEnvironment {
 
   // ---- Files. Every error names its path.
 
-  // Returns the files below `path`, which is created if it is missing.
+  // Returns a Files object rooted at `path`. The directory is created if it is missing.
   virtual absl::StatusOr<std::unique_ptr<Files>> OpenDirectory(const std::string& path) = 0;
   // Creates `path` if it is missing, and locks it. Errors: Unavailable if it is locked already.
   virtual absl::StatusOr<std::unique_ptr<DirectoryLock>> LockDirectory(const std::string& path) = 0;
@@ -135,11 +135,11 @@ class MemberEnvironment {
   virtual void RemoveIfEmpty(const std::string& path) = 0;
   // Returns the content of a small file. Errors: NotFound if there is none.
   virtual absl::StatusOr<std::string> ReadFile(const std::string& path) = 0;
-  // Opens a file of another program for random access, and changes nothing about it.
+  // Opens a file that another program wrote, for random-access reads. The file is not modified.
   virtual absl::StatusOr<BboltInput> OpenInput(const std::string& path) = 0;
   // Replaces a file atomically and durably. It creates `directory` if that is missing.
   virtual absl::Status WriteFile(const std::string& directory, const std::string& name, std::string_view content) = 0;
-  // Answers a request for the node's recording in `directory`.
+  // Serves an HTTP request to list or download the recording files in `directory` (posix/recording_page.h).
   virtual HttpResponse ServeRecordingPage(const std::string& directory, const HttpRequest& request) = 0;
 
   // ---- The disk engine.

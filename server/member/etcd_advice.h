@@ -15,12 +15,13 @@ namespace lockstep::runtime {
 // Returns the path of the database in an etcd data directory.
 inline std::string EtcdDatabasePath(const std::string& directory) { return directory + "/member/snap/db"; }
 
-// Returns the sorted peer URLs, by name, of the members that an etcd data directory knows to have started. The result
-// is empty if the database cannot be read.
+// Reads the member list in an etcd data directory, and maps the name of each member that has ever started to its
+// sorted peer URLs. The result is empty if the database cannot be read.
 std::map<std::string, std::vector<std::string>> ReadEtcdMembers(MemberEnvironment& env, const std::string& directory);
 
-// Returns FailedPrecondition, with the command that imports it, if `settings.data_dir` belongs to an etcd member.
-// The command lists all members of the etcd cluster, so that running it on each of them yields one cluster.
+// Returns FailedPrecondition if `settings.data_dir` belongs to an etcd member. The message gives the command that
+// imports the directory. That command lists all members of the etcd cluster, so that running it on each of them
+// yields one cluster.
 absl::Status RefuseEtcdDirectory(MemberEnvironment& env, const Settings& settings);
 
 }  // namespace lockstep::runtime

@@ -47,8 +47,8 @@ absl::StatusOr<EtcdLog> ReadWal(const EtcdReplay& replay, uint64_t after) {
   return wal;
 }
 
-// etcd 3.4 logs passwords in the clear. The salt is the unique id of the request, and not a random number, because all
-// members that import the same entry must get the same hash.
+// Hashes a password that etcd 3.4 wrote to its WAL in plain text. The salt is the request's unique id rather than
+// a random number, because all members that import the same entry must compute the same hash.
 std::string HashLoggedPassword(const proto::EtcdEntry& entry, const std::string& password) {
   proto::EtcdCommand command;
   if (!CanBeHashed(password) || !command.ParseFromString(entry.data())) return "";
@@ -92,7 +92,7 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ReplayEtcdWal(EtcdState& databas
         "write before it records the commit. If this member was cut off from the others, import one of them instead",
         {{"commit-index", absl::StrCat(wal->commit_index())}, {"last-index", absl::StrCat(last_index)}});
   }
-  // The image shares ownership of the state, and the state shares ownership of the storage.
+  // The snapshot may outlive `machine`: it shares ownership of the state, which shares ownership of the storage.
   return machine.Freeze();
 }
 

@@ -25,8 +25,9 @@ struct EtcdReplay {
   std::function<void()> back_off;
 };
 
-// Loads `database`, applies the later entries of the WAL, and returns the image of the result. Equal inputs yield equal
-// images. Errors: FailedPrecondition if there is no WAL; DataLoss with the place; those of the files.
+// Loads `database`, applies the later entries of the WAL, and returns a snapshot of the resulting state. Equal
+// inputs yield equal snapshots. Errors: FailedPrecondition if there is no WAL; DataLoss with the location of the
+// damage; file errors.
 absl::StatusOr<std::unique_ptr<SnapshotSource>> ReplayEtcdWal(EtcdState& database, const EtcdReplay& replay,
                                                               const LogLines& log);
 

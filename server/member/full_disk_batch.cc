@@ -15,7 +15,7 @@ bool DropData(znodes::Operation& operation) {
   return true;
 }
 
-// Returns the body of `write` without its data, or nothing if it stores none.
+// Returns the body of `write` with the znode data removed, or nullopt if the write stores no data.
 std::optional<std::string> BodyWithoutData(const znodes::Write& write) {
   znodes::Request request;
   if (znodes::DecodeRequest(write.op, write.body, request) != znodes::Error::kOk) return std::nullopt;

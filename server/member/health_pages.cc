@@ -14,7 +14,7 @@ namespace {
 constexpr int64_t kCheckMicros = 1'000'000;
 constexpr std::string_view kReading = "linearizable_read";
 
-// Returns true if the query has the parameter `name`, and its value is `value` unless that is empty.
+// Returns true if the query has the parameter `name` with the value `value`. An empty `value` matches any value.
 bool HasQueryParameter(const HttpRequest& request, std::string_view name, std::string_view value = "") {
   for (const absl::string_view part : absl::StrSplit(request.query, '&')) {
     const std::string_view parameter(part.data(), part.size());

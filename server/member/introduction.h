@@ -1,7 +1,8 @@
-// Introduction determines the identity of a member that has no member file, by asking the others for their /members.
+// Introduction determines the cluster id and member id of a member that has no member.json yet, by fetching
+// /members from the other members.
 //
-// A member that bootstraps a cluster asks once, to find out whether it has taken part before. A member that joins asks
-// until a page lists it.
+// A member that bootstraps a cluster asks once, to find out whether it has already run in that cluster. A member
+// that joins an existing cluster retries until a response lists it.
 #ifndef LOCKSTEP_SERVER_MEMBER_INTRODUCTION_H_
 #define LOCKSTEP_SERVER_MEMBER_INTRODUCTION_H_
 
@@ -29,15 +30,15 @@ class Introduction {
   // RecordOfJoining and CheckNotBootstrapped (join.h); Unavailable if the member is to join and nobody answers.
   using Done = std::function<void(const absl::StatusOr<MemberRecord>&)>;
 
-  // The other arguments must outlive the result. Errors: FailedPrecondition for the files of an etcd member; those of
-  // CheckInitialCluster.
+  // `env`, `network` and `settings` must outlive the result. Errors: FailedPrecondition if the data directory
+  // belongs to an etcd member; those of CheckInitialCluster.
   static absl::StatusOr<std::unique_ptr<Introduction>> Start(MemberEnvironment& env, Network& network,
                                                              const Settings& settings, Done done);
 
  private:
   Introduction(Scheduler& scheduler, Network& network, const Settings& settings, Done done);
 
-  // Asks all other members of the initial cluster at once.
+  // Requests /members from all other members of the initial cluster in parallel.
   void Ask();
   void OnResponse(const absl::StatusOr<std::string>& text);
   void DecideSoon();

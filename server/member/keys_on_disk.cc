@@ -11,8 +11,8 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr const char* kKeysDirectory = "/keys";
-// `keys/` gets this name before its removal, so that a partly removed database is never opened.
-constexpr const char* kGone = "/keys.gone";
+// `keys/` is renamed to this name before it is removed, so that a partly removed database is never opened.
+constexpr const char* kRetiredKeysDirectory = "/keys.gone";
 
 kvsm::DiskOptions MakeOptions(MemberEnvironment& env, const Settings& settings, const LogLines& log) {
   kvsm::DiskOptions options;
@@ -69,7 +69,7 @@ absl::Status SaveKeysAsSnapshot(MemberEnvironment& env, const Settings& settings
 }
 
 absl::Status RemoveRetiredKeys(MemberEnvironment& env, const Settings& settings) {
-  return env.RemoveEngine(settings.data_dir + kGone);
+  return env.RemoveEngine(settings.data_dir + kRetiredKeysDirectory);
 }
 
 absl::Status RemoveKeys(MemberEnvironment& env, const Settings& settings) {
@@ -77,7 +77,7 @@ absl::Status RemoveKeys(MemberEnvironment& env, const Settings& settings) {
   if (!status.ok()) return status;
   auto files = env.OpenDirectory(settings.data_dir);
   if (!files.ok()) return files.status();
-  status = (*files)->Rename(kKeysDirectory + 1, kGone + 1);
+  status = (*files)->Rename(kKeysDirectory + 1, kRetiredKeysDirectory + 1);
   if (status.ok()) status = (*files)->SyncDirectory("");
   return status.ok() ? RemoveRetiredKeys(env, settings) : status;
 }

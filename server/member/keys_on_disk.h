@@ -24,11 +24,11 @@ absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> OpenKeys(MemberEnvironment& 
                                                              const LogLines& log);
 
 std::string KeysDirectory(const Settings& settings);
-// Returns true if `keys/` holds a state. It changes nothing there.
+// Returns true if the database in `keys/` holds state machine data. The data is not modified.
 absl::StatusOr<bool> HasKeys(MemberEnvironment& env, const Settings& settings, const LogLines& log);
 
-// Makes the state in `keys/` the snapshot of the member that `record` names. If this is interrupted, it can be
-// repeated, and the disk engine can still start.
+// Saves the state in `keys/` as the Raft snapshot of the member that `record` identifies. If the call is
+// interrupted, it can be repeated, and the member can still start with the disk engine.
 absl::Status SaveKeysAsSnapshot(MemberEnvironment& env, const Settings& settings, const MemberRecord& record,
                                 const LogLines& log);
 // Removes `keys/` atomically, by renaming it first.

@@ -47,8 +47,8 @@ class MemberBook {
   bool IsListed() const { return table().contains(MemberOf(record_.self)); }
   // Returns true if the table lists this member with the name and client URLs of its settings.
   bool IsPublished() const;
-  // Returns true if the table may be sent to clients. Until it has this member's URLs, a client would conclude that the
-  // member is unreachable.
+  // Returns true if the member table may be sent to clients. While the table lacks this member's URLs, a client
+  // would conclude from it that this member is unreachable.
   bool CanBeShown() const;
   MembersPage ListMembers() const;
 

@@ -13,7 +13,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// Returns the identity in `member/` if that node may have voted or stored entries.
+// Returns the node identity stored in `member/`, or nullopt if that node has certainly never voted or stored
+// log entries.
 absl::StatusOr<std::optional<LogIdentity>> FindUsedNode(MemberEnvironment& env, const Settings& settings) {
   const std::string directory = settings.data_dir + "/member";
   const auto exists = env.Exists(directory);
@@ -27,15 +28,15 @@ absl::StatusOr<std::optional<LogIdentity>> FindUsedNode(MemberEnvironment& env, 
                       absl::StrCat(directory, ": ", std::string(identity.status().message())));
 }
 
-// An earlier process may have died between renaming a file and syncing the directory. This start must not build on a
-// name that a power loss could still undo.
+// Syncs the data directory, because an earlier process may have died between renaming a file and syncing the
+// directory. This process must not rely on a rename that a power loss could still undo.
 absl::Status SyncDataDirectory(MemberEnvironment& env, const Settings& settings) {
   const auto files = env.OpenDirectory(settings.data_dir);
   return files.ok() ? (*files)->SyncDirectory("") : files.status();
 }
 
-// Refuses a directory that has lost some of its parts. It would otherwise be mistaken for the directory of a new
-// member.
+// Returns DataLoss if the data directory has lost member.json or `member/`. It would otherwise be mistaken for
+// the directory of a new member.
 absl::Status CheckComplete(MemberEnvironment& env, const Settings& settings, const LogLines& log) {
   const auto record = ReadMemberFile(env, settings.data_dir);
   if (!record.ok()) return record.status();
@@ -107,12 +108,13 @@ absl::Status MemberData::LoadIdentity() {
         "with 'etcdctl member add'");
   }
   settings_ = WithRecord(settings_, record_);
-  // A new cluster starts from a snapshot, because the state on disk carries the old cluster's identity.
+  // With --force-new-cluster, `keys/` is converted to a snapshot, because it contains the old cluster's identity.
   const bool changes_cluster = (settings_.forces_new_cluster && !record_.was_forced) || record_.next_cluster_id != 0;
   const auto has_keys = env_.Exists(KeysDirectory(settings_));
   if (!has_keys.ok()) return has_keys.status();
   if (*has_keys && (changes_cluster || !settings_.keeps_on_disk)) {
-    // If the node has never taken part, CheckComplete has found `keys/` empty, and `member/` may not exist yet.
+    // A node that has never voted or stored entries needs no snapshot. CheckComplete has then found `keys/` empty,
+    // and `member/` may not exist yet.
     const auto node = FindUsedNode(env_, settings_);
     absl::Status status =
         node.ok() && node->has_value() ? SaveKeysAsSnapshot(env_, settings_, record_, log_) : node.status();
@@ -129,8 +131,8 @@ absl::Status MemberData::OpenEngine() {
   if (!existed.ok()) return existed.status();
   auto disk = OpenKeys(env_, settings_, log_);
   if (!disk.ok()) return disk.status();
-  // The database must also report that it is new, so that one wrong answer from the file system cannot cause data to be
-  // deleted.
+  // The destructor deletes a newly created `keys/`. The database itself must therefore also report that it is new,
+  // so that one wrong result from Exists cannot cause data to be deleted.
   has_created_keys_ = !*existed && (*disk)->is_new();
   storage_ = *std::move(disk);
   return absl::OkStatus();

@@ -28,11 +28,11 @@ class MemberData {
   // `log` must outlive the result and its storage.
   static absl::StatusOr<std::unique_ptr<MemberData>> Open(MemberEnvironment& env, const Settings& settings,
                                                           const LogLines& log);
-  // Removes `keys/` again if OpenEngine has created it and FinishStart was not called. The storage must be closed by
-  // then.
+  // Removes `keys/` if OpenEngine has created it and FinishStart was not called. The caller must have closed the
+  // storage from TakeStorage by then.
   ~MemberData();
 
-  // Returns false for a new member, until SetIdentity has stored the result of its Introduction.
+  // Returns false for a new member, until SetIdentity has stored its cluster id and member id.
   bool has_identity() const { return has_identity_; }
   absl::Status SetIdentity(const MemberRecord& record);
   // Opens the storage engine. Requires: has_identity().
@@ -44,8 +44,8 @@ class MemberData {
   // Transfers the disk engine to the caller. Returns null for the memory engine.
   std::shared_ptr<kvsm::Storage> TakeStorage() { return std::move(storage_); }
 
-  // Removes the files that an engine switch has made obsolete. The caller invokes it once the node has loaded its state
-  // and nothing else can make the start fail, before the event loop runs.
+  // Removes the files that a switch of the storage engine has made obsolete. Call it before the event loop runs,
+  // once the node has loaded its state and no later step of the startup can fail.
   absl::Status FinishStart();
 
  private:

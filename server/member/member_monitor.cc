@@ -62,7 +62,8 @@ void MemberMonitor::UpdateAddresses() {
 
 absl::Status MemberMonitor::StoreAddresses() {
   const auto& members = book_.table();
-  // Member numbers increase, so a member that is missing from the table has left if the table has a higher one.
+  // Member ids are assigned in increasing order. A member that is missing from the table has therefore been
+  // removed if the table contains a higher id.
   const auto has_left = [&](NodeId id) {
     return !members.contains(MemberOf(id)) && !members.empty() && members.rbegin()->first > MemberOf(id);
   };
@@ -90,16 +91,18 @@ absl::Status MemberMonitor::StoreAddresses() {
   return status;
 }
 
-// The delay lets the removed member finish its requests and learn that its removal is committed.
+// Makes the node drop a removed member after a delay. The delay lets that member finish its requests and learn
+// that its removal is committed.
 void MemberMonitor::ForgetLater(NodeId member) {
   env_.scheduler().RunAfter(kForgetMicros, lifetime_.Guard([this, member] {
     if (!MayBeNeeded(node_.state(), member)) node_.Forget(member);
   }));
 }
 
-// The member table changes before the Raft configuration does. Until a configuration without this member is committed,
-// the others may be unable to elect a leader without it, so it keeps running however long that takes. One more delay
-// then lets it respond to the client that requested the removal.
+// Stops this member once its removal is committed. The member table changes before the Raft configuration does.
+// Until the new configuration is committed, the others may need this member's vote to elect a leader, so it keeps
+// running however long that takes. It then waits one more poll interval, so that it can respond to the client
+// that requested the removal.
 void MemberMonitor::LeaveWhenRemoved() {
   const State& state = node_.state();
   const bool is_committed =
@@ -111,8 +114,8 @@ void MemberMonitor::LeaveWhenRemoved() {
                    [this] { removed_(absl::CancelledError("this member has been removed from the cluster")); });
 }
 
-// A removed member gets no notification, because the others just stop contacting it. So a member that knows no leader
-// asks them periodically.
+// A removed member gets no notification, because the other members just stop contacting it. So a member that
+// knows no leader periodically asks them whether it has been removed.
 void MemberMonitor::Begin() {
   ask_timer_.Set(kAskEveryMicros, [this] { Begin(); });
   if (has_failed_to_store_ || awaits_departure_) UpdateAddresses();
@@ -127,10 +130,10 @@ void MemberMonitor::AskWhetherMember() {
     if (id != book_.record().self && !address.empty()) others.push_back(address);
   }
   if (others.empty()) return;
-  const auto turn = static_cast<size_t>(env_.clock().ReadMonotonic().micros / kAskEveryMicros) % others.size();
+  const auto next = static_cast<size_t>(env_.clock().ReadMonotonic().micros / kAskEveryMicros) % others.size();
   const std::string target = absl::StrCat("/members?member=", MemberOf(book_.record().self));
   members_request_ = std::make_unique<HttpGet>(
-      env_.scheduler(), network_, others[turn], target, kAnswerMicros, [this](const absl::StatusOr<std::string>& text) {
+      env_.scheduler(), network_, others[next], target, kAnswerMicros, [this](const absl::StatusOr<std::string>& text) {
         env_.scheduler().RunAfter(0, lifetime_.Guard([this] { members_request_.reset(); }));
         if (text.ok()) OnPage(DecodeMembersPage(*text));
       });
@@ -144,8 +147,9 @@ void MemberMonitor::OnPage(const absl::StatusOr<MembersPage>& page) {
   LeaveWhenRemoved();
 }
 
-// A member that joined while this one was down may now be the leader, and this member needs its address to accept its
-// connections. Until a leader makes contact, the local table may even be empty.
+// Gives the node the addresses of the members that `page` lists and the local member table lacks. A member that
+// joined while this one was down may now be the leader, and its connections are accepted only if its address is
+// known. Until a leader makes contact, the local table may even be empty.
 void MemberMonitor::AddNewMemberAddresses(const MembersPage& page) {
   for (const ListedMember& member : page.members) {
     if (member.id == MemberOf(book_.record().self) || book_.table().contains(member.id)) continue;

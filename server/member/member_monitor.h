@@ -22,8 +22,8 @@
 
 namespace lockstep::runtime {
 
-// Returns true if `member` is in the committed configuration of `state` or in a later one. The cluster may then need it
-// for a quorum, even if it has left the member table.
+// Returns true if `member` is in the committed Raft configuration of `state` or in a later one. The cluster may
+// then need it for a quorum, even if it has been removed from the member table.
 bool MayBeNeeded(const State& state, NodeId member);
 
 class MemberMonitor {

@@ -12,7 +12,7 @@ namespace lockstep::runtime {
 struct MemberServer::Startup {
   std::unique_ptr<PendingRestore> restore;
   Daemon::Resources resources;
-  std::unique_ptr<Introduction> introduction;  // The introduction uses the peer network of `resources`.
+  std::unique_ptr<Introduction> introduction;  // This object uses the peer network of `resources`.
 };
 
 MemberServer::MemberServer(MemberEnvironment& env, Settings settings, const LogLines& log, Callbacks callbacks)

@@ -21,9 +21,9 @@ bool HasReplayedAsLeader(const State& state) {
          state.log.TermAt(state.applied_index) == state.current_term;
 }
 
-// Adds the requesting member back to `page` if the cluster may still need it. A member that asks whether it has been
-// removed names itself in the query, and exits if the page shows its removal. So it must stay on the page until the
-// configuration without it is committed.
+// Adds the requesting member back to the /members response if the cluster may still need it for a quorum. A member
+// that checks whether it has been removed puts its id in the query, and exits if the response shows its removal.
+// It must therefore stay listed until the Raft configuration without it is committed.
 void KeepRequesterIfNeeded(const State& state, const std::string& query, MembersPage& page) {
   constexpr std::string_view kPrefix = "member=";
   uint64_t requester = 0;
@@ -32,8 +32,9 @@ void KeepRequesterIfNeeded(const State& state, const std::string& query, Members
     page.members.emplace_back().id = requester;
 }
 
-// While a restarted node replays its log, its table can list a removed member as one that has yet to start. The log's
-// configurations already show the removal. Without peer URLs, no joining member can take that id.
+// Clears the peer URLs of the members that the Raft log has removed, so that no joining member can take their ids.
+// This matters while a restarted node replays its log: its member table can then still list a removed member as
+// one that has yet to start.
 void HideUrlsOfRemovedMembers(const Log& log, MembersPage& page) {
   for (ListedMember& member : page.members) {
     const auto has_it = [&member](const ConfigurationEntry& entry) {
@@ -45,11 +46,13 @@ void HideUrlsOfRemovedMembers(const Log& log, MembersPage& page) {
 
 }  // namespace
 
-// A single member that has added a second voter and then restarted cannot replay its log without that voter, which in
-// turn needs this page to learn its id. So the page then lists the log's configuration in place of the table.
+// Builds the /members response, normally from the member table. The exception is a single member that added a
+// second voter and then restarted. It cannot replay its log without that voter, which in turn needs this response
+// to learn its id. The response then lists the latest Raft configuration in the log instead.
 //
-// The page cannot say whether the other voter has run before and lost its files. That is safe here: every quorum
-// includes this member, and the other one has not led, or this log would end with a later term.
+// Such a response cannot say whether the second voter has run before and lost its files. That is safe: every
+// quorum includes this member, and the second voter has never been leader, or this member's log would end with a
+// later term.
 MembersPage Pages::ListMembers() const {
   MembersPage page = book_.ListMembers();
   const Log& log = node_.state().log;
@@ -57,11 +60,11 @@ MembersPage Pages::ListMembers() const {
   const ConfigurationEntry& entry = log.configuration();
   const MemberRecord& record = book_.record();
   const NodeSet members = entry.configuration.Members();
-  // After --force-new-cluster, the member table lists the former members until the survivor has replayed its log. They
-  // are hidden, so that no joining member takes one of their ids.
+  // After --force-new-cluster, the member table lists the former members until this member has replayed its log.
+  // They are omitted from the response, so that no joining member takes one of their ids.
   if (members == NodeSet{record.self} && !HasReplayedAsLeader(node_.state())) {
     std::erase_if(page.members, [&record](const ListedMember& member) { return member.id != MemberOf(record.self); });
-    page.last_number = 0;  // The change may be uncommitted, so the page must show no removal.
+    page.last_number = 0;  // The change may be uncommitted; 0 keeps readers from inferring a removal.
     return page;
   }
   const bool is_pair = members.size() == 2 && entry.configuration.voters == members && members.contains(record.self);

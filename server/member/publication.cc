@@ -10,7 +10,8 @@ constexpr int64_t kPollMicros = 20'000;
 void Publication::Begin(Consensus& node) {
   const auto retry = [this, &node] { timer_.Set(kPollMicros, [this, &node] { Begin(node); }); };
   if (!services_.figures().has_leader || !book_.IsPublished()) return retry();
-  // A restarted member finds itself in its own old table. Only a linearizable read shows that it has caught up.
+  // A restarted member is already listed in its stale copy of the member table, so being listed is not enough.
+  // A linearizable read confirms that it has caught up with the leader.
   const auto asked = node.Read("", ReadLevel::kLinearizable, lifetime_.Guard([this, retry](const Answer& answer) {
     if (is_stopped_) return;
     if (!answer.status.ok()) return retry();

@@ -34,8 +34,8 @@ class Publication {
   }
   bool is_done() const { return is_done_; }
 
-  // Returns false if the table can be sent to clients. Otherwise returns true, and calls `again` once it can, unless
-  // `call` has ended.
+  // Returns false if the member table can be sent to clients now. Otherwise returns true, and calls `again` once
+  // the table can be sent, unless `call` has ended by then.
   bool Await(const std::shared_ptr<RpcCall>& call, std::function<void()> again);
   void OnMembersChanged();
 

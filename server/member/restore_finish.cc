@@ -32,7 +32,8 @@ absl::Status CleanUp(MemberEnvironment& env, Files& files, const std::string& di
   return status;
 }
 
-// Runs the rendezvous on the member's peer URLs, and then installs the member.
+// RestoreWait listens on the member's peer URLs until all restored members have agreed on a cluster id, and then
+// writes the member's files.
 class RestoreWait final : public PendingRestore {
  public:
   RestoreWait(MemberEnvironment& env, const Settings& settings, const LogLines& log,
@@ -55,7 +56,8 @@ class RestoreWait final : public PendingRestore {
     options.peers.listen_address = settings_.listen_peers.front().address;
     options.peers.announced_address = options.addresses.at(plan.self);
     options.peers.checks_names = false;
-    // Members that have already formed the cluster refuse a probe that states an older version than the cluster's.
+    // Announce the highest supported version, because members that have already formed the cluster refuse a peer
+    // whose version is older than the cluster's.
     options.peers.application_version = settings_.cluster_version_max;
     options.peers.checks_hosts = ChecksPeerHosts(settings_);
     options.save = [this](const RestorePlan& changed) { return SavePlan(*files_, changed); };
@@ -107,7 +109,8 @@ absl::Status RunAgain(const std::string& directory, std::string_view why) {
       absl::StrCat(directory, ": ", std::string(why), ". Run 'lockstepd restore' again before you start this member"));
 }
 
-// Refuses a staged snapshot that has lost its state file, because the directory would pass for that of a new member.
+// Returns an error if the directory holds the snapshot of an unfinished restore, but not the restore's state file.
+// The directory would otherwise be mistaken for that of a new member.
 absl::Status CheckNothingStaged(MemberEnvironment& env, const std::string& directory) {
   const auto is_staged = env.HasContent(absl::StrCat(directory, "/", kRestoreDirectory));
   if (!is_staged.ok() || !*is_staged) return is_staged.status();
@@ -152,14 +155,14 @@ absl::StatusOr<std::unique_ptr<PendingRestore>> FinishRestore(MemberEnvironment&
   if (!opened.ok()) return opened.status();
   Files& files = **opened;
   auto plan = ReadPlan(files);
-  // The restore may have ended just before the lock was taken.
+  // Another process may have finished the restore just before this one took the lock.
   if (absl::IsNotFound(plan.status())) return nullptr;
   if (absl::IsAborted(plan.status()) || absl::IsDataLoss(plan.status())) {
     return RunAgain(directory, std::string(plan.status().message()));
   }
   if (!plan.ok()) return plan.status();
 
-  // The member file is written last. Once it exists, the node's files are never replaced.
+  // A restore writes member.json last. If that file exists, the node's files must not be replaced.
   const auto record = ReadMemberFile(env, directory);
   if (!record.ok()) return record.status();
   if (record->has_value()) {

@@ -16,8 +16,8 @@
 
 namespace lockstep::runtime {
 
-// PendingRestore represents a restored member's wait for the others. Destroying it stops the wait, and the next start
-// resumes it.
+// A PendingRestore waits for the other members of a restored cluster. Destroying it stops the wait, which resumes
+// when the member next starts.
 class PendingRestore {
  public:
   virtual ~PendingRestore() = default;
@@ -30,8 +30,8 @@ class PendingRestore {
 absl::StatusOr<std::unique_ptr<PendingRestore>> FinishRestore(MemberEnvironment& env, const Settings& settings,
                                                               const LogLines& log, Completion done);
 
-// Writes the node's files and the member file, and ends the restore. `files` is rooted at `directory`, whose lock the
-// caller holds. Requires: `plan.founding.formed`.
+// Writes the node's files and member.json, and ends the restore. `files` is rooted at `directory`, whose lock the
+// caller holds. Requires: the restored members have agreed on a cluster id (`plan.founding.formed`).
 absl::Status InstallMember(MemberEnvironment& env, Files& files, const std::string& directory, const RestorePlan& plan,
                            RestoreProgress& progress);
 

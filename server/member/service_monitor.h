@@ -1,5 +1,5 @@
-// ServiceMonitor logs the events of the services, records durably that the state has users or znodes, and stops the
-// member at an unsupported command.
+// ServiceMonitor logs the events of the etcd services, records durably that the cluster has users or znodes, and
+// stops the member when it encounters a command that it does not support.
 #ifndef LOCKSTEP_SERVER_MEMBER_SERVICE_MONITOR_H_
 #define LOCKSTEP_SERVER_MEMBER_SERVICE_MONITOR_H_
 

@@ -20,8 +20,8 @@ inline constexpr int64_t kRequestMicros = 5'000'000;
 // Runs `work` on another thread, and then `done` on the event loop's thread.
 using BackgroundRunner = std::function<void(std::function<void()> work, std::function<void()> done)>;
 
-// `aside` hashes passwords and `prefetch` reads keys from disk; `prefetch` is null for the memory engine. `entropy` and
-// `observer` must outlive the services.
+// `aside` runs password hashing, and `prefetch` runs reads of keys from disk; `prefetch` is null for the memory
+// engine. `entropy` and `observer` must outlive the services.
 ServiceOptions MakeServiceOptions(const Settings& settings, const MemberRecord& record, Entropy& entropy,
                                   ServiceObserver& observer, std::shared_ptr<const Jwt> jwt, BackgroundRunner aside,
                                   BackgroundRunner prefetch);

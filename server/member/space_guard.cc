@@ -73,7 +73,7 @@ absl::StatusOr<RequestId> SpaceGuard::Propose(SharedBytes command, AnswerDone do
   }
   Answer answer{absl::OkStatus(), effect::Reason::kNone, state().leader, 0, ""};
   if (is_handing_over_) {
-    // The services retry such a command, with the next leader if there is one.
+    // The etcd services retry a command that fails with Unavailable, at the new leader if there is one.
     answer.status = absl::UnavailableError("the disk is full, and leadership is being transferred");
     answer.reason = effect::Reason::kTransferInProgress;
   } else {

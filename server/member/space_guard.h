@@ -1,9 +1,9 @@
 // SpaceGuard keeps a member usable while its disk is full.
 //
-// If writes went on until the log could take no more, the member could not even be elected, and would stop serving
-// linearizable reads. So a leader stops accepting commands that add data while its log still has room for elections,
-// deletions and lease renewals. It first tries to hand leadership over; if that does not help, the writer is told that
-// the disk is full. Writes resume by themselves once there is space.
+// If writes continued until the log had no space left, the member could not even be elected, and would stop
+// serving linearizable reads. So a leader stops accepting commands that add data while its log still has room for
+// elections, deletions and lease renewals. It first tries to transfer leadership; if that does not help, the write
+// fails with a disk-full error. Writes resume automatically once there is space.
 //
 // A batch of ZooKeeper requests is never refused as a whole; only its requests that add data are (full_disk_batch.h).
 #ifndef LOCKSTEP_SERVER_MEMBER_SPACE_GUARD_H_
@@ -29,11 +29,11 @@ namespace lockstep::runtime {
 // Returns ResourceExhausted if the log or the storage engine of a member is out of space.
 absl::Status CheckSpace(const Group& node, const KvMachine& machine);
 
-// The services use this object in place of the node.
+// SpaceGuard wraps the Raft node, and the etcd services call it instead of the node.
 class SpaceGuard final : public Consensus {
  public:
-  // The arguments must outlive every call and every task that this object sees. `store_addresses` makes the
-  // members' addresses durable.
+  // The arguments must outlive all calls to this object and all tasks that it schedules. `store_addresses` makes
+  // the members' addresses durable.
   SpaceGuard(MemberEnvironment& env, const LogLines& log, Group& node, const KvMachine& machine,
              std::function<absl::Status()> store_addresses);
 

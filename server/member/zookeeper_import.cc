@@ -10,7 +10,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// Streams the image of a state that has only znodes.
+// ZnodeImage streams a snapshot (kvsm/image.h) of a state that contains only znodes.
 class ZnodeImage final : public SnapshotSource {
  public:
   explicit ZnodeImage(std::vector<std::pair<std::string, std::string>> rows) : rows_(std::move(rows)) {
@@ -23,7 +23,7 @@ class ZnodeImage final : public SnapshotSource {
 
   absl::StatusOr<std::string> Read(size_t bytes_wanted) override {
     while (next_ < rows_.size() && output_.size() <= bytes_wanted) {
-      // The row is freed now, because the reader of the image builds its own copy of the state.
+      // The row is freed now to save memory, because the consumer of the snapshot builds its own copy of the state.
       const auto [name, value] = std::move(rows_[next_++]);
       kvsm::AppendImageZnodeRow(output_, name, value);
       if (next_ == rows_.size()) kvsm::AppendImageEnd(output_);
@@ -37,7 +37,7 @@ class ZnodeImage final : public SnapshotSource {
   std::string output_;
 };
 
-// Returns an input that adds its reads to `bytes`, and reports that sum.
+// Wraps `input` so that each read adds its size to `bytes` and reports the total to `progress`.
 BboltInput ReportingReads(BboltInput input, uint64_t& bytes, RestoreProgress& progress) {
   input.read = [read = std::move(input.read), &bytes, &progress](uint64_t offset, std::span<char> out) {
     progress.Report("reading ZooKeeper's files", bytes);

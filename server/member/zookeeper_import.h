@@ -1,4 +1,5 @@
-// Reads the files of a stopped ZooKeeper server as a stream of an image (kvsm/image.h), for a restore.
+// Reads the files of a stopped ZooKeeper server for a restore, and streams them in Lockstep's snapshot format
+// (kvsm/image.h).
 #ifndef LOCKSTEP_SERVER_MEMBER_ZOOKEEPER_IMPORT_H_
 #define LOCKSTEP_SERVER_MEMBER_ZOOKEEPER_IMPORT_H_
 
@@ -12,8 +13,8 @@
 
 namespace lockstep::runtime {
 
-// Reads ZooKeeper's dataDir, and the dataLogDir that `context` names. It logs a summary and all warnings. Servers that
-// have applied the same transactions yield the same image. Errors: those of RecoverDirectory and Convert.
+// Reads ZooKeeper's dataDir, and the dataLogDir that `context` names. It logs a summary and all warnings. Servers
+// that have applied the same transactions yield the same snapshot. Errors: those of RecoverDirectory and Convert.
 absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadZooKeeperDirectory(const zookeeper::files::FileSystem& file_system,
                                                                        const std::string& directory,
                                                                        bool skip_hash_check,

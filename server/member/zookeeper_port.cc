@@ -11,7 +11,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// The server's session lease is long enough to survive an election. Its connections survive several elections.
+// These factors make the ZooKeeper server's lease outlast one election, and its connections outlast several.
 constexpr int64_t kElectionTimeoutsPerLease = 2;
 constexpr int64_t kElectionTimeoutsPerCutOff = 4;
 
@@ -45,7 +45,7 @@ absl::StatusOr<std::unique_ptr<ZooKeeperPort>> ZooKeeperPort::Open(const Member&
   zookeeper::Options options = ServerOptionsOf(member.settings);
   if (absl::Status status = zookeeper::CheckOptions(options); !status.ok()) return status;
   std::unique_ptr<ZooKeeperPort> port(new ZooKeeperPort(member));
-  // The server does not exist yet, but connections arrive only in later tasks, when it does.
+  // The ZooKeeper server is created below. That is safe, because `accept` runs only in later tasks.
   const auto accept = [raw = port.get()](std::unique_ptr<Connection> connection) {
     raw->server_->Accept(std::move(connection));
   };
@@ -60,8 +60,8 @@ absl::StatusOr<std::unique_ptr<ZooKeeperPort>> ZooKeeperPort::Open(const Member&
 
 void ZooKeeperPort::StartServer(const zookeeper::Options& options) {
   const auto report = [&seldom = member_.seldom](std::string_view address, const absl::Status& why) {
-    // The client's port is omitted, so that the log lines about a client that keeps reconnecting are equal and get
-    // suppressed.
+    // The client's port is omitted, so that a client that keeps reconnecting produces identical log lines, which the
+    // rate-limited logger suppresses.
     const std::string host(address.substr(0, address.rfind(':')));
     seldom.Warn("closed a ZooKeeper connection", {{"client", host}, {"why", std::string(why.message())}});
   };

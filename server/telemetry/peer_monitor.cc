@@ -14,19 +14,19 @@ std::string IdText(NodeId node) { return absl::StrFormat("%x", kvsm::MemberId(no
 }  // namespace
 
 void PeerMonitor::OnConnected(NodeId peer) {
-  Peer& its = peers_[peer];
-  its.reach = Reach::kUp;
-  if (!std::exchange(its.logged_up, true)) log_.Info("connected", {{"member", name_of_(peer)}});
+  Peer& state = peers_[peer];
+  state.reach = Reach::kUp;
+  if (!std::exchange(state.logged_up, true)) log_.Info("connected", {{"member", name_of_(peer)}});
 }
 
 void PeerMonitor::OnDisconnected(NodeId peer, const absl::Status& why, bool was_up) {
-  Peer& its = peers_[peer];
-  its.reach = was_up ? Reach::kUnknown : Reach::kDown;
-  if (was_up) ++its.losses;
-  ++its.failures;
+  Peer& state = peers_[peer];
+  state.reach = was_up ? Reach::kUnknown : Reach::kDown;
+  if (was_up) ++state.losses;
+  ++state.failures;
   const bool logged = seldom_.Info(was_up ? "a member is lost" : "a member cannot be reached",
                                    {{"member", name_of_(peer)}, {"why", std::string(why.message())}});
-  if (logged) its.logged_up = false;
+  if (logged) state.logged_up = false;
 }
 
 void PeerMonitor::LogUnreachableVoters(const Configuration& configuration, NodeId self) {
@@ -58,9 +58,10 @@ void PeerMonitor::AddMetrics(MetricsText& metrics, NodeId self, const std::map<N
   metrics.Counter("etcd_network_peer_sent_failures_total", "Failed and lost connections to a member.");
   for (const auto& [id, peer] : peers_) metrics.Value(static_cast<double>(peer.failures), {{"To", IdText(id)}});
   metrics.Counter("etcd_network_peer_sent_bytes_total", "Bytes sent to a member.");
-  for (const auto& [id, its] : traffic) metrics.Value(static_cast<double>(its.sent_bytes), {{"To", IdText(id)}});
+  for (const auto& [id, counts] : traffic) metrics.Value(static_cast<double>(counts.sent_bytes), {{"To", IdText(id)}});
   metrics.Counter("etcd_network_peer_received_bytes_total", "Bytes received from a member.");
-  for (const auto& [id, its] : traffic) metrics.Value(static_cast<double>(its.received_bytes), {{"From", IdText(id)}});
+  for (const auto& [id, counts] : traffic)
+    metrics.Value(static_cast<double>(counts.received_bytes), {{"From", IdText(id)}});
   metrics.Histogram("etcd_network_peer_round_trip_time_seconds",
                     "Round-trip time of heartbeats to a member, measured while this member leads.");
   for (const auto& [id, durations] : round_trips) metrics.Value(durations, {{"To", IdText(id)}});

@@ -42,7 +42,8 @@ class PeerMonitor {
   enum class Reach : uint8_t { kUnknown, kUp, kDown };
   struct Peer {
     Reach reach = Reach::kUnknown;
-    // If true, the log last reported the peer as connected. Every logged loss is followed by a logged reconnection.
+    // This flag is true if the last log line about the peer said "connected". It ensures that a reconnection is
+    // logged after each logged disconnection.
     bool logged_up = false;
     uint64_t losses = 0;
     uint64_t failures = 0;  // Counts lost connections and failed attempts to connect.

@@ -8,7 +8,7 @@ namespace {
 
 // A batch that has reached this size takes no further record.
 constexpr size_t kBatchBytes = 256 << 10;
-// The records of a refused batch wait this long, so that an overloaded leader is not flooded with them.
+// The records of a refused batch are resubmitted after this delay, so that an overloaded leader is not flooded.
 constexpr int64_t kRetryMicros = 50'000;
 
 }  // namespace
@@ -65,7 +65,7 @@ void Batcher::OnApplied(int64_t sequence) {
 }
 
 void Batcher::SuspectAll() {
-  // The batches that have not been submitted yet will go to the new leader.
+  // Exclude the batches that have not been submitted yet, because they will go to the new leader.
   Suspect(last_started_.sequence - static_cast<int64_t>(unsubmitted_.size()), 0);
 }
 
@@ -77,8 +77,8 @@ void Batcher::Suspect(int64_t sequence, int64_t delay_micros) {
 
 bool Batcher::has_lease() const { return lease_.sequence != 0 && IsWithinLease(lease_.time, Now()); }
 
-// The leader's clock measures the lease. This server counts only 7/8 of the lease period, in case that clock runs
-// faster.
+// The lease expires by the leader's clock. This server relies on only 7/8 of the lease period, in case the
+// leader's clock runs faster than its own.
 bool Batcher::IsWithinLease(const Instant& start, const Instant& now) const {
   const int64_t usable_millis = lease_millis_ - lease_millis_ / 8;
   return now.monotonic_micros - start.monotonic_micros < usable_millis * 1000 &&

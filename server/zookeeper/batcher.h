@@ -22,7 +22,7 @@ class Batcher {
   // yet may never be applied, and must be added again or abandoned.
   using OnLost = std::function<void(int64_t sequence)>;
 
-  // The references must outlive the batcher. `owner` is random and not 0.
+  // The references must outlive the batcher. `owner` identifies this run of the server; it is random and not 0.
   Batcher(runtime::Clock& clock, runtime::Scheduler& scheduler, Replica& replica, znodes::OwnerId owner,
           int32_t lease_millis, OnLost on_lost);
 
@@ -33,16 +33,17 @@ class Batcher {
   // Submits an empty batch, unless one was started within the last quarter of a lease period.
   void RenewLease();
 
-  // Must be called when this member begins to apply one of the batches.
+  // Must be called when this member begins to apply a batch that this batcher has submitted.
   void OnApplied(int64_t sequence);
-  // Reports all batches so far as lost, for example because the leader that had them is gone.
+  // Reports all batches submitted so far as possibly lost, for example after a leader change.
   void SuspectAll();
 
-  // Returns true if the log is known to contain a lease of this server that has not ended yet.
+  // Returns true if this server holds an unexpired lease, which keeps its clients' sessions alive. Each applied
+  // batch renews the lease.
   bool has_lease() const;
 
  private:
-  // Instant holds both clocks, because a monotonic clock can stop while the machine is suspended.
+  // An Instant holds both monotonic and wall time, because a monotonic clock can stop while the machine is suspended.
   struct Instant {
     int64_t monotonic_micros = 0;
     int64_t wall_millis = 0;
@@ -70,7 +71,7 @@ class Batcher {
 
   Started last_started_;
   std::vector<Unsubmitted> unsubmitted_;
-  std::deque<Started> unconfirmed_;  // These batches could still extend the lease, oldest first.
+  std::deque<Started> unconfirmed_;  // Lists the unapplied batches that may extend the lease, oldest first.
   Started lease_;                    // The current lease began with this batch. Its sequence is 0 if there is none.
   int64_t last_applied_ = 0;
   int64_t last_suspected_ = 0;

@@ -39,7 +39,7 @@ void Channel::OnBytes(size_t count) {
   } else {
     partial_frame_.append(bytes);
     const std::string_view rest = TakeFrames(partial_frame_);
-    // The swap frees the space of a large frame.
+    // Swapping with a new string, unlike assigning, releases the memory that a large frame took.
     if (rest.size() < partial_frame_.size()) std::string(rest).swap(partial_frame_);
   }
   handler_.OnTransfer();

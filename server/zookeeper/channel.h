@@ -23,7 +23,8 @@ class Channel final : private runtime::ConnectionHandler {
   class Handler {
    public:
     virtual ~Handler() = default;
-    // Called for the connection's first four bytes. If it returns true, they are a command, and no frames follow.
+    // Called with the connection's first four bytes. Returns true if they are a four-letter word, such as "ruok";
+    // no frames follow in that case.
     virtual bool OnFirstBytes(std::string_view bytes) = 0;
     // `frame` excludes the length, and is valid only during the call.
     virtual void OnFrame(std::string_view frame) = 0;
@@ -46,8 +47,9 @@ class Channel final : private runtime::ConnectionHandler {
   // Returns true if the owner should produce no more responses until the client has read some.
   bool is_backed_up() const;
 
-  // Charges the channel's buffers and the owner's `request_bytes` to the budget. Returns false, after calling OnBroken,
-  // if they do not fit, or if the output exceeds the largest response by more than a connection's share of the budget.
+  // Charges the channel's buffers and the owner's `request_bytes` to the server's buffer budget. It calls OnBroken
+  // and returns false in two cases: the budget is exhausted, or the unsent output exceeds the maximum response size
+  // plus one connection's share of the budget.
   bool Charge(size_t request_bytes);
   void SetReadPaused(bool paused) { connection_->SetReadPaused(paused); }
   // Discards all further input.

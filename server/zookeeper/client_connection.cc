@@ -132,7 +132,7 @@ void ClientConnection::OnRequest(std::string_view frame) {
     queued.number = ++last_sync_;
     AwaitFresh();
   }
-  // Most reads are answered from the frame, without a copy.
+  // Fast path: a read with no request queued before it is executed directly from the frame, without a copy.
   if (stage_ == Stage::kServing && queue_.empty() && !queued.is_write() && CanExecute(queued)) {
     return Execute(queued, request);
   }
@@ -166,7 +166,7 @@ void ClientConnection::OnFresh(bool is_fresh) {
 void ClientConnection::Advance() {
   while (stage_ == Stage::kServing && !queue_.empty() && !queue_.front().is_write()) {
     const QueuedRequest& queued = queue_.front();
-    // If a later write has been submitted, the state may apply it next, so this read must run now and cannot wait.
+    // If a later write has been submitted, it may be applied next. This read must not see it, so it runs now.
     if (!queue_.has_submitted() && !CanExecute(queued)) break;
     znodes::Request request;
     if (queued.refusal == Error::kOk) znodes::DecodeRequest(queued.op, queued.body, request);
@@ -229,7 +229,8 @@ int64_t ClientConnection::Submit(const QueuedRequest& write) {
 
 void ClientConnection::OnWrite(const znodes::Write& write, Error error, std::string_view body) {
   if (stage_ != Stage::kServing) return;
-  // The state applies each write of an epoch once and in order, and only this connection submits them.
+  // The state machine applies a session's writes once and in order. Each connection starts a new session epoch, so
+  // this write must be the oldest one that this connection has submitted.
   LOCKSTEP_CHECK(write.epoch == epoch_ && queue_.has_submitted() && queue_.front().number == write.number);
   Respond(queue_.front().xid, context_.replica.state()->zxid(), error, body);
   CountResponse(queue_.front());
@@ -246,8 +247,8 @@ void ClientConnection::OnBatchesLost(int64_t last_lost_batch) {
   if (stage_ == Stage::kServing) {
     queue_.Resubmit(last_lost_batch, [this](const QueuedRequest& write) { return Submit(write); });
   } else if (stage_ == Stage::kOpening && open_batch_ <= last_lost_batch) {
-    // The Open record is not resubmitted, because a late duplicate could revive a session that has ended. The client
-    // must retry instead.
+    // The record that opens the session is not resubmitted, because a late duplicate could revive a session that has
+    // ended. The client must retry instead.
     Close(absl::UnavailableError("the request to open a session was lost on its way to the leader"));
   }
 }
@@ -311,7 +312,8 @@ void ClientConnection::Resume() {
                          (!queue_.empty() && channel_.is_backed_up()));
 }
 
-// A response tells the client that its session is alive, which the server knows only while it has its lease.
+// Sends the buffered output. Once the session is open, output is held back while the server has no lease: a
+// response implies that the session is alive, and only the lease guarantees that.
 void ClientConnection::Flush() {
   if (channel_.output().empty()) return;
   if (epoch_ != 0 && !context_.batcher.has_lease()) return context_.owner.ResumeWithLease(id_);

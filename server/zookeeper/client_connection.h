@@ -33,9 +33,10 @@ class ClientConnection final : private Channel::Handler {
   ClientConnection(Context& context, ConnectionId id, std::unique_ptr<runtime::Connection> connection);
   ~ClientConnection() override;
 
-  // ---- Calls from the state's observer.
+  // ---- Calls that report what the state machine has applied.
 
-  // Reports the outcome of this connection's Open record. `epoch` is 0 if it was refused.
+  // Reports the outcome of this connection's request to open a session. `epoch` is the session's new epoch, or 0 if
+  // the request was refused.
   void OnOpened(int64_t epoch);
   void OnWrite(const znodes::Write& write, znodes::Error error, std::string_view body);
   // Sends the event for a change that has fired one of the connection's watches.
@@ -50,7 +51,7 @@ class ClientConnection final : private Channel::Handler {
   void OnFresh(bool is_fresh);
   // Submits the unanswered writes again if they may have been lost (Batcher::OnLost).
   void OnBatchesLost(int64_t last_lost_batch);
-  // Closes the connection if it has been too long without a session, or has not read its last output.
+  // Closes the connection if it has taken too long to open a session, or to read its final output while closing.
   void CheckDeadline(int64_t now_micros);
   // Closes the connection once it has answered the requests that it has received.
   void Shutdown();
@@ -84,7 +85,8 @@ class ClientConnection final : private Channel::Handler {
   void OnRequest(std::string_view frame);
   void AwaitFresh();
 
-  // Answers requests from the front of the queue until one has to wait, and submits the writes that may follow.
+  // Answers requests from the front of the queue until one has to wait, and then submits the queued writes that are
+  // allowed to go to the log.
   void Advance();
   // Returns false if `request`, which is not a write, has to wait. It then arranges for a later Resume.
   bool CanExecute(const QueuedRequest& request);

@@ -25,15 +25,15 @@ class ConnectionOwner {
 
   // Returns why the server opens no sessions now, or an empty string if it does.
   virtual std::string WhyUnavailable() const = 0;
-  // Returns the output of a four-letter word. Requires: the state is not in a transaction.
+  // Returns the output of a four-letter word, such as "stat". Requires: no transaction is partly applied.
   virtual std::string RunCommand(std::string_view word) = 0;
 
-  // The next three methods ask for a call of ClientConnection::Resume: in a later task, when the server has its lease
-  // again, and when the state has completed its transaction, respectively.
+  // The next three methods schedule a call of ClientConnection::Resume: in a later task, when the server has its
+  // lease again, and when the partly applied transaction is complete, respectively.
   virtual void ResumeSoon(ConnectionId connection) = 0;
   virtual void ResumeWithLease(ConnectionId connection) = 0;
   virtual void ResumeAfterTransaction(ConnectionId connection) = 0;
-  // Asks for a call of ClientConnection::OnFresh once the state includes everything that is committed now.
+  // Schedules a call of ClientConnection::OnFresh for when this member has applied everything committed so far.
   virtual void AwaitFresh(ConnectionId connection) = 0;
   // Asks the server to destroy a connection. Pass an error as `why` only if the operator should see it.
   virtual void Remove(ConnectionId connection, const absl::Status& why) = 0;

@@ -1,5 +1,5 @@
-// Credentials holds the identities that one connection has proved. They end with the connection, so a client logs in
-// again after it has reconnected.
+// Credentials holds the identities as which one connection has authenticated. They are valid only for that
+// connection, so a client logs in again after it has reconnected.
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_CREDENTIALS_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_CREDENTIALS_H_
 

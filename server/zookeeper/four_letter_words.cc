@@ -17,7 +17,8 @@ namespace {
 using absl::StrAppend;
 using absl::StrAppendFormat;
 
-// Clients enable features according to the version number, and monitoring tools expect a build date.
+// Returns a version string in ZooKeeper's format. Clients enable features according to the version number, and
+// monitoring tools expect a build date.
 std::string Version() { return absl::StrCat("3.9.0-lockstep-", runtime::kVersion, ", built on 01/01/1970 00:00 UTC"); }
 
 const char* NameOf(Mode mode) {
@@ -183,14 +184,14 @@ class Report {
   }
 
  private:
-  // A listing that reaches the response limit ends with a line that says so.
+  // Appends `text` unless the listing has reached the response size limit. A truncated listing ends with a notice.
   void AppendBounded(std::string& listing, const std::string& text) const {
     if (listing.size() > context_.options.response_bytes_max) return;
     listing += text;
     if (listing.size() > context_.options.response_bytes_max) listing += "(truncated at the response size limit)\n";
   }
 
-  // Watched paths are not validated, so a client could otherwise use one to forge lines of the output.
+  // Escapes the path, because watched paths are not validated, and a client could use one to forge output lines.
   void AppendPathLine(std::string& listing, const char* indent, std::string_view path) const {
     std::string text(path);
     std::ranges::replace_if(
@@ -243,7 +244,7 @@ class Report {
 struct Command {
   std::string_view word;
   void (Report::*run)();
-  bool needs_service;  // The command runs only while the server opens sessions.
+  bool needs_service;  // If true, the command runs only while the server accepts sessions.
 };
 
 constexpr std::array<Command, 18> kCommands = {{

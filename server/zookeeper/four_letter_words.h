@@ -25,8 +25,8 @@ struct ConnectionSummary {
 // Returns true if ZooKeeper has a command of this name.
 bool IsFourLetterWord(std::string_view word);
 
-// Returns the output of a command. "crst" and "srst" reset the traffic counters. `connections` are in the order of
-// their ids. Requires: IsFourLetterWord(word), and the state is not in a transaction.
+// Returns the output of a command. "crst" and "srst" reset the traffic counters. `connections` are in the order
+// of their ids. Requires: IsFourLetterWord(word), and no transaction is partly applied.
 std::string RunFourLetterWord(std::string_view word, Context& context, std::span<const ConnectionSummary> connections,
                               int64_t uptime_millis);
 

@@ -74,14 +74,14 @@ class Execution {
   Error Read(const znodes::Operation& read) {
     const Error error =
         state_.Read(read, requester_.session, requester_.identities, requester_.response_bytes_max, out_);
-    // Only exists can watch a node that is missing.
+    // Only an exists request can set a watch on a missing node.
     if (read.watch && (error == Error::kOk || (error == Error::kNoNode && read.op == OpCode::kExists))) {
       Watch(read.path, read.op == OpCode::kExists || read.op == OpCode::kGetData ? kWatchData : kWatchChildren);
     }
     return error;
   }
 
-  // Each step succeeds or fails alone. As in ZooKeeper, the steps set no watches.
+  // Each read of a multiRead succeeds or fails independently. As in ZooKeeper, these reads set no watches.
   Error MultiRead(const znodes::Request& request) {
     const size_t limit = out_.size() + requester_.response_bytes_max;
     JuteWriter writer(out_);
@@ -127,7 +127,8 @@ class Execution {
     return Error::kOk;
   }
 
-  // A one-shot watch fires at once if the client has missed its event. Persistent watches do not catch up.
+  // Restores a reconnected client's watches. A one-shot watch fires at once if the client has missed its event.
+  // Missed events of persistent watches are not sent.
   void RestoreWatches(const znodes::WatchSet& set) {
     for (const std::string_view path : set.data) {
       const std::optional<znodes::NodeInfo> node = state_.Find(path);

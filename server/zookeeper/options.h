@@ -30,8 +30,8 @@ struct Options {
   size_t requests_in_flight_max = 1'024;
   // The buffers of all connections together stay within this budget (runtime/buffer_budget.h).
   size_t buffer_bytes_max = 256 << 20;
-  // A connection is closed if its watches would take more memory than the first limit, or if all watches together would
-  // take more than the second.
+  // A connection is closed if its watches would take more memory than `connection_watch_bytes_max`, or if the
+  // watches of all connections would take more than `watch_bytes_max`.
   size_t connection_watch_bytes_max = 128 << 20;
   size_t watch_bytes_max = 1 << 30;
   // Connections beyond these limits are closed at once. A per-address limit of 0 means no limit.

@@ -18,7 +18,7 @@ class OwnedSessions {
   struct Session {
     int64_t epoch = 0;
     int64_t timeout_micros = 0;
-    // Identifies the connection that began the session's current epoch. It may have been closed.
+    // Identifies the connection that last opened or resumed the session. That connection may have been closed.
     ConnectionId connection = 0;
     int64_t deadline_micros = 0;
     bool is_expiring = false;  // If true, an Expire record has been submitted.
@@ -28,14 +28,14 @@ class OwnedSessions {
   // Returns null if this server does not own the session.
   const Session* Find(znodes::SessionId id) const;
 
-  // Adds a session, or replaces its previous epoch.
+  // Adds a session, or replaces its entry if a client has resumed it.
   void Set(znodes::SessionId id, const Session& session) { sessions_[id] = session; }
   void Remove(znodes::SessionId id) { sessions_.erase(id); }
   void Clear() { sessions_.clear(); }
 
-  // Gives a session a full timeout from `now_micros`, if `connection` began its current epoch.
+  // Restarts a session's timeout at `now_micros`, if `connection` is the one that last opened or resumed it.
   void Touch(znodes::SessionId id, ConnectionId connection, int64_t now_micros);
-  // Gives every session a full timeout, because its client may have been unable to reach the cluster.
+  // Restarts the timeout of every session, because the clients may have been unable to reach the cluster.
   void TouchAll(int64_t now_micros);
 
   // ExpireDue visits at most this many sessions in one call, so that a mass expiry does not delay the renewal of the

@@ -1,4 +1,4 @@
-// Replica is what the ZooKeeper server needs from its member: the replicated state, and a way into the Raft log.
+// Replica is the ZooKeeper server's interface to its member, for reading the replicated state and proposing writes.
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_REPLICA_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_REPLICA_H_
 
@@ -22,8 +22,8 @@ struct ReplicaStatus {
   uint64_t server_id = 0;  // Holds the N of the member's "server.N" line in /zookeeper/config.
 };
 
-// All calls are made on the scheduler's thread. Submit and AwaitFresh are never called from within a callback of the
-// state's Observer, and never call `done` within the call.
+// All calls are made on the scheduler's thread. Submit and AwaitFresh are never called from a callback of
+// znodes::Observer, and never call `done` before they return.
 class Replica {
  public:
   virtual ~Replica() = default;
@@ -33,7 +33,7 @@ class Replica {
   virtual const znodes::State* state() const = 0;
   virtual ReplicaStatus status() const = 0;
 
-  // Brings a batch (kvsm/znodes/batch.h) into the log at most once. Batches usually keep their order, but need not.
+  // Proposes a batch (kvsm/znodes/batch.h), which enters the Raft log at most once. Batches may be reordered.
   // `done` receives true if the leader has applied the batch, and false if it was refused or its outcome is unknown.
   virtual void Submit(std::string batch, std::function<void(bool is_applied)> done) = 0;
 

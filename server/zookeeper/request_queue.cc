@@ -40,8 +40,8 @@ void RequestQueue::SubmitWrites(int64_t last_fresh_sync, Submit submit) {
   for (size_t next = submitted_; next < requests_.size() && !is_closing_; ++next) {
     QueuedRequest& request = requests_[next];
     if (!request.is_write()) {
-      // A write may pass a read only if an earlier write is in flight, because applying that write is what triggers the
-      // read.
+      // A write may be submitted ahead of a queued read only if an earlier write is in flight. Applying the earlier
+      // write triggers the read, so the read still runs before the later write is applied.
       const bool is_passable = submitted_ > 0 && !BlocksLaterWrites(request, last_fresh_sync);
       if (!is_passable || passed_reads_ + next - submitted_ >= kPassedReadsMax) return;
       continue;

@@ -1,8 +1,9 @@
 // RequestQueue holds a connection's unanswered requests, and decides when each write may go to the log.
 //
-// Responses leave in the order of the requests. A read sees the session's earlier writes and none of its later ones, so
-// it runs when the write before it has been applied. A later write may be submitted before then, but the read must then
-// run immediately, even under backpressure. That costs memory, so writes pass only a few reads.
+// Responses are sent in the order of the requests. A read sees the session's earlier writes and none of its later
+// ones, so it runs when the write before it has been applied. A later write may be submitted before that, but the
+// read then cannot be delayed, even under backpressure. Its response costs memory, so a write may be submitted
+// ahead of only a few reads.
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_REQUEST_QUEUE_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_REQUEST_QUEUE_H_
 
@@ -22,7 +23,7 @@ struct QueuedRequest {
   znodes::Error refusal = znodes::Error::kOk;  // If this code is not kOk, the request is answered with it.
   std::string body;
   int64_t received_micros = 0;
-  // A write gets its number when it is first submitted. A sync gets one when it arrives.
+  // Writes and syncs are numbered separately: a write when it is first submitted, and a sync when it arrives.
   int64_t number = 0;
   int64_t batch = 0;  // For a write, this is the sequence number of the batch in which it was last submitted.
 
@@ -38,13 +39,13 @@ class RequestQueue {
   // Returns the memory that the requests take.
   size_t bytes() const { return bytes_; }
   const QueuedRequest& front() const { return requests_.front(); }
-  // Returns true if the first request, or one after it, is a write that has been submitted.
+  // Returns true if the queue contains a write that has been submitted.
   bool has_submitted() const { return submitted_ > 0; }
 
   void Push(QueuedRequest request);
   void Pop();
 
-  // The visitor submits a write, and returns the sequence number of its batch.
+  // This callback submits a write, and returns the sequence number of its batch.
   using Submit = absl::FunctionRef<int64_t(const QueuedRequest& write)>;
   // Numbers and submits the writes that may go to the log now. The syncs numbered up to `last_fresh_sync` are complete.
   void SubmitWrites(int64_t last_fresh_sync, Submit submit);

@@ -207,7 +207,7 @@ void Server::Parts::Shutdown() {
   for (const auto& [id, connection] : connections_) connection->Shutdown();
 }
 
-// ---- Commands that the state applies.
+// ---- Commands that the state machine applies.
 
 bool Server::Parts::OnBatch(const znodes::BatchHeader& header) {
   if (header.owner != context_.batcher.owner()) return false;
@@ -227,8 +227,8 @@ void Server::Parts::OnOpen(znodes::OwnerId owner, const znodes::Open& open, int6
   if (!is_own) return;
   ClientConnection* const connection = Find(open.connection);
   if (epoch != 0) {
-    // If the client has abandoned this attempt, it may be using another member, which keeps answering until its own
-    // lease ends. The session's timeout then starts one lease period later.
+    // If the client has abandoned this connection, it may be using another member, which keeps answering it until
+    // that member's lease ends. In that case, start the session's timeout one lease period later.
     const bool is_abandoned = connection == nullptr || !connection->needs_session();
     const int64_t start = now_micros() + (is_abandoned ? ToMicros(context_.options.lease_millis) : 0);
     sessions_.Set(open.session, {.epoch = epoch,
@@ -257,11 +257,13 @@ void Server::Parts::OnSessionEnded(znodes::SessionId session) {
     if (owned->is_expiring) ++sessions_expired_;
     sessions_.Remove(session);
   }
-  // The next slice of work could pause in the middle of ending another session, so the waiting reads must run now.
+  // Run the waiting reads now, between two transactions. The state machine works in time slices, and the next slice
+  // could stop in the middle of ending another session, which would block the reads again.
   ResumeAfterTransaction();
 }
 
-// The server has missed the snapshot's changes, so it cannot send their events or the responses to their writes.
+// Closes all session connections after a snapshot has been installed. The server has not seen the individual
+// changes in the snapshot, so it can send neither their watch events nor the responses to their writes.
 void Server::Parts::OnStateReplaced() {
   CloseSessionConnections(absl::UnavailableError("this member fell behind, and has installed a snapshot"));
   sessions_.Clear();

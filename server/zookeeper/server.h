@@ -37,7 +37,7 @@ absl::Status CheckOptions(const Options& options);
 
 class Server {
  public:
-  // This callback learns why the server has closed the connection from `address`.
+  // This callback receives the reason why the server has closed the connection from `address`.
   using DropReporter = std::function<void(std::string_view address, const absl::Status& why)>;
 
   // All references must outlive the server. Requires: CheckOptions accepts `options`.
@@ -51,11 +51,11 @@ class Server {
   // Serves a connection that a listener has accepted.
   void Accept(std::unique_ptr<runtime::Connection> connection);
 
-  // The state must report every command that it applies to this observer, for the lifetime of the server.
+  // The znode state machine must report every command that it applies to this observer, while the server exists.
   znodes::Observer& observer();
-  // Must be called when a snapshot has replaced the state. It may be called from within the driver.
+  // Must be called when a snapshot has replaced the state. It may be called from a callback of the Raft driver.
   void OnStateReplaced();
-  // Must be called when the member has learned of a new leader. It may be called from within the driver.
+  // Must be called when the member has learned of a new leader. It may be called from a callback of the Raft driver.
   void OnLeaderChanged();
 
   // Closes new connections at once, and each existing one when it has answered the requests that it has received.

@@ -55,7 +55,7 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenFile(const std::string& path
   return ReadBackup(path, *std::move(input), skip_hash_check, context);
 }
 
-// RestoreBackup removes this database after it has read the source.
+// Opens a temporary database for replaying etcd's WAL. RestoreBackup removes it after reading the backup.
 absl::StatusOr<std::shared_ptr<kvsm::DiskDatabase>> OpenScratchEngine(const RestoreContext& context) {
   kvsm::DiskOptions options;
   options.folder = context.files.PlaceOf(absl::StrCat(kRestoreDirectory, "/keys"));
@@ -73,7 +73,7 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenEtcdDirectory(const std::str
   const std::string path = EtcdDatabasePath(directory);
   auto file = OpenDescriptor(SystemCalls::Kernel(), path, O_RDONLY);
   if (!file.ok()) return file.status();
-  // The input keeps the file open, so the lock lasts until the database and the WAL have been read.
+  // The lock is held until the database and the WAL have been read, because `input` keeps the file open.
   if (flock((*file)->fd(), LOCK_SH | LOCK_NB) != 0) {
     return absl::FailedPreconditionError(absl::StrCat(
         directory, ": an etcd is running there. Stop it first, or restore a backup of it (etcdctl snapshot save)"));
@@ -88,7 +88,7 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenEtcdDirectory(const std::str
                     .read_file = [](const std::string& file) { return ReadWhole(SystemCalls::Kernel(), file); },
                     .scratch = *std::move(scratch),
                     .back_off = [] { std::this_thread::sleep_for(std::chrono::milliseconds(100)); }};
-  // ReplayEtcdWal reports a directory that cannot be listed as a missing WAL.
+  // A listing error is ignored here. It leaves the list empty, which ReplayEtcdWal reports as a missing WAL.
   std::error_code error;
   for (const auto& entry : std::filesystem::directory_iterator(replay.wal_directory, error)) {
     replay.file_names.push_back(entry.path().filename());

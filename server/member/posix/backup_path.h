@@ -15,7 +15,7 @@ namespace lockstep::runtime {
 // Returns an input that reads all of `file` and keeps it open. `path` is used in error messages.
 absl::StatusOr<BboltInput> InputOfFile(std::shared_ptr<const Descriptor> file, const std::string& path);
 
-// Errors: FailedPrecondition with what to do; DataLoss with the place; those of the files.
+// Errors: FailedPrecondition with advice for the operator; DataLoss with the location of the damage; file errors.
 absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenBackup(const std::string& path, bool skip_hash_check,
                                                            const RestoreContext& context);
 

@@ -43,8 +43,8 @@ uint64_t MemoryLimit(const std::string& root) {
 
 void ScaleLimitsToMemory(Settings& settings) {
   constexpr uint64_t kClientBufferBytesDefault = 256 << 20;
-  // A connection can hold about half of this many bytes outside the buffer budget: its allowance, and the state of
-  // HTTP/2 and TLS.
+  // One client connection is allowed per this many bytes of memory. A connection can use about half of that outside
+  // the shared buffer budget: BufferBudget::kAllowanceBytes of buffers, plus its HTTP/2 and TLS state.
   constexpr uint64_t kMemoryPerConnection = 128 << 10;
   const uint64_t memory = MemoryLimit();
   settings.client_connections_max = memory / kMemoryPerConnection;

@@ -21,7 +21,7 @@ absl::StatusOr<std::string> OpenSslCiphers(const std::string& names) {
   for (const absl::string_view part : absl::StrSplit(names, ',', absl::SkipEmpty())) {
     const std::string name(part);
     std::string ours = OPENSSL_cipher_name(name.c_str());
-    // Go's older names for some suites lack the suffix.
+    // Go's older names for some cipher suites lack the "_SHA256" suffix.
     if (ours == "(NONE)") ours = OPENSSL_cipher_name((name + "_SHA256").c_str());
     if (ours == "(NONE)") {
       return absl::InvalidArgumentError(absl::StrCat("--cipher-suites: there is no cipher '", name, "'"));
@@ -79,7 +79,7 @@ struct ClientTls {
   std::shared_ptr<TlsContext> zookeeper;
 };
 
-absl::StatusOr<ClientTls> LoadClientTls(const Settings& settings, const TlsTold& told) {
+absl::StatusOr<ClientTls> LoadClientTls(const Settings& settings, const TlsTold& on_event) {
   if (!settings.client_tls.is_set()) return ClientTls{};
   TlsFiles files = FilesOf(settings.client_tls);
   if (settings.client_tls.automatic) {
@@ -98,13 +98,13 @@ absl::StatusOr<ClientTls> LoadClientTls(const Settings& settings, const TlsTold&
                    .ciphers = *ciphers,
                    .common_names = settings.client_tls.common_names,
                    .hosts = settings.client_tls.hosts};
-  auto required = TlsContext::Load(files, policy, told);
+  auto required = TlsContext::Load(files, policy, on_event);
   if (!required.ok()) return required.status();
   ClientTls tls{.required = *std::move(required)};
   if (!settings.zookeeper.secure_address.empty()) {
     TlsPolicy without_http = policy;
     without_http.speaks_http = false;
-    auto zookeeper = TlsContext::Load(files, without_http, told);
+    auto zookeeper = TlsContext::Load(files, without_http, on_event);
     if (!zookeeper.ok()) return zookeeper.status();
     tls.zookeeper = *std::move(zookeeper);
   }
@@ -114,7 +114,7 @@ absl::StatusOr<ClientTls> LoadClientTls(const Settings& settings, const TlsTold&
     return tls;
   }
   policy.accepts_plain = true;
-  auto optional = TlsContext::Load(files, policy, told);
+  auto optional = TlsContext::Load(files, policy, on_event);
   if (!optional.ok()) return optional.status();
   tls.optional = *std::move(optional);
   return tls;
@@ -189,8 +189,8 @@ absl::StatusOr<ClientNetworks> OpenTcpClientNetworks(EventLoop& loop, const Sett
     }
     networks.secure_zookeeper = std::make_unique<TcpNetwork>(loop, tls->zookeeper, client_options);
   }
-  // Health probes on the metrics port must get through even while clients use all the descriptors that they are
-  // allowed.
+  // The metrics port may use the reserved file descriptors, so that health probes succeed even while clients use
+  // all the descriptors that they are allowed.
   add(settings.listen_metrics, {.keepalive_seconds = 30, .unacknowledged_seconds = 0});
   return networks;
 }

@@ -18,7 +18,7 @@ struct PeerTls {
   TlsFiles files;
   TlsPolicy policy;
 };
-// Returns nothing if members use no TLS. Errors: those of making certificates.
+// Returns nullopt if members use no TLS. Fails if automatic certificates cannot be generated.
 absl::StatusOr<std::optional<PeerTls>> MakePeerTls(const Settings& settings);
 
 // The next two functions implement the network methods of MemberEnvironment. `loop`, `log` and `seldom` outlive the

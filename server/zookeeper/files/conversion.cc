@@ -18,7 +18,7 @@ constexpr int32_t kUnknownSessionTimeoutMillis = 40'000;
 constexpr std::string_view kKnownSchemes[] = {"world", "digest", "ip", "x509"};
 constexpr std::string_view kLimitsSuffix = "/zookeeper_limits";
 
-// Affected counts the nodes that one warning is about.
+// Affected counts the znodes to which one import warning applies.
 struct Affected {
   void Add(std::string_view path) {
     if (count++ == 0) example = path;
@@ -31,8 +31,8 @@ struct Affected {
   std::string example;
 };
 
-// Recomputes the usage of each quota, as ZooKeeper does at startup. Servers update the usage without logging
-// transactions.
+// Recomputes the usage of each quota, as ZooKeeper does at startup. The stored usage may be stale, because
+// ZooKeeper updates it without logging a transaction.
 Affected RecountQuotas(DataTree::Nodes& nodes) {
   Affected limited;
   const std::string root = absl::StrCat(kQuotaPath, "/");
@@ -62,8 +62,9 @@ void ClearConfig(Node& config) {
   config.stat = {.cversion = config.stat.cversion, .aversion = config.stat.aversion, .pzxid = config.stat.pzxid};
 }
 
-// The files do not say whether extended types were enabled. If they were not, a server with id 255 may have issued
-// session ids that look like TTLs, so a known session takes precedence.
+// Derives the znode's kind from its ephemeralOwner. The files do not say whether ZooKeeper's extended types (TTL
+// nodes) were enabled. If they were not, a server with id 255 may have issued session ids that look like TTLs. An
+// owner that matches a known session is therefore treated as a session.
 void DecodeOwner(const DataTree::Sessions& sessions, znodes::NodeRow& row) {
   const int64_t owner = std::exchange(row.stat.ephemeral_owner, 0);
   const int64_t mark = owner & ~kTtlMillisMax;
@@ -82,7 +83,8 @@ void DecodeOwner(const DataTree::Sessions& sessions, znodes::NodeRow& row) {
 }
 
 absl::StatusOr<znodes::Zxid> NextEpochStart(const Recovered& recovered) {
-  // A server that has elected a leader may name a snapshot after the new epoch's start, although nothing was written.
+  // The last zxid can have a counter of 0, because ZooKeeper may name a snapshot after the start of a new epoch.
+  // Nothing was written in such an epoch, so it need not be skipped.
   const znodes::Zxid last = recovered.last_zxid;
   const int64_t epoch = std::max({int64_t{1}, recovered.current_epoch, EpochOf(last) + (CounterOf(last) != 0 ? 1 : 0)});
   if (epoch >= std::numeric_limits<int32_t>::max()) {

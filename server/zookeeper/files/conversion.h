@@ -1,4 +1,4 @@
-// Converts a recovered ZooKeeper server to the rows of a znodes::State.
+// Converts the recovered state of a ZooKeeper server to the key-value rows in which a znodes::State is stored.
 //
 // The rows depend only on the transactions that the server has applied and on its epoch. Servers of one ensemble
 // therefore yield the same rows, whenever they took their snapshots.

@@ -104,8 +104,8 @@ void DataTree::Create(const Change& change, const Transaction& transaction) {
                           .pzxid = zxid};
   const SharedAcl acl = Share(change.acl);
   if (!AddNode(change.path, {std::optional<std::string>(change.data), acl, stat})) {
-    // If the fuzzy snapshot already has the node, the parent's counters include it too, but the node's ACL may be
-    // missing.
+    // The fuzzy snapshot already contains the node, and the parent's counters include it. Only the ACL is set here,
+    // because the snapshot may lack it.
     return Modify(change.path, [&acl](Node& node) { node.acl = acl; });
   }
   Modify(ParentOf(change.path), [&](Node& parent) {
@@ -117,12 +117,13 @@ void DataTree::Create(const Change& change, const Transaction& transaction) {
 }
 
 void DataTree::Delete(std::string_view path, znodes::Zxid zxid) {
-  // The snapshot may have the parent from before the deletion, and yet lack the node.
+  // Update the parent even if the node is missing: a fuzzy snapshot may have saved the parent before the deletion.
   Modify(ParentOf(path), [zxid](Node& parent) { parent.stat.pzxid = std::max(parent.stat.pzxid, zxid); });
   const auto found = nodes_.find(path);
   if (found == nodes_.end()) return;
   Erase(found);
-  // A node has descendants here only if the snapshot has a later node of that name. They will be created again.
+  // The deleted node has descendants only if the fuzzy snapshot captured a later node with the same path. Remove
+  // them; later transactions will create them again.
   const std::string prefix = std::string(path) + "/";
   for (auto node = nodes_.lower_bound(prefix); node != nodes_.end() && node->first.starts_with(prefix);) {
     node = Erase(node);

@@ -33,7 +33,8 @@ struct Node {
   // The pointer is null if a snapshot refers to an ACL that it does not define, because the ACL came into use while the
   // snapshot was written.
   SharedAcl acl;
-  // The cversion counts only creations. The ephemeral_owner also encodes containers and TTLs. The sizes are unused.
+  // As in ZooKeeper's files, cversion counts only child creations, and ephemeral_owner also encodes containers and
+  // TTLs. The data length and the number of children are unused.
   znodes::Stat stat;
 };
 

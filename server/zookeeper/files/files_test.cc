@@ -289,8 +289,8 @@ TEST(RealFiles, NoTruncationOrFlippedBitChangesASnapshotUnnoticed) {
       ASSERT_TRUE(check(bytes)) << suffix << " flipped at " << offset;
       bytes[offset] ^= static_cast<char>(1 << (offset % 8));
     }
-    // Of the damaged plain files, only the one that is cut just before its digest section is valid. Compressed files
-    // are not counted, because some of their bits have no meaning.
+    // Of the damaged uncompressed snapshots, only the one truncated just before its digest section is valid. The count
+    // is not checked for compressed files, because a flip of an unused bit leaves them valid.
     if (suffix.empty()) {
       EXPECT_EQ(accepted, 1);
     }

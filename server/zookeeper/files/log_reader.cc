@@ -100,7 +100,7 @@ absl::StatusOr<LogEnd> ReadLog(const std::string& path, FileInput input,
   Stream stream = Stream::Plain(std::move(input));
   uint64_t offset = 0;
   auto end = ReadRecords(stream, offset, visit);
-  // A failed read looks like the end of the file.
+  // Check for a read error first, because ReadRecords cannot distinguish one from the end of the file.
   if (!stream.status().ok()) return stream.status();
   if (end.ok()) return end;
   return absl::Status(end.status().code(), absl::StrCat(path, ", offset ", offset, ": ", end.status().message()));

@@ -144,7 +144,7 @@ class Recovery {
     while (first + 1 < log.logs.size() && log.logs[first + 1].zxid - 1 <= snapshot_zxid_) ++first;
     for (const NumberedFile& file : std::span(log.logs).subspan(first)) {
       const std::string path = log.PathOf(file.name);
-      // Even an empty file proves that the transactions before its zxid existed.
+      // Even an empty log file proves that all transactions before the zxid in its name existed.
       if (absl::Status status = CheckNoGapBefore(file.zxid); !status.ok()) {
         return Explain(absl::StrCat(path, ": ", status.message()));
       }
@@ -167,7 +167,8 @@ class Recovery {
   absl::StatusOr<Recovered> Finish() && {
     const Zxid last = result_.last_zxid;
     for (const DamagedSnapshot& snapshot : damaged_) {
-      // A snapshot from the start of an epoch has a zxid that belongs to no transaction.
+      // A damaged snapshot can be ignored if the log covers its zxid. A zxid with a counter of 0 marks the start of an
+      // epoch and belongs to no transaction, so any later transaction covers it.
       const bool is_covered = snapshot.zxid == snapshot_zxid_ ||
                               (CounterOf(snapshot.zxid) == 0 ? last > snapshot.zxid : WasReplayed(snapshot.zxid));
       if (!is_covered) {
@@ -245,8 +246,8 @@ class Recovery {
       return absl::DataLossError(absl::StrCat("transaction ", Hex(zxid), " is out of order after ", Hex(previous)));
     }
     if (absl::Status status = CheckNoGapBefore(zxid); !status.ok()) {
-      // ZooKeeper uses up a zxid without logging it if a multi has a null path. A later digest can show that a gap
-      // between two records of a file is of that kind.
+      // A gap within a log file may be harmless, because ZooKeeper skips a zxid if a multi has a null path. Such a gap
+      // is recorded here, and accepted if a later digest matches.
       if (is_first_in_file) return status;
       ++gaps_in_files_;
       if (!unexplained_gap_.has_value()) unexplained_gap_ = absl::StrCat(path, ": ", status.message());
@@ -258,9 +259,9 @@ class Recovery {
     return CheckDigest(transaction);
   }
 
-  // Zxids do not reveal that the end of the previous epoch is missing, but a digest that stops matching at the start of
-  // an epoch does. Other mismatches are not errors: they are normal while the tree is fuzzy, and even later ZooKeeper
-  // only logs them.
+  // Compares the transaction's digest with the tree's. A digest that stops matching at the start of an epoch is an
+  // error: the end of the previous epoch is missing, which the zxids alone cannot show. Other mismatches are not
+  // errors. They are normal during the replay over a fuzzy snapshot, and even after that ZooKeeper only logs them.
   absl::Status CheckDigest(const Transaction& transaction) {
     if (!transaction.digest.has_value()) {
       if (!transaction.changes.empty() || transaction.closes_session) matches_digest_ = false;
@@ -292,7 +293,7 @@ class Recovery {
   uint64_t gaps_in_files_ = 0;
   std::optional<std::string> unexplained_gap_;  // Describes the first gap in the zxids after the last matching digest.
   bool matches_digest_ = false;
-  std::optional<Zxid> epoch_start_;  // The zxid is set from the start of an epoch until the next digest.
+  std::optional<Zxid> epoch_start_;  // Holds a new epoch's first zxid until the next digest is checked.
   std::optional<Zxid> mismatch_since_;
 };
 

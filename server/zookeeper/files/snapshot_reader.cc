@@ -48,7 +48,8 @@ class SnapshotParser {
   }
 
  private:
-  // A compressed stream that is damaged ends early, so its own error takes precedence.
+  // Records the first error. An error of the stream takes precedence over `why`, because damaged compressed data
+  // looks like a truncated file to the parser.
   void Fail(const std::string& why) {
     if (!status_.ok()) return;
     status_ = stream_.status().ok() ? absl::DataLossError(why) : stream_.status();
@@ -100,7 +101,7 @@ class SnapshotParser {
     if (status_.ok()) acls_[number] = snapshot_.tree.Share(znodes::JuteReader(encoded).Acls());
   }
 
-  // The path of the root is empty, because "/" ends the list.
+  // A snapshot stores the root's path as an empty string, because the path "/" marks the end of the node list.
   void ParseNode(const std::string& stored_path) {
     const std::string path = stored_path.empty() ? "/" : stored_path;
     if (!IsWellFormedPath(path)) Fail("a path is malformed");
@@ -117,7 +118,7 @@ class SnapshotParser {
                  .ephemeral_owner = in.Long(),
                  .pzxid = in.Long()};
     if (path == "/" && node.stat.ephemeral_owner != 0) Fail("the root node has an owner");
-    // Each server sets the mzxid of its configuration node without a transaction.
+    // Ignore the zxids of /zookeeper/config, because each server sets that node's mzxid without a transaction.
     if (path != kConfigPath) Mention(std::max({node.stat.czxid, node.stat.mzxid, node.stat.pzxid}));
     if (status_.ok() && !snapshot_.tree.AddNode(path, std::move(node))) Fail("a node is repeated or has no parent");
   }
@@ -129,7 +130,7 @@ class SnapshotParser {
     if (in.Long() != checksum || in.String() != "/") Fail("the checksum is wrong");
   }
 
-  // Returns the fields of the sealed section of `size` bytes at the front of `rest`, and removes that section.
+  // Removes a checksummed section of `size` bytes from the front of `rest`, and returns a reader for its fields.
   znodes::JuteReader TakeSection(std::string_view& rest, size_t size) {
     const std::string_view fields = rest.substr(0, size - kSealBytes);
     const std::string_view seal = rest.substr(fields.size(), kSealBytes);
@@ -141,7 +142,7 @@ class SnapshotParser {
     return znodes::JuteReader(fields);
   }
 
-  // The sections have no tags, and each can be disabled, so only their sizes tell them apart.
+  // The optional sections have no tags, and each can be disabled, so they are identified by their sizes.
   void ParseOptionalSections() {
     if (!status_.ok()) return;
     field_offset_ = stream_.offset();

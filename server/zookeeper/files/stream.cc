@@ -14,7 +14,7 @@ namespace lockstep::zookeeper::files {
 class Stream::Source {
  public:
   virtual ~Source() = default;
-  // Appends the next piece to `out`. Returns false at the end of the file.
+  // Appends the next block of decoded bytes to `out`. Returns false at the end of the file.
   virtual absl::StatusOr<bool> Append(std::string& out) = 0;
 };
 

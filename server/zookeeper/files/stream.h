@@ -33,7 +33,7 @@ class Stream {
   ~Stream();
 
   // Returns the next `count` bytes, which are valid until the next call. Returns fewer at the end of the file, and
-  // after an error. Memory grows only with the bytes that exist, so `count` may come from the file.
+  // after an error. Memory is allocated only for bytes actually read, so `count` may be an untrusted length.
   std::string_view Take(size_t count);
 
   // Returns the number of bytes that have been taken.
@@ -45,7 +45,7 @@ class Stream {
  private:
   Stream(std::unique_ptr<Source> source, bool is_compressed);
 
-  std::unique_ptr<Source> source_;  // The source is null once its last piece has been read.
+  std::unique_ptr<Source> source_;  // The source is null once it has been read to its end.
   const bool is_compressed_;
   std::string buffer_;
   size_t taken_ = 0;  // This many bytes at the front of the buffer have been taken.

@@ -11,7 +11,7 @@ namespace {
 using znodes::JuteReader;
 using znodes::OpCode;
 
-// These types occur only in the log.
+// These operation types occur only in the transaction log, and not in the client protocol.
 constexpr auto kCreateSession = static_cast<OpCode>(-10);
 constexpr auto kDeleteContainer = static_cast<OpCode>(20);
 
@@ -70,14 +70,15 @@ absl::Status DecodeMulti(JuteReader& in, Transaction& transaction) {
     if (!step.ok() || !step.rest().empty()) in.Fail();
     has_failed |= type == OpCode::kError;
   }
-  // The steps before the one that failed are logged as if they had succeeded.
+  // A failed multi has no effect, although ZooKeeper logs the steps before the failed one as if they had succeeded.
   if (has_failed) transaction.changes.clear();
   return absl::OkStatus();
 }
 
 void DecodeCloseSession(JuteReader& in, Transaction& transaction) {
   transaction.closes_session = true;
-  // The list of the session's nodes is optional. A digest cannot be mistaken for it, because two paths need more space.
+  // The list of the session's ephemeral nodes is optional, so a digest may come next. A digest starts with its
+  // version, 2, but cannot be mistaken for a list of two paths, which would be longer.
   const bool is_digest = in.rest().size() == kDigestBytes && JuteReader(in.rest()).Int() == kDigestVersion;
   if (in.rest().empty() || is_digest) return;
   for (const std::string_view path : in.Strings()) {

@@ -70,7 +70,7 @@ class TestServer final : private Replica {
 
   // Lets time pass. Unless `is_cut_off` is set, it commits the submitted batches and answers AwaitFresh.
   void Run(int64_t millis = 1);
-  // Applies a batch to the state, and runs the server's tasks between the slices.
+  // Applies a batch to the state in time slices, and runs the server's tasks between the slices.
   void Apply(std::string_view batch);
 
   runtime::MemoryClock clock;

@@ -100,7 +100,7 @@ class Disk {
     JuteWriter out(snapshot_);
     out.Int(static_cast<int32_t>(state_.sessions.size()));
     for (const auto& [id, timeout] : state_.sessions) out.Long(id).Int(timeout);
-    // The nodes are written later, and may then refer to an ACL that is not in use yet.
+    // As in ZooKeeper, the ACL table is written before the nodes, so a node may refer to an ACL that the table lacks.
     std::set<int64_t> acls;
     for (const auto& [path, node] : state_.nodes) acls.insert(node.acl);
     acls.erase(-1);
@@ -131,7 +131,7 @@ class Disk {
     ContinueSnapshot(UINT64_MAX);
   }
 
-  // The server is killed, perhaps while it writes a record that nobody has acknowledged.
+  // Simulates killing the server, possibly in the middle of writing an unacknowledged log record.
   void Kill() {
     if (is_taking_snapshot()) files_.contents.try_emplace(snapshot_path_, std::exchange(snapshot_, ""));
     snapshot_.clear();
@@ -234,7 +234,7 @@ class Leader {
     }
   }
 
-  // The snapshots advance between any two changes, even those of one transaction.
+  // Lets the snapshots in progress write more nodes. This happens between any two changes, even within a transaction.
   void ContinueSnapshots() {
     for (Disk& disk : disks_) disk.ContinueSnapshot(below_(3));
   }
@@ -261,7 +261,8 @@ class Leader {
   }
 
   Step CloseSession() {
-    // Without the list of paths, ZooKeeper itself may recover a wrong pzxid from a fuzzy snapshot.
+    // During a snapshot, the transaction always lists the session's ephemeral nodes. Without that list, ZooKeeper
+    // itself may recover a wrong pzxid from a fuzzy snapshot.
     const bool lists_paths = std::ranges::any_of(disks_, &Disk::is_taking_snapshot) || below_(2) == 0;
     state_.sessions.erase(session_);
     std::vector<std::string> paths;

@@ -1,8 +1,8 @@
 // Generates a random history of a ZooKeeper ensemble, and writes the files that each of its servers has after it was
 // killed.
 //
-// All servers have logged the same transactions. They differ in when they took snapshots, in how many changes overtook
-// each snapshot, in compression, in what they purged, and in what they were writing when they were killed.
+// All servers have logged the same transactions. They differ in when they took snapshots, in how many changes
+// happened during each snapshot, in compression, in what they purged, and in what they were writing when killed.
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_FILES_TESTING_ENSEMBLE_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_FILES_TESTING_ENSEMBLE_H_
 

@@ -1,4 +1,4 @@
-// Writes the pieces of ZooKeeper's files, for tests and the simulator. It shares no code with the readers.
+// Encodes the parts of ZooKeeper's files, for tests and the simulator. It shares no code with the readers.
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_FILES_TESTING_FILE_WRITER_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_FILES_TESTING_FILE_WRITER_H_
 
@@ -23,7 +23,7 @@ std::string LogRecord(std::string_view transaction);
 void AppendSnapshotNode(std::string& snapshot, std::string_view path, std::optional<std::string_view> data,
                         int64_t acl_number, const znodes::Stat& stat);
 void AppendSeal(std::string& snapshot);
-// Returns the share of a node in the digest of its tree.
+// Returns the digest of one node. The digest of a tree is the sum over its nodes.
 uint64_t NodeDigest(std::string_view path, std::string_view data, const znodes::Stat& stat);
 
 std::string CompressWithGzip(std::string_view bytes);
