@@ -8,8 +8,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// A reply's body may hold a million keys, which protobuf would copy in one step. The body is the last field, so it is
-// instead appended after the other fields, and split off again, without a copy.
+// A reply's body may hold a million keys, and protobuf would copy all of it in one blocking step. To avoid the
+// copy, the sender encodes the other fields first and appends the body, and the receiver splits the body off.
 constexpr uint64_t kWireTypeMask = 7, kWireTypeVarint = 0, kWireTypeBytes = 2;
 constexpr uint64_t kReplyTag = proto::PeerMessage::kReplyFieldNumber << 3 | kWireTypeBytes;
 constexpr uint64_t kBodyTag = proto::PeerReply::kBodyFieldNumber << 3 | kWireTypeBytes;
@@ -51,17 +51,17 @@ void PeerCalls::Attach(SideChannel& channel, uint64_t start) {
   start_ = start;
 }
 
-void PeerCalls::Ask(NodeId leader, uint64_t id, const LeaderRequest& request) {
+void PeerCalls::SendRequest(NodeId leader, uint64_t id, const LeaderRequest& request) {
   proto::PeerMessage message;
-  auto& asked = *message.mutable_request();
-  asked.set_id(id);
-  asked.set_start(start_);
-  if (request.method.empty()) asked.set_command_kind(request.kind);
-  asked.set_method(request.method);
-  asked.set_body(request.body);
-  asked.set_user(request.user);
-  asked.set_user_since(request.user_since);
-  asked.set_reply_bytes_max(request.reply_bytes_max);
+  auto& encoded = *message.mutable_request();
+  encoded.set_id(id);
+  encoded.set_start(start_);
+  if (request.method.empty()) encoded.set_command_kind(request.kind);
+  encoded.set_method(request.method);
+  encoded.set_body(request.body);
+  encoded.set_user(request.user);
+  encoded.set_user_since(request.user_since);
+  encoded.set_reply_bytes_max(request.reply_bytes_max);
   pieces_.Send(leader, message.SerializeAsString());
 }
 
@@ -83,7 +83,7 @@ void PeerCalls::Reply(const Source& source, const LeaderReply& reply) {
 void PeerCalls::TakeReply(NodeId source, const proto::PeerReply& reply, SharedBytes body) {
   if (reply.start() != start_) return;
   const RpcStatus status{static_cast<RpcCode>(reply.code()), reply.text()};
-  callbacks_.answered(source, reply.id(), {reply.not_leader(), status, std::move(body)});
+  callbacks_.on_reply(source, reply.id(), {reply.not_leader(), status, std::move(body)});
 }
 
 void PeerCalls::Receive(NodeId source, std::string_view bytes) {
@@ -101,13 +101,13 @@ void PeerCalls::Receive(NodeId source, std::string_view bytes) {
     return TakeReply(source, reply, SharedBytes(std::move(*reply.mutable_body())));
   }
   auto& request = *message.mutable_request();
-  callbacks_.asked({.kind = request.command_kind(),
-                    .method = std::move(*request.mutable_method()),
-                    .body = std::move(*request.mutable_body()),
-                    .user = std::move(*request.mutable_user()),
-                    .user_since = request.user_since(),
-                    .reply_bytes_max = request.reply_bytes_max()},
-                   {source, request.id(), request.start()});
+  callbacks_.on_request({.kind = request.command_kind(),
+                         .method = std::move(*request.mutable_method()),
+                         .body = std::move(*request.mutable_body()),
+                         .user = std::move(*request.mutable_user()),
+                         .user_since = request.user_since(),
+                         .reply_bytes_max = request.reply_bytes_max()},
+                        {source, request.id(), request.start()});
 }
 
 }  // namespace lockstep::runtime

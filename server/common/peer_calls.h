@@ -1,4 +1,4 @@
-// PeerCalls carries forwarded requests to the leader, and its replies back, over the side channel.
+// PeerCalls carries forwarded requests to the leader, and its replies back, outside the Raft log (side_channel.h).
 #ifndef LOCKSTEP_SERVER_COMMON_PEER_CALLS_H_
 #define LOCKSTEP_SERVER_COMMON_PEER_CALLS_H_
 
@@ -15,13 +15,13 @@
 
 namespace lockstep::runtime {
 
-// A LeaderRequest is a command for the log or, if `method` is not empty, a call of that method.
+// A LeaderRequest is either a command to append to the Raft log or, if `method` is not empty, an RPC for the leader.
 struct LeaderRequest {
   uint32_t kind = 0;  // The client protocol defines the kinds of commands.
   std::string method;
   std::string body;
-  // `user` is the authenticated caller of a method, and `user_since` is the auth revision of that user's login. A
-  // command carries both in its body instead.
+  // For an RPC, `user` is the authenticated caller, and `user_since` is the auth revision of that user's login. For a
+  // command, both values are encoded in `body` instead.
   std::string user = {};
   uint64_t user_since = 0;
   // Limits the size of the reply body that the requesting node accepts; 0 means unspecified.
@@ -44,11 +44,11 @@ class PeerCalls {
   };
   struct Callbacks {
     // Called for a request from another node. The handler must call Reply once.
-    std::function<void(const LeaderRequest& request, const Source& source)> asked;
+    std::function<void(const LeaderRequest& request, const Source& source)> on_request;
     // Called when node `source` replies to request `id`. A reply may be late or duplicated.
-    std::function<void(NodeId source, uint64_t id, const LeaderReply& reply)> answered;
+    std::function<void(NodeId source, uint64_t id, const LeaderReply& reply)> on_reply;
   };
-  // A long message that arrives only in part is discarded after `timeout_micros`.
+  // Long messages are sent in chunks. A message whose chunks do not all arrive is discarded after `timeout_micros`.
   PeerCalls(Clock& clock, Scheduler& scheduler, int64_t timeout_micros, Callbacks callbacks,
             Pieces::Limits limits = {Pieces::kPieceBytes, Pieces::kUnfinishedBytesMax})
       : pieces_(clock, scheduler, timeout_micros, limits), callbacks_(std::move(callbacks)) {}
@@ -57,7 +57,7 @@ class PeerCalls {
   // replies to earlier runs are ignored.
   void Attach(SideChannel& channel, uint64_t start);
   // Sends a request to `leader`. Requires: `id` has not been used since Attach.
-  void Ask(NodeId leader, uint64_t id, const LeaderRequest& request);
+  void SendRequest(NodeId leader, uint64_t id, const LeaderRequest& request);
   void Reply(const Source& source, const LeaderReply& reply);
   void Receive(NodeId source, std::string_view bytes);
 

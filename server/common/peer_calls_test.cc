@@ -22,7 +22,7 @@ class PeerCallsTest : public testing::Test, public SideChannel {
   }
   void Send(NodeId /*peer*/, std::string bytes) override { sent.push_back(std::move(bytes)); }
   void Reply() { calls.Reply({kPeer, 9, kStart}, {.status = {RpcCode::kOk, "words"}, .body = SharedBytes(body)}); }
-  // Returns the same reply as protobuf encodes it, which is what earlier releases sent.
+  // Returns the test's reply in protobuf's own encoding, which is what earlier releases sent.
   std::string Encoded() const {
     proto::PeerMessage message;
     message.mutable_reply()->set_id(9);
@@ -41,7 +41,7 @@ class PeerCallsTest : public testing::Test, public SideChannel {
   std::string body;
   std::vector<std::string> sent;
   std::vector<LeaderReply> answers;
-  PeerCalls calls{clock, clock, 1'000'000, {.answered = [this](NodeId, uint64_t id, const LeaderReply& reply) {
+  PeerCalls calls{clock, clock, 1'000'000, {.on_reply = [this](NodeId, uint64_t id, const LeaderReply& reply) {
                     EXPECT_EQ(id, 9U);
                     answers.push_back(reply);
                   }}};
@@ -74,7 +74,7 @@ TEST_F(PeerCallsTest, ReassemblesReorderedAndDuplicatedPieces) {
 TEST_F(PeerCallsTest, ALaterReleaseMayAddFieldsBehindTheBody) {
   Pieces other(clock, clock, 0);
   other.Attach(*this, 1);
-  other.Send(kPeer, Encoded() + "\x78\x01");  // Field 15 is 1.
+  other.Send(kPeer, Encoded() + "\x78\x01");  // The suffix encodes an unknown field 15 with the value 1.
   clock.Advance(0);
   for (const std::string& piece : sent) calls.Receive(kPeer, piece);
   ExpectAnswered();

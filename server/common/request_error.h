@@ -13,7 +13,7 @@ namespace lockstep::runtime {
 
 enum class RequestError : uint8_t {
   kTimeout,          // The outcome is unknown.
-  kLeaderFailed,     // The outcome is unknown, because the leader that had the request is gone.
+  kLeaderFailed,     // The request was forwarded to a leader that has been replaced, so the outcome is unknown.
   kLeaderChanged,    // The leader stepped down while it had the request.
   kNoLeader,         // No leader accepted the request before its deadline, so it had no effect.
   kTooManyRequests,  // The node refused the request because its queue is full.
@@ -24,7 +24,7 @@ enum class RequestError : uint8_t {
 // Converts an error to the status that the clients of one protocol expect.
 using RequestErrorStatus = RpcStatus (*)(RequestError);
 
-// Classifies an answer whose status is not OK.
+// Returns the RequestError for a proposal or a read that the node has completed with an error status.
 RequestError ErrorOf(const Answer& answer);
 // Classifies the status with which the node refused to accept a request.
 RequestError ErrorOf(const absl::Status& refused);

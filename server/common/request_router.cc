@@ -16,12 +16,12 @@ RequestRouter::RequestRouter(Clock& clock, Scheduler& scheduler, Protocol& proto
       scheduler_(scheduler),
       protocol_(protocol),
       options_(options),
-      peers_(
-          clock, scheduler, options.timeout_micros,
-          {.asked = [this](const LeaderRequest& request, const PeerCalls::Source& source) { Serve(request, source); },
-           .answered = [this](NodeId source, uint64_t id,
-                              const LeaderReply& reply) { OnPeerAnswered(source, id, reply); }},
-          options.limits),
+      peers_(clock, scheduler, options.timeout_micros,
+             {.on_request = [this](const LeaderRequest& request,
+                                   const PeerCalls::Source& source) { Serve(request, source); },
+              .on_reply = [this](NodeId source, uint64_t id,
+                                 const LeaderReply& reply) { OnPeerAnswered(source, id, reply); }},
+             options.limits),
       timeout_(scheduler),
       retry_(scheduler) {}
 
@@ -46,7 +46,7 @@ void RequestRouter::Try(uint64_t id) {
     const NodeId leader = consensus_->state().leader;
     if (leader == kNoNode) return Wait(id, open);
     open.sent_to = leader;
-    return peers_.Ask(leader, id, request);
+    return peers_.SendRequest(leader, id, request);
   }
   // The method runs in a later task, because Route must never call `done` before it returns.
   if (!request.method.empty()) {
@@ -57,15 +57,15 @@ void RequestRouter::Try(uint64_t id) {
     });
     return;
   }
-  const auto asked = Propose(request, [this, id](Answer answer) { OnAnswer(id, std::move(answer)); });
-  if (asked.ok()) return;
-  scheduler_.RunAfter(0, [this, id, error = ErrorOf(asked.status())] { Fail(id, error); });
+  const auto proposed = Propose(request, [this, id](Answer answer) { OnAnswer(id, std::move(answer)); });
+  if (proposed.ok()) return;
+  scheduler_.RunAfter(0, [this, id, error = ErrorOf(proposed.status())] { Fail(id, error); });
 }
 
 absl::StatusOr<RequestId> RequestRouter::Propose(const LeaderRequest& request, AnswerDone done) {
-  auto asked = consensus_->Propose(protocol_.EncodeCommand(request), std::move(done));
-  if (asked.ok() && proposals_++ == 0) first_proposal_term_ = consensus_->state().current_term;
-  return asked;
+  auto proposed = consensus_->Propose(protocol_.EncodeCommand(request), std::move(done));
+  if (proposed.ok() && proposals_++ == 0) first_proposal_term_ = consensus_->state().current_term;
+  return proposed;
 }
 
 void RequestRouter::OnAnswer(uint64_t id, Answer answer) {
@@ -141,7 +141,7 @@ void RequestRouter::OnTimeout() {
 void RequestRouter::OnRoleChanged(const State& state) {
   if (state.leader == kNoNode) return;
   if (state.leader != leader_) {
-    // The former leader may have executed its requests, and will not report the outcome.
+    // Fail the requests that were forwarded to a former leader. It may have executed them, but will not reply.
     std::vector<uint64_t> lost;
     for (const auto& [id, open] : open_) {
       if (open.sent_to != kNoNode && open.sent_to != state.leader) lost.push_back(id);
@@ -173,8 +173,8 @@ void RequestRouter::Serve(const LeaderRequest& request, const PeerCalls::Source&
     });
   }
   if (const auto refusal = protocol_.RefuseForwarded(request.kind)) return peers_.Reply(source, *refusal);
-  const auto asked = Propose(request, [this, source, kind = request.kind,
-                                       bytes_max = request.reply_bytes_max](Answer answer) {
+  const auto proposed = Propose(request, [this, source, kind = request.kind,
+                                          bytes_max = request.reply_bytes_max](Answer answer) {
     --proposals_;
     if (answer.status.ok()) {
       return peers_.Reply(
@@ -182,7 +182,7 @@ void RequestRouter::Serve(const LeaderRequest& request, const PeerCalls::Source&
     }
     peers_.Reply(source, {.not_leader = MayRetry(answer), .status = options_.status_of(ErrorOf(answer)), .body = {}});
   });
-  if (!asked.ok()) peers_.Reply(source, {.status = options_.status_of(ErrorOf(asked.status())), .body = {}});
+  if (!proposed.ok()) peers_.Reply(source, {.status = options_.status_of(ErrorOf(proposed.status())), .body = {}});
 }
 
 }  // namespace lockstep::runtime

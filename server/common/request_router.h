@@ -31,7 +31,7 @@ class RequestRouter {
  public:
   // `response` is valid during the call.
   using CallDone = std::function<void(const RpcStatus& status, std::string_view response)>;
-  // Runs the method that `request` names on this node, which leads.
+  // Runs the RPC method that `request` names on this node. The router uses it if this node is the leader.
   using LocalCall = std::function<void(const LeaderRequest& request, CallDone done)>;
   using Done = std::function<void(const RpcStatus& status, const SharedBytes& reply)>;
 
@@ -43,10 +43,10 @@ class RequestRouter {
     virtual ~Protocol() = default;
     // Returns the log entry for a command. It is called on the leader, once for each attempt.
     virtual SharedBytes EncodeCommand(const LeaderRequest& request) = 0;
-    // Returns what to pass on for the reply to a command of `kind`: the reply, or an error if it is over budget.
-    // `bytes_max` is the request's reply_bytes_max.
+    // Checks the reply to a command of `kind` against the memory limit for replies. Returns the reply if it fits,
+    // and otherwise an error to send instead. `bytes_max` is the request's reply_bytes_max.
     virtual LeaderReply AdmitReply(uint32_t kind, SharedBytes reply, ReplyRoute route, uint64_t bytes_max) = 0;
-    // Returns a reply if the leader must not propose a forwarded command of `kind`.
+    // Returns an error reply if the leader must reject a forwarded command of `kind`, and nullopt otherwise.
     virtual std::optional<LeaderReply> RefuseForwarded(uint32_t kind) = 0;
     // Runs a method that another node has forwarded.
     virtual void CallForwarded(const LeaderRequest& request, CallDone done) = 0;
@@ -62,7 +62,8 @@ class RequestRouter {
   // The clock, the scheduler and the protocol must outlive the router.
   RequestRouter(Clock& clock, Scheduler& scheduler, Protocol& protocol, const Options& options);
 
-  // Connects the router to its node. Requests wait until then. `start` is drawn anew at each start of the process.
+  // Connects the router to its node. Requests are queued until then. `start` is a random number that identifies
+  // this run of the process.
   void Attach(Consensus& consensus, SideChannel& channel, uint64_t start);
 
   // Proposes a command, or calls a method on the leader: through `local` if this node leads. `done` is called exactly
@@ -73,20 +74,20 @@ class RequestRouter {
   void OnRoleChanged(const State& state);
   void ReceiveFromPeer(NodeId source, std::string_view bytes) { peers_.Receive(source, bytes); }
 
-  // Returns false if nobody can await this node's reply to a log entry of `term`. Only the node that proposed an entry
-  // answers it, so this is false on followers and while a restarted node replays its log.
+  // Returns false if no client can be waiting for this node's reply to a log entry of `term`. Only the node that
+  // proposed an entry replies to it, so the result is false on followers and while a restarted node replays its log.
   bool MayAwait(Term term) const { return proposals_ > 0 && term >= first_proposal_term_; }
 
   size_t open() const { return open_.size(); }
   uint64_t failed() const { return failed_; }
 
  private:
-  // An unfinished request is in exactly one place: with this node, with a peer, or waiting for a leader.
+  // Open is an unfinished request. It is either running on this node, forwarded to a peer, or waiting for a leader.
   struct Open {
     LeaderRequest request;
     LocalCall local;
     Done done;
-    NodeId sent_to;  // This is kNoNode unless a peer has the request.
+    NodeId sent_to;  // Names the peer that the request was forwarded to, or is kNoNode.
     bool waits = false;
   };
 

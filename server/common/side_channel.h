@@ -17,7 +17,7 @@ class SideChannel {
   virtual void Send(NodeId peer, std::string bytes) = 0;
   // Returns the newest cluster version that a connected peer supports, and nothing if the peer is not connected.
   virtual std::optional<uint32_t> VersionOf(NodeId /*peer*/) const { return std::nullopt; }
-  // Cuts all traffic, Raft's included, with peers that do not support `version`.
+  // Blocks all traffic, including Raft messages, to and from peers that do not support cluster version `version`.
   virtual void RequireVersion(uint32_t /*version*/) {}
 };
 

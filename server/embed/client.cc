@@ -29,7 +29,7 @@ size_t BytesOf(const Transaction& txn) {
   return bytes;
 }
 
-// Runs `operation(caller, arguments..., deadline, done)` on the loop.
+// Runs `operation(caller, arguments..., deadline, done)` on the client's event loop.
 template <typename T, typename Operation, typename... Arguments>
 Future<T> Dispatch(internal::Dispatcher& dispatcher, Timeout timeout, size_t bytes, Operation operation,
                    Arguments... arguments) {
@@ -149,7 +149,7 @@ Future<LockHandle> Client::CampaignAsync(std::string name, std::string value, Lo
   const size_t bytes = name.size() + value.size();
   const auto state = std::make_shared<internal::LockState>(dispatcher_);
   internal::LockRequest request{std::move(name), std::move(value), options.ttl.count(), options.wait};
-  // Without `wait`, the call does not queue for the lock, so it keeps the default timeout.
+  // A call that waits for the lock has no timeout by default. Other calls keep the client's default timeout.
   if (options.wait && !timeout.has_value()) timeout = kNoTimeout;
   return dispatcher_->Call<LockHandle>(
       timeout, {bytes},

@@ -1,11 +1,11 @@
 // Client is the typed API of the key-value store. Server::client() returns one that calls a member in this process, and
 // Client::Connect one that calls a cluster of Lockstep or etcd members over the network.
 //
-// Any thread may make any call. Each call has a blocking form, and an asynchronous one that returns a Future. Calls
-// that are open at the same time may take effect in any order. Reads are linearizable unless they ask for less.
+// Any thread may make any call. Each call has a blocking form, and an asynchronous one that returns a Future.
+// Concurrent calls may take effect in any order. Reads are linearizable unless their options say otherwise.
 //
-// A call waits for a leader, logs in and tries other endpoints until its timeout. A write is sent again only if it has
-// certainly had no effect. Result::outcome() tells whether a call that has failed may have taken effect.
+// Until its timeout expires, a call waits for a leader, logs in and tries other endpoints as needed. A write is retried
+// only if it has certainly had no effect. Result::outcome() reports whether a failed call may have taken effect.
 #ifndef LOCKSTEP_SERVER_EMBED_CLIENT_H_
 #define LOCKSTEP_SERVER_EMBED_CLIENT_H_
 
@@ -46,7 +46,7 @@ struct ClientOptions {
 };
 
 struct LockOptions {
-  // The lock is released this long after its holder has died.
+  // If the lock's holder dies, the lock is released after this time.
   std::chrono::seconds ttl = std::chrono::seconds(10);
   // If false, the call fails with FailedPrecondition instead of waiting for another holder.
   bool wait = true;
@@ -96,7 +96,7 @@ class Client {
   Result<Empty> Compact(int64_t revision, Timeout timeout = {}) { return CompactAsync(revision, timeout).Get(); }
   Future<Empty> CompactAsync(int64_t revision, Timeout timeout = {});
 
-  // Returns once a member has registered the watch. The timeout covers only that.
+  // Starts a watch, and returns once a member has registered it. The timeout applies only to the registration.
   Result<Watcher> Watch(KeyRange keys, WatchOptions options = {}, Timeout timeout = {}) {
     return WatchAsync(std::move(keys), options, timeout).Get();
   }
@@ -138,7 +138,7 @@ class Client {
     return CampaignAsync(std::move(name), "", options, timeout);
   }
 
-  // Waits until this client leads the election, and publishes `value` as the leader's.
+  // Waits until this client has won the election, and publishes `value`, which others can read with Leader.
   Result<LockHandle> Campaign(std::string name, std::string value, LockOptions options = {}, Timeout timeout = {}) {
     return CampaignAsync(std::move(name), std::move(value), options, timeout).Get();
   }

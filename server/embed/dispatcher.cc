@@ -32,7 +32,7 @@ void Dispatcher::Detach(const absl::Status& why) {
   loop_thread_ = std::thread::id();
   callback_thread_.PostAll(finished_);
   if (core_ != nullptr) std::exchange(core_, nullptr)->Close(why);
-  // A server that halts calls Detach from within a job, so the running jobs must be refused too.
+  // After a disk failure, the server calls Detach from within a job. Refuse the jobs that are running too.
   refused.insert(refused.end(), running_.begin(), running_.end());
   running_.clear();
   for (const std::shared_ptr<Job>& job : refused) {

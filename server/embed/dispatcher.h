@@ -24,8 +24,8 @@
 namespace lockstep::kv::internal {
 
 struct CallTraits {
-  size_t bytes = 0;  // The request counts this much against the limit for open calls.
-  // If true, Future::Get waits for the loop however late it is, because giving up would lose the result.
+  size_t bytes = 0;  // The call adds this many bytes to the total size of all open calls, which is limited.
+  // If true, Future::Get keeps waiting even if the event loop is stalled, because a timeout would lose the result.
   bool must_deliver = false;
   // If true, the limits for open calls do not apply, because refusing this job would end a watch or leave a lock held.
   bool is_exempt = false;
@@ -48,8 +48,8 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
 
   // ---- Methods for any thread.
 
-  // Runs `start(core, deadline, done)` on the loop. If `start` returns an activity, Future::Cancel aborts that
-  // activity.
+  // Runs `start(core, deadline, done)` on the event loop. If `start` returns an Activity (a long-running operation,
+  // see server/kv/caller.h), Future::Cancel aborts that operation.
   template <typename T, typename Start>
   Future<T> Call(Timeout timeout, CallTraits traits, Start start);
   // Runs `work` on the loop, or drops it if the loop has ended.
@@ -143,7 +143,8 @@ class Dispatcher::CallJob final : public Job,
   }
   void ScheduleCallback() override { dispatcher_->ScheduleCallback(this->shared_from_this()); }
   Timeout TimeLeft() const override {
-    // The loop normally reports the timeout itself, with the exact outcome.
+    // Future::Get waits this long past the deadline, so that the event loop can report the timeout first. Only the
+    // loop knows whether the call may have taken effect.
     constexpr std::chrono::milliseconds kGrace(1000);
     const int64_t now = dispatcher_->now();
     if (traits_.must_deliver || deadline == kNever || now == kNever) return std::nullopt;

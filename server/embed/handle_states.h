@@ -16,12 +16,12 @@
 
 namespace lockstep::kv::internal {
 
-// The Activity of a handle belongs to the event loop, so only the loop's thread may lock the weak pointers in a
-// HandleState or its subclasses.
+// The watch, lease renewal or lock behind a handle is an Activity that belongs to the event loop. Therefore only the
+// loop's thread may lock the weak pointers in a HandleState or its subclasses.
 struct HandleState {
   explicit HandleState(std::shared_ptr<Dispatcher> owner) : dispatcher(std::move(owner)) {}
 
-  // Runs a user's callback and returns true, unless Silence has been called.
+  // Runs a user's callback and returns true. After Silence, it skips the callback and returns false.
   bool RunCallback(const std::function<void()>& callback);
   // Waits for a callback that runs on another thread, and prevents later ones.
   void Silence();

@@ -56,8 +56,8 @@ class LeaseHandle {
   ~LeaseHandle();
 
   LeaseId id() const;
-  // Returns false if the lease may have expired, or is known to be revoked. It reads the clock, so it is right even
-  // directly after a pause of the process.
+  // Returns false if the lease may have expired, or is known to be revoked. The method compares the lease's expiry with
+  // the clock, so the result is correct even if the process has just resumed from a long pause.
   bool is_alive() const;
   // Calls `callback` on the callback thread when the lease is lost, or at once if it is lost already. Call it only
   // once.
@@ -90,14 +90,14 @@ class LockHandle {
   bool is_held() const;
   void OnLost(std::function<void(const absl::Status& why)> callback);
 
-  // Replaces the value that Client::Leader shows. Errors: FailedPrecondition if the leadership is lost.
+  // Replaces the value that Client::Leader returns. Errors: FailedPrecondition if the leadership is lost.
   Result<Empty> Proclaim(std::string value, Timeout timeout = {}) {
     return ProclaimAsync(std::move(value), timeout).Get();
   }
   Future<Empty> ProclaimAsync(std::string value, Timeout timeout = {});
 
-  // Releases the lock or resigns. After an error, the lock is free when its time to live has passed. Errors:
-  // FailedPrecondition if it had been lost or released before.
+  // Releases the lock, or resigns the leadership. If the call fails, the lock is released when its time to live
+  // expires. Errors: FailedPrecondition if the lock was already lost or released.
   Result<Empty> Unlock(Timeout timeout = {}) { return UnlockAsync(timeout).Get(); }
   Future<Empty> UnlockAsync(Timeout timeout = {});
 

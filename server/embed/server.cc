@@ -34,8 +34,8 @@ absl::Status Server::Restore(const std::string& backup_path, const ServerOptions
   if (!settings.ok()) return settings.status();
   const auto level = runtime::ParseLogLevel(settings->log_level);
   if (!level.ok()) return level.status();
-  // Directories are refused here: importing an etcd directory needs a temporary database, whose failure would end the
-  // process.
+  // Refuse to import an etcd data directory. The import needs a temporary database, and a failure of that database
+  // would terminate the application's process.
   if (std::error_code ignored; std::filesystem::is_directory(backup_path, ignored)) {
     return absl::InvalidArgumentError(backup_path +
                                       " is a directory; import etcd's directory with 'lockstepd restore'");
@@ -56,7 +56,7 @@ absl::Status Server::Restore(const std::string& backup_path, const ServerOptions
 Server::~Server() {
   Stop();
   loop_->JoinThread();
-  // The callbacks may still use the client.
+  // Wait for the user's callbacks before the client is destroyed, because they may still use it.
   loop_->dispatcher()->FinishThreads();
 }
 

@@ -27,14 +27,14 @@ class Server {
  public:
   // Starts a member on a thread of its own, and returns once it has opened its data directory and its ports. It does
   // not wait for a leader, so one thread can start a whole cluster. A member of a restored cluster opens its directory
-  // only when all others have started; Start does not wait for that either. Errors: InvalidArgument for a wrong option;
-  // those of the directory, the ports, the certificates and the join.
+  // only when all other members have started; Start does not wait for that either. Errors: InvalidArgument for an
+  // invalid option; any error from opening the directory or the ports, loading certificates, or joining the cluster.
   static absl::StatusOr<std::unique_ptr<Server>> Start(const ServerOptions& options);
 
-  // Runs a member on the calling thread, for a program that is nothing but the server, such as lockstepd. The first
-  // time that `stop_fd` (a signalfd, an eventfd or a pipe) is readable, it stops as Stop does; the second time it stops
-  // at once. It returns what Wait does. Unlike Start, it runs the callbacks on the server's thread, ignores SIGPIPE and
-  // SIGXFSZ, and exits the process if the disk engine fails.
+  // Runs a member on the calling thread, for a dedicated server program such as lockstepd. The first time that
+  // `stop_fd` (a signalfd, an eventfd or a pipe) is readable, the member stops gracefully, as with Stop; the second
+  // time it stops at once. Run returns the same status as Wait. Unlike Start, it runs the callbacks on the server's
+  // thread, ignores SIGPIPE and SIGXFSZ, and exits the process if the disk engine fails.
   static absl::Status Run(const ServerOptions& options, int stop_fd);
 
   // Prepares the unused directory `options.data_dir` from a backup file of Lockstep or etcd, as a member of a new

@@ -47,8 +47,8 @@ absl::StatusOr<std::shared_ptr<ServerLoop>> ServerLoop::Create(const ServerOptio
 ServerLoop::ServerLoop(const ServerOptions& options, runtime::Settings settings, runtime::LogLevel level)
     : options_(options),
       settings_(std::move(settings)),
-      // A halted server's threads may outlive the objects that the user's log callback uses, so logging stops at the
-      // halt.
+      // Logging stops once Halt has been called. Some of the server's threads never end after Halt, so they may outlive
+      // the objects that the user's log callback uses.
       log_(level, options.log == nullptr ? runtime::LogLines::Output() : [this](std::string_view line) {
         if (!is_halted_) options_.log(line);
       }),
@@ -112,7 +112,7 @@ absl::Status ServerLoop::Serve(int stop_fd) {
 
 void ServerLoop::WatchForStop(int stop_fd) {
   loop_->Watch(stop_fd, EPOLLIN, [this, stop_fd](uint32_t) {
-    signalfd_siginfo request{};  // An eventfd or a pipe needs no larger buffer than a signalfd.
+    signalfd_siginfo request{};  // This buffer is also large enough for a read from an eventfd or a pipe.
     const ssize_t bytes = read(stop_fd, &request, sizeof request);
     if (bytes < 0) return;
     if (bytes == 0) loop_->Unwatch(stop_fd);  // A closed pipe stays readable, but counts as only one stop request.
@@ -126,7 +126,7 @@ void ServerLoop::OnStarted(const absl::Status& status) {
     failure_ = status;
     return loop_->Stop();
   }
-  // The startup work delayed neither clients nor heartbeats, so it must not count as a slow event loop iteration.
+  // Reset the event loop's latency statistics. Startup is slow, but delays neither clients nor heartbeats.
   loop_->ResetTurns();
   const runtime::Daemon& daemon = *member_->daemon();
   const runtime::ClientServers& servers = daemon.client_servers();
@@ -199,7 +199,7 @@ void ServerLoop::MarkEnded(const absl::Status& result) {
   if (std::exchange(is_ending_, true)) return;
   const bool notifies = is_started_ && options_.on_stopped != nullptr;
   lock.unlock();
-  // The callback is queued before the stop is announced, so that the destructor of a stopped server waits for it.
+  // Queue the on_stopped callback before waking the threads in Wait, so that ~Server waits for the callback.
   if (notifies) Notify([callback = options_.on_stopped, result] { callback(result); });
   lock.lock();
   result_ = result;

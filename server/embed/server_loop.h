@@ -29,8 +29,8 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
 
   static absl::StatusOr<std::shared_ptr<ServerLoop>> Create(const ServerOptions& options);
 
-  // Call either StartOnOwnThread or RunOnThisThread, and only once. server.h describes both, and the methods that
-  // follow them.
+  // Call either StartOnOwnThread or RunOnThisThread, and only once. They implement Server::Start and Server::Run.
+  // server.h documents those two, and also the methods below.
   absl::Status StartOnOwnThread();
   absl::Status RunOnThisThread(int stop_fd);
 

@@ -15,7 +15,8 @@ using runtime::Settings;
 // A member without a peer port uses lockstepd's default peer URL, so that an embedded server and lockstepd can open
 // each other's data directories.
 constexpr const char* kUnusedPeerUrl = "http://localhost:2380";
-// A member with no client URL at all would count as one that has never started, and could rejoin after losing its data.
+// A member without a client port advertises this placeholder. With no client URL at all, the cluster would treat it as
+// a member that has never started, and would let it rejoin after it has lost its data.
 constexpr const char* kUnusedClientUrl = "http://localhost:0";
 constexpr int64_t kCompactionCheckMicros = 100'000;
 constexpr int64_t kRevisionsNearQuota = 1000;

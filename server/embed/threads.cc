@@ -80,7 +80,7 @@ void TaskThread::Post(std::function<void()> task) { Post(std::make_shared<Functi
 
 void TaskThread::PostAll(std::vector<std::shared_ptr<Task>>& tasks) {
   if (tasks.empty()) return;
-  const std::shared_ptr<Queue> queue = queue_;  // A task may destroy this object.
+  const std::shared_ptr<Queue> queue = queue_;  // Keep the queue alive, because a task may destroy this object.
   std::unique_lock lock(queue->mutex);
   if (!queue->is_running && !queue->is_finishing) {
     if (auto thread = StartThread([queue] { queue->Work(); }); thread.ok()) {

@@ -12,8 +12,9 @@
 
 namespace lockstep::kv::internal {
 
-// Starts a thread that blocks all asynchronous signals, as do the threads that it starts. The program's handlers then
-// run on its own threads, and SIGPIPE and SIGXFSZ become errors without any change to the process.
+// Starts a thread with all asynchronous signals blocked. Threads that it starts inherit the mask. As a result, the
+// application's signal handlers run only on the application's threads. A write that would raise SIGPIPE or SIGXFSZ
+// returns an error instead, without any change to the process's signal handlers.
 absl::StatusOr<std::thread> StartThread(std::function<void()> work);
 
 class Task {
@@ -31,7 +32,7 @@ class TaskThread {
   TaskThread(const TaskThread&) = delete;
   TaskThread& operator=(const TaskThread&) = delete;
 
-  // The calling thread runs the task if this thread has ended or cannot be started.
+  // Queues `task`. If the background thread has ended or cannot be started, the calling thread runs the task.
   void Post(std::shared_ptr<Task> task);
   void Post(std::function<void()> task);
   // Posts all of `tasks` with one wakeup, and clears the vector.

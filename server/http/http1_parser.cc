@@ -64,7 +64,8 @@ class BeastParser final : public Http1Parser, private http::basic_parser<kIsRequ
   bool is_complete() const override { return this->is_done(); }
 
  private:
-  // Beast gets the head in one piece, because it applies its limit to each piece separately.
+  // Passes the request or status line and all headers to Beast in one call, because Beast applies its size limit to
+  // each call separately.
   absl::Status ParseHead(std::string_view& input) {
     // Some clients send an empty line after a body (RFC 9112, section 2.2).
     while (input.starts_with("\r\n")) input.remove_prefix(2);
@@ -82,8 +83,8 @@ class BeastParser final : public Http1Parser, private http::basic_parser<kIsRequ
     return CheckTransferEncoding();
   }
 
-  // Beast treats a request with an unknown transfer coding as having no body. A proxy in front of this server could
-  // disagree about where such a request ends (RFC 9112, section 6.3).
+  // Rejects any transfer coding other than "chunked". Beast would treat such a request as having no body, and a proxy
+  // in front of this server could disagree about where the request ends (RFC 9112, section 6.3).
   absl::Status CheckTransferEncoding() {
     for (const auto& [name, value] : message().headers) {
       if (name == "transfer-encoding" && (!message().is_http_1_1 || !absl::EqualsIgnoreCase(value, "chunked"))) {

@@ -38,8 +38,8 @@ class Http1Parser {
   virtual ~Http1Parser() = default;
 
   // Parses a prefix of `input` and removes it. The caller must pass the rest again, followed by any new bytes. The call
-  // that completes the head parses none of the body.
-  // Errors: InvalidArgument if the message is malformed or its length is ambiguous, OutOfRange if the head is too
+  // that reaches the end of the headers returns without parsing any of the body.
+  // Errors: InvalidArgument if the message is malformed or its length is ambiguous, OutOfRange if the headers are too
   // large, ResourceExhausted if the body is too large. The parser is unusable after an error.
   virtual absl::Status Parse(std::string_view& input) = 0;
   // Reports the end of the input, which completes a response whose length was not stated.

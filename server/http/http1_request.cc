@@ -68,8 +68,8 @@ absl::Status ReadHandshake(const Http1Message& head, const HttpOptions& options,
   if (!is_trusted && !lists("*")) {
     return absl::PermissionDeniedError("this origin may not open a WebSocket: add it to --cors");
   }
-  // A browser cannot set Authorization on a WebSocket. It sends its cookies on behalf of any page, so a cookie counts
-  // only if the page's origin is listed by name.
+  // A browser cannot set the Authorization header on a WebSocket, so the token may come in a cookie. Any web page can
+  // make the browser send that cookie, so it is accepted only from origins that are allowed by name, not by "*".
   for (const std::string& cookie : HeaderList(head, "cookie", ';')) {
     absl::string_view value = cookie;
     if (is_trusted && request.token.empty() && absl::ConsumePrefix(&value, "token="))

@@ -20,8 +20,8 @@ using BackupWriter = std::function<void(std::string bytes, std::function<void(co
 
 class BackupStream final : public Activity, private runtime::RpcHandler {
  public:
-  // `done` reports a success when the writer has confirmed every byte. A stream that breaks after its first bytes
-  // fails.
+  // `done` reports success once the writer has confirmed every byte. If the stream breaks after data has begun to
+  // arrive, the backup fails instead of being retried.
   BackupStream(Caller& caller, BackupWriter writer, int64_t deadline, Done<BackupInfo> done);
 
  private:

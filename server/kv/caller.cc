@@ -14,7 +14,8 @@ using runtime::RpcStatus;
 
 constexpr Method kAuthenticate{"/etcdserverpb.Auth/Authenticate", Method::Effect::kRead};
 
-// A call moves on to the next endpoint after this long, if that is safe. Each further attempt gets twice as long.
+// If the first attempt of a call has no response after this long, and a retry is safe, the call is retried on the next
+// endpoint. This time doubles with each attempt.
 constexpr int64_t kFirstAttemptMicros = 1'000'000;
 constexpr int64_t kFirstBackoffMicros = 5'000;
 constexpr int kBackoffDoublingsMax = 5;
@@ -209,7 +210,7 @@ void Caller::LogIn() {
            ++token_generation_;
            status = absl::OkStatus();
          }
-         // A login timeout is not passed on: the waiting calls have deadlines of their own, and start another login.
+         // Do not pass a login timeout to the waiting calls. They have their own deadlines, and will log in again.
          if (absl::IsDeadlineExceeded(status)) status = absl::OkStatus();
          for (const Retry& retry : std::exchange(awaiting_login_, {})) retry(status);
        });
@@ -225,7 +226,8 @@ void Caller::Adopt(const std::shared_ptr<Activity>& activity) {
 
 void Caller::AbortActivities(const absl::Status& why) {
   if (shutdown_.ok()) shutdown_ = why;
-  // An activity is older than those that it has spawned, so it ends first. Entries are erased only in later tasks.
+  // Abort in creation order, so that an activity ends before those that it has spawned. The iteration is safe, because
+  // an aborted activity is erased from the map only in a later task.
   for (const auto& [number, activity] : activities_) activity->Abort(why);
 }
 
@@ -235,7 +237,7 @@ void Caller::Shutdown(const absl::Status& why, std::function<void()> done) {
 }
 
 void Caller::AwaitIdle(int polls, std::function<void()> done) {
-  // Even the first poll runs in a later task, so that it sees the calls that are about to start.
+  // Even the first check runs in a later task, so that it also waits for calls that are about to start.
   scheduler_.RunAfter(polls == kIdlePolls ? 0 : kIdlePollMicros, lifetime_.Guard([this, polls, done = std::move(done)] {
     if (!calls_.empty() && polls > 0) return AwaitIdle(polls - 1, done);
     Close(shutdown_);

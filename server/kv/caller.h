@@ -27,7 +27,7 @@ namespace lockstep::kv::internal {
 
 // This deadline lies thousands of years ahead, and arithmetic with it does not overflow.
 inline constexpr int64_t kNever = int64_t{1} << 58;
-// An Activity gives each of its calls this timeout, and then tries again.
+// Each internal RPC, such as a login or one step of acquiring a lock, has this timeout.
 inline constexpr int64_t kStepMicros = 5'000'000;
 
 template <typename T>
@@ -66,7 +66,7 @@ class Activity {
   explicit Activity(Caller& caller) : caller_(caller) {}
 
   virtual void Start() = 0;
-  // The activity has been retired when this is called.
+  // Called by Abort, after Retire has disabled the activity's other callbacks.
   virtual void OnAborted(const absl::Status& why) = 0;
   // Disables the callbacks that `lifetime_` guards. The Caller drops its reference to this activity in a later task.
   void Retire();
@@ -99,7 +99,8 @@ class Caller {
 
   // Opens a call on the current endpoint, with the current token.
   std::unique_ptr<runtime::OpenRpc> Open(runtime::RpcRequest request, Attempts& attempts, runtime::RpcHandler& handler);
-  // Returns false if another attempt cannot succeed. Otherwise it calls `retry` later, after a login or a backoff.
+  // Handles a failed attempt. Returns false if a retry cannot succeed. Otherwise it returns true, and calls `retry`
+  // after a login or a backoff.
   bool Recover(Attempts& attempts, const runtime::RpcStatus& status, Retry retry);
 
   // Creates and starts an activity. After Shutdown, it aborts the activity instead.
@@ -145,7 +146,7 @@ class Caller {
   absl::Status shutdown_;  // The status is OK until Shutdown or Close is called.
   bool is_closed_ = false;
   uint64_t last_number_ = 0;
-  // One timer serves all calls. Each open call has one entry in this set: its next alarm time and its number.
+  // One timer serves all calls. This set has one entry for each open call: the time of its next timeout, and its id.
   std::set<std::pair<int64_t, uint64_t>> alarms_;
   int64_t alarm_micros_ = 0;
   runtime::Timer alarm_timer_;

@@ -57,7 +57,7 @@ void Contender::Enter() {
                   if (absl::IsNotFound(response.status())) return OnKeyLost(response.status());
                   if (!response.ok()) return OnStepFailed(response.status(), &Contender::Enter);
                   ownership_.token = response->revision;
-                  // An earlier attempt may have created the key.
+                  // If an earlier attempt has already created the key, the fencing token is that key's create revision.
                   for (const TxnResponse::OpResponse& op : response->responses) {
                     const auto* const range = std::get_if<RangeResponse>(&op);
                     if (range != nullptr && !range->records.empty())
@@ -89,7 +89,7 @@ void Contender::OnChecked(const TxnResponse& response) {
   if (!owns && !request_.waits) {
     return Abort(absl::FailedPreconditionError(absl::StrCat("'", request_.name, "' is held by another client")));
   }
-  // The response may have been delayed until after the lease expired.
+  // Check the lease first, because it may have expired while this response was in transit.
   if (caller_.now() >= expiry_micros_) return OnKeyLost(absl::DeadlineExceededError("the lease has expired"));
   watch_ = AwaitEvent(caller_, owns ? ownership_.key : earlier->records[0].key,
                       {.start_revision = response.revision + 1, .skip_puts = true},

@@ -56,7 +56,8 @@ class Contender final : public Activity, public std::enable_shared_from_this<Con
   void OnChecked(const TxnResponse& response);
   // Runs `step` again after a timeout, and ends the contender after any other error.
   void OnStepFailed(const absl::Status& why, void (Contender::*step)());
-  // Handles the loss of this contender's key. A waiter rejoins the queue with a new lease; an owner has lost its lock.
+  // Handles the loss of this contender's key. If it was waiting for the lock, it rejoins the queue with a new lease. If
+  // it held the lock, it reports the loss.
   void OnKeyLost(const absl::Status& why);
   void StopWatching();
   void DropLease();

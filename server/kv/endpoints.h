@@ -32,7 +32,7 @@ class Endpoints {
   // Opens a call on the current endpoint.
   std::unique_ptr<runtime::OpenRpc> Open(const runtime::RpcRequest& request, runtime::RpcHandler& handler);
   size_t current() const { return current_; }
-  // Moves on to the next endpoint, unless another failure has done so already.
+  // Switches to the next endpoint, unless an earlier failure has already switched away from `endpoint`.
   void ReportFailure(size_t endpoint);
 
   bool can_fail_over() const { return remotes_.size() > 1; }

@@ -20,8 +20,8 @@ bool IsAnyError(const RpcStatus& status, std::initializer_list<Error> errors) {
 
 bool IsError(std::string_view text, Error error) { return text.starts_with(kvsm::InfoOf(error).text); }
 
-// An error that is not known to be a refusal counts as an unknown outcome. That includes kNoSpace, which etcd also
-// returns for a write that it has applied.
+// Any error that is not listed here leaves the outcome of a write unknown. That includes kNoSpace, because etcd also
+// returns it for a write that it has applied.
 bool IsRefusal(const RpcStatus& status) {
   if (IsAnyError(status, {Error::kNoLeader, Error::kTooManyRequests, Error::kNotSupportedForLearner, Error::kUnhealthy,
                           Error::kDiskFull})) {

@@ -49,8 +49,8 @@ void KeepAlive(Caller& caller, LeaseId lease, LeaseEvents events, int64_t deadli
   const int64_t requested = caller.now();
   RenewLease(caller, lease, deadline, [=, &caller](const Result<LeaseInfo>& renewed) {
     if (!renewed.ok()) return done(renewed.failure());
-    // The lease's remaining time is counted from the request. If the renewal took over half of the TTL, renew again
-    // first.
+    // The client counts the TTL from the time at which it sent the renewal. If the renewal took over half of the TTL,
+    // little time remains, so renew once more before starting the LeaseKeeper.
     const bool is_stale = caller.now() - requested > renewed->ttl_seconds * 1'000'000 / 2;
     if (is_stale) return KeepAlive(caller, lease, events, deadline, done);
     done(std::weak_ptr<Activity>(caller.Spawn<LeaseKeeper>(*renewed, requested, events)));

@@ -41,7 +41,7 @@ class LeaseKeeper final : public Activity {
   runtime::Timer expiry_timer_;
 };
 
-// Renews `lease` once, and then keeps it alive until the result is aborted.
+// Renews `lease` once, and then keeps renewing it until the Activity that `done` receives is aborted.
 void KeepAlive(Caller& caller, LeaseId lease, LeaseEvents events, int64_t deadline, Done<std::weak_ptr<Activity>> done);
 
 }  // namespace lockstep::kv::internal

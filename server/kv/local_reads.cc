@@ -43,7 +43,7 @@ void LocalReads::StartBatch(bool serializable) {
             const Result<RangeResponse>& passed) { Answer(*batch, serializable, passed.ok() ? source_() : nullptr); });
 }
 
-// Without `keys`, each read takes the ordinary path, with its own deadline.
+// Answers the reads directly from `keys`. If `keys` is null, it sends each read as an RPC with its own deadline.
 void LocalReads::Answer(std::vector<Read>& batch, bool serializable, const kvsm::Machine* keys) {
   for (Read& read : batch) {
     if (keys == nullptr) {

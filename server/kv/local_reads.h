@@ -1,7 +1,8 @@
-// LocalReads serves concurrent reads of single keys from the state of the member on the same thread.
+// LocalReads serves concurrent reads of single keys directly from the store of a member that runs on the same thread.
 //
-// One ordinary read per batch is the barrier: it passes the server's admission checks, and when it returns, the state
-// has every write that was acknowledged before the batch. The keys are then looked up without any message.
+// For each batch of reads, it sends one ordinary Range RPC as a read barrier. That RPC goes through the server's access
+// checks, and when it returns, the store has every write that was acknowledged before the batch. The keys are then
+// looked up directly, without an RPC.
 #ifndef LOCKSTEP_SERVER_KV_LOCAL_READS_H_
 #define LOCKSTEP_SERVER_KV_LOCAL_READS_H_
 
@@ -22,14 +23,14 @@ namespace lockstep::kv::internal {
 
 class LocalReads {
  public:
-  // A Source returns the state to read directly, or null if reads must take the ordinary path.
+  // A Source returns the store to read directly, or null if reads must be sent as ordinary RPCs.
   using Source = std::function<const kvsm::Machine*()>;
 
   // `caller` outlives this object. `source` is null for a remote cluster.
   LocalReads(Caller& caller, Source source);
 
   void Get(std::string key, const GetOptions& options, int64_t deadline, Done<GetResponse> done);
-  // Starts the reads that wait for their batch.
+  // Starts all queued reads now, without waiting for their batch to fill.
   void Flush();
 
  private:

@@ -75,7 +75,7 @@ void Encode(const RangeOp& op, RangeRequest& request) {
   request.set_limit(options.limit);
   request.set_revision(options.revision);
   request.set_sort_target(static_cast<RangeRequest::SortTarget>(options.sort_by));
-  // Keys are in ascending order anyway, and a server that need not sort stops at the limit.
+  // Request no sort order for ascending keys, which is the default. The server can then stop scanning at the limit.
   if (options.descending || options.sort_by != SortBy::kKey) {
     request.set_sort_order(options.descending ? RangeRequest::DESCEND : RangeRequest::ASCEND);
   }

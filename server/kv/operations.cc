@@ -27,7 +27,7 @@ void Invoke(Caller& caller, const Method& method, const google::protobuf::Messag
         if (!failure.status.ok()) return done(failure);
         Response response;
         if (response.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return done(decode(response));
-        done(Failure{absl::InternalError("the server's response is no " + std::string(response.GetTypeName())),
+        done(Failure{absl::InternalError("the server's response is not a valid " + std::string(response.GetTypeName())),
                      reads ? Outcome::kRefused : Outcome::kUnknown});
       });
 }
@@ -147,7 +147,7 @@ void Compact(Caller& caller, int64_t revision, int64_t deadline, Done<Empty> don
 
 // ---- Leases.
 
-// A repeated grant may leave a lease behind that has no keys, which expires by itself.
+// A grant is safe to retry. At worst, a retry leaves an extra lease without keys, which expires by itself.
 void GrantLease(Caller& caller, int64_t ttl_seconds, int64_t deadline, Done<LeaseInfo> done) {
   if (ttl_seconds <= 0) return done(Failure{absl::InvalidArgumentError("a lease's time to live must be positive")});
   pb::LeaseGrantRequest request;
@@ -238,7 +238,7 @@ void RemoveMember(Caller& caller, uint64_t id, int64_t deadline, Done<Empty> don
 void WaitUntilReady(Caller& caller, int64_t deadline, Done<Empty> done) {
   Range(caller, {"health", {.count_only = true}}, deadline,
         [done = std::move(done)](const Result<RangeResponse>& read) {
-          // A server checks the permissions for a key only after it has caught up with the leader.
+          // PermissionDenied also means ready, because a server checks a key's permissions only after it has caught up.
           read.ok() || absl::IsPermissionDenied(read.status()) ? done(Empty()) : done(read.failure());
         });
 }

@@ -10,7 +10,7 @@
 namespace lockstep::kv::internal {
 namespace {
 
-// The stream is paused while the consumer has this many bytes of events to take.
+// The stream is paused while this many bytes of events are queued for the consumer.
 constexpr size_t kQueuedBytesMax = 1 << 20;
 constexpr int64_t kProgressMicros = 1'000'000;
 
@@ -48,7 +48,8 @@ void WatchStream::Connect() {
   progress_timer_.Set(kProgressMicros, [this] { RequestProgress(); });
 }
 
-// Progress reports keep an idle watch ahead of compaction.
+// Asks the server for its current revision. An idle watch can then resume from a recent revision after a disconnect,
+// instead of from an old one that may have been compacted.
 void WatchStream::RequestProgress() {
   if (created_ != nullptr && caller_.endpoints().can_fail_over() && !rpc_->may_have_run()) {
     return OnEnded({runtime::RpcCode::kUnavailable, "the server does not answer"});

@@ -24,8 +24,8 @@ class WatchStream final : public Activity,
   WatchStream(Caller& caller, KeyRange keys, const WatchOptions& options, int64_t deadline,
               Done<std::weak_ptr<WatchStream>> created);
 
-  // Passes on all events that have arrived, and waits for one if there is none. A timeout does not end the watch. The
-  // error that has ended it is reported after the last event.
+  // Passes all queued events to `done`, or waits for one if there is none. A timeout does not end the watch. If the
+  // watch has failed, its error is reported after the last event has been delivered.
   void Next(int64_t deadline, Done<WatchResponse> done);
 
  private:
@@ -58,7 +58,8 @@ class WatchStream final : public Activity,
   runtime::Timer progress_timer_;
 };
 
-// Calls `done` at the first event, or with the error that ends the watch. The caller must abort the result either way.
+// Calls `done` at the first event, or with the error that ends the watch. In both cases, the caller must then call
+// Abort on the returned stream.
 std::shared_ptr<WatchStream> AwaitEvent(Caller& caller, KeyRange keys, const WatchOptions& options,
                                         std::function<void(const absl::Status&)> done);
 

@@ -29,7 +29,7 @@ class LocalChannel::Call : public OpenRpc {
   void Unlink() {
     if (place_.has_value()) channel_.ready_.erase(*std::exchange(place_, std::nullopt));
   }
-  // The handler may destroy this object.
+  // Passes the next message or the final status to the handler, which may destroy this object.
   virtual void Deliver() = 0;
 
  protected:
@@ -41,7 +41,7 @@ class LocalChannel::Call : public OpenRpc {
   std::optional<std::list<Call*>::iterator> place_;
 };
 
-// Most calls have one response, so they do without MemoryRpc's queue and its allocations.
+// UnaryCall is a fast path for calls with one response. It avoids MemoryRpc's message queue and its allocations.
 class LocalChannel::UnaryCall final : public Call {
  public:
   // `method` is null if the server has not started.
@@ -82,7 +82,7 @@ class LocalChannel::UnaryCall final : public Call {
       client->MarkReady();
     }
 
-    Call* client;  // The pointer is null once the client has gone.
+    Call* client;  // The pointer is null once the client has destroyed its call.
     const RpcMetadata request_metadata;
     std::optional<std::string> response;
     std::optional<RpcStatus> status;

@@ -14,8 +14,9 @@ namespace lockstep::runtime {
 
 class LocalChannel final : public RpcChannel {
  public:
-  // `methods` returns null until the server has started; calls then end with kUnavailable. The server must outlive all
-  // calls. It must finish a call within the invocation of its method only if the request has had no effect.
+  // `methods` returns null until the server has started; until then, calls end with kUnavailable. The server must
+  // outlive all calls. A method may finish its call synchronously only if the request has had no effect, because the
+  // channel reports such a call as not executed.
   LocalChannel(Scheduler& scheduler, std::function<const RpcMethods*()> methods)
       : methods_(std::move(methods)), timer_(scheduler) {}
 

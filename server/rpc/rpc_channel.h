@@ -13,7 +13,7 @@
 
 namespace lockstep::runtime {
 
-// The string views of a request must stay valid only until RpcChannel::Open returns.
+// The strings that a request's views refer to need to stay valid only until RpcChannel::Open returns.
 struct RpcRequest {
   std::string_view method;
   std::string_view message;    // Holds the first message of the call.

@@ -32,7 +32,7 @@ inline constexpr uint32_t kIsBucket = 1;  // This flag marks an entry as a bucke
 
 inline constexpr uint32_t kMagic = 0xed0cdaed;
 inline constexpr uint32_t kVersion = 2;
-// A header's checksum covers this many bytes after the page head, and is stored directly after them.
+// The checksum of a meta page covers this many bytes after the page header, and is stored directly after them.
 inline constexpr size_t kChecksummedBytes = 56;
 
 // Returns the 64-bit FNV-1a hash of `bytes`.

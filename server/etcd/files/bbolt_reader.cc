@@ -123,8 +123,8 @@ void BboltReader::Cursor::Enter(uint64_t page) {
   if (At<uint64_t>(bytes, 0) != page) return Fail(page, "the page header has the wrong page number");
   const uint64_t further = At<uint32_t>(bytes, 12);
   if (further >= pages - page) return Fail(page, "the node extends past the end of the file");
-  // kNodeBytesMax limits all nodes from the root to the leaf together, so that a damaged file cannot make a cursor hold
-  // many large nodes.
+  // Apply kNodeBytesMax to the total size of the nodes on the path from the root, so that a damaged file cannot make
+  // a cursor hold many large nodes.
   uint64_t held = (further + 1) * page_bytes;
   for (const Place& place : path_) held += place.bytes.size();
   if (held > kNodeBytesMax) return Fail(page, "the node is larger than 256 MiB");

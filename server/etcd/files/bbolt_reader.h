@@ -61,13 +61,13 @@ class BboltReader {
     void Enter(uint64_t page);
     void EnterBytes(uint64_t page, std::string bytes);
     bool Read(uint64_t offset, std::span<char> out);
-    // Sets `taken` to the `size` bytes at `offset` from an entry. Returns false if they are not within the page.
+    // Sets `taken` to the `size` bytes at `offset` from an entry. Returns false if they extend beyond the page.
     bool Take(const Place& place, size_t entry, uint64_t offset, uint64_t size, std::string_view& taken);
     void Fail(uint64_t page, const std::string& what);
 
     const BboltReader* file_;
     std::vector<Place> path_;
-    // Counts the pages that the cursor has entered. Entering more pages than the file has proves a cycle.
+    // Counts the pages that the cursor has visited. If this exceeds the file's page count, the tree has a cycle.
     uint64_t entered_ = 0;
     bool has_key_ = false;
     std::string key_;
@@ -82,7 +82,7 @@ class BboltReader {
   static bool IsOne(std::string_view bytes);
   // Opens a file that is in memory. `bytes` must outlive the reader. Errors: DataLoss.
   static absl::StatusOr<BboltReader> Open(std::string_view bytes) { return Open(BboltInput::Of(bytes)); }
-  // Errors: DataLoss; those of the input.
+  // Opens the file that `input` reads. Errors: DataLoss; any error from reading `input`.
   static absl::StatusOr<BboltReader> Open(BboltInput input);
 
   // Returns a cursor over the entries of a bucket. The cursor is empty if the bucket does not exist.
@@ -91,7 +91,7 @@ class BboltReader {
 
  private:
   BboltReader(BboltInput input, size_t page_bytes) : input_(std::move(input)), page_bytes_(page_bytes) {}
-  // Adopts the header at `page` if it is valid and not older than the current one.
+  // Uses the meta page `page` (0 or 1) if it is valid and not older than the meta page that is already in use.
   void TakeHeader(std::string_view front, uint64_t page);
 
   BboltInput input_;

@@ -38,7 +38,7 @@ class BboltTree {
   // Returns the root page, or 0 if the tree has no entries and therefore no pages.
   uint64_t root() const { return root_; }
 
-  // Writes the next entry, which must match its plan. Appends completed pages to `file`.
+  // Writes the next entry, whose key and value size must be those passed to Plan. Appends completed pages to `file`.
   void Write(std::string_view key, std::string_view value, std::string& file);
   // Appends one remaining node to `file`, after all entries are written. Call it until it returns false.
   bool Finish(std::string& file);
@@ -56,8 +56,8 @@ class BboltTree {
 
   // Returns true if a leaf that holds `entries` entries of `bytes` bytes in total has no room for `more` bytes.
   static bool IsFull(size_t entries, size_t bytes, size_t more);
-  // Returns the end of the children of the branch that starts at child `begin`. Sets `key_bytes` to their total key
-  // size.
+  // Groups the children from index `begin` on into one branch node, and returns the index after its last child. Sets
+  // `key_bytes` to the total size of the keys of those children.
   static size_t BranchEnd(const Level& children, size_t begin, size_t& key_bytes);
   void EndLeaf(std::string& file);
   void AppendBranch(const Level& children, uint64_t page, size_t begin, size_t end, std::string& file) const;

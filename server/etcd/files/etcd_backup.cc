@@ -16,7 +16,7 @@ using Entries = std::vector<std::pair<std::string, std::string>>;
 
 // The allocator rounds the size of a key up to a multiple of this many bytes.
 constexpr size_t kAllocationBytes = 16;
-// One step of the heapsort takes this many units of work, since it misses the CPU's cache several times.
+// Each heapsort step is charged this many units of kvsm::Work, because it causes several CPU cache misses.
 constexpr uint64_t kUnitsPerSortStep = 4;
 
 std::string Big(uint64_t number) {
@@ -216,7 +216,7 @@ bool EtcdBackup::ForLeases(const kvsm::Slice& slice,
   return true;
 }
 
-// ---- The base.
+// ---- The base: the versions that have survived the last compaction.
 
 size_t EtcdBackup::Indexed::bytes() const {
   return sizeof(Indexed) + (key_bytes + kAllocationBytes - 1) / kAllocationBytes * kAllocationBytes;
@@ -276,7 +276,7 @@ void EtcdBackup::ForgetFirst() {
 }
 
 void EtcdBackup::PlanBase(const kvsm::Slice& slice) {
-  // If the window holds the whole base, the writing pass reuses it instead of scanning the base again.
+  // If all versions that survived compaction fit into the index at once, keep the index for the writing pass.
   const bool is_whole = window_first_ == Place() && !window_end_.has_value();
   while (next_base_ < base_.size()) {
     if (slice.is_over()) return;
@@ -290,7 +290,7 @@ void EtcdBackup::PlanBase(const kvsm::Slice& slice) {
     }
   }
   if (window_end_.has_value()) return BeginWindow(*window_end_, Part::kPlanBase);
-  // WriteBase will find an empty window, and will then index the next window from the start of the base.
+  // Prepare the writing pass. WriteBase will find the index empty, and will refill it from the lowest revision.
   if (!is_whole) window_end_ = Place();
   part_ = Part::kPlanChanges;
 }
@@ -336,7 +336,7 @@ void EtcdBackup::WriteFront() {
   const bool has_znodes = znodes_to_write_ != nullptr;
   if (has_znodes) trees.emplace_back(etcd::kZnodes, &znodes_);
   std::sort(trees.begin(), trees.end());
-  // The root tree fits into one page, so the buckets can be placed before it is planned.
+  // The root tree always takes one page, so the buckets' page numbers can be assigned before it is laid out.
   uint64_t next = kBboltFirstPage + 1;
   for (Bucket& bucket : buckets_) next = bucket.tree.Place(next);
   next = leases_.Place(next);

@@ -30,14 +30,14 @@ class EtcdBackup final : public SnapshotSource {
   // An index of this size holds about two million keys of 30 bytes.
   static constexpr size_t kIndexBytesDefault = 128 << 20;
 
-  // Backs up the state as it is now. The index of the base uses about `index_bytes_max` bytes of memory at most.
+  // Backs up the state as it is now. The in-memory index from revisions to keys uses at most about `index_bytes_max`.
   explicit EtcdBackup(std::shared_ptr<kvsm::Machine> machine, size_t index_bytes_max = kIndexBytesDefault);
   ~EtcdBackup() override;
   EtcdBackup(const EtcdBackup&) = delete;
   EtcdBackup& operator=(const EtcdBackup&) = delete;
 
   bool Seek() override;
-  // Returns the next bytes of the file: at least the output of one slice of work, regardless of `bytes_wanted`.
+  // Returns the next bytes of the file. It ignores `bytes_wanted`, and returns at least one time slice's output.
   absl::StatusOr<std::string> Read(size_t bytes_wanted) override;
 
  private:
@@ -57,7 +57,8 @@ class EtcdBackup final : public SnapshotSource {
     kEnd
   };
   using Place = std::pair<kvsm::Revision, uint32_t>;
-  // Indexed is one entry of the index. It is packed tightly, because the number of windows depends on its size.
+  // Indexed maps one revision to its key. It is packed tightly, because the more entries fit into memory, the fewer
+  // scans of the state are needed.
   struct Indexed {
     Place place() const { return {revision, sub}; }
     std::string_view key() const { return {key_data.get(), key_bytes}; }
@@ -78,14 +79,15 @@ class EtcdBackup final : public SnapshotSource {
     BboltTree tree;
   };
 
-  // Does one slice of work.
+  // Advances the backup by one time slice (kvsm::Slice).
   void Step();
-  // Starts to index the versions of the base from `first` on, as many as fit. The backup continues with `then`.
+  // Starts to fill the index with as many versions as fit, from revision `first` on. It covers only the versions that
+  // survived compaction. Once the index is sorted, the backup continues with phase `then`.
   void BeginWindow(Place first, Part then);
   void GatherBase();
   void AddToWindow(const kvsm::VersionView& version);
   void SortBase(const kvsm::Slice& slice);
-  // Removes the first entry of the window.
+  // Removes the entry with the lowest revision from the index.
   void ForgetFirst();
   void PlanBase(const kvsm::Slice& slice);
   void WriteBase(const kvsm::Slice& slice);
@@ -119,14 +121,14 @@ class EtcdBackup final : public SnapshotSource {
   std::unique_ptr<kvsm::ZnodeReader> znodes_to_plan_;
   std::unique_ptr<kvsm::ZnodeReader> znodes_to_write_;
   uint64_t next_znode_entry_ = 0;
-  std::unique_ptr<kvsm::VersionReader> reader_;  // The reader is null if there is no base, or once the base is written.
-  // Holds the index entries of the current window. They are gathered in a max-heap, so that the last entry can be
-  // evicted, and then heapsorted, because a heapsort can pause after any step.
+  std::unique_ptr<kvsm::VersionReader> reader_;  // Scans the versions that survived compaction, if any remain to write.
+  // Holds the index entries for the current range of revisions. They are gathered in a max-heap, so that the newest one
+  // can be evicted when the index is full. They are then heapsorted, because a heapsort can pause after any step.
   std::deque<Indexed> base_;
   size_t unsorted_ = 0;  // This many entries at the front are still a heap.
   size_t index_bytes_ = 0;
   Place window_first_;
-  // Holds the first revision and sub-revision that did not fit into the window, if any.
+  // Holds the lowest revision and sub-revision that did not fit into the in-memory index, if any.
   std::optional<Place> window_end_;
   Part after_window_ = Part::kPlanBase;
   size_t next_base_ = 0;

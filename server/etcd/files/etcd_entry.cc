@@ -30,7 +30,7 @@ void SetHash(const HashPasswordOf& hash, Request& request) {
   request.set_hashedpassword(text);
 }
 
-// Returns an empty message if `command` does not change users or roles.
+// Returns the auth change in `command`, or an empty message if `command` is not an auth change.
 kvsm::proto::ChangeAuth ChangeOf(const proto::EtcdCommand& command, const HashPasswordOf& hash) {
   kvsm::proto::ChangeAuth change;
   if (command.has_auth_enable()) {
@@ -83,7 +83,7 @@ void ApplyEtcdEntry(const proto::EtcdEntry& entry, const HashPasswordOf& hash, k
   if (command.has_delete_range()) return change_keys(CommandKind::kDeleteRange, command.delete_range());
   if (command.has_txn()) return change_keys(CommandKind::kTxn, command.txn());
   if (command.has_lease_revoke()) return change_keys(CommandKind::kLeaseRevoke, command.lease_revoke());
-  // etcd authorized the following commands before it logged them.
+  // etcd authorized compactions, lease grants and alarms before it logged them, so they are not checked again.
   const kvsm::Asker anybody = machine.auth().enabled() ? kvsm::Asker::Member() : kvsm::Asker();
   if (command.has_compaction()) return apply(anybody, CommandKind::kCompact, command.compaction());
   if (command.has_lease_grant()) return apply(anybody, CommandKind::kLeaseGrant, command.lease_grant());

@@ -18,9 +18,9 @@ inline constexpr std::string_view kLeases = "lease";
 inline constexpr std::string_view kMembers = "members";
 inline constexpr std::string_view kMembersRemoved = "members_removed";
 inline constexpr std::string_view kMeta = "meta";
-// Only Lockstep writes and reads this bucket, and only if there are znodes. Its keys count from 0, in 8 bytes, because
-// a path may be longer than a bbolt key. Each entry is a row (kvsm/znodes/rows.h): the size of its name as a varint,
-// the name, and the value.
+// Only Lockstep writes and reads this bucket, and only if there are znodes. Its keys are 8-byte sequence numbers from
+// 0, because a znode path may be too long for a bbolt key. Each value is one row (kvsm/znodes/rows.h): the size of the
+// row's name as a varint, the name, and the row's value.
 inline constexpr std::string_view kZnodes = "lockstep.znodes";
 
 inline constexpr std::string_view kAuthEnabled = "authEnabled";

@@ -87,7 +87,7 @@ absl::Status EtcdLog::TakeSnapshot(const proto::EtcdLogRecord& record) {
   proto::EtcdSnapshotMarker snapshot;
   if (!snapshot.ParseFromString(record.data())) return absl::DataLossError("the snapshot marker cannot be parsed");
   if (snapshot.index() <= after_) {
-    // Terms never decrease along a log, so entries of an older term cannot follow the snapshot.
+    // Entries after the snapshot that have an older term than it are stale, because terms never decrease along a log.
     if (!entries_.empty() && entries_.front().term() < snapshot.term()) entries_.clear();
     return absl::OkStatus();
   }

@@ -24,7 +24,7 @@ namespace lockstep::runtime {
 
 class EtcdLog {
  public:
-  // Collects the entries after index `after`, which the database has applied.
+  // Collects the entries after index `after`, which is the last index that etcd has applied to its database.
   explicit EtcdLog(uint64_t after) : after_(after) {}
 
   // Returns the index in a WAL file's name, or nothing if `name` is not the name of a WAL file.

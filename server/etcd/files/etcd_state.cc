@@ -89,7 +89,7 @@ absl::Status EtcdState::ReadMeta() {
       if (value.size() != 8) return false;
       log_index_ = etcd::LoadBig(value);
     }
-    // A scheduled compaction counts as finished, because its versions are already unreadable.
+    // Treat a scheduled compaction as finished, because etcd already refuses to read the versions that it will remove.
     if (key == etcd::kCompactionBegun || key == etcd::kCompactionEnded) {
       if (value.size() < 8) return false;
       const auto revision = static_cast<int64_t>(etcd::LoadBig(value));
@@ -132,7 +132,7 @@ absl::Status EtcdState::ReadAuth() {
     if (!user.options().no_password()) added.set_password_hash(user.password());
     *added.mutable_roles() = user.roles();
     std::sort(added.mutable_roles()->begin(), added.mutable_roles()->end());
-    // Tokens with an older auth revision were issued by the old cluster.
+    // Invalidate the user's tokens from before this auth revision, because the old cluster issued them.
     added.set_since(auth.revision());
     return true;
   });
@@ -215,7 +215,7 @@ absl::Status EtcdState::AppendZnodeRow(std::string& image) {
   return absl::OkStatus();
 }
 
-// ---- The image.
+// ---- Writing the snapshot image (kvsm/image.h).
 
 void EtcdState::Append(VersionView version, bool is_base, std::string& image) const {
   if (version.lease != 0 && !leaseless_.empty()) {
@@ -246,7 +246,7 @@ absl::StatusOr<std::string> EtcdState::Read(size_t bytes_wanted) {
       part_ = Part::kChanges;
       break;
     }
-    // A version that was written at the compacted revision itself belongs to the image's changes, not to its base.
+    // Skip a version that was written exactly at the compacted revision. The next loop emits it with the later changes.
     if (!version.is_deletion() && version.mod_revision < head_.compact_revision()) Append(version, true, image);
   }
   while (part_ == Part::kChanges && image.size() < bytes_wanted) {

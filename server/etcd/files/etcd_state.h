@@ -1,4 +1,5 @@
-// EtcdState reads an etcd database file as an image of the key-value state machine (kvsm/image.h).
+// EtcdState reads an etcd database file and converts it to an image, which is the snapshot format of the key-value
+// state machine (kvsm/image.h). The base of an image is the set of versions that have survived the last compaction.
 //
 //     bucket    holds                                   becomes
 //     key       every version: an mvccpb.KeyValue       the base, by key, and the changes since the compaction
@@ -37,7 +38,8 @@ class EtcdState final : public SnapshotSource {
   // Opens a database in memory. `database` is the whole file, without a trailing digest. Errors: DataLoss, with the
   // location of the damage.
   static absl::StatusOr<std::unique_ptr<EtcdState>> Open(std::string database);
-  // Opens a database of any size, and sorts its base as `spill` says. Errors: also those of the input and of the disk.
+  // Opens a database of any size. `spill` configures the external sort of its keys. Errors: DataLoss; any error from
+  // reading `database` or from the sort's temporary file.
   static absl::StatusOr<std::unique_ptr<EtcdState>> Open(BboltInput database, SpillOptions spill);
 
   // Returns the index of the last log entry that was applied to the database.
@@ -56,7 +58,7 @@ class EtcdState final : public SnapshotSource {
   absl::Status ReadAlarms();
   absl::Status ReadKeys();
   absl::Status DetectZnodes();
-  // Appends the next row of the znodes to `image`, or ends that part.
+  // Appends the next row of the znode bucket to `image`. After the last row, it advances `part_` to the keys.
   absl::Status AppendZnodeRow(std::string& image);
   // Parses an entry of the "key" bucket.
   absl::Status ParseVersion(std::string_view place, std::string_view record, kvsm::VersionView& version) const;

@@ -12,7 +12,7 @@ namespace {
 constexpr size_t kPieceBytes = 256 << 10;
 // Messages above this size are converted to or from JSON on another thread.
 constexpr size_t kShortBytes = 64 << 10;
-constexpr int kRequestsPerTurn = 256;
+constexpr int kRequestsPerIteration = 256;
 // A service is estimated to need this much memory for an open call.
 constexpr size_t kServiceBytes = 512;
 // A queued response takes this much memory in addition to its own bytes.
@@ -36,8 +36,8 @@ GatewayCall::GatewayCall(Scheduler& scheduler, const RpcMethods& methods, const 
       charge_(reply_->account(), [this] { AdvanceSoon(); }) {}
 
 void GatewayCall::Begin(const HttpRequest& request) {
-  // As in etcd, a client certificate does not identify a user here, because a browser presents it on behalf of any
-  // page.
+  // As in etcd, the JSON gateway does not take the user from a client certificate. A browser would present the
+  // certificate on behalf of any web page.
   metadata_.token = request.token;
   is_websocket_ = expects_input_ = request.is_websocket;
   reply_->Listen([self = shared_from_this()] { self->Advance(); },
@@ -111,7 +111,7 @@ void GatewayCall::ParseRequests(std::string text) {
 
 void GatewayCall::DeliverRequests() {
   for (int count = 0; !ended() && !is_parsing_; ++count) {
-    if (count == kRequestsPerTurn) {
+    if (count == kRequestsPerIteration) {
       AdvanceSoon();
       break;
     }
@@ -126,7 +126,7 @@ void GatewayCall::DeliverRequests() {
       ParseRequests(*std::move(message));
     } else {
       if (stream_ != nullptr && !std::exchange(is_half_closed_, true)) stream_->OnHalfClosed();
-      // A WebSocket notices that its client has closed only after the earlier messages are taken.
+      // Discard surplus WebSocket messages. The client's Close frame is seen only after all earlier messages are read.
       if (!is_websocket_ || !reply_->TakeMessage().has_value()) break;
     }
   }
@@ -158,7 +158,8 @@ void GatewayCall::Send(std::string message) {
 void GatewayCall::SendPieces(std::vector<std::string> pieces) {
   if (ended()) return;
   const size_t bytes = SizeOf(pieces);
-  // Dropping the short response to a write would free nothing, and would leave its outcome unknown.
+  // A short response is sent even if the buffers are full. Dropping it would free almost no memory, and the client
+  // would not learn the outcome of its write.
   const bool is_short = buffered_response_bytes() == 0 && bytes <= kServiceBytes;
   if (!is_short && !charge_.Admits(bytes)) {
     // The service is still on the call stack, so it is notified in a later task.
@@ -183,7 +184,7 @@ void GatewayCall::Finish(RpcStatus status) {
 
 size_t GatewayCall::unsent_bytes() const {
   const size_t bytes = buffered_response_bytes() + reply_->unsent_bytes();
-  // A unary call waits only for its own connection, so that other clients cannot delay small reads.
+  // A unary call sees backpressure only from its own connection, so that other clients cannot delay small reads.
   if (ended() || (method_.server_streaming() ? charge_.MayProduce() : charge_.MayStart())) return bytes;
   owes_progress_ = true;
   return bytes + kCongestedBytes;
@@ -203,7 +204,8 @@ void GatewayCall::Close() {
   for (const auto& response : std::exchange(responses_, {})) response_bytes_ -= SizeOf(response);
   std::string().swap(text_);
   text_written_ = 0;
-  // The service or the JSON conversion thread may still hold a request or a response.
+  // The service or the JSON conversion thread may still hold a request or a response. In that case, the memory stays
+  // charged to the connection until this object is destroyed.
   if (is_aborted_ || is_converting_) {
     UpdateCharge();
     charge_.ReleaseWith(weak_from_this());
@@ -257,7 +259,7 @@ void GatewayCall::ConvertResponse() {
 
 // Writes the next piece of text_. `is_last` is true if no other response follows.
 void GatewayCall::WriteText(bool is_last) {
-  // Each piece is one message of a WebSocket.
+  // On a WebSocket, each write becomes one message, so the text must not be split.
   const bool is_whole = is_websocket_ || text_.size() <= kPieceBytes;
   std::string piece = is_whole ? std::exchange(text_, {}) : text_.substr(text_written_, kPieceBytes);
   text_written_ += piece.size();

@@ -1,7 +1,8 @@
 // GatewayCall is one call through the JSON gateway. It is the RpcCall of its service and the handler of its HttpReply.
 //
 // Its requests come from the HTTP body, or from the messages of a WebSocket. Everything that it buffers is charged to
-// the connection's BufferAccount. It delivers no requests, and its service sends no responses, while that is congested.
+// the connection's BufferAccount. While that account is congested, the call delivers no requests to its service, and
+// the service sends no responses.
 #ifndef LOCKSTEP_SERVER_ETCD_GATEWAY_GATEWAY_CALL_H_
 #define LOCKSTEP_SERVER_ETCD_GATEWAY_GATEWAY_CALL_H_
 
@@ -25,7 +26,7 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   GatewayCall(Scheduler& scheduler, const RpcMethods& methods, const JsonGateway::Aside& aside,
               const google::protobuf::MethodDescriptor& method, std::shared_ptr<HttpReply> reply);
 
-  // Starts the call. The reply keeps it alive until the last piece is sent or the client is gone.
+  // Starts the call. The HttpReply keeps this object alive until the whole response is sent or the client disconnects.
   void Begin(const HttpRequest& request);
 
   const RpcMetadata& metadata() const override { return metadata_; }
@@ -33,8 +34,8 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   void Send(std::string message) override;
   void SendPieces(std::vector<std::string> pieces) override;
   void Finish(RpcStatus status) override;
-  // Returns the size of the responses whose JSON has not been sent yet. Adds kCongestedBytes while an open call has no
-  // room for more responses.
+  // Returns the size of the responses whose JSON has not been sent yet. If the buffers are too full for another
+  // response, it adds kCongestedBytes, so that the service pauses.
   size_t unsent_bytes() const override;
 
  private:

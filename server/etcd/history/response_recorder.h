@@ -1,4 +1,5 @@
-// ResponseRecorder intercepts the responses of the key-value service and passes them to the member's recording.
+// ResponseRecorder intercepts the responses of the key-value service and adds them to the history that the member
+// records for `lockstep check`.
 //
 //     transport --> wrapped method --> service's method --> response --> `keep`
 //                                                                 `------> transport

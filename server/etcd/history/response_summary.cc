@@ -24,7 +24,8 @@ using etcdserverpb::TxnResponse;
 using traces::proto::KeyFact;
 using traces::proto::Told;
 
-// These limits per response keep the recording small, but leave enough to detect violations.
+// These constants limit how much is recorded about one response. They keep the recorded history small, but leave
+// enough to detect consistency violations.
 constexpr int kFactsMax = 64;
 
 constexpr int kRangesMax = 4;
@@ -56,7 +57,8 @@ class FactCollector {
   FactCollector(const SaltedHash& hash, Told& summary) : hash_(hash), summary_(summary) {}
 
   void Collect(const RangeRequest& request, const RangeResponse& response) {
-    // A read at a past revision says nothing about the revision in the response header, and may have been compacted.
+    // Skip a read at a past revision. Its keys do not show the state at the revision in the response header, and the
+    // revision that it read may have been compacted.
     if (request.revision() > 0) return;
     for (const auto& pair : response.kvs()) {
       Add(pair.key(), pair.mod_revision(), request.keys_only() ? 0 : hash_.OfValue(pair.value()));
@@ -151,7 +153,7 @@ class FactCollector {
 
   const SaltedHash& hash_;
   Told& summary_;
-  std::set<int> absent_before_;  // Holds the indexes of the facts about keys that were absent before the request.
+  std::set<int> absent_before_;  // Holds the indexes in `summary_.facts()` of keys that were absent before the request.
 };
 
 bool IsSerializable(const TxnRequest& request) {

@@ -1,5 +1,5 @@
-// Summarizes a key-value response for a recording. The summary holds no private data, only revisions and salted hashes
-// of keys and values.
+// Summarizes a key-value response for the history that `lockstep check` verifies. The summary holds no private data,
+// only revisions and salted hashes of keys and values.
 #ifndef LOCKSTEP_SERVER_ETCD_HISTORY_RESPONSE_SUMMARY_H_
 #define LOCKSTEP_SERVER_ETCD_HISTORY_RESPONSE_SUMMARY_H_
 

@@ -1,4 +1,4 @@
-// Tests the facts that are recorded for each kind of response.
+// Tests which keys and revisions are recorded for each kind of response.
 #include "server/etcd/history/response_summary.h"
 
 #include <gtest/gtest.h>
@@ -58,14 +58,14 @@ TEST(ResponseSummaryTest, Reads) {
   EXPECT_EQ(Summarize(traces::proto::REQUEST_KIND_GET, request, response, 7), "7 old a=5v");
   request.set_revision(6);
   EXPECT_EQ(Summarize(traces::proto::REQUEST_KIND_GET, request, response, 7), "7 old");
-  // An empty range yields no fact about any single key.
+  // If a range read returns no keys, the summary records nothing about any single key.
   request = {};
   request.set_key("a");
   request.set_range_end("c");
   EXPECT_EQ(Summarize(traces::proto::REQUEST_KIND_GET, request, RangeResponse(), 7), "7");
   Add(response, "b", 6);
   EXPECT_EQ(Summarize(traces::proto::REQUEST_KIND_GET, request, response, 7), "7 a=5v b=6v");
-  // A key that a filter has excluded yields no fact either.
+  // If a filter has excluded the requested key, the summary does not record the key as absent.
   request.clear_range_end();
   request.set_min_mod_revision(6);
   EXPECT_EQ(Summarize(traces::proto::REQUEST_KIND_GET, request, RangeResponse(), 7), "7");

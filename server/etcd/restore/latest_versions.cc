@@ -129,7 +129,7 @@ absl::StatusOr<bool> LatestVersions::Next(VersionView& version) {
   }
   returned_ = &PopFirst();
   version = returned_->current;
-  // Each run has a key at most once, so the older versions of this key are at the front of other runs.
+  // Skip the older versions of this key. A run holds each key at most once, so they are at the front of other runs.
   while (!heap_.empty() && heap_.front()->current.key == version.key) {
     if (absl::Status status = Advance(PopFirst()); !status.ok()) return status;
   }

@@ -50,7 +50,7 @@ class LatestVersions {
     kvsm::VersionView current;
   };
 
-  // Sorts the buffer into a run.
+  // Sorts the buffer into a run, which is written to the spill file if `spills` is true.
   absl::Status EndRun(bool spills);
   // Moves the cursor of `run` to its next version, and adds the run to the heap unless it has ended.
   absl::Status Advance(Run& run);

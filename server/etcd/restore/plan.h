@@ -32,7 +32,8 @@ struct RestorePlan {
   int64_t revision = 0;
   int64_t bump_revision = 0;
 
-  // Every restore draws a random disk id, and the members exchange these ids as they do in an ordinary bootstrap.
+  // Holds the bootstrap state. Each restore gives the data directory a random id (its disk id), and the members
+  // exchange these ids as they do when a new cluster bootstraps.
   FoundingRecord founding;
 
   friend bool operator==(const RestorePlan&, const RestorePlan&) = default;

@@ -7,9 +7,10 @@
 namespace lockstep::runtime {
 namespace {
 
-// All members in a rendezvous use this cluster id, so that a mismatch is explained by Compare and not by the handshake.
+// Members connect under this fixed cluster id until they agree on the real one. So the handshake accepts a member that
+// was restored differently, and Rendezvous::Compare can report what differs.
 constexpr uint64_t kRendezvousCluster = 0x7265'7374'6f72'6564;  // The bytes spell "restored".
-// No node listens to this group, so a running member ignores the messages of a probe.
+// Messages carry this Raft group id, which no node uses, so a member that is already running ignores them.
 constexpr uint64_t kGroup = kRendezvousCluster;
 constexpr int64_t kBroadcastMicros = 100'000;
 
@@ -96,7 +97,7 @@ void Rendezvous::Receive(NodeId source, std::string_view bytes) {
   }
   conflicts_[source] = conflict;
   if (conflict.ok()) return Adopt(std::move(next));
-  // A disk id that the source sent earlier belongs to a directory that has been replaced.
+  // Forget any disk id that this peer sent earlier. The conflict shows that its data directory has been replaced.
   founding_.heard.erase(source);
 }
 
@@ -118,7 +119,8 @@ void Rendezvous::Adopt(Founding next) {
   }
   if (status.ok()) founding_ = std::move(next);
   has_ended_ = !status.ok() || plan_.founding.formed;
-  // The delay gives the last broadcast time to arrive, which spares the others the wait for a probe.
+  // Delay `done` so that the last broadcast can arrive. Otherwise the peers would learn of the agreement only
+  // later, by connecting under the final cluster id.
   if (has_ended_) done_timer_.Set(kBroadcastMicros, [this, status] { options_.done(status); });
 }
 

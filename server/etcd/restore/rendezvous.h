@@ -1,13 +1,13 @@
 // Rendezvous lets the members of a restored cluster agree on a new cluster id at their first start.
 //
-// The id cannot be computed from the backup and the flags, because a second restore with the same inputs would get the
-// same id, and members of the two would mix. Instead, every restore draws a random disk id. The members exchange their
-// plans, refuse those with different data or flags, and apply the founding rule (founding/founding.h) to the disk ids.
-// The cluster id is a hash of all of them.
+// The id cannot be computed from the backup and the flags. A second restore with the same inputs would get the same id,
+// and members of the two clusters would accept each other. Instead, every restore gives the data directory a random id,
+// its disk id. The members exchange their plans, refuse those with different data or flags, and agree on the disk ids
+// by the bootstrap protocol (runtime/group/bootstrap/founding.h). The cluster id is a hash of all disk ids.
 //
-// A member that has finished stops taking part in the exchange, and its last message may be lost. So a member that
-// knows all disk ids also connects to the others under the final cluster id. A peer that accepts has finished, which
-// proves that every member has recorded the same ids.
+// A member that has finished sends no more messages, and its last message may be lost. So a member that knows all disk
+// ids also connects to the others under the final cluster id. If a peer accepts that connection, the peer has finished,
+// which proves that every member has recorded the same ids.
 #ifndef LOCKSTEP_SERVER_ETCD_RESTORE_RENDEZVOUS_H_
 #define LOCKSTEP_SERVER_ETCD_RESTORE_RENDEZVOUS_H_
 
@@ -30,13 +30,13 @@ namespace lockstep::runtime {
 class Rendezvous final : private PeersObserver {
  public:
   struct Options {
-    // The rendezvous sets `cluster` and `self`.
+    // Configures the peer connections. Rendezvous overwrites the fields `cluster` and `self`.
     PeersOptions peers;
     // Maps each member to its "host:port".
     std::map<NodeId, std::string> addresses;
     // Stores a changed plan durably.
     std::function<absl::Status(const RestorePlan&)> save;
-    // Runs once, from a task of its own: with OK when plan() is formed, or with the error of `save`.
+    // Called once, in a separate task: with OK when the members have agreed, or with the error that `save` returned.
     std::function<void(const absl::Status&)> done;
   };
 
@@ -59,7 +59,7 @@ class Rendezvous final : private PeersObserver {
   void Receive(NodeId source, std::string_view bytes);
   // Returns FailedPrecondition if this member and the one with plan `other` cannot be in one cluster.
   absl::Status Compare(const RestorePlan& other) const;
-  // Stores `next` and then adopts it.
+  // Saves the bootstrap state `next` durably, and then makes it the current state.
   void Adopt(Founding next);
   const std::string& NameOf(NodeId member) const { return plan_.members[member.number - 1].name; }
 

@@ -25,7 +25,7 @@ class World final : private LinkFaults {
  public:
   explicit World(uint64_t seed) : entropy(seed) {}
 
-  // Gives a stopped member the directory of a new restore.
+  // Replaces the data directory of a stopped member with a newly restored one.
   void Restore(uint32_t number, const std::string& digest = "same", const std::string& token = "token") {
     RestorePlan plan{.token = token, .self = {number, 0}, .digest = digest};
     Configuration founders;
@@ -76,7 +76,7 @@ class World final : private LinkFaults {
     for (uint32_t n = 1; n <= kMembers; ++n) Start(n);
   }
 
-  // Returns 0 until the member has agreed.
+  // Returns the cluster id that member `number` has agreed on, or 0 if it has not agreed yet.
   uint64_t ClusterOf(uint32_t number) const {
     const RestorePlan plan = DecodePlan(stored_[number]).value();
     return plan.founding.formed ? RestoredClusterId(plan) : 0;

@@ -1,8 +1,9 @@
-// RestoredImage turns the image of a backup (kvsm/image.h) into the first snapshot of a new cluster, as a stream.
+// RestoredImage converts the state in a backup (kvsm/image.h) into the first snapshot of a new cluster, as a stream.
 //
-// It validates the records, replaces the members and drops the auth tokens. With a revision bump it also raises the
-// revision and compacts the state there, so that only the newest version of each key remains. The zxid rises by
-// the same amount. Znodes are validated by building their tree, which takes as much memory as in a running member.
+// It validates the records, replaces the members and drops the auth tokens. With --bump-revision, it also raises the
+// revision and compacts the state at the new revision, so that only the newest version of each key remains. ZooKeeper's
+// zxid rises by the same amount. Znodes are validated by building their tree, which takes as much memory as in a
+// running member.
 #ifndef LOCKSTEP_SERVER_ETCD_RESTORE_RESTORED_IMAGE_H_
 #define LOCKSTEP_SERVER_ETCD_RESTORE_RESTORED_IMAGE_H_
 
@@ -50,7 +51,7 @@ class RestoredImage final : public SnapshotSource, private kvsm::ImageParser::Ha
   const std::vector<RestoredMember> members_;
   const int64_t bump_revision_;
   kvsm::ImageParser parser_{*this};
-  LatestVersions latest_;  // The sort stays empty unless the revision is bumped.
+  LatestVersions latest_;  // This external sort is used only if the revision is bumped.
   kvsm::Work work_;
   std::optional<znodes::State::Loader> znodes_;  // The loader is set while an image with znodes is parsed.
   Phase phase_ = Phase::kParsing;

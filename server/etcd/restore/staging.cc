@@ -25,7 +25,7 @@ constexpr uint64_t kSegmentBytes = 64 << 10;
 // The log of a restored node starts after this position, so a member that joins later always receives a snapshot.
 constexpr LogPosition kSnapshotPosition{1, 1};
 
-// Passes on the pieces of another source and shows each one to a callback.
+// Forwards the data of another SnapshotSource, and also passes each chunk to a callback.
 class TappedSource final : public SnapshotSource {
  public:
   TappedSource(SnapshotSource& source, std::function<void(std::string_view)> tap)
@@ -52,7 +52,8 @@ absl::Status RemoveFilesIn(Files& files, const std::string& directory) {
   return files.SyncDirectory(directory);
 }
 
-// The staged snapshot belongs to no cluster. It carries the disk id instead, which ties it to its plan.
+// The cluster id is not known yet when the snapshot is staged. Its cluster field holds the random id of this restore
+// instead (`founding.disk`), so the snapshot can be opened only with the plan that it belongs to.
 absl::StatusOr<std::unique_ptr<FileSnapshotStore>> OpenStaged(OfflineFiles& files, const RestorePlan& plan) {
   return FileSnapshotStore::Open(files, {.directory = kRestoreDirectory, .cluster = plan.founding.disk});
 }
@@ -117,7 +118,7 @@ absl::StatusOr<RestorePlan> ReadPlan(Files& files) {
     return absl::DataLossError(
         absl::StrCat("the file ", kRestoreStateFile, " cannot be read: ", std::string(plan.status().message())));
   }
-  // The process that renamed the file may have died before the name was durable.
+  // Sync the directory, because the process that renamed the file into place may have died before it did so.
   if (absl::Status status = files.SyncDirectory(""); !status.ok()) return status;
   return plan;
 }

@@ -85,7 +85,7 @@ class StagingTest : public testing::Test {
     return ReadToEnd(restored);
   }
 
-  // Runs the steps of `lockstepd restore` for a single member, except the last.
+  // Runs the steps of `lockstepd restore` for a single member, except EndRestore.
   absl::Status Restore(Files& files, const std::string& image) {
     if (absl::Status status = BeginRestore(files); !status.ok()) return status;
     TextSource source(image);
@@ -94,7 +94,7 @@ class StagingTest : public testing::Test {
   }
   absl::Status Install(Files& files, const RestorePlan& plan) {
     absl::Status status = InstallRestore(files, entropy, plan, [](uint64_t) {});
-    // The daemon writes member.json here.
+    // This file stands in for member.json, which lockstepd writes at this point.
     return status.ok() ? ReplaceFile(files, "", "cluster", std::to_string(RestoredClusterId(plan))) : status;
   }
 

@@ -21,7 +21,7 @@ namespace lockstep::runtime {
 using kvsm::Asker;
 using kvsm::Error;
 
-enum class Access::Wants : uint8_t {
+enum class Access::Requirement : uint8_t {
   kNothing,  // The service identifies the caller itself, or needs no identity.
   kUser,
   kRoot,  // The caller must have the role "root".
@@ -29,7 +29,7 @@ enum class Access::Wants : uint8_t {
 
 struct Access::Row {
   std::string_view method;
-  Wants wants;
+  Requirement requirement;
   bool reads_keys = false;  // The response is taken from this member's own keys or leases.
 };
 
@@ -45,70 +45,70 @@ constexpr size_t kHeldMessageOverheadBytes = 64;
 const RpcStatus kTooMuchHeld = {RpcCode::kResourceExhausted,
                                 "lockstep: too many requests wait for this member to catch up; try another member"};
 
-// A token is stored with its time to live (TTL) plus TTL/20. A use of the token is replicated only if at least TTL/25
-// has passed since the last replicated use. So a token outlives its last use by at least its TTL, and by at most 5 %
-// more.
+// An auth token is stored with its time to live (TTL) plus TTL/20. Using a token extends its lifetime through the log,
+// but at most once every TTL/25. The margin covers the uses in between, so a token expires between TTL and 1.05 * TTL
+// after its last use.
 constexpr int64_t kTtlMarginDivisor = 20;
 constexpr int64_t kKeepAliveDivisor = 25;
 
 }  // namespace
 
-// The requirements match those of etcd 3.5.32 and later.
+// Returns what the method `name` requires of its caller. The requirements match those of etcd 3.5.32 and later.
 const Access::Row& Access::RowOf(std::string_view name) {
   static constexpr Row kRows[] = {
-      {"/etcdserverpb.KV/Range", Wants::kUser, kReadsKeys},
-      {"/etcdserverpb.KV/RangeStream", Wants::kUser, kReadsKeys},
-      {"/etcdserverpb.KV/Put", Wants::kUser},
-      {"/etcdserverpb.KV/DeleteRange", Wants::kUser},
-      {"/etcdserverpb.KV/Txn", Wants::kUser, kReadsKeys},
-      {"/etcdserverpb.KV/Compact", Wants::kRoot},
-      {"/etcdserverpb.Lease/LeaseGrant", Wants::kUser},
-      {"/etcdserverpb.Lease/LeaseRevoke", Wants::kUser},
-      {"/etcdserverpb.Lease/LeaseKeepAlive", Wants::kUser},
-      {"/etcdserverpb.Lease/LeaseTimeToLive", Wants::kUser, kReadsKeys},
-      {"/etcdserverpb.Lease/LeaseLeases", Wants::kUser, kReadsKeys},
+      {"/etcdserverpb.KV/Range", Requirement::kUser, kReadsKeys},
+      {"/etcdserverpb.KV/RangeStream", Requirement::kUser, kReadsKeys},
+      {"/etcdserverpb.KV/Put", Requirement::kUser},
+      {"/etcdserverpb.KV/DeleteRange", Requirement::kUser},
+      {"/etcdserverpb.KV/Txn", Requirement::kUser, kReadsKeys},
+      {"/etcdserverpb.KV/Compact", Requirement::kRoot},
+      {"/etcdserverpb.Lease/LeaseGrant", Requirement::kUser},
+      {"/etcdserverpb.Lease/LeaseRevoke", Requirement::kUser},
+      {"/etcdserverpb.Lease/LeaseKeepAlive", Requirement::kUser},
+      {"/etcdserverpb.Lease/LeaseTimeToLive", Requirement::kUser, kReadsKeys},
+      {"/etcdserverpb.Lease/LeaseLeases", Requirement::kUser, kReadsKeys},
       // Each watch on a stream is authorized separately.
-      {kWatchMethod, Wants::kNothing, kReadsKeys},
-      {"/v3lockpb.Lock/Lock", Wants::kUser, kReadsKeys},
-      {"/v3lockpb.Lock/Unlock", Wants::kUser},
-      {"/v3electionpb.Election/Campaign", Wants::kUser, kReadsKeys},
-      {"/v3electionpb.Election/Proclaim", Wants::kUser},
-      {"/v3electionpb.Election/Leader", Wants::kUser, kReadsKeys},
-      {"/v3electionpb.Election/Observe", Wants::kUser, kReadsKeys},
-      {"/v3electionpb.Election/Resign", Wants::kUser},
-      {"/etcdserverpb.Cluster/MemberList", Wants::kUser},
+      {kWatchMethod, Requirement::kNothing, kReadsKeys},
+      {"/v3lockpb.Lock/Lock", Requirement::kUser, kReadsKeys},
+      {"/v3lockpb.Lock/Unlock", Requirement::kUser},
+      {"/v3electionpb.Election/Campaign", Requirement::kUser, kReadsKeys},
+      {"/v3electionpb.Election/Proclaim", Requirement::kUser},
+      {"/v3electionpb.Election/Leader", Requirement::kUser, kReadsKeys},
+      {"/v3electionpb.Election/Observe", Requirement::kUser, kReadsKeys},
+      {"/v3electionpb.Election/Resign", Requirement::kUser},
+      {"/etcdserverpb.Cluster/MemberList", Requirement::kUser},
       // The leader checks membership changes again.
-      {"/etcdserverpb.Cluster/MemberAdd", Wants::kRoot},
-      {"/etcdserverpb.Cluster/MemberRemove", Wants::kRoot},
-      {"/etcdserverpb.Cluster/MemberUpdate", Wants::kRoot},
-      {"/etcdserverpb.Cluster/MemberPromote", Wants::kRoot},
-      {"/etcdserverpb.Maintenance/Status", Wants::kUser},
+      {"/etcdserverpb.Cluster/MemberAdd", Requirement::kRoot},
+      {"/etcdserverpb.Cluster/MemberRemove", Requirement::kRoot},
+      {"/etcdserverpb.Cluster/MemberUpdate", Requirement::kRoot},
+      {"/etcdserverpb.Cluster/MemberPromote", Requirement::kRoot},
+      {"/etcdserverpb.Maintenance/Status", Requirement::kUser},
       // Any user may list alarms. Raising or clearing one requires root.
-      {"/etcdserverpb.Maintenance/Alarm", Wants::kUser},
-      {"/etcdserverpb.Maintenance/Defragment", Wants::kRoot},
-      {"/etcdserverpb.Maintenance/Hash", Wants::kRoot},
-      {"/etcdserverpb.Maintenance/HashKV", Wants::kRoot},
-      {"/etcdserverpb.Maintenance/Snapshot", Wants::kRoot},
-      {"/etcdserverpb.Maintenance/MoveLeader", Wants::kRoot},
-      {"/etcdserverpb.Maintenance/Downgrade", Wants::kRoot},
-      {"/etcdserverpb.Auth/Authenticate", Wants::kNothing},
-      {"/etcdserverpb.Auth/AuthEnable", Wants::kRoot},
-      {"/etcdserverpb.Auth/AuthDisable", Wants::kRoot},
-      {"/etcdserverpb.Auth/AuthStatus", Wants::kRoot},
-      {"/etcdserverpb.Auth/UserAdd", Wants::kRoot},
+      {"/etcdserverpb.Maintenance/Alarm", Requirement::kUser},
+      {"/etcdserverpb.Maintenance/Defragment", Requirement::kRoot},
+      {"/etcdserverpb.Maintenance/Hash", Requirement::kRoot},
+      {"/etcdserverpb.Maintenance/HashKV", Requirement::kRoot},
+      {"/etcdserverpb.Maintenance/Snapshot", Requirement::kRoot},
+      {"/etcdserverpb.Maintenance/MoveLeader", Requirement::kRoot},
+      {"/etcdserverpb.Maintenance/Downgrade", Requirement::kRoot},
+      {"/etcdserverpb.Auth/Authenticate", Requirement::kNothing},
+      {"/etcdserverpb.Auth/AuthEnable", Requirement::kRoot},
+      {"/etcdserverpb.Auth/AuthDisable", Requirement::kRoot},
+      {"/etcdserverpb.Auth/AuthStatus", Requirement::kRoot},
+      {"/etcdserverpb.Auth/UserAdd", Requirement::kRoot},
       // Users may read their own roles and the permissions of those roles.
-      {"/etcdserverpb.Auth/UserGet", Wants::kUser},
-      {"/etcdserverpb.Auth/RoleGet", Wants::kUser},
-      {"/etcdserverpb.Auth/UserList", Wants::kRoot},
-      {"/etcdserverpb.Auth/UserDelete", Wants::kRoot},
-      {"/etcdserverpb.Auth/UserChangePassword", Wants::kRoot},
-      {"/etcdserverpb.Auth/UserGrantRole", Wants::kRoot},
-      {"/etcdserverpb.Auth/UserRevokeRole", Wants::kRoot},
-      {"/etcdserverpb.Auth/RoleAdd", Wants::kRoot},
-      {"/etcdserverpb.Auth/RoleList", Wants::kRoot},
-      {"/etcdserverpb.Auth/RoleDelete", Wants::kRoot},
-      {"/etcdserverpb.Auth/RoleGrantPermission", Wants::kRoot},
-      {"/etcdserverpb.Auth/RoleRevokePermission", Wants::kRoot},
+      {"/etcdserverpb.Auth/UserGet", Requirement::kUser},
+      {"/etcdserverpb.Auth/RoleGet", Requirement::kUser},
+      {"/etcdserverpb.Auth/UserList", Requirement::kRoot},
+      {"/etcdserverpb.Auth/UserDelete", Requirement::kRoot},
+      {"/etcdserverpb.Auth/UserChangePassword", Requirement::kRoot},
+      {"/etcdserverpb.Auth/UserGrantRole", Requirement::kRoot},
+      {"/etcdserverpb.Auth/UserRevokeRole", Requirement::kRoot},
+      {"/etcdserverpb.Auth/RoleAdd", Requirement::kRoot},
+      {"/etcdserverpb.Auth/RoleList", Requirement::kRoot},
+      {"/etcdserverpb.Auth/RoleDelete", Requirement::kRoot},
+      {"/etcdserverpb.Auth/RoleGrantPermission", Requirement::kRoot},
+      {"/etcdserverpb.Auth/RoleRevokePermission", Requirement::kRoot},
   };
   const auto* const row = std::find_if(std::begin(kRows), std::end(kRows),
                                        [name](const Row& candidate) { return candidate.method == name; });
@@ -192,23 +192,23 @@ void Access::Flush() {
 
 // ---- Authorization.
 
-Error Access::Judge(const RpcCall& call, const Row& row) {
+Error Access::CheckCaller(const RpcCall& call, const Row& row) {
   // On a corrupt member, the stored users and roles cannot be trusted.
   const uint64_t self = MemberOf(options_.self);
   if (row.reads_keys && machine_.state()->alarms().contains({self, etcdserverpb::CORRUPT})) return Error::kCorrupt;
   Asker asker;
   const Error error = Identify(call, asker);
-  if (row.wants == Wants::kNothing) return Error::kNone;
+  if (row.requirement == Requirement::kNothing) return Error::kNone;
   if (error != Error::kNone) return error;
-  return row.wants == Wants::kRoot ? auth().IsRoot(asker) : auth().IsUser(asker);
+  return row.requirement == Requirement::kRoot ? auth().IsRoot(asker) : auth().IsUser(asker);
 }
 
 bool Access::AdmitsNow(const RpcCall& call, const Row& row) {
   if (IsHeldBack(row)) return false;
   const bool has_token = !call.metadata().token.empty();
-  if (has_token && !auth().enabled()) return false;  // The token suggests that this member's state is stale.
+  if (has_token && !auth().enabled()) return false;  // A token suggests that this member has not applied AuthEnable.
   Asker asker;
-  return (!has_token || Identify(call, asker) == Error::kNone) && Judge(call, row) == Error::kNone;
+  return (!has_token || Identify(call, asker) == Error::kNone) && CheckCaller(call, row) == Error::kNone;
 }
 
 void Access::AdmitLater(std::shared_ptr<RpcCall> call, const Row& row, std::function<void(Error error)> done) {
@@ -219,8 +219,8 @@ void Access::AdmitLater(std::shared_ptr<RpcCall> call, const Row& row, std::func
     return;
   }
   reads_.Await([this, call = std::move(call), &row, done = std::move(done)](const RpcStatus&) {
-    // If the wait for an up-to-date state failed, the current state decides.
-    if (!call->ended()) done(Judge(*call, row));
+    // Ignore the status. If this member could not catch up, the caller is checked against the state that it has.
+    if (!call->ended()) done(CheckCaller(*call, row));
   });
 }
 
@@ -293,23 +293,23 @@ class Access::Held final : public RpcStream {
   }
 
  private:
-  // Starts the real stream and replays the buffered messages, one slice in each event loop iteration. The transport is
-  // unaware of the replay, so finishing the call may destroy this object. Local references keep the stream alive
-  // meanwhile.
+  // Starts the service's stream and replays the buffered messages to it, a bounded number per event loop iteration.
+  // The transport does not know that a replay is running, so it may destroy this object as soon as the call finishes.
+  // The local shared pointers keep the call and the stream alive in that case.
   void StartStream() {
     const std::shared_ptr<RpcCall> call = call_;
     const std::shared_ptr<const bool> alive = lifetime_.alive();
     const std::shared_ptr<RpcStream> stream = begin_(call);
     if (stream == nullptr || !*alive) return;
     stream_ = stream;
-    SliceScheduler& turns = access_.slices_;
+    SliceScheduler& slices = access_.slices_;
     const std::shared_ptr<kvsm::Machine> keys = access_.machine_.state();
-    if (!Replay(turns.Now(), keys->work())) return;
-    turns.Later(
+    if (!Replay(slices.Now(), keys->work())) return;
+    slices.Later(
         keys, [this, alive, &work = keys->work()](const kvsm::Slice& slice) { return *alive && Replay(slice, work); });
   }
 
-  // Passes buffered messages on until `slice`, which measures `work`, is over. Returns true if more remain.
+  // Delivers buffered messages until the time slice ends, and charges them to `work`. Returns true if more remain.
   bool Replay(const kvsm::Slice& slice, kvsm::Work& work) {
     const std::shared_ptr<RpcCall> call = call_;
     const std::shared_ptr<const bool> alive = lifetime_.alive();

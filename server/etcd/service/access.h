@@ -35,13 +35,13 @@ namespace lockstep::runtime {
 class Access {
  public:
   Access(Clock& clock, Scheduler& scheduler, const KvMachine& machine, const ServiceOptions& options,
-         Submitter& submitter, FreshReads& reads, SliceScheduler& turns)
+         Submitter& submitter, FreshReads& reads, SliceScheduler& slices)
       : clock_(clock),
         machine_(machine),
         options_(options),
         submitter_(submitter),
         reads_(reads),
-        slices_(turns),
+        slices_(slices),
         keep_(scheduler),
         release_(scheduler) {}
 
@@ -50,7 +50,7 @@ class Access {
 
   // Called when the member has caught up after its start.
   void OnCaughtUp();
-  // Lets calls read keys from now on. Requires: the member has caught up.
+  // Admits calls that read keys from now on. Until then, they are queued. Requires: the member has caught up.
   void Open();
   bool is_open() const { return is_open_; }
 
@@ -71,7 +71,7 @@ class Access {
   void OnGiven(const std::string& hash);
 
  private:
-  enum class Wants : uint8_t;
+  enum class Requirement : uint8_t;
   struct Row;
   class Held;
 
@@ -88,8 +88,8 @@ class Access {
   // Resumes the parked calls that are no longer held back, and ends those that have timed out.
   void ReleaseParked();
   // Checks the caller against the current state. Returns kNone if the call is allowed.
-  kvsm::Error Judge(const RpcCall& call, const Row& row);
-  // Returns true if the call can be admitted at once. False is not a refusal, because a newer state may allow it.
+  kvsm::Error CheckCaller(const RpcCall& call, const Row& row);
+  // Returns true if the call can be admitted at once. After false, the caller must check again with AdmitLater.
   bool AdmitsNow(const RpcCall& call, const Row& row);
   // Waits until the state is up to date, and calls `done` with the reason for refusal, or kNone if the call is allowed.
   void AdmitLater(std::shared_ptr<RpcCall> call, const Row& row, std::function<void(kvsm::Error error)> done);

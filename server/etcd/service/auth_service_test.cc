@@ -115,7 +115,7 @@ class AuthServiceTest : public testing::Test {
     cluster.StartAll();
     cluster.clock().Advance(5'000'000);
   }
-  // Each call goes to another node, so that most calls reach a lagging one.
+  // Alternates between the leader and a follower, so that most calls reach a node that is lagging.
   uint32_t node() { return (++asked % 2 == 0) ? leader : follower; }
 
   ServiceCluster cluster{3};

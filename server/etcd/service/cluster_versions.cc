@@ -28,7 +28,7 @@ RpcStatus VersionTooLow(uint32_t needed, uint32_t current) {
 
 ClusterVersions::ClusterVersions(ServiceContext& context)
     : context_(context), announce_(context.scheduler), raise_(context.scheduler) {
-  // A follower that runs an older release forwards commands without looking at the version.
+  // The leader checks the cluster version for forwarded commands, because followers on an older release do not.
   context_.submitter.SetForwardedCheck([this](kvsm::CommandKind kind) {
     const uint32_t needed = kvsm::RequiredVersion(kind);
     const uint32_t current = context_.keys().cluster_version();
@@ -73,7 +73,8 @@ void ClusterVersions::AwaitVersion(uint32_t version, int64_t deadline_micros, st
     if (!status.ok()) return call->Finish(status);
     const uint32_t current = context_.keys().cluster_version();
     if (current >= version) return then();
-    // The deadline may have passed during an election, so one more attempt follows it.
+    // An election may have used up the waiting time, so one last attempt follows the deadline. That attempt has
+    // `deadline_micros` set to 0.
     if (deadline_micros == 0) return call->Finish(VersionTooLow(version, current));
     const bool is_late = context_.clock.ReadMonotonic().micros >= deadline_micros;
     context_.scheduler.RunAfter(context_.options.election_timeout_micros / (is_late ? 2 : kPollsPerElectionTimeout),
@@ -105,7 +106,7 @@ std::optional<NodeId> ClusterVersions::FindMemberBelow(uint32_t version) const {
   for (const NodeId member : context_.consensus->state().configuration().Members()) {
     if (is_below(member)) return member;
   }
-  // A member that is being added appears in the member table before it appears in the configuration.
+  // Check etcd's member list too, because a new member appears there before it appears in the Raft configuration.
   for (const auto& [id, member] : context_.keys().members().all()) {
     if (is_below(NodeOf(id))) return NodeOf(id);
   }

@@ -25,11 +25,13 @@ class ClusterVersions {
   explicit ClusterVersions(ServiceContext& context);
   void Register(RpcMethods& methods);
 
-  // Called when the state, the role or FreshReads::caught_up may have changed. Does not call the node.
+  // Called when the state machine, the Raft role or FreshReads::caught_up may have changed. It makes no synchronous
+  // call into the Raft node.
   void Update();
 
-  // Runs `then` once the cluster version is at least `version`. Waits briefly, because a new or just upgraded cluster
-  // is about to raise it, and otherwise ends `call` with FailedPrecondition.
+  // Runs `then` once the cluster version is at least `version`. If the version is lower, it waits briefly, because a
+  // new or just upgraded cluster is about to raise it. If the version stays too low, `call` fails with
+  // FailedPrecondition.
   void Require(uint32_t version, const std::shared_ptr<RpcCall>& call, std::function<void()> then);
 
   // Serves a Downgrade request on the leader.

@@ -10,13 +10,14 @@
 namespace lockstep::runtime {
 namespace {
 
-// Hashing is rate-limited by a token bucket, which earns 1/64 of the elapsed time and holds half a second. So hashing
-// takes less than 2 % of any two minutes.
+// A token bucket limits the time spent on hashing. It gains 1/64 of the elapsed time, and holds at most half a second.
+// So hashing takes less than 2 % of any two minutes.
 constexpr int64_t kElapsedPerCredit = 64;
 constexpr int64_t kCreditMicrosMax = 500'000;
-// A slice that took longer than this was probably suspended, so the excess time is not charged.
+// One hashing step is charged at most this much time. If it took longer, the process was probably suspended.
 constexpr int64_t kChargeMicrosMax = 100'000;
-// The first report waits for the full hash for at most an election timeout divided by this number.
+// If hashing takes longer than the election timeout divided by this number, a member first reports only its quick
+// checksum (StateHasher::summary) to its peers.
 constexpr int64_t kFirstReportDivisor = 10;
 
 }  // namespace
@@ -53,7 +54,7 @@ void CorruptionCheck::SchedulePeriodicCheck() {
   if (context_.options.state_check_interval_micros <= 0) return;
   periodic_.Set(context_.options.state_check_interval_micros, [this] {
     SchedulePeriodicCheck();
-    // A new check would abort the hashes that are under way.
+    // Skip this periodic check if any member is still hashing, because a new check would abort that work.
     const int64_t recently = now_micros() - context_.options.request_timeout_micros;
     const bool is_peer_hashing = std::any_of(reports_.begin(), reports_.end(), [recently](const auto& entry) {
       return !entry.second.state.is_complete() && entry.second.received_micros > recently;
@@ -144,14 +145,16 @@ void CorruptionCheck::Evaluate(bool is_overdue) {
     }
   }
   const bool is_summary_confirmed = Compare(summaries, is_overdue);
-  // The full hash covers the state's summary, so comparing hashes adds nothing if the summaries differ.
+  // A summary is a quick checksum of the state's metadata, which the full hash covers too. If the summaries differ, the
+  // hashes must differ, so a timeout on the hashes raises no further alarm.
   const bool is_hash_confirmed = Compare(hashes, is_overdue && !is_anyone_hashing && summaries.size() == 1);
   if (is_hash_confirmed && !std::exchange(has_passed_, true)) ++passed_;
   if (start_.is_set() && (is_hash_confirmed || (is_summary_confirmed && hashes.size() <= 1))) {
     start_.Stop();
     context_.access.Open();
   }
-  // Reports that are still missing might form a majority, and so identify the corrupt member.
+  // If the members disagree and no majority has formed, wait for the missing reports. They may complete a majority,
+  // which identifies the corrupt member.
   const bool is_undecided = (summaries.size() > 1 || hashes.size() > 1) && accused_.empty();
   if (is_undecided && !overdue_.is_set()) {
     overdue_.Set(context_.options.election_timeout_micros, [this] { Evaluate(/*is_overdue=*/true); });
@@ -189,7 +192,8 @@ void CorruptionCheck::RaiseAlarm(uint64_t member, const Groups& groups) {
   request.set_action(etcdserverpb::AlarmRequest::ACTIVATE);
   request.set_memberid(member);
   request.set_alarm(etcdserverpb::CORRUPT);
-  // The command names a member as its principal even without authentication, which the corrupt state may have enabled.
+  // Submit the alarm with a member's privileges even if authentication is disabled here, because a member with a
+  // corrupt state may have it enabled.
   context_.submitter.Submit(kvsm::Asker::Member(), kvsm::CommandKind::kAlarm, request.SerializeAsString(),
                             [](const RpcStatus&, const kvsm::Reply&) {});
 }

@@ -4,9 +4,10 @@
 // background and sends the result to all others. A member that disagrees with a majority of the voters is named in the
 // alarm; if no majority agrees, the alarm names member 0.
 //
-// A member proposes a check when it has caught up after its start, and serves keys only once a majority has confirmed
-// it, or two election timeouts have passed without a verdict. If hashing is slow, the confirmation rests on the summary
-// (kvsm/state_hasher.h) and the full comparison follows. The leader proposes a check periodically.
+// A member proposes a check when it has caught up after its start. It serves keys only once a majority has reported the
+// same hash, or two election timeouts have passed without a result. If hashing is slow, the members first compare a
+// summary, which is a quick checksum of the state's metadata (kvsm/state_hasher.h), and compare the full hashes later.
+// The leader also proposes a check periodically.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_CORRUPTION_CHECK_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_CORRUPTION_CHECK_H_
 
@@ -29,7 +30,7 @@ class CorruptionCheck {
 
   // Called once, when the member has caught up after its start.
   void OnCaughtUp();
-  // Called right after the check at `index` was applied, within the driver's loop iteration.
+  // Called right after the kCheckState command at `index` was applied, within the driver's loop iteration.
   void OnCheckApplied(Index index);
   void OnReport(NodeId source, const proto::StateReport& report);
 
@@ -41,7 +42,7 @@ class CorruptionCheck {
     proto::StateReport state;
     int64_t received_micros = 0;
   };
-  // Groups maps each value of a fingerprint (a summary or a full hash) to the members that have reported it.
+  // Groups maps each reported value (a quick checksum or a full hash of the state) to the members that reported it.
   using Groups = std::map<uint64_t, std::set<NodeId>>;
 
   bool IsPossible() const;
@@ -53,7 +54,8 @@ class CorruptionCheck {
   void SendReport();
 
   void Evaluate(bool is_overdue);
-  // Raises alarms if there is more than one group. Returns true if this member's group is a majority of the voters.
+  // Raises alarms if the members have reported different values. Returns true if a majority of the voters has reported
+  // the same value as this member.
   bool Compare(const Groups& groups, bool is_overdue);
   void RaiseAlarm(uint64_t member, const Groups& groups);
 

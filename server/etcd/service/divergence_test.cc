@@ -235,7 +235,7 @@ TEST_F(DivergenceTest, LeaseIdsDoNotDependOnTheReplicatedState) {
   etcdserverpb::LeaseGrantResponse granted;
   ASSERT_EQ(Call(1, "Lease/LeaseGrant", grant, &granted), "");
   EXPECT_GT(granted.id(), 0);
-  // A state that is rolled back to before the grant would choose this id again.
+  // SpreadLeaseId(1) is the id that the replicated state would choose, and would choose again after a rollback.
   EXPECT_NE(granted.id(), kvsm::SpreadLeaseId(1));
   std::set<int64_t> ids = {granted.id()};
   for (int i = 0; i < 3; ++i) {

@@ -11,8 +11,8 @@ namespace lockstep::runtime {
 
 // Returns the status for an error of the state machine.
 RpcStatus StatusOf(kvsm::Error error);
-// Returns that status as text, in the format of Go's gRPC library. etcd sends this text as the reason for cancelling a
-// watch, and its clients compare it.
+// Returns StatusOf(error) as text, in the format of Go's gRPC library. etcd sends this text as the reason for
+// cancelling a watch, and its clients match on the exact string.
 std::string PrintedInGo(kvsm::Error error);
 
 // Returns the status with which etcd reports this failure.

@@ -40,8 +40,8 @@ std::string PutIfUnchanged(std::string_view key, int64_t modified, std::string_v
 std::string Delete(std::string_view key);
 // Deletes all keys that begin with `prefix`. An empty prefix deletes every key.
 std::string DeletePrefix(std::string_view prefix);
-// Frees the values that were overwritten or deleted before `revision`. Only the status of its ChangeOf is meaningful:
-// OutOfRange if that revision is compacted already or lies in the future.
+// Frees the values that were overwritten or deleted before `revision`. When ChangeOf decodes the reply, only the status
+// is meaningful: OutOfRange if that revision is compacted already or lies in the future.
 std::string Compact(int64_t revision);
 
 struct Change {

@@ -33,7 +33,7 @@ class KvMachine final : public StateMachine, private DurableMachine {
   // Returns null unless the storage is persistent.
   DurableMachine* durable() override { return storage_->is_persistent() ? this : nullptr; }
 
-  // Returns the current state, which OnRestored replaces. Call it only on the host's thread.
+  // Returns the current state, which OnRestored replaces. Call it only on the node's event loop thread.
   const std::shared_ptr<kvsm::Machine>& state() const { return state_; }
   const kvsm::Storage& storage() const { return *storage_; }
   // Returns the number of calls of OnRestored, which identifies the current state.
@@ -45,22 +45,22 @@ class KvMachine final : public StateMachine, private DurableMachine {
     return bytes > 0 ? bytes : state_->bytes();
   }
 
-  // `applied` is called after commands have been applied or another state has been restored. It runs on the host's
-  // thread, within the driver's loop iteration, and must not call the driver. The same holds for the callbacks below.
+  // `applied` is called after commands have been applied or a snapshot has been restored. It runs on the node's event
+  // loop thread, from within the driver, and must not call the driver. The same rules apply to the callbacks below.
   void SetApplied(std::function<void()> applied) { applied_ = std::move(applied); }
-  // `compacting` is called before a compaction, once all earlier commands are applied. The compaction makes part of
-  // their history unreadable, unless it is pinned.
+  // `compacting` is called before a compaction, once all earlier commands are applied. It is the last chance to read or
+  // pin the revisions that the compaction discards.
   void SetCompacting(std::function<void()> compacting) { compacting_ = std::move(compacting); }
   // `reply_limit` is called before a command is applied, and returns the size limit of its reply
   // (kvsm::Machine::SetReplyLimit). By default, replies have no limit.
   void SetReplyLimit(std::function<size_t(const Command&)> reply_limit) { reply_limit_ = std::move(reply_limit); }
-  // `check_applied` is called right after a command at which members compare their states, with its index.
+  // `check_applied` is called with the log index of each kCheckState command (corruption_check.h), right after it.
   void SetCheckApplied(std::function<void(Index)> check_applied) { check_applied_ = std::move(check_applied); }
-  // `unsupported` is called once, instead of applying a command that this program does not know. ApplySome then applies
-  // nothing more, so the host must stop the node. By default, such a command is refused like a malformed one.
+  // `unsupported` is called once, instead of applying a command that this release does not know. ApplySome then applies
+  // nothing more, so the owner must stop the node. By default, such a command is refused like a malformed one.
   void SetUnsupported(std::function<void(const absl::Status&)> unsupported) { unsupported_ = std::move(unsupported); }
-  // Reports the effects of commands on the znodes of the current and all later states to `observer`, which may be null.
-  // `replaced`, which may be null too, is called when another state has been restored.
+  // Reports every change that a command makes to the znodes to `observer`, even after a snapshot has been restored.
+  // `replaced` is called when a snapshot has replaced the state. Either argument may be null.
   void SetZnodeObserver(znodes::Observer* observer, std::function<void()> replaced);
   // Makes the machine compact by itself, so that it keeps at least `revisions` revisions and at most a tenth more. The
   // result depends only on the commands, so all replicas need the same limit. Zero turns this off. Requires: the state
@@ -69,8 +69,8 @@ class KvMachine final : public StateMachine, private DurableMachine {
   // Sets how much long-running work is done in one loop iteration, in the units of kvsm::Work.
   void SetSlice(uint64_t units);
 
-  // Does one slice of garbage collection of compacted versions and replaced states. Returns false if there is no
-  // garbage.
+  // Does a bounded amount of garbage collection: it frees compacted versions, and states that a snapshot has replaced.
+  // Returns false if there is no garbage.
   bool Collect();
 
  private:
@@ -91,7 +91,7 @@ class KvMachine final : public StateMachine, private DurableMachine {
 
   void EnforceHistoryLimit();
 
-  // Destroys replaced states once they have no readers. Returns false if there are none.
+  // Destroys the states that snapshots have replaced, once nothing reads them. Returns false if there are none.
   bool EndOld();
 
   std::shared_ptr<kvsm::Storage> storage_;

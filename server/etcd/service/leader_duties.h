@@ -1,7 +1,8 @@
-// LeaderDuties runs the leader's background tasks: it starts the log clock, and expires leases that are not renewed.
+// LeaderDuties runs the leader's background tasks. It starts the LogClock, which timestamps commands, and expires
+// leases that are not renewed.
 //
-// Each term begins with a command that expires leases. Its reply contains the log time, and proves that all entries of
-// earlier terms have been applied.
+// A new leader first proposes a command that expires leases. The reply contains the log's latest timestamp, from which
+// the clock resumes, and proves that all entries of earlier terms have been applied.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_LEADER_DUTIES_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_LEADER_DUTIES_H_
 

@@ -1,8 +1,8 @@
 // LeaseIds chooses the ids of new leases on the member that proposes them.
 //
-// The ids derive from a number that is drawn at each start, not from replicated state. So they do not recur after a
-// restore or --force-new-cluster has rolled the state back, and a client that still holds an old id cannot renew or
-// revoke another client's lease.
+// The ids derive from a random number that is drawn at each process start, not from replicated state. So they do not
+// recur after a restore or --force-new-cluster has rolled the state back, and a client that still holds an old id
+// cannot renew or revoke another client's lease.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_LEASE_IDS_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_LEASE_IDS_H_
 
@@ -18,7 +18,7 @@ class LeaseIds {
 
   // Returns a positive id.
   kvsm::LeaseId Next() {
-    // The first multiplication keeps the sequences of nearby seeds apart.
+    // Multiplying by kSeedSpread keeps similar seeds from producing overlapping sequences of ids.
     const kvsm::LeaseId id = kvsm::SpreadLeaseId(seed_ * kSeedSpread + ++drawn_);
     return id != 0 ? id : Next();
   }

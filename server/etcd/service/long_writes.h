@@ -13,8 +13,8 @@ namespace lockstep::runtime {
 void ReplyInSlices(ServiceContext& context, kvsm::CommandKind kind, const kvsm::Reply& reply, const SharedBytes& kept,
                    const std::shared_ptr<RpcCall>& call);
 
-// Submits a transaction without its long ranges, and reads those on this member afterwards (kvsm/deferred_ranges.h).
-// Returns false, and does nothing, if no range can be deferred.
+// Submits a transaction without its large range reads, and runs those reads on this member after the commit
+// (kvsm/deferred_ranges.h). Returns false, and does nothing, if no range read can be deferred.
 bool WriteAndReadLater(ServiceContext& context, const std::shared_ptr<const etcdserverpb::TxnRequest>& request,
                        const std::shared_ptr<RpcCall>& call);
 

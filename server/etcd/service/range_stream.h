@@ -27,7 +27,7 @@ class RangeStream final : public RpcStream {
  private:
   void Begin(const kvsm::Asker& asked);
   void ScheduleStep();
-  // Does one slice of work. Returns true if more can be done without waiting for the client.
+  // Sends keys until the time slice ends. Returns true if more can be sent without waiting for the client.
   bool Step(const kvsm::Slice& slice);
   void Send(kvsm::Encoded pairs, bool is_last);
 

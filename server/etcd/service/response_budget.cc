@@ -17,10 +17,10 @@ using kvsm::Error;
 
 // A response up to this size never waits for the budget.
 constexpr size_t kSmallBytes = 64 << 10;
-// Transports do not report when a finished call has been sent, so the budget polls them.
+// The budget polls the transports at this interval, because they do not report when a response has been sent.
 constexpr int64_t kPollMicros = 5000;
 
-// A unit of work copies at most about a kilobyte.
+// Converts a size to units of kvsm::Work. One unit copies at most about a kilobyte.
 uint64_t UnitsOf(size_t bytes) { return std::max<uint64_t>(1, bytes >> 10); }
 
 RpcStatus Explained(Error error, const std::string& explanation) {
@@ -31,9 +31,10 @@ RpcStatus Explained(Error error, const std::string& explanation) {
 
 }  // namespace
 
-ResponseBudget::ResponseBudget(Clock& clock, Scheduler& scheduler, SliceScheduler& turns, const ServiceOptions& options)
+ResponseBudget::ResponseBudget(Clock& clock, Scheduler& scheduler, SliceScheduler& slices,
+                               const ServiceOptions& options)
     : clock_(clock),
-      slices_(turns),
+      slices_(slices),
       limit_(options.response_bytes_max),
       small_bytes_(std::min<size_t>(limit_, options.Threshold(kSmallBytes))),
       timeout_micros_(options.request_timeout_micros),

@@ -1,12 +1,12 @@
 // ResponseBudget bounds the memory that one member spends on responses to KV requests.
 //
 // One response takes at most limit() bytes. The budget also counts all responses that are being built, that wait to be
-// forwarded, or that clients have not received yet. While these exceed limit():
+// forwarded, or that clients have not received yet. While their total size exceeds limit():
 //
 //   - Small responses are built as usual.
-//   - Large reads pause, except the oldest one. That one pauses too while clients have limit() bytes left to receive,
-//     and if this lasts for the request timeout, paused reads fail.
-//   - Writes cannot pause, because the log is applied in order. Their responses get what is left of 3 * limit().
+//   - Large reads pause, except the oldest one. The oldest pauses too while at least limit() bytes are waiting to be
+//     sent to clients. If that backlog persists for the request timeout, the paused reads fail.
+//   - Writes cannot pause, because the log is applied in order. Their responses may fill the total up to 3 * limit().
 //
 // A read also waits to begin while its own connection has a backlog, which the transport reports as unsent bytes.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_RESPONSE_BUDGET_H_
@@ -33,12 +33,13 @@ namespace lockstep::runtime {
 
 class ResponseBudget {
  public:
-  ResponseBudget(Clock& clock, Scheduler& scheduler, SliceScheduler& turns, const ServiceOptions& options);
+  ResponseBudget(Clock& clock, Scheduler& scheduler, SliceScheduler& slices, const ServiceOptions& options);
 
   size_t limit() const { return limit_; }
   // Returns the size that the reply to a write may have now.
   size_t WriteRoom() const;
-  // Returns the part of `slice` in which a new read may run without being registered with Build.
+  // Returns how much of the time slice `slice` a new read may use at once. A read that needs more must continue through
+  // Build. While the budget is exhausted, the result is only long enough for a small response.
   kvsm::Slice FirstSlice(const kvsm::Slice& slice) const;
 
   // Response describes a response that is built over several event loop iterations.
@@ -53,7 +54,7 @@ class ResponseBudget {
   void Build(Response response);
   // Counts the bytes that were just sent on `call` until its client has received them.
   void CountUnsent(const std::shared_ptr<RpcCall>& call);
-  // Returns the same bytes, which are counted until the last reference to them is gone.
+  // Returns `reply` unchanged, and counts its size against the budget until all copies of the result are destroyed.
   SharedBytes Count(SharedBytes reply);
 
   // Returns the status of a read that needs more than limit() bytes.
@@ -91,14 +92,14 @@ class ResponseBudget {
 
   uint64_t last_id_ = 0;
   std::map<uint64_t, Building> building_;
-  std::set<uint64_t> queue_;  // Lists the responses that do not wait for their connection, oldest first.
+  std::set<uint64_t> queue_;  // Lists the responses being built, oldest first, except those behind a backlog.
   size_t building_bytes_ = 0;
   std::vector<uint64_t> paused_;
   std::vector<Unsent> unsent_;
   size_t unsent_bytes_ = 0;
-  // Holds the time since which unsent_bytes_ >= limit_, while that is true.
+  // Holds the time at which unsent_bytes_ reached limit_. It is empty while unsent_bytes_ is below the limit.
   std::optional<int64_t> stalled_since_micros_;
-  // Replies may outlive the budget, so they share this counter.
+  // Sums the sizes of the replies passed to Count. It is a shared pointer because replies may outlive the budget.
   const std::shared_ptr<size_t> reply_bytes_ = std::make_shared<size_t>(0);
   Timer poll_;
 };

@@ -24,7 +24,7 @@ constexpr char kRange[] = "/etcdserverpb.KV/Range";
 constexpr char kTxn[] = "/etcdserverpb.KV/Txn";
 constexpr int kKeys = 100;
 constexpr size_t kValueBytes = 10'000;
-constexpr size_t kLimit = 1'500'000;  // All keys fit once, but not twice.
+constexpr size_t kLimit = 1'500'000;  // A response may hold one copy of all keys, but not two.
 
 class ResponseBudgetTest : public testing::Test {
  protected:
@@ -111,7 +111,7 @@ TEST_F(ResponseBudgetTest, FollowersAndReplayReadNothing) {
   EXPECT_EQ(cluster.keys(follower).revision(), 3);
   EXPECT_LT(work_of(follower) - before, 50U);
 
-  // After a restart, the work of a node consists of the puts and of hashing them for the corruption check.
+  // After a restart, a node replays the puts and hashes them for the corruption check, but skips the range reads.
   for (const uint32_t node : {1U, 2U, 3U}) cluster.Stop(node);
   cluster.StartAll();
   cluster.clock().Advance(10'000'000);

@@ -1,4 +1,4 @@
-// ServiceObserver receives the events of the services that concern the operator or the host process.
+// ServiceObserver receives events from the etcd services that the operator or the server process must act on.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_SERVICE_OBSERVER_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_SERVICE_OBSERVER_H_
 
@@ -9,7 +9,7 @@
 
 namespace lockstep::runtime {
 
-// All callbacks run on the host's thread, and must not call the services or the node.
+// All callbacks run on the node's event loop thread, and must not call the services or the node.
 class ServiceObserver {
  public:
   virtual ~ServiceObserver() = default;
@@ -17,17 +17,18 @@ class ServiceObserver {
   // Called when an alarm is raised or cleared, and for each active alarm once the member has caught up. `member` is 0
   // if the alarm names no member.
   virtual void OnAlarm(uint64_t /*member*/, const std::string& /*type*/, bool /*is_active*/) {}
-  // Called when the cluster version changes, and once the member has caught up.
+  // Called when the cluster version changes, and also when the member has caught up after its start.
   virtual void OnClusterVersion(uint32_t /*version*/, bool /*is_downgraded*/) {}
   // Called when a corruption check finds states that differ, before the alarm is raised.
   virtual void OnStatesDiffer(const std::string& /*description*/) {}
-  // Called when the state first has users or roles, before any response depends on them. The host must record this
-  // durably, and set ServiceOptions::had_users at every later start.
+  // Called when the first user or role appears in the state, before any response depends on it. The observer must
+  // record this durably, and the server must set ServiceOptions::had_users at every later start.
   virtual void OnHasUsers() {}
-  // Called when the state first has znodes. The host must keep programs that do not know them out of its directory.
+  // Called when the state first has znodes. The observer must then keep releases without ZooKeeper support from
+  // opening the data directory.
   virtual void OnHasZnodes() {}
-  // Called once if the log holds a command that this program does not know. Nothing more is applied, and the host must
-  // stop the node.
+  // Called once if the log holds a command that this release does not know. Nothing more is applied, and the server
+  // must stop the node.
   virtual void OnUnsupportedCommand(const absl::Status& /*why*/) {}
 };
 

@@ -15,7 +15,7 @@ const kvsm::Slice& SliceScheduler::Now() {
     pauses_left_ = kPausesAfterOthers;
     counted_ = machine_.state();
     now_.emplace(counted_->work());
-    next_turn_.Set(0, [this] {
+    next_iteration_.Set(0, [this] {
       now_.reset();
       counted_ = nullptr;
     });

@@ -1,12 +1,11 @@
-// SliceScheduler schedules clients' long-running work, one slice in each turn (event loop iteration) of the node's
-// thread.
+// SliceScheduler runs clients' long requests in time slices, one slice in each iteration of the node's event loop.
 //
-//     turn 1   a b c.      a and b are short and finish at once; c is long, or arrived after the slice was used up
-//     turn 2   c.          all queued work shares one slice per turn, so votes, heartbeats and the log are delayed
-//     turn 3   .c d.       by at most one slice, whatever clients request
+//     iteration 1   a b c.    a and b are short and finish at once; c is long, or arrived after the slice was used up
+//     iteration 2   c.        all queued work shares one slice per iteration, so votes, heartbeats and the log are
+//     iteration 3   .c d.     delayed by at most one slice, whatever clients request
 //
-// A write takes several turns, and would be delayed by a slice in each. So while other clients are being served, long
-// work pauses after each slice.
+// A write needs several iterations to commit, and a slice in each of them would add to its latency. So while other
+// clients are being served, long work pauses after each slice.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_SLICE_SCHEDULER_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_SLICE_SCHEDULER_H_
 
@@ -31,15 +30,16 @@ class SliceScheduler {
   static int64_t PauseMicrosOf(const kvsm::Work& work) { return static_cast<int64_t>(work.slice() / 2); }
 
   SliceScheduler(Scheduler& scheduler, const KvMachine& machine)
-      : machine_(machine), next_turn_(scheduler), run_timer_(scheduler) {}
+      : machine_(machine), next_iteration_(scheduler), run_timer_(scheduler) {}
 
   // Returns the slice of this event loop iteration, which all callers share. The reference is valid until the iteration
   // ends.
   const kvsm::Slice& Now();
   // Works until the slice is over. Returns true if work remains.
   using Step = std::function<bool(const kvsm::Slice& slice)>;
-  // Runs `step` in later event loop iterations until it returns false. `keys` is the state that it works on, by default
-  // the current one. That state is kept alive and is charged for the slices, even after a snapshot has replaced it.
+  // Runs `step` in later event loop iterations until it returns false. `keys` is the store that `step` reads, by
+  // default the current one. That store is kept alive, and its work counter measures the slices, even if a snapshot
+  // replaces it.
   void Later(std::shared_ptr<kvsm::Machine> keys, Step step);
   void Later(Step step) { Later(machine_.state(), std::move(step)); }
 
@@ -56,13 +56,13 @@ class SliceScheduler {
   int64_t PauseMicros();
 
   const KvMachine& machine_;
-  std::shared_ptr<kvsm::Machine> counted_;  // `now_` measures the work of this state.
+  std::shared_ptr<kvsm::Machine> counted_;  // The current slice, `now_`, uses this store's work counter.
   std::optional<kvsm::Slice> now_;
   std::deque<Waiting> waiting_;
   size_t long_ = 0;              // Counts the items in `waiting_` that have used kLongSlices slices.
   kvsm::Revision revision_ = 0;  // Holds the store's revision after the last slice.
-  int pauses_left_ = 0;          // After this many more pauses, other clients are considered idle.
-  Timer next_turn_;
+  int pauses_left_ = 0;  // Counts down the pauses since other clients were last active. At 0, work stops pausing.
+  Timer next_iteration_;
   Timer run_timer_;
 };
 

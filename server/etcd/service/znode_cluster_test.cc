@@ -1,5 +1,5 @@
-// Tests what the services do for the ZooKeeper port: batches, the cluster version, the quota, expiry and the check for
-// corruption.
+// Tests the parts of the etcd services that ZooKeeper support relies on: batched writes, the cluster version, the
+// quota, session expiry and the corruption check.
 #include <optional>
 #include <string>
 

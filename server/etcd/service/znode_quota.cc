@@ -10,7 +10,8 @@ namespace lockstep::runtime {
 void ZnodeQuota::OnApplied() {
   const kvsm::Machine& machine = context_.keys();
   if (machine.znodes() == nullptr) return;
-  // As with keys, an alarm that an operator has disarmed returns only with the next write that adds data.
+  // Raise the alarm only if the znodes have grown. As with keys, an alarm that an operator has disarmed then stays off
+  // until the next write that adds data.
   const int64_t bytes = machine.znodes()->statistics().bytes;
   const bool has_grown = std::exchange(znode_bytes_, bytes) < bytes;
   const int64_t quota = context_.options.quota_bytes;

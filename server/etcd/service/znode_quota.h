@@ -1,7 +1,7 @@
 // ZnodeQuota raises the NOSPACE alarm when the writes of ZooKeeper's clients exceed the quota.
 //
-// Those writes pass no service that could check them one by one. The leader therefore looks at the state after it has
-// applied them, and the writes that are already in the log can overshoot the quota.
+// ZooKeeper writes bypass the etcd services, which check each write against the quota. The leader therefore checks the
+// store's size after it has applied them, so writes that are already in the log can overshoot the quota.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_ZNODE_QUOTA_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_ZNODE_QUOTA_H_
 
@@ -15,7 +15,7 @@ class ZnodeQuota {
  public:
   explicit ZnodeQuota(ServiceContext& context) : context_(context) {}
 
-  // Called after commands have been applied. Does not call the node.
+  // Called after commands have been applied. It makes no synchronous call into the Raft node.
   void OnApplied();
 
  private:

@@ -88,7 +88,8 @@ class ZnodeStorageTest : public testing::Test {
     return text.value_or("");
   }
   static std::string ImageOf(KvMachine& machine) { return TextOf(*machine.Freeze()); }
-  // The image of the machine on disk comes from its rows, and the backup from its tree, so both are compared.
+  // Compares both snapshots and backups. The disk engine builds a snapshot from its stored rows, but a backup from the
+  // znode tree in memory.
   void ExpectSameState() {
     EXPECT_TRUE(ImageOf(*disk_) == ImageOf(memory_));
     EXPECT_TRUE(EtcdBackupOf(*disk_) == EtcdBackupOf(memory_));
