@@ -92,7 +92,8 @@ class ResponseBudget {
 
   uint64_t last_id_ = 0;
   std::map<uint64_t, Building> building_;
-  std::set<uint64_t> queue_;  // Lists the responses being built, oldest first, except those behind a backlog.
+  // Lists the responses that are being built, oldest first. It omits those that wait for their connection to drain.
+  std::set<uint64_t> queue_;
   size_t building_bytes_ = 0;
   std::vector<uint64_t> paused_;
   std::vector<Unsent> unsent_;
