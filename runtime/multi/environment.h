@@ -22,7 +22,7 @@
 
 namespace lockstep::runtime {
 
-// Selects the process's directory or its directory for bulk data. The two may be the same directory.
+// Selects the process's main directory (kLog) or its bulk data directory (kData). The two may be the same.
 enum class DiskRole : uint8_t { kLog, kData };
 
 // Provides the directories of replicas, and the workers that run their background work.
@@ -53,10 +53,11 @@ struct GroupSetHooks {
 
   // ---- For test harnesses.
 
-  // Returns the hooks of a replica's Group. It is called after make_observer. The returned `wrap_snapshots` hook
-  // receives the result of ReplicaMachine::WrapSnapshots.
+  // Returns the hooks for a replica's Group, and is called after make_observer. If the result has a
+  // `wrap_snapshots` hook, that hook wraps the store that ReplicaMachine::WrapSnapshots returned.
   std::function<GroupHooks(GroupId group, NodeId replica)> make_group_hooks;
-  // Returns the log that a replica uses. A wrapper forwards to `log` and outlives the replica's Group.
+  // Lets a test wrap a replica's log. It returns `log`, or a wrapper that forwards to `log` and outlives the
+  // replica's Group.
   std::function<LogStore&(GroupId group, NodeId replica, LogStore& log, const StoredLog& stored)> wrap_log;
 };
 

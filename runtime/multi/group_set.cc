@@ -15,7 +15,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// Timeouts are rounded up to this fraction of the heartbeat interval, which is far below their random spread.
+// Timeouts are rounded up to a tick, and one heartbeat interval has this many ticks. The rounding error is much
+// smaller than the random jitter of election timeouts.
 constexpr int64_t kTicksPerHeartbeat = 10;
 
 absl::Status NamingProcessDirectory(const GroupSetOptions& options, const absl::Status& error) {
@@ -98,7 +99,8 @@ void GroupSet::Impl::EnforceLogBudget() {
     releasable.push_back({group, EstimateReleasableBytes(driver->state(), directory.log->Find(group).live_bytes)});
   }
   for (const GroupId group : ChooseSnapshots(std::move(releasable), options.log_live_bytes_max)) {
-    // A failing snapshot completes its group's pending requests, whose callbacks may remove other replicas.
+    // The replica is looked up again because it may have been removed: if an earlier snapshot in this loop failed,
+    // the callbacks of that group's pending requests have run.
     if (Replica* const replica = replicas.Find(group); replica != nullptr) replica->group()->TakeSnapshot();
   }
 }
@@ -138,7 +140,7 @@ void GroupSet::PrepareShutdown(Completion done) {
 
 void GroupSet::Flush() { impl_->directory.log->Flush(); }
 
-// Callbacks run here and may call this object, so they are run before any of its members is destroyed.
+// Pending callbacks run during destruction and may call this object, so they run before any member is destroyed.
 GroupSet::~GroupSet() {
   impl_->client_port.reset();
   impl_->replicas.Close();
@@ -188,7 +190,8 @@ std::optional<ReplicaStatus> GroupSet::status(GroupId group) const { return impl
 absl::Status GroupSet::ServeClients(Network& network, const std::string& address, const std::string& announced) {
   Impl& impl = *impl_;
   if (impl.client_port != nullptr) return absl::FailedPreconditionError("clients are served already");
-  // Each group's driver enforces its own limit on commands. The port only refuses what no group could replicate.
+  // Each group's driver enforces its own command size limit. The client port therefore ignores the configured
+  // limit, and refuses only commands that are too large for any group to replicate.
   DriverOptions any_group = impl.options.replica.driver;
   any_group.requests.command_bytes_max = 0;
   auto port = std::make_unique<ClientPort>(

@@ -40,7 +40,7 @@ Configuration FoundersOn(const std::vector<NodeId>& processes);
 
 enum class ReplicaPhase : uint8_t {
   kCreating,  // The replica's first records are not durable yet.
-  kRunning,   // The replica has a Group, whose status says whether it works.
+  kRunning,   // The replica has been opened. Its Group's status reports later failures.
   kFailed,    // The replica could not be opened. Its data stays until it is removed.
   kRemoving,  // The replica has stopped, and its data is being deleted.
 };
@@ -66,7 +66,7 @@ struct GroupSetUsage {
 // Specifies whether RemoveReplica may remove a replica that is still a voter of its group.
 enum class Removal : uint8_t {
   kIfNotVoter,  // The removal of a running voter is refused.
-  kForced,      // Even a voter is removed. To the group, the effect is that of a lost disk.
+  kForced,      // Even a voter is removed. Its group sees this as a replica that has lost its disk.
 };
 
 class GroupSet final {
@@ -78,12 +78,13 @@ class GroupSet final {
   // DataLoss if the shared log is damaged or missing; any error from the disk or from listening on the address.
   static absl::StatusOr<std::unique_ptr<GroupSet>> Open(const GroupSetEnvironment& environment,
                                                         const GroupSetOptions& options);
-  // A clean shutdown calls these two methods in order. The first saves the positions that help to detect rollbacks, and
-  // then calls `done`. The second marks the end of the log, so that corruption is not mistaken for a torn write.
+  // A clean shutdown calls these two methods in order. PrepareShutdown saves the log positions that are used to
+  // detect a replica whose disk was rolled back to an older copy, and then calls `done`. Flush marks the end of
+  // the log, so that recovery does not mistake later corruption for a torn write.
   void PrepareShutdown(Completion done);
   void Flush();
-  // The destructor writes nothing, so it can simulate a crash. Pending requests and completions are answered, and may
-  // have taken effect. No background work of the replicas may be running or start afterwards.
+  // The destructor writes nothing, so it can simulate a crash. It runs the callbacks of all pending operations,
+  // which may or may not have taken effect. No background work of the replicas may be running or start afterwards.
   ~GroupSet();
   GroupSet(const GroupSet&) = delete;
   GroupSet& operator=(const GroupSet&) = delete;
@@ -115,7 +116,8 @@ class GroupSet final {
   // the next Open.
 
   // Removes this process's replica of `group`. It succeeds if the replica was removed before.
-  // Errors: NotFound; FailedPrecondition as `removal` says; Unavailable while the replica is being created.
+  // Errors: NotFound; FailedPrecondition if the replica is a running voter and `removal` is kIfNotVoter;
+  // Unavailable while the replica is being created.
   void RemoveReplica(GroupId group, Removal removal, Completion done);
   // Removes this process's replica of `group`, if any, and refuses the group's id from now on. Call it on every process
   // that has a replica. Errors: InvalidArgument; Unavailable while the replica is being created.
@@ -153,8 +155,8 @@ class GroupSet final {
   // Returns true if Open created the directory.
   bool is_new() const;
   GroupSetUsage usage() const;
-  // The log and the transport provide statistics, the addresses of other processes, and side-channel messages (notes)
-  // between processes.
+  // The log and the transport are exposed for their statistics. The transport also provides the addresses of other
+  // processes, and sends non-Raft messages (notes) between processes.
   const SharedLog& log() const;
   MultiTransport& transport();
 

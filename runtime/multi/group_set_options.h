@@ -27,8 +27,8 @@ struct ReplicaOptions {
     driver.core.snapshot_trailing_bytes = 16 << 20;
   }
 
-  // Set `driver.machine_thread` for a machine that can be slow and does not say so itself (StateMachine::takes_long).
-  // Otherwise its calls run on the scheduler's thread and delay all groups.
+  // Set `driver.machine_thread` for a state machine that has slow calls but does not report them through
+  // StateMachine::takes_long. Otherwise those calls run on the scheduler's thread and delay all groups.
   DriverOptions driver;
   CommandEncoding command_encoding = CommandEncoding::kDetect;
   int64_t state_check_micros = 0;
@@ -42,8 +42,8 @@ struct GroupSetOptions {
 
   // The cluster id is a random non-zero number, the same on all processes.
   ClusterId cluster = 0;
-  // Processes are numbered from 1. A process that lost its disk returns with the next incarnation and an empty
-  // directory.
+  // Identifies this process. Processes are numbered from 1. A process that has lost its disk must restart with an
+  // empty directory and the next incarnation number.
   NodeId id;
 
   // ---- Locations.
@@ -68,8 +68,9 @@ struct GroupSetOptions {
   // Creating more replicas than this fails with ResourceExhausted.
   uint64_t replicas_max = 100'000;
 
-  // ---- Budgets of the whole process. A group may hold no more of a budget than remains free, so a group that is stuck
-  // cannot starve the others, and a single busy group gets half. The limits in `replica.driver` apply as well.
+  // ---- Budgets that all groups of the process share. One group may use at most as much of a budget as is still
+  // free. A stuck group thus cannot starve the others, and a single busy group can use half of the budget. The
+  // limits in `replica.driver` apply as well.
 
   uint64_t requests_max = 200'000;           // Limits the number of pending requests.
   uint64_t request_bytes_max = 512 << 20;    // Limits the total size of the pending requests.
@@ -90,10 +91,10 @@ struct GroupSetOptions {
 
   // These options limit how many groups receive a snapshot or a large backlog of entries at once.
   CatchUpOptions catch_up;
-  // At most this many bytes of entries and snapshots wait to be sent, for all groups and peers. No command may be
-  // larger.
+  // Limits the bytes of log entries and snapshots that are queued for sending, across all groups and peers. A
+  // single command must not exceed this size.
   uint64_t send_bytes_max = 256 << 20;
-  uint64_t control_bytes_max = 16 << 20;  // At most this many bytes of all other messages wait to be sent.
+  uint64_t control_bytes_max = 16 << 20;  // Limits the queued bytes of all other messages, such as heartbeats.
   // GroupOptions describes these three connection timeouts.
   int64_t reconnect_min_micros = 20'000;
   int64_t reconnect_max_micros = 1'000'000;

@@ -1,4 +1,4 @@
-// Chooses the groups that take a snapshot when the shared log holds too much.
+// This file chooses the groups that must take a snapshot when the shared log grows too large.
 //
 // A group's snapshot threshold bounds only its own entries, so a thousand groups could keep a thousand times that
 // threshold in the log.
@@ -25,8 +25,8 @@ struct ReleasableBytes {
 // Estimates how much of a replica's `live_bytes` in the shared log a snapshot would release now.
 uint64_t EstimateReleasableBytes(const State& state, uint64_t live_bytes);
 
-// If `groups` could release more than `bytes_max` together, returns the groups that release the most, choosing enough
-// of them that at most half of `bytes_max` would remain.
+// Returns the groups that should take a snapshot, or none if all `groups` together could release at most
+// `bytes_max`. The groups that release the most are chosen first, until at most half of `bytes_max` remains.
 std::vector<GroupId> ChooseSnapshots(std::vector<ReleasableBytes> groups, uint64_t bytes_max);
 
 }  // namespace lockstep::runtime

@@ -110,14 +110,14 @@ std::optional<ReplicaName> ParseReplicaName(DiskRole disk, const std::string& te
 
 bool WasRemoved(const LoggedGroup& logged, uint32_t incarnation) {
   if (logged.replica == kNoNode) return false;
-  // The record of a live replica has replaced the tombstone of the earlier incarnations.
+  // The log keeps no tombstone for a group with a live replica, but all earlier incarnations were removed.
   if (logged.state == LoggedGroup::State::kLive) return incarnation < logged.replica.incarnation;
   return incarnation <= logged.replica.incarnation;
 }
 
 }  // namespace
 
-// The identity file is written last, so a directory that has one must also have a log and a marked data disk.
+// The identity file is written last, so a directory that has one must also have a shared log and `data/identity`.
 absl::StatusOr<ProcessDirectory> OpenProcessDirectory(const GroupSetEnvironment& environment,
                                                       const GroupSetOptions& options) {
   const auto has_identity = CheckProcessIdentity(environment.files, "identity", options);
@@ -134,7 +134,8 @@ absl::StatusOr<ProcessDirectory> OpenProcessDirectory(const GroupSetEnvironment&
         "mount or name that one; if it is lost, ",
         kRejoinAdvice));
   }
-  // A file that exists may be left from a crash before its name was synced.
+  // Write each missing identity file. For an existing one, sync its directory, because an earlier process may have
+  // crashed before it did so.
   const std::string text = ProcessIdentityText(options);
   absl::Status status = *is_marked ? absl::OkStatus() : data->MakeDirectory("");
   if (status.ok()) status = *is_marked ? data->SyncDirectory("") : ReplaceFile(*data, "", kProcessIdentityName, text);

@@ -41,8 +41,8 @@ struct ReplicaName {
 
 std::string ReplicaDirectory(DiskRole disk, const ReplicaName& name);
 
-// Returns the replicas that still have a directory although `log` shows that they were removed. A directory of which
-// the log knows nothing is not among them.
+// Returns the replicas that still have a directory although `log` shows that they were removed. Directories of
+// replicas that the log has no record of are not returned.
 absl::StatusOr<std::set<ReplicaName>> FindRemovedReplicas(ReplicaDisks& disks, const SharedLog& log);
 
 // Deletes a replica's directories. It blocks.

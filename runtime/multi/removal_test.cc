@@ -68,7 +68,8 @@ TEST_F(RemovalTest, ARemovedVoterNeverVotesAgain) {
   Start(3);
   EXPECT_TRUE(absl::IsFailedPrecondition(Create(3, 1, "map", founders_).status()));
   EXPECT_EQ(AddReplica(3, 1).value_or(kNoNode), ReplicaId(Id(3), 1));
-  // Process 2 needs the vote of the removed replica, which the new one must not give.
+  // With process 1 down, process 2 could win an election only with the removed replica's vote. The new replica on
+  // process 3 must not vote in its place.
   LosePower(1);
   clock_.Advance(10 * kSecond);
   EXPECT_EQ(LeaderOf(1), 0U);

@@ -55,8 +55,8 @@ class Replica {
   void Restore(Files& backup, Completion done);
   // Opens the replica's log and snapshots, and starts its Group.
   absl::Status Start(bool is_new);
-  // Destroys the Group, which answers its pending requests, and releases the log and the transport. `drained` runs
-  // once no background work is left, unless this object is destroyed first.
+  // Destroys the Group, which completes its pending requests, and releases the log and the transport. `drained`
+  // runs once no background work is left, unless this object is destroyed first.
   void Stop(std::function<void()> drained);
 
   // Returns the Group between Start and Stop, and null otherwise.

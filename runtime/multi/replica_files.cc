@@ -15,14 +15,16 @@ void ReplicaFiles::DropHeldWork() {
 
 void ReplicaFiles::RunInBackground(std::function<absl::Status()> work, Completion done) {
   if (queue_ == Queue::kOpen) return view_->RunInBackground(std::move(work), std::move(done));
-  // The work may own an object that earlier work still uses, so it cannot be destroyed yet.
+  // After Close, new work never runs. It is kept until DropHeldWork, because it may own an object that earlier
+  // work is still using.
   if (queue_ == Queue::kHolding) held_.emplace_back(std::move(work), std::move(done));
 }
 
 absl::StatusOr<std::unique_ptr<File>> ReplicaFiles::Open(const std::string& path, OpenMode mode) {
   const size_t slash = path.rfind('/');
   const std::string directory = slash == std::string::npos ? "" : path.substr(0, slash);
-  // A directory that exists may be left from a crash before its name was synced, so it is made durable in any case.
+  // MakeDirectory is called even if the directory exists, because it also syncs the directory entry. An earlier
+  // process may have crashed before that sync.
   if (mode == OpenMode::kCreate && IsLazy(directory) && !is_made_[directory.empty()]) {
     if (absl::Status status = view_->MakeDirectory(directory); !status.ok()) return status;
     is_made_[directory.empty()] = true;

@@ -25,9 +25,10 @@ class ReplicaFiles final : public Files {
   explicit ReplicaFiles(std::unique_ptr<Files> view, std::string lazy = "")
       : view_(std::move(view)), lazy_(std::move(lazy)) {}
 
-  // Holds back all background work that is queued from now on. `drained` runs when the earlier work has ended.
+  // Closes the background queue: work that is submitted from now on is kept but never run. `drained` runs when
+  // the earlier work has ended.
   void Close(std::function<void()> drained);
-  // Destroys the work that was held back, and whatever it owns. No background work may be running.
+  // Destroys the work that was submitted after Close, and whatever it owns. No background work may be running.
   void DropHeldWork();
 
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;

@@ -51,8 +51,8 @@ class ReplicaMachine {
   virtual void AdjustOptions(ReplicaOptions& /*options*/) {}
   // Returns the snapshot store that the replica uses. A wrapper forwards to `store`, which outlives this object.
   virtual SnapshotStore& WrapSnapshots(SnapshotStore& store) { return store; }
-  // Reports that the replica has started. `group` is valid until OnStopping. Its notes (Group::SendNote) are the
-  // machine's side channel to the other replicas.
+  // Reports that the replica has started. `group` is valid until OnStopping. The machine can use Group::SendNote
+  // to send messages to the other replicas without going through the Raft log.
   virtual void OnStarted(Group& /*group*/) {}
   // Reports that the replica's Group is about to be destroyed. Background work that is queued from now on never runs.
   virtual void OnStopping() {}

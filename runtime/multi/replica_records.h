@@ -21,14 +21,15 @@ struct ReplicaDescriptor {
   std::string kind;
   MachineKind machine = MachineKind::kPlain;
   FoundingRecord founding;
-  bool is_restoring = false;  // The flag is true until the state of a backup is durable in the replica.
+  bool is_restoring = false;  // The replica is being restored from a backup, and its state is not durable yet.
 };
 
 SharedLog::Metadata EncodeDescriptor(const ReplicaDescriptor& descriptor);
 // Reads the descriptor of the replica of `group`. Returns DataLoss if the records are malformed or of a later version.
 absl::StatusOr<ReplicaDescriptor> ReadDescriptor(const SharedLog& log, GroupId group);
 
-// Gives a Group access to its records. Completions are not called once this object has been destroyed.
+// ReplicaRecords stores a Group's metadata records in the shared log. Completions are not called once this
+// object has been destroyed.
 class ReplicaRecords final : public GroupRecords {
  public:
   // `log` and `scheduler` outlive this object. If the record that marks the replica as rolled back cannot be saved, the

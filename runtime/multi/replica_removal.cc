@@ -30,7 +30,8 @@ void ReplicaTable::RemoveReplica(GroupId group, Removal removal, Completion done
   BeginRemoval(*entry);
 }
 
-// A replica whose removal from the group is not known to be committed may yet be needed as a voter.
+// Returns an error if the replica is working and is a voter in its latest or its committed configuration. Until
+// its removal is committed, the group may still need its vote.
 absl::Status ReplicaTable::CheckNotVoter(const Entry& entry) {
   const Group& group = *entry.replica->group();
   const NodeStatus status = group.status();
@@ -70,7 +71,8 @@ void ReplicaTable::BeginRemoval(Entry& entry) {
   entry.failure = absl::OkStatus();
   const auto& report = host_.environment.hooks.replica_removing;
   if (report && entry.id != kNoNode) report(entry.group, entry.id);
-  // A replica that has just failed is being stopped already, and the removal continues from there.
+  // Stop the replica, unless a recent failure has already begun to stop it. In that case, the removal resumes
+  // when that stop completes.
   if (!entry.is_releasing) return StopReplica(entry, [this, &entry] { ContinueRemoval(entry); });
   ContinueRemoval(entry);
 }

@@ -115,7 +115,8 @@ absl::StatusOr<NodeId> ReplicaTable::NextReplicaId(GroupId group) const {
       absl::StrCat("this process has used all its replica ids for group ", group, ": choose another process"));
 }
 
-// A repeated request gets the result of the first one.
+// Handles a creation request for a group that already has a replica here. An identical request gets the result
+// of the original one, and any other request gets AlreadyExists.
 void ReplicaTable::JoinExisting(Entry& entry, bool is_same, ReplicaDone done) {
   if (!is_same) {
     return AnswerLater(
@@ -202,7 +203,8 @@ absl::Status ReplicaTable::Prepare(Entry& entry) {
   return entry.replica->Prepare();
 }
 
-// The replica sends nothing before its disk id is durable, because it starts only after this write.
+// Writes the new replica's descriptor, with a random disk id, to the shared log. The replica starts only after
+// this write, so it sends no message before its disk id is durable.
 void ReplicaTable::WriteDescriptor(Entry& entry, std::function<void()> next) {
   const DiskId disk = std::max<DiskId>(1, host_.environment.entropy.Draw());
   const ReplicaDescriptor descriptor{entry.kind, entry.replica->machine_kind(),

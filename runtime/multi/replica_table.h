@@ -28,7 +28,7 @@ class ReplicaTable {
  public:
   using ReplicaDone = GroupSet::ReplicaDone;
 
-  // `host` outlives this object. Its `role_changed` also reports that a replica has started or stopped running.
+  // `host` outlives this object. The table also calls `host.role_changed` when a replica starts or stops running.
   explicit ReplicaTable(const ReplicaHost& host);
   // Stops all replicas and answers the pending completions. Their callbacks may call this object.
   void Close();
@@ -41,7 +41,8 @@ class ReplicaTable {
   void RestoreGroup(GroupId group, const std::string& kind, Files& backup, ReplicaDone done);
   void RemoveReplica(GroupId group, Removal removal, Completion done);
   void DestroyGroup(GroupId group, Completion done);
-  // Removes the replica of `group` in a later task, if it then still knows that it has left its group.
+  // Schedules a task that removes the replica of `group`, provided that the replica still reports having been
+  // removed from its group when the task runs.
   void RemoveIfLeft(GroupId group);
 
   // Returns the replica of `group` if it is running, and otherwise null.
@@ -67,7 +68,7 @@ class ReplicaTable {
     bool is_stopped = false;    // The replica no longer uses the log.
     // The following members describe a removal.
     bool destroys = false;
-    bool is_busy = false;  // A tombstone or a deletion is pending, or waits for its retry.
+    bool is_busy = false;  // A tombstone write or a file deletion is pending, or waits for its retry.
     bool has_no_files = false;
   };
 

@@ -41,7 +41,7 @@ TEST_F(SharingTest, IdleGroupsShareFramesAndCostNoDirectoryAndNoWrite) {
   clock_.Advance(kSecond);
   const MultiTransportStatistics after = At(1).transport().statistics();
   EXPECT_EQ(At(1).log().stats().syncs, syncs);
-  // Each of ten ticks has a frame of heartbeats and a frame of replies for each of two peers.
+  // The bound is 10 heartbeat intervals times 2 peers times 2 frames (one of heartbeats and one of replies).
   EXPECT_LE(after.sent_frames - before.sent_frames, 40U);
   EXPECT_GE(after.sent_records - before.sent_records, 1000U);
 }

@@ -6,7 +6,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// The id of a tick task has this top bit set, the serial number in the next 31 bits, and the slot in the low 32 bits.
+// The id of a task that runs on a tick has this top bit set. The next 31 bits are a serial number, and the low
+// 32 bits are the task's index in `slots_`.
 constexpr TaskId kTickTask = TaskId{1} << 63;
 
 // Returns the first multiple of `period` that is above `micros`, which may be negative.
@@ -61,7 +62,8 @@ Task TickScheduler::Take(uint32_t index) {
   return std::exchange(slot.task, nullptr);
 }
 
-// Cancelling a task leaves the timer as it is. At worst, it fires once with nothing to run.
+// Sets the timer for the earliest tick. Cancelling a task does not reset the timer, so the timer may fire once
+// with nothing to run.
 void TickScheduler::Arm() {
   armed_micros_ = ticks_.empty() ? INT64_MAX : ticks_.begin()->first;
   if (!ticks_.empty()) timer_.Set(std::max<int64_t>(armed_micros_ - now_micros(), 0), [this] { RunDue(); });

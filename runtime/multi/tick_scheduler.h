@@ -23,8 +23,8 @@ class TickScheduler final : public Scheduler {
   TaskId RunAfter(int64_t delay_micros, Task task) override;
   void Cancel(TaskId id) override;
 
-  // Returns a scheduler that runs each task at the next multiple of its delay, which is never later than requested.
-  // Periodic tasks of one period thus run together.
+  // Returns a scheduler that runs each task when the clock next reaches a multiple of the task's delay, which is
+  // never later than requested. Periodic tasks with the same period thus run together.
   Scheduler& aligned() { return aligned_; }
 
  private:
@@ -39,7 +39,7 @@ class TickScheduler final : public Scheduler {
   };
 
   static constexpr uint32_t kNoSlot = UINT32_MAX;
-  // The tasks of one tick form a doubly linked list of slots, in the order in which they were added.
+  // A Tick lists the tasks that are due at one time, in insertion order, as a doubly linked list within `slots_`.
   struct Tick {
     uint32_t first = kNoSlot;
     uint32_t last = kNoSlot;
@@ -66,7 +66,7 @@ class TickScheduler final : public Scheduler {
   Ticks ticks_;
   std::vector<Slot> slots_;
   std::vector<uint32_t> free_slots_;
-  uint32_t serial_ = 0;  // The serial number distinguishes the tasks that have used one slot.
+  uint32_t serial_ = 0;  // The serial number keeps task ids distinct when an element of `slots_` is reused.
   int64_t armed_micros_ = INT64_MAX;
   Timer timer_;
   Lifetime lifetime_;

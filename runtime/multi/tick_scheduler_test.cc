@@ -27,7 +27,7 @@ TEST(TickSchedulerTest, RunsEachTaskThatIsNotCancelledOnceAtItsTick) {
       EXPECT_EQ(clock.now_micros(), pending[task]);
       pending.erase(task);
     }));
-    // The task to cancel may have run already, and another task may have taken its slot.
+    // The task to cancel may have run already, and the scheduler may have reused its storage for another task.
     const size_t victim = task - std::min<size_t>(task, static_cast<size_t>(entropy.DrawBetween(0, 200)));
     ticks.Cancel(ids[victim]);
     pending.erase(victim);

@@ -9,7 +9,7 @@
 namespace lockstep::runtime::objects {
 namespace {
 
-// Every note begins with this magic number and format version.
+// Every message of this protocol begins with this magic number and format version.
 constexpr std::string_view kNoteMagic = "on\x01";
 // A peer's request gets kTryAgain if this many requests are already being served.
 constexpr size_t kServingMax = 24;
@@ -114,8 +114,8 @@ void ChunkExchange::OnResponse(NodeId source, FieldReader& reader) {
     }
   }
   if (!reader.done()) return;
-  // Later requests to this peer have queued behind this one. That wait must not count toward their timeouts on a slow
-  // link.
+  // Restart the timeouts of later requests to the same peer. They were queued behind this request, and on a slow
+  // link that wait could make them time out.
   for (auto later = std::next(at); later != pending_.end(); ++later) {
     Pending& other = later->second;
     if (other.peers[other.asked - 1] != source) continue;

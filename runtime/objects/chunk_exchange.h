@@ -1,6 +1,6 @@
-// ChunkExchange is the protocol between the replicas of an object group, on the machine's side channel. It asks peers
-// for log entries by their DataReference, serves such requests from the PackStore, and carries a few signals.
-// docs/formats.md describes the notes. All methods and callbacks run on the scheduler's thread.
+// ChunkExchange is the protocol that the replicas of an object group run alongside Raft. It asks peers for log
+// entries by their DataReference, serves such requests from the PackStore, and carries a few control signals.
+// docs/formats.md describes its messages (notes). All methods and callbacks run on the scheduler's thread.
 #ifndef LOCKSTEP_RUNTIME_OBJECTS_CHUNK_EXCHANGE_H_
 #define LOCKSTEP_RUNTIME_OBJECTS_CHUNK_EXCHANGE_H_
 
@@ -28,7 +28,7 @@ inline constexpr size_t kEntriesPerRequestMax = 1024;
 enum class NoteKind : uint8_t {
   kRequest = 1,
   kResponse = 2,
-  kDiskFull = 3,     // The sender's data disk is full. The sender repeats this note until the disk has room.
+  kDiskFull = 3,     // The sender's data disk is full. This message is repeated until the disk has room.
   kDiskHasRoom = 4,  // The sender's data disk is no longer full.
   kAdvanceLog = 5,   // The sender needs a new log entry, in order to take another snapshot.
 };
@@ -56,7 +56,7 @@ class ChunkExchange {
 
   // Sends `signal` to `dest`. The signal may be lost.
   void Signal(NodeId dest, NoteKind signal);
-  // Handles a note from a peer. A malformed one is dropped, like a lost one.
+  // Handles a message from a peer. A malformed message is dropped, as if the network had lost it.
   void Receive(NodeId source, std::string_view note);
 
  private:
@@ -66,9 +66,9 @@ class ChunkExchange {
     Index snapshot = 0;
     Done done;
     std::vector<NodeId> peers;
-    size_t asked = 0;  // peers[asked - 1] is being asked.
+    size_t asked = 0;  // Counts the peers asked so far. The request is pending at peers[asked - 1].
     int64_t deadline_micros = 0;
-    bool is_certain = true;  // Every peer so far has given a definite answer.
+    bool is_certain = true;  // No peer has timed out or answered "try again" so far.
   };
 
   void AskNext(Pending pending);

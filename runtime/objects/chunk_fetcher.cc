@@ -75,8 +75,8 @@ void ChunkFetcher::WriteArrived(const std::shared_ptr<Job>& job) {
   auto data = std::make_shared<const std::vector<Datum>>(std::exchange(job->arrived, {}));
   host_.writer.RunInBackground(
       [&host = host_, data] {
-        // Fetching requires less free space than new data does, so that a disk of the same size as a peer's can take
-        // all of that peer's data.
+        // Fetching needs only a quarter of the free space that new writes need. A replica can thus copy all the data of
+        // a peer whose disk has the same size.
         if (host.writer.FreeBytes() < host.options.free_bytes_min / 4 + BytesOf(*data)) {
           return absl::ResourceExhaustedError("the data disk is too full to fetch chunks from peers: add space");
         }
@@ -115,7 +115,7 @@ void ChunkFetcher::FinishRepair(const DataReference& entry, const absl::Status& 
   host_.writer.RunInBackground(
       [&packs = host_.packs, entry, result, found = std::move(found)]() -> absl::Status {
         if (found.empty() || Crc32c(found.front().data.view()) != entry.crc32c) {
-          // The local error may have been transient.
+          // No peer supplied an intact copy. Retry the local read, because its error may have been transient.
           if (auto local = packs.Load(entry); local.ok()) *result = *std::move(local);
           return absl::NotFoundError("nothing was fetched");
         }

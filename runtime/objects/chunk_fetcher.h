@@ -25,17 +25,17 @@ class ChunkFetcher {
   ChunkFetcher(const ReplicaHost& host, ChunkExchange& exchange, std::function<bool(LogPosition)> is_in_log)
       : host_(host), exchange_(exchange), is_in_log_(std::move(is_in_log)) {}
 
-  // Fetches entries, which the caller has pinned, in bounded memory. `done` gets OK once all are durable. If
-  // `snapshot`, the index of the snapshot that lists them, is not 0, the first error ends the work; otherwise as many
-  // as possible are fetched.
+  // Fetches and stores `entries`, which the caller has pinned, in bounded memory. `done` gets OK once all are
+  // durable. `snapshot` is the index of the snapshot that lists the entries, or 0. For a snapshot, the first error
+  // ends the fetch; otherwise as many entries as possible are fetched.
   // Errors: those of ChunkExchange::Request and of the disk; ResourceExhausted if the disk is nearly full.
   void FetchAll(std::vector<DataReference> entries, Index snapshot, Completion done);
 
   // Obtains an intact copy of an entry that could not be read, and tries to replace the local copy with it.
   // Errors: those of ChunkExchange::Request.
   void Repair(const DataReference& entry, Repaired done);
-  // Implements DataStore::Repair. It keeps trying while the log has the entry and a peer that may have it is silent.
-  // `done` is null if the caller will read the entry again later.
+  // Implements DataStore::Repair. It retries for as long as the entry is in the log and some peer that may have a
+  // copy has not responded. `done` is null if the caller will read the entry again later.
   bool RepairLogged(const DataReference& entry, const Repaired& done);
 
   uint64_t fetched_chunks() const { return fetched_chunks_; }

@@ -1,8 +1,8 @@
-// ChunkPins keeps the chunks of the state, and of the snapshots that were taken of it, pinned in the PackStore.
+// ChunkPins pins the chunks that the ObjectState or its snapshots refer to, so that the PackStore keeps them.
 //
-// The state holds one pin on each of its chunks. When a command removes a chunk, the pin is only retired, because a
-// restart would restore a snapshot that still lists the chunk. It is released once all snapshots in use include that
-// command. All methods are called on the scheduler's thread.
+// The ObjectState holds one pin on each of its chunks. When a command removes a chunk, the pin is not released but
+// retired (queued for release), because a restart would restore a snapshot that still lists the chunk. A retired
+// pin is released once all snapshots in use include that command. All methods run on the scheduler's thread.
 #ifndef LOCKSTEP_RUNTIME_OBJECTS_CHUNK_PINS_H_
 #define LOCKSTEP_RUNTIME_OBJECTS_CHUNK_PINS_H_
 
@@ -29,22 +29,22 @@ class ChunkPins {
  public:
   explicit ChunkPins(const ReplicaHost& host) : host_(host) {}
 
-  // Records the changes of the command at `index`.
+  // Pins the chunks that the command at `index` added, and queues the pins of those that it removed for release.
   void OnApplied(Index index, const ObjectState::Changes& changes);
-  // Releases the pins that the commands up to `index` have retired.
+  // Unpins the chunks that were removed by the commands up to `index`.
   void ReleaseThrough(Index index);
   // Releases all pins of a state that a durable snapshot has replaced. The new state's chunks must be pinned.
   void OnReplaced(std::shared_ptr<const ObjectState> old_state);
-  // Releases the chunks of `state` that are known to be deleted, because `later` lacks them. `later` lists the entries
-  // of a newer committed state, in ascending order. This makes room for the newer state on a full disk, but stale reads
-  // of the deleted objects may then fail.
+  // Unpins the chunks of `state` that are missing from `later`, the ascending list of the entries of a newer
+  // committed state. Those chunks are known to be deleted, so freeing them makes room for the newer state on a
+  // full disk. Stale reads of the deleted objects may then fail.
   void ReleaseAllBut(const ObjectState& state, std::span<const DataReference> later);
 
  private:
   const ReplicaHost& host_;
-  // Holds the retired pins, sorted by the index of the command that retired each.
+  // Lists the removed chunks that are still pinned, sorted by the index of the command that removed each.
   std::deque<std::pair<Index, DataReference>> retired_;
-  std::set<Index> released_early_;  // The state lists these entries without pinning them.
+  std::set<Index> released_early_;  // ReleaseAllBut has unpinned these entries, which are still in the state.
 };
 
 }  // namespace lockstep::runtime::objects

@@ -1,6 +1,6 @@
-// ChunkStore is the DataStore that the log of an object replica uses. It sends the commands that carry data to the
-// PackStore, watches the disk's free space, and has damaged entries repaired. All other commands stay in the log, so a
-// deletion needs no space on the data disk.
+// ChunkStore is the DataStore that the log of an object replica uses. It stores the commands that carry data in
+// the PackStore, monitors the disk's free space, and requests the repair of damaged entries. All other commands
+// stay in the log, so a deletion needs no space on the data disk.
 //
 // The const methods are thread-safe. The others follow DataStore's contract.
 #ifndef LOCKSTEP_RUNTIME_OBJECTS_CHUNK_STORE_H_

@@ -46,7 +46,7 @@ class ObjectFaultsTest : public ObjectCluster, public testing::WithParamInterfac
     data_faults_[at].fails = nullptr;
     Start(at);
     ASSERT_EQ(At(at).CheckRunning(kGroup), absl::OkStatus());
-    // The state is that of the snapshot on the disk, and no peer has been asked yet.
+    // The replica has just restored its snapshot and has not contacted a peer, so its own disk must hold every chunk.
     for (int key = 0; key < kKeys; ++key) {
       const std::string name = absl::StrCat(key);
       if (ReplicaAt(at).EntriesOf(name).has_value()) {

@@ -61,7 +61,8 @@ std::string EncodePut(std::string_view key, uint32_t crc32c, std::string_view by
 std::string EncodeDelete(std::string_view key);
 // Discards an upload. It succeeds if there is none. Reply: DecodeStatusReply.
 std::string EncodeAbort(UploadId upload);
-// Discards the uploads that have received no chunk for `idle_millis` of log time. The leader proposes this command.
+// Discards the uploads that have received no chunk for `idle_millis`, as measured by the timestamps in the log.
+// The leader proposes this command.
 std::string EncodeExpire(uint64_t idle_millis);
 // Encodes a command that always fails with ResourceExhausted. The leader proposes it in place of a Chunk or Put while
 // the disk of `node` is full.

@@ -31,7 +31,8 @@ absl::StatusOr<std::vector<DataReference>> ListSnapshotEntries(SnapshotSource& s
   return std::move(lister.entries);
 }
 
-// The log refers to a command until after it has been applied, so its entry cannot be collected before it is pinned.
+// Applies each command and then pins its chunks. Garbage collection cannot free a chunk in between, because the
+// log keeps referring to a command until after it has been applied.
 void ObjectMachine::Apply(std::span<const Command> commands, std::vector<std::string>& replies) {
   ObjectState::Changes changes;
   for (const Command& command : commands) {

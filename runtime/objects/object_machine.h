@@ -25,7 +25,7 @@ class ObjectMachine final : public StateMachine {
 
   void Apply(std::span<const Command> commands, std::vector<std::string>& replies) override;
   bool StartLookup(std::string_view query, const LookupDone& done) override;
-  // Answers the queries that StartLookup has declined.
+  // Answers synchronously the queries that StartLookup does not handle in the background.
   absl::StatusOr<std::string> Lookup(std::string_view query) override;
   std::unique_ptr<SnapshotSource> Freeze() override { return state_.Freeze(); }
   absl::Status Restore(SnapshotSource& source) override;

@@ -25,7 +25,8 @@ struct ObjectOptions {
   // The replica takes a snapshot this long after a change, plus one second for each MiB of its last snapshot. The space
   // of deleted objects is reclaimed after that snapshot.
   int64_t reclaim_micros = 5'000'000;
-  // The log keeps the entries that a snapshot covers for this long. A follower that lags by more gets a snapshot.
+  // Log compaction is delayed by this long, so that slow followers can catch up. A follower that lags by more
+  // needs a snapshot.
   int64_t compaction_delay_micros = 1'000'000;
 
   // The scrub, which verifies all chunks on the disk, pauses for this long between two passes. The first pass begins
@@ -35,10 +36,11 @@ struct ObjectOptions {
   // disk.
   uint64_t scrub_bytes_per_second = 8 << 20;
 
-  // One request to a peer asks for this many bytes of chunks (at most 2 MiB), or for one larger chunk. Eight requests
-  // are in flight.
+  // One request to a peer asks for this many bytes of chunks (at most 2 MiB), or for one larger chunk. Up to eight
+  // requests are in flight at once.
   uint64_t fetch_batch_bytes = 1 << 20;
-  // The next peer is asked if one is silent for this long. Choose more than the time to read and send a batch.
+  // A chunk request goes to the next peer if no response arrives within this time. Choose more than the time to
+  // read and send a batch.
   int64_t fetch_timeout_micros = 2'000'000;
 };
 

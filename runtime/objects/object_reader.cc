@@ -11,7 +11,7 @@
 namespace lockstep::runtime::objects {
 namespace {
 
-// The replies that are being assembled hold at most this much memory. Each counts as at least kReadBytesMin.
+// The replies that are being assembled hold at most this much memory. Each reply is charged at least kReadBytesMin.
 constexpr uint64_t kRunningBytesMax = 16 << 20;
 constexpr uint64_t kReadBytesMin = 64 << 10;
 constexpr size_t kWaitingMax = 4096;

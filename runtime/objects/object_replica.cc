@@ -60,7 +60,8 @@ class AssembledReplica final : public ObjectReplica {
     driver.requests.command_bytes_max = AtMost(driver.requests.command_bytes_max, kEntryBytesMax);
     driver.core.snapshot_trailing_entries = 0;
     driver.core.resident_entries = AtMost(driver.core.resident_entries, kResidentEntries);
-    // The data that is in flight when a disk's free space falls to `free_bytes_min` must still fit on the disk.
+    // Limit the uncommitted data to half of `free_bytes_min`, so that the writes in flight still fit on a disk whose
+    // free space has just fallen to that threshold.
     if (options_.free_bytes_min != 0) {
       driver.core.uncommitted_bytes_max = AtMost(driver.core.uncommitted_bytes_max, (options_.free_bytes_min + 1) / 2);
     }
@@ -115,11 +116,11 @@ class AssembledReplica final : public ObjectReplica {
   const PackStore* packs() const override { return store_.is_open() ? &packs_ : nullptr; }
 
  private:
-  // A `limit` of zero stands for no limit.
+  // Returns the smaller of `limit` and `most`, where a `limit` of zero means unlimited.
   static uint64_t AtMost(uint64_t limit, uint64_t most) { return limit == 0 ? most : std::min(limit, most); }
 
-  // Returns false if the replica has no working driver. A driver exists only after the store has been opened and the
-  // snapshot on the disk has been restored.
+  // Starts the background maintenance, or returns false if the replica has no working driver. A driver exists only
+  // after the PackStore has been opened and the snapshot on the disk has been restored.
   bool StartMaintenance() {
     if (group_ == nullptr || !group_->has_driver() || !group_->status().stopped.ok()) return false;
     if (!reclaimer_.has_value()) {

@@ -177,7 +177,7 @@ TEST_F(ObjectReplicaTest, NoCrashLeavesASnapshotWithoutItsChunksOrLosesWhatWasFe
   LeaveBehind(60);
   uint64_t fetched = 0;
   int crashes = 0;
-  // Each run continues a little longer than the one before, measured from the start of the snapshot installation.
+  // Each iteration cuts the power 150 microseconds later into the snapshot installation than the previous one did.
   for (int64_t micros = 0;; micros += 150) {
     Start(3);
     if (ReplicaAt(3).EntriesOf("missed").has_value()) break;
@@ -279,7 +279,8 @@ TEST_F(ObjectReplicaTest, ADamagedEntryOfTheLogIsRepairedToBeAppliedOrSent) {
   MakeLeader(kGroup, 1);
   clock_.Advance(kSecond);
   ExpectModelAt(2);
-  // The leader reads the first entry in the background, and the last one while it sends.
+  // Damage one entry for each read path: the leader reads the first entry in the background, and the last entry
+  // synchronously while it sends.
   ASSERT_TRUE(Damage(1, "key", 0) && Damage(1, "key", 29 * kTestChunkBytes));
   Start(3);
   Settle();

@@ -34,8 +34,8 @@ void ObjectSnapshots::StoreChunk(LogPosition last_included, uint64_t offset, con
 }
 
 void ObjectSnapshots::ReadChunk(LogPosition last_included, uint64_t offset, uint32_t bytes, ChunkRead done) {
-  // A transfer that starts over gets the current snapshot. The old one may list a chunk that is damaged here and has
-  // been collected elsewhere, so that it could never be installed.
+  // Refuse to begin a transfer of an outdated snapshot, so that the current one is sent instead. The outdated one
+  // may list a chunk that is damaged here and garbage-collected on all other replicas, and could never be installed.
   if (offset == 0 && last_included.index != current_index()) {
     host_.scheduler.RunAfter(0, host_.lifetime.Guard([done = std::move(done)] {
       done(absl::NotFoundError("a newer snapshot has replaced this one"));

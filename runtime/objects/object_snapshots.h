@@ -41,13 +41,13 @@ class ObjectSnapshots final : public SnapshotStore {
   void Retain(const std::vector<LogPosition>& in_use) override { store_.Retain(in_use); }
   absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenCurrent() override { return store_.OpenCurrent(); }
 
-  // Keeps the chunks of the snapshot at `index` for a while, because a peer is receiving it.
+  // Keeps the chunks of the snapshot at `index` pinned for a few fetch timeouts, because a peer is receiving it.
   void KeepForPeer(Index index);
-  // Reports that the state is now that of the current snapshot.
+  // Reports that the state machine has been restored from the current snapshot.
   void OnRestored();
   // Releases the pins that no snapshot needs any more. It must be called periodically.
   void ReleaseUnused();
-  // Abandons a delayed Take.
+  // Cancels a Take that is still waiting for `compaction_delay_micros` to pass.
   void Stop() { delayed_.reset(); }
 
   bool is_installing() const { return is_installing_; }
@@ -72,7 +72,7 @@ class ObjectSnapshots final : public SnapshotStore {
   // Holds the pins of received snapshots that may be on the disk, although the state has not been restored from them. A
   // restart would restore the newest of these snapshots.
   std::map<Index, Entries> received_;
-  // These pins keep what a failed installation has fetched, so that the next one need not fetch it again.
+  // Keeps the chunks that a failed snapshot installation fetched pinned, so that a retry need not fetch them again.
   Entries fetched_;
   Index fetched_for_ = 0;
 };

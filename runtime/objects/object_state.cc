@@ -12,8 +12,9 @@
 namespace lockstep::runtime::objects {
 namespace {
 
-// Verifies the client's checksum without reading the data. The checksum of the logged command has been verified, and
-// is determined by the checksums of the headers and of the data.
+// Returns the Chunk for a command's data, after verifying the client's checksum. The data is not read. Instead,
+// the client's checksum is combined with that of the headers, and the result must equal the checksum of the whole
+// logged command, which has already been verified.
 absl::StatusOr<Chunk> MakeChunk(const Command& command, const ObjectRequest& request, uint64_t offset) {
   LOCKSTEP_CHECK(command.logged.size() >= command.bytes.size());
   const std::string_view headers = command.logged.substr(0, command.logged.size() - request.bytes.size());

@@ -19,7 +19,7 @@
 namespace lockstep::runtime::objects {
 
 struct Upload {
-  int64_t active_millis = 0;  // Holds the log time at which the upload last received a chunk.
+  int64_t active_millis = 0;  // Holds the log timestamp of the upload's most recent chunk.
   std::vector<Chunk> chunks;  // The chunks are sorted by offset and do not overlap.
 };
 

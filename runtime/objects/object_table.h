@@ -18,7 +18,8 @@
 
 namespace lockstep::runtime::objects {
 
-// A chunk's bytes are the last `length` bytes of the command that `entry` identifies on every replica.
+// A Chunk is a contiguous part of an object. Its data is the last `length` bytes of the logged command that
+// `entry` refers to. The reference is the same on every replica.
 struct Chunk {
   DataReference entry;
   uint64_t offset = 0;  // The chunk begins at this position within the object.

@@ -8,8 +8,9 @@
 namespace lockstep::runtime::objects {
 namespace {
 
-// Log time advances only with commands, and a new leader resumes from the time of the last command. Proposing this many
-// Expire commands per upload timeout bounds the log time that a change of leader loses.
+// The leader proposes this many Expire commands per upload timeout. The replicated clock advances only with
+// commands, and a new leader resumes it from the last command's timestamp. Frequent commands therefore bound the
+// time that this clock loses in a leader change.
 constexpr int64_t kExpiresPerTimeout = 8;
 
 }  // namespace
@@ -37,22 +38,23 @@ void Reclaimer::ProposeExpire() {
 
 void Reclaimer::MaybeSnapshot(int64_t now_micros) {
   const State& raft = group_.state();
-  // The core ignores a snapshot of a replica that does not know its group's members yet.
+  // The Raft core ignores a snapshot that is taken before the replica knows its group's members.
   if (raft.applied_index <= raft.snapshot.last_included.index || host_.packs.stats().packs == 0 ||
       raft.log.ConfigurationAt(raft.applied_index).configuration.voters.empty()) {
     changed_micros_.reset();
     return;
   }
   if (!changed_micros_.has_value()) changed_micros_ = now_micros;
-  // One microsecond for each byte is about one second for each MiB.
+  // The delay grows by one microsecond per byte of the last snapshot, which is about one second per MiB.
   const int64_t delay_micros = host_.options.reclaim_micros + static_cast<int64_t>(raft.snapshot.bytes);
   if (now_micros - *changed_micros_ < delay_micros && !store_.is_full()) return;
   changed_micros_.reset();
   group_.TakeSnapshot();
 }
 
-// A crash or a failed write can lose the compaction that follows a snapshot. The core compacts again only after a
-// newer snapshot, which needs a new entry.
+// Requests a new log entry if the log has kept data that a snapshot covers for too long. That happens when a crash
+// or a failed write loses the compaction that follows a snapshot. The Raft core compacts again only after a newer
+// snapshot, which needs a new entry.
 void Reclaimer::MaybeAdvanceLog(int64_t now_micros) {
   const State& raft = group_.state();
   const Index oldest = store_.oldest_held();

@@ -33,7 +33,7 @@ class Reclaimer {
 
   // Runs the reclamation steps that are due. It must be called every `maintenance_micros`.
   void Tick();
-  // Proposes an Expire command if this replica leads. That advances the log and its time.
+  // Proposes an Expire command if this replica is the leader. The new entry also advances the replicated clock.
   void ProposeExpire();
 
   const absl::Status& collection_status() const { return collection_status_; }
@@ -53,7 +53,8 @@ class Reclaimer {
   int64_t expired_micros_;                 // This replica last proposed an Expire command at this time.
   std::optional<int64_t> changed_micros_;  // The state has been ahead of its snapshot since this time.
   std::optional<int64_t> stuck_micros_;    // The log has held data that a snapshot covers since this time.
-  // A log that stays stuck for this long is advanced with a new entry. The timeout doubles after each attempt.
+  // If the log stays uncompacted for this long after a snapshot, a new entry is requested to trigger another
+  // snapshot. The timeout doubles after each attempt.
   int64_t stuck_timeout_micros_ = 0;
   bool is_proposing_ = false;
   bool is_collecting_ = false;

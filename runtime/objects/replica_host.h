@@ -18,8 +18,8 @@ struct ReplicaHost {
   Clock& clock;
   Scheduler& scheduler;
   PackStore& packs;
-  // Work that changes the packs runs on the background queue of `writer`, whose root holds them. Work that only reads
-  // runs on the background queue of `reader`, so that it does not delay the log.
+  // Work that changes the pack files runs on the background queue of `writer`, whose root directory contains those
+  // files. Read-only work runs on the background queue of `reader`, so that it does not delay log writes.
   Files& writer;
   Files& reader;
   // This lifetime guards all callbacks, and ends when the replica stops.

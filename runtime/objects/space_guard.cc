@@ -5,12 +5,13 @@
 namespace lockstep::runtime::objects {
 namespace {
 
-// A peer's announcement that its disk is full stays valid for this many maintenance intervals.
+// A peer's report that its disk is full stays valid for this many maintenance intervals.
 constexpr int64_t kAnnouncementTicks = 5;
 
 }  // namespace
 
-// Commands are applied right after their data was stored, so a disk that has filled is announced without delay.
+// Apply runs right after the commands' data was stored, so it is the earliest point at which to notify the peers
+// that this replica's disk has filled up.
 void SpaceGuard::Apply(std::span<const Command> commands, std::vector<std::string>& replies) {
   if (store_.is_full() != announced_full_) Announce();
   inner_.Apply(commands, replies);

@@ -41,9 +41,10 @@ class SpaceGuard final : public ForwardingMachine, private TimedCommands {
   size_t ApplySome(std::span<const Command> commands, std::vector<std::string>& replies) override;
   TimedCommands* timed() override { return this; }
 
-  // Measures a full disk again and repeats its announcement. It must be called every `maintenance_micros`.
+  // If the disk is full, measures its free space again and notifies the peers of the result. It must be called
+  // every `maintenance_micros`.
   void Tick();
-  // Records a peer's announcement that its disk is full or has room again.
+  // Records a peer's report that its disk is full or has room again.
   void OnPeerDisk(NodeId peer, bool is_full);
   // Returns this replica or another voter whose disk is full, or kNoNode.
   NodeId FindFull() const;
@@ -61,7 +62,8 @@ class SpaceGuard final : public ForwardingMachine, private TimedCommands {
   const std::function<NodeSet()> voters_;
   bool announced_full_ = false;
   bool is_measuring_ = false;
-  // Maps each peer with a full disk to the time at which its announcement expires, because the peer may have stopped.
+  // Maps each peer that has reported a full disk to the time at which the report expires. Reports expire because a
+  // peer that has crashed would never withdraw its report.
   std::map<NodeId, int64_t> full_until_micros_;
 };
 

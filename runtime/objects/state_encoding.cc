@@ -99,7 +99,7 @@ class FrozenObjects final : public SnapshotSource {
 
 absl::Status MalformedSnapshot() { return absl::DataLossError("the snapshot of the object group is malformed"); }
 
-// Cuts a source into pieces of given sizes. A result is valid until the next call.
+// RecordReader reads a SnapshotSource in the sizes that the caller asks for. A result is valid until the next call.
 class RecordReader {
  public:
   explicit RecordReader(SnapshotSource& source) : source_(source) {}

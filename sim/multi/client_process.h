@@ -1,4 +1,4 @@
-// ClientProcess is a program that uses the shipped client's logic, and Operation is one of its requests.
+// ClientProcess simulates an application that uses the production client library. Operation is one of its requests.
 #ifndef LOCKSTEP_SIM_MULTI_CLIENT_PROCESS_H_
 #define LOCKSTEP_SIM_MULTI_CLIENT_PROCESS_H_
 
@@ -17,7 +17,7 @@
 
 namespace lockstep::sim::multi {
 
-// An Operation is a part of its group's history from its construction until End.
+// An Operation is one client request. Its group's history records it as pending from its construction until End.
 class Operation {
  public:
   // `done` receives true if the operation has succeeded.
@@ -29,7 +29,7 @@ class Operation {
   GroupRecord& group() const { return group_; }
   const Command& command() const { return command_; }
   bool has_ended() const { return done_ == nullptr; }
-  // An operation whose source or sink is slow waits on this timer.
+  // This timer delays the operation to simulate a slow source of uploaded data or a slow sink of downloaded data.
   runtime::Timer& timer() { return timer_; }
 
  private:
@@ -49,7 +49,7 @@ class ClientProcess final : private runtime::Entropy {
 
   client::MultiCaller& caller() { return *caller_; }
   const client::ObjectCaller& objects() const { return *objects_; }
-  // Keeps `operation` until the same client begins another.
+  // Keeps `operation` alive until the same client begins its next operation.
   void Track(std::shared_ptr<Operation> operation);
 
  private:
@@ -62,7 +62,7 @@ class ClientProcess final : private runtime::Entropy {
   std::optional<client::ObjectCaller> objects_;
 };
 
-// Returns how a write with this outcome counts in a history.
+// Converts the outcome of a write to the Answer that the linearizability history records.
 Answer AnswerOf(Outcome outcome);
 
 }  // namespace lockstep::sim::multi

@@ -1,4 +1,4 @@
-// Context holds what all parts of one run of the multi stack share.
+// Context holds the state that all components of one multi-group simulation run share.
 #ifndef LOCKSTEP_SIM_MULTI_CONTEXT_H_
 #define LOCKSTEP_SIM_MULTI_CONTEXT_H_
 
@@ -25,7 +25,7 @@ struct Context {
   void Log(uint32_t server, std::string_view text) const;
   // Reports a violation in `group`. `node` may be kNoNode.
   void Fail(std::string property, const GroupRecord& group, NodeId node, std::string_view evidence);
-  // Returns how long a fault or a delay of the operator lasts.
+  // Returns a random duration for a fault or for a pause of the simulated operator.
   int64_t DrawDuration() { return world.choices.Between(1000, 1000 + world.scenario.fault_duration_max_micros); }
   bool has_fault(Fault fault) const { return world.scenario.fault_ppm[fault] != 0; }
   int64_t election_micros() const { return world.scenario.election_timeout_micros; }

@@ -1,4 +1,5 @@
-// This file lists the situations that a campaign of the multi stack must reach. Counters::service counts them.
+// This file lists the coverage goals: situations that a campaign of multi-group simulation runs must reach.
+// Counters::service counts them.
 #ifndef LOCKSTEP_SIM_MULTI_GOALS_H_
 #define LOCKSTEP_SIM_MULTI_GOALS_H_
 

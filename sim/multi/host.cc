@@ -13,7 +13,8 @@
 namespace lockstep::sim::multi {
 namespace {
 
-// PendingCall passes the result of a call out of the process, also if the process drops the call's completion.
+// PendingCall delivers the result of an operator's call to a simulated process. If the process destroys the
+// call's completion without running it, the result is Unavailable.
 class PendingCall {
  public:
   PendingCall(Context& context, runtime::Completion done) : context_(context), done_(std::move(done)) {}
@@ -233,7 +234,7 @@ void Host::OnReplicaStopped(GroupRecord& group, NodeId replica, const absl::Stat
   context_.Log(number_, absl::StrCat("group ", group.id, ": ", ToString(replica), " fails: ", why.ToString()));
   if (!context_.checks_steps) return;
   ReplicaRecord& record = group.replicas[replica];
-  // A restore that was interrupted is repeated by its operator.
+  // A replica is expected to fail after an interrupted restore. The operator will repeat the restore.
   if (group.is_restored && !record.has_started && absl::IsFailedPrecondition(why)) return;
   const bool has_thrown = absl::StrContains(why.message(), kInjectedException);
   const bool is_full = is_starting && process_->has_had_full_disk() && absl::IsResourceExhausted(why);
@@ -285,7 +286,7 @@ void Host::LosePower() {
   if (world_.observer != nullptr) world_.observer->OnCrash({world_.now, {number_, 0}});
   if (!world_.Strikes(Fault::kLoseUnsynced)) return;
   world_.Inject(Fault::kLoseUnsynced, FaultPhase::kOnce, {number_, 0});
-  // Each unsynced sector and name survives with this probability, in eighths.
+  // Each unsynced sector and directory entry survives the power loss with probability `odds` / 8.
   const uint64_t odds = world_.Strikes(Fault::kTornWrite) ? 1 + world_.choices.Below(7) : 0;
   if (odds != 0) world_.Inject(Fault::kTornWrite, FaultPhase::kOnce, {number_, 0});
   disk_->Crash([this, odds] { return odds != 0 && world_.choices.Below(8) < odds; });

@@ -18,7 +18,7 @@ namespace lockstep::sim::multi {
 
 class Host {
  public:
-  // `context` outlives the host. The process starts soon.
+  // `context` outlives the host. The constructor schedules the first start of the host's process.
   Host(Context& context, uint32_t number);
   ~Host();
 

@@ -36,7 +36,7 @@ class Registers final : public runtime::StateMachine {
                     absl::StrCat("entry ", command.index, " was not proposed to this group: ", text.substr(0, 60)));
     }
   }
-  // A missing key is not an error, because a client could not tell NotFound for a key from NotFound for a group.
+  // A missing key is not an error, because a client could not distinguish its NotFound from that of a missing group.
   absl::StatusOr<std::string> Lookup(std::string_view query) override { return map_.Lookup(query).value_or(""); }
   std::unique_ptr<runtime::SnapshotSource> Freeze() override { return map_.Freeze(); }
   absl::Status Restore(runtime::SnapshotSource& source) override { return map_.Restore(source); }

@@ -18,7 +18,8 @@ Nemesis::Nemesis(Context& context, Hosts& hosts, Operator& person, Workload& wor
       tick_timer_(context.tasks),
       cut_timer_(context.tasks) {}
 
-// Bootstrap needs all initial members, so the first groups get a short time without periodic faults.
+// Delays the first periodic fault by a short random time, because the first groups can bootstrap only while all
+// their initial members are up.
 void Nemesis::Start() {
   tick_timer_.Set(world_.choices.Between(1, 4 * context_.election_micros()), [this] { Tick(); });
 }
@@ -27,10 +28,10 @@ void Nemesis::Tick() {
   tick_timer_.Set(world_.scenario.fault_interval_micros, [this] { Tick(); });
   operator_.ReplaceLostReplicas();
   StartProcedures();
-  StrikeNetwork();
-  StrikeDisks();
-  StrikeReplicas();
-  StrikeProcesses();
+  InjectNetworkFaults();
+  InjectDiskFaults();
+  InjectReplicaFaults();
+  InjectProcessFaults();
 }
 
 void Nemesis::Heal() {
@@ -70,7 +71,7 @@ void Nemesis::Cut(Fault fault, LinkSet links) {
   cut_timer_.Set(duration, [this] { context_.wires.Cut({}, 0, 0); });
 }
 
-void Nemesis::StrikeNetwork() {
+void Nemesis::InjectNetworkFaults() {
   if (cut_timer_.is_set()) return;
   const auto draw_side = [this] { return static_cast<ServerSet>(world_.choices.Below(1 << hosts_.size()) << 1); };
   const auto draw_one = [this] { return Only(context_.Pick(context_.processes).number); };
@@ -88,7 +89,7 @@ void Nemesis::StrikeNetwork() {
   }
 }
 
-void Nemesis::StrikeDisks() {
+void Nemesis::InjectDiskFaults() {
   const auto until = [this] { return world_.now + context_.DrawDuration(); };
   if (Host* host = Victim(Fault::kSlowDisk)) host->process()->SlowDiskUntil(until());
   if (Host* host = Victim(Fault::kDiskStall)) host->process()->StallDiskUntil(until());
@@ -106,8 +107,8 @@ void Nemesis::StrikeDisks() {
   }
 }
 
-// Flips a bit of a pack or of a snapshot. Only a replica whose whole log is committed is damaged, so that another
-// replica has had each of its chunks.
+// Flips a bit in a pack file or a snapshot. Only a replica whose whole log is committed is damaged, because each
+// of its chunks has then also been stored by another replica.
 void Nemesis::DamageFile() {
   Host& host = hosts_[context_.tuning.rotting_server - 1];
   GroupRecord* const group = PickGroup();
@@ -129,7 +130,7 @@ void Nemesis::DamageFile() {
   group->replicas[state.id].is_damaged = true;
 }
 
-void Nemesis::StrikeReplicas() {
+void Nemesis::InjectReplicaFaults() {
   const GroupRecord* const group = world_.faults_on ? PickGroup() : nullptr;
   if (group == nullptr) return;
   const GroupId id = group->id;
@@ -153,7 +154,7 @@ void Nemesis::StrikeReplicas() {
   }
 }
 
-void Nemesis::StrikeProcesses() {
+void Nemesis::InjectProcessFaults() {
   constexpr int64_t kWallOffsetMillisMax = 1000;
   if (Host* host = Victim(Fault::kClockJump)) {
     host->process()->tasks().SetWallOffset(world_.choices.Between(-kWallOffsetMillisMax, kWallOffsetMillisMax));

@@ -14,7 +14,7 @@
 
 namespace lockstep::sim::multi {
 
-// OlderCopy is a copy of a server's disk, which the last phase of the run puts back.
+// OlderCopy is an early copy of a server's disk. The last phase of the run restores it to simulate a rollback.
 struct OlderCopy {
   NodeId process;
   std::shared_ptr<runtime::MemoryDisk> disk;
@@ -32,18 +32,18 @@ class Nemesis {
 
  private:
   void Tick();
-  // Returns a random host with a process if `fault` strikes, and null otherwise.
+  // Draws whether to inject `fault`. If so, returns a random host that has a process, and otherwise null.
   Host* Victim(Fault fault);
-  // Returns a random group, or null if none is open.
+  // Returns a random group that clients may use, or null if there is none.
   GroupRecord* PickGroup();
-  // Returns the leader of a random group if `fault` strikes, and null otherwise.
+  // Draws whether to inject `fault`. If so, returns the host of a random group's leader, and otherwise null.
   Host* Leader(Fault fault);
   void Cut(Fault fault, LinkSet links);
-  void StrikeNetwork();
-  void StrikeDisks();
+  void InjectNetworkFaults();
+  void InjectDiskFaults();
   void DamageFile();
-  void StrikeProcesses();
-  void StrikeReplicas();
+  void InjectProcessFaults();
+  void InjectReplicaFaults();
   void StartProcedures();
 
   Context& context_;

@@ -38,7 +38,7 @@ const ObjectRequests::Content* ObjectRequests::Identify(const GroupRecord& group
   return nullptr;
 }
 
-// A source may be slow enough for its upload to expire, and may fail halfway.
+// Returns the data source for an upload. It may be slow enough for the upload to expire, and may fail halfway.
 client::ObjectCaller::Source ObjectRequests::MakeSource(const std::shared_ptr<Operation>& operation,
                                                         const std::string& bytes) {
   const auto offset = std::make_shared<size_t>(0);
@@ -80,7 +80,7 @@ void ObjectRequests::OnWritten(Operation& operation, const ObjectWriteResult& re
   if (absl::IsResourceExhausted(result.status) && context_.has_fault(Fault::kDiskFull)) {
     context_.Reach(Goal::kFullDiskReported);
   }
-  // The deletion of an object that does not exist leaves the value 0, too.
+  // Deleting an object that does not exist counts as a success, because the object is absent afterwards either way.
   const bool was_absent = deletes && absl::IsNotFound(result.status) && result.outcome == Outcome::kRefused;
   operation.End(was_absent ? Answer::kOk : AnswerOf(result.outcome), 0, result.status);
 }

@@ -1,6 +1,7 @@
 // ObjectRequests carries out operations on object groups, and checks every byte that a client reads.
 //
-// An object is a register whose value is the number of its content. A deleted object has the value 0.
+// The linearizability check treats each object as a register, whose value is a number that identifies the object's
+// content. A deleted object has the value 0.
 #ifndef LOCKSTEP_SIM_MULTI_OBJECT_REQUESTS_H_
 #define LOCKSTEP_SIM_MULTI_OBJECT_REQUESTS_H_
 

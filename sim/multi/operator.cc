@@ -33,7 +33,8 @@ bool HasLostVoter(const GroupRecord& group) {
 
 }  // namespace
 
-// Some ids differ only in their high bits, which a transport or a log must not confuse.
+// Adds a group. Every third id differs from the id 1 only in its high bits, to catch a transport or a log that
+// truncates group ids.
 Procedure& Operator::AddGroup(const std::string& kind) {
   const GroupId number = context_.groups.size() + 1;
   const GroupId id = number % 3 == 0 ? number << 56 | 1 : number;
@@ -126,7 +127,7 @@ bool Operator::DestroyGroup() {
 
 // ---- Moving and replacing replicas.
 
-// A replica on the same server must be deleted before its successor can be created.
+// Replaces `replica` with a new one on `server`. If the old replica is on that server, it must be deleted first.
 void Operator::Replace(Procedure& procedure, NodeId replica, uint32_t server) {
   const bool is_lost = procedure.group().replicas[replica].is_lost;
   const bool in_place = server == replica.number;
@@ -134,7 +135,7 @@ void Operator::Replace(Procedure& procedure, NodeId replica, uint32_t server) {
   if (in_place) procedure.Delete(replica, is_lost ? runtime::Removal::kForced : runtime::Removal::kIfNotVoter);
   const Procedure::FutureId successor = procedure.AddReplica(server);
   if (in_place && !is_lost) return procedure.Join(successor);
-  // The group keeps sending to the lost replica for a while.
+  // Pause, so that the group keeps sending messages to the lost replica for a while.
   if (is_lost) procedure.Sleep(context_.DrawDuration() / 4);
   if (is_lost && world_.choices.Below(2) == 0) {
     procedure.Leave(replica);
@@ -247,7 +248,7 @@ bool Operator::BackUpAndRestore() {
     const NodeId first = runtime::ReplicaId(context_.Pick(context_.processes), 0);
     group.voters.insert(first);
     procedure.RetryOn(first.number, "restore a backup", [&group, backup](Host& host, runtime::Completion done) {
-      // An earlier attempt may have succeeded unnoticed.
+      // An earlier attempt may have succeeded even though the operator did not receive its result.
       if (host.FindWorking(group.id) != nullptr) return done(absl::OkStatus());
       host.groups()->RestoreGroup(group.id, group.kind, host.Mount(backup->disk), StatusOfReplica(std::move(done)));
     });
@@ -308,8 +309,8 @@ void Operator::ReuseRemovedId(Procedure& procedure, NodeId founder) {
   });
 }
 
-// Tries to delete a voter, which must be refused: the host reports a violation otherwise. A lagging replica may not
-// know yet that it is a voter.
+// Tries to delete a voter without force. The process must refuse, or Host reports a violation. The attempt is
+// skipped if the replica lags and does not know yet that it is a voter.
 void Operator::RemoveVoter(Procedure& procedure) {
   const GroupRecord& group = procedure.group();
   const NodeId voter = context_.Pick(VotersOf(group));

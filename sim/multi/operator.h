@@ -1,6 +1,6 @@
 // Operator creates, moves, backs up, restores and destroys groups, replaces lost replicas, and makes mistakes.
 //
-// It never takes away what a group needs for a quorum or for an intact copy of its data.
+// It never removes a replica that a group needs for a quorum or for an intact copy of its data.
 #ifndef LOCKSTEP_SIM_MULTI_OPERATOR_H_
 #define LOCKSTEP_SIM_MULTI_OPERATOR_H_
 

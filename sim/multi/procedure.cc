@@ -83,7 +83,8 @@ Procedure::FutureId Procedure::AddReplica(uint32_t server) {
   return id;
 }
 
-// A deposed leader may lack the newest committed configuration, so its own is compared with the one the monitor knows.
+// Returns true if the leader's latest configuration is committed and not joint. A deposed leader may be out of
+// date, so the configuration must also be as new as the last one that the group's monitor has seen committed.
 bool Procedure::IsSettled(const State& leader) const {
   const ConfigurationEntry& newest = leader.log.configuration();
   return newest.index <= leader.commit_index && newest.index >= group_.monitor.committed_configuration_index() &&
@@ -147,7 +148,7 @@ void Procedure::Delete(NodeId replica, runtime::Removal removal) {
     ReplicaRecord& record = group_.replicas[replica];
     record.may_go = true;
     if (record.is_removed) context_.Reach(Goal::kReplicaDeletedItself);
-    // A replica that has missed its removal still believes that it is a voter.
+    // Force the deletion if the replica has not learned of its removal and still considers itself a voter.
     const runtime::Group* const running = host.groups()->Find(group_.id);
     const bool believes = running == nullptr || running->state().configuration().IsVoter(replica);
     host.groups()->RemoveReplica(group_.id, believes ? runtime::Removal::kForced : removal, std::move(done));

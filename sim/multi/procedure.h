@@ -30,7 +30,7 @@ class Procedure : public StepQueue {
   Procedure(Context& context, Hosts& hosts, GroupRecord& group);
 
   GroupRecord& group() { return group_; }
-  // Returns the servers that are called by the steps added since the queue was last idle.
+  // Returns the servers that the procedure in progress calls, or an empty set if the queue is idle.
   ServerSet servers() const { return is_idle() ? 0 : servers_; }
 
   // ---- Each of the following appends steps.

@@ -41,7 +41,7 @@ class Process::ViewFaults final : public runtime::DiskFaults {
 
   absl::Status OnWrite(const std::string& path, uint64_t /*offset*/, size_t /*size*/) override {
     process_.MaybeDie(path, 1);
-    if (!process_.StrikesIoError(Fault::kWriteFailure)) return absl::OkStatus();
+    if (!process_.MaybeInjectIoError(Fault::kWriteFailure)) return absl::OkStatus();
     return absl::DataLossError(path + ": cannot write: Input/output error");
   }
 
@@ -58,9 +58,10 @@ class Process::ViewFaults final : public runtime::DiskFaults {
     return absl::OkStatus();
   }
 
-  // A start cannot tell a damaged read at the end of its log from a torn write, so only later reads are damaged.
+  // Corrupts reads only after startup. During recovery, a corrupted read at the end of the log would be
+  // indistinguishable from a torn write.
   absl::Status OnRead(const std::string& /*path*/, uint64_t /*offset*/, std::span<char> bytes) override {
-    if (!process_.is_starting_ && !bytes.empty() && process_.StrikesIoError(Fault::kDamagedRead)) {
+    if (!process_.is_starting_ && !bytes.empty() && process_.MaybeInjectIoError(Fault::kDamagedRead)) {
       bytes[process_.world_.choices.Below(bytes.size())] ^= 1;
     }
     return absl::OkStatus();
@@ -102,7 +103,7 @@ Process::Process(Context& context, uint32_t server, std::shared_ptr<runtime::Mem
   }
   Choices& choices = world_.choices;
   if (world_.Strikes(Fault::kCrashAtStartup)) operations_until_death_ = 1 + choices.Below(4 << choices.Below(4));
-  // A scenario with leases says how much drift they tolerate.
+  // If the scenario uses leader leases, the clock drift must stay within the bound that the scenario gives for them.
   const Scenario& scenario = world_.scenario;
   const int64_t drift_max = scenario.options.lease_micros != 0 ? scenario.clock_drift_ppm_max : 50'000;
   if (world_.Strikes(Fault::kClockDrift)) {
@@ -152,7 +153,7 @@ void Process::MaybeDie(const std::string& path, uint32_t weight) {
   Kill();
 }
 
-bool Process::StrikesIoError(Fault fault) {
+bool Process::MaybeInjectIoError(Fault fault) {
   if (is_dead_ || !world_.Strikes(fault)) return false;
   has_had_io_error_ = true;
   world_.Inject(fault, FaultPhase::kOnce, {server_, 0});

@@ -54,7 +54,7 @@ class Process final : public runtime::ReplicaDisks, public runtime::Entropy {
   void StallDiskUntil(int64_t micros) { stalled_until_ = micros; }
   // Stalls only the workers of one replica until `micros`: those of its state machine, its snapshots and its data.
   void StallReplicaUntil(GroupId group, int64_t micros) { replicas_stalled_until_[group] = micros; }
-  // Leaves one disk, or both, almost no free space until the time `micros`. The next process finds space again.
+  // Makes one or both disks almost full until the time `micros`. A restart of the process also ends this fault.
   void FillDiskUntil(int64_t micros);
   void FailSyncsUntil(int64_t micros) { syncs_fail_until_ = micros; }
   void Kill();
@@ -82,16 +82,17 @@ class Process final : public runtime::ReplicaDisks, public runtime::Entropy {
 
   runtime::DiskFaults& FaultsOfView(runtime::DiskRole disk, GroupId group);
   std::optional<Goal> FindCleanup(const std::string& path) const;
-  // Draws whether the process dies before a file operation.
+  // Decides at random whether the process crashes just before a file operation on `path`, and if so kills it.
   void MaybeDie(const std::string& path, uint32_t weight);
-  bool StrikesIoError(Fault fault);
+  bool MaybeInjectIoError(Fault fault);
 
   Context& context_;
   World& world_;
   const uint32_t server_;
   const std::shared_ptr<runtime::MemoryDisk> disk_;
   std::shared_ptr<runtime::MemoryDisk> disk_at_death_;
-  // This generator is seeded by one draw of the run, so that disk ids stay unique when a trace is shrunk.
+  // This separate generator is seeded by a single random choice of the run. Disk ids therefore stay unique when the
+  // shrinker replaces the run's choices with zeros.
   Choices random_;
   Cleanups cleanups_;
   bool is_dead_ = false;

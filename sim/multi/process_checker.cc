@@ -11,8 +11,8 @@
 namespace lockstep::sim::multi {
 namespace {
 
-// A group that has lost its catch-up slot may still receive a chunk that was in flight, but not in this many rounds
-// (see OnSnapshotChunk).
+// The limit on concurrent snapshot transfers counts as violated after this many rounds (see OnSnapshotChunk) in a
+// short time. Fewer are tolerated, because a chunk may still be in flight when its group's transfer is suspended.
 constexpr size_t kRoundsMax = 4;
 
 }  // namespace
@@ -43,8 +43,8 @@ void ProcessChecker::OnStep(GroupRecord& group, NodeId replica, const Input& inp
     if (std::holds_alternative<effect::StoreSnapshotChunk>(effect)) OnSnapshotChunk(group, replica);
   }
   if (const auto* installed = std::get_if<input::SnapshotInstalled>(&input.event)) {
-    // The next group takes over this group's catch-up slot, which can complete a round although their transfers never
-    // overlapped.
+    // Discount one round (see OnSnapshotChunk). The next group starts its transfer when this one ends, which can
+    // complete a round although the two transfers never overlapped.
     if (!round_ends_.empty()) round_ends_.pop_back();
     if (installed->ok) context_.Reach(Goal::kSnapshotInstalled);
   }
@@ -73,7 +73,8 @@ void ProcessChecker::AfterTask(runtime::GroupSet& groups) {
   stepped_.clear();
 }
 
-// A rewrite lasts from its first copy until the next segment has been released and no more copies follow.
+// Tracks the shared log's garbage collection through its statistics. A rewrite is in progress from the first
+// copied record until a commit releases a segment and copies nothing more.
 void ProcessChecker::ObserveLog(runtime::GroupSet& groups) {
   const runtime::SharedLogStats before = std::exchange(log_, groups.log().stats());
   if (log_.syncs == before.syncs) return;
@@ -120,7 +121,8 @@ void ProcessChecker::ObserveObjects(runtime::GroupSet& groups) {
   process_.cleanups().collects_packs = collects;
 }
 
-// A repair from a peer would hide a lost chunk, so no chunk may be missing unless a fault explains it.
+// Checks that no chunk is missing unless an injected fault explains it. Without this check, a repair from a peer
+// would mask a bug that loses chunks.
 void ProcessChecker::CheckChunks(const GroupRecord& group, const State& state,
                                  const runtime::objects::ObjectReplica& objects) {
   const bool may_lack = group.replicas.at(state.id).is_damaged || process_.has_had_io_error() || was_full_;

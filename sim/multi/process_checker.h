@@ -1,4 +1,5 @@
-// ProcessChecker checks what concerns a whole process, and counts the goals that show only in its statistics.
+// ProcessChecker checks the properties of a whole process rather than of one replica. It also counts the coverage
+// goals that can be detected only from the process's statistics.
 #ifndef LOCKSTEP_SIM_MULTI_PROCESS_CHECKER_H_
 #define LOCKSTEP_SIM_MULTI_PROCESS_CHECKER_H_
 
@@ -25,10 +26,10 @@ class ProcessChecker {
   ProcessChecker(Context& context, Process& process, const bool& was_full)
       : context_(context), process_(process), was_full_(was_full) {}
 
-  // Checks that a process that has just started has every replica that it had.
+  // Checks that a restarted process still has every replica that it ran before and that no operator has removed.
   void CheckStart(runtime::GroupSet& groups);
   void OnStep(GroupRecord& group, NodeId replica, const Input& input, const EffectSink& effects);
-  // Call this after each task of the process. It also tells the process which cleanups are under way.
+  // Call this after each task of the process. It also updates Process::cleanups(), which crash injection targets.
   void AfterTask(runtime::GroupSet& groups);
 
  private:

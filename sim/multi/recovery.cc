@@ -17,8 +17,8 @@ namespace {
 
 // Other groups must serve within this many election timeouts while one group is stalled.
 constexpr int64_t kStallTimeouts = 60;
-// A leader notes what its followers have acknowledged about once a second.
-constexpr int64_t kAcknowledgementsNotedMicros = 1'200'000;
+// A leader records its followers' acknowledged positions about once a second, so this wait covers one such update.
+constexpr int64_t kAcknowledgementsRecordedMicros = 1'200'000;
 // In a replica with bit rot, one bit is flipped in every this many bytes of each pack.
 constexpr size_t kRotStride = 37;
 
@@ -136,7 +136,7 @@ bool Recovery::Settle() {
   return Finish("LeadersBalanced");
 }
 
-// Every key is read before anything overwrites it, so that a lost write shows.
+// Checks that every group serves reads and writes. All keys are read first, so that no new write masks a lost one.
 bool Recovery::Serve() {
   for (GroupRecord* group : context_.OpenGroups()) {
     for (uint32_t key = 0; key < world_.scenario.keys; ++key) {
@@ -183,7 +183,8 @@ bool Recovery::RepairRottenPacks() {
 // Returns OK once the scrub has completed `passes` passes, and the disk has the chunks of all objects intact.
 absl::Status Recovery::Scrub(Host& host, const GroupRecord& group, uint64_t passes) {
   runtime::objects::ObjectReplica* const objects = FindObjects(*host.groups(), group.id);
-  // The operator replaces a replica that has lost a chunk of its log.
+  // Nothing is left to check if the damaged replica has stopped or been replaced. That happens when it loses a
+  // chunk that its log needs.
   if (host.FindWorking(group.id) == nullptr || !group.replicas.at(host.FindWorking(group.id)->state().id).is_damaged) {
     return absl::OkStatus();
   }
@@ -288,10 +289,11 @@ bool Recovery::ServeBesideStalledGroup() {
 
 // ---- An older copy.
 
-// Only a leader knows what a replica has acknowledged, so the replicas that lead before the swap are not checked.
+// Rolls a server's disk back to `copy`, and checks that its outdated replicas stop. Replicas that were leaders
+// before the rollback are exempt, because only a leader records what the other replicas have acknowledged.
 bool Recovery::RefuseOlderCopy(const OlderCopy& copy) {
   Host& host = hosts_[copy.process.number - 1];
-  steps_.Sleep(kAcknowledgementsNotedMicros);
+  steps_.Sleep(kAcknowledgementsRecordedMicros);
   Await("all replicas apply the last entry", [this] { return FindUnsettled(); });
   if (!Finish("Liveness")) return false;
   std::map<GroupId, std::pair<NodeId, Index>> acknowledged;
@@ -305,7 +307,8 @@ bool Recovery::RefuseOlderCopy(const OlderCopy& copy) {
   host.ReplaceDisk(copy.disk);
   while (!world_.failed() && host.groups() == nullptr) run_next_task_();
   if (world_.failed()) return false;
-  // A copy from a time when the replica was the only voter elects itself, and cannot learn in time that it is old.
+  // Skip small groups, and groups in which the rolled-back replica is the only voter of its old configuration. Such
+  // a replica elects itself before any peer can detect the rollback.
   std::vector<GroupRecord*> unaffected = context_.OpenGroups();
   std::erase_if(unaffected, [&host](const GroupRecord* group) {
     const runtime::Group* const replica = host.FindWorking(group->id);

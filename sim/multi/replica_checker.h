@@ -15,7 +15,7 @@ namespace lockstep::sim::multi {
 
 class ReplicaChecker final : public runtime::NodeObserver, private runtime::MessageSender {
  public:
-  // The host of the replica checks these events itself.
+  // These callbacks pass the replica's steps and its stop to the Host, which runs its own checks on them.
   struct Events {
     std::function<void(const Input&, const EffectSink&)> stepped;
     std::function<void(const absl::Status&)> stopped;
@@ -23,7 +23,7 @@ class ReplicaChecker final : public runtime::NodeObserver, private runtime::Mess
 
   // The references outlive this object. Nothing is checked once `process` has died.
   ReplicaChecker(Context& context, const Process& process, GroupRecord& group, NodeId id, Events events);
-  // Tells the monitors that the replica has ended.
+  // Notifies the monitors that the replica is no longer running.
   ~ReplicaChecker() override;
 
   // Returns hooks that refer to this object.

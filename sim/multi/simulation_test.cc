@@ -32,13 +32,13 @@ TEST(MultiSimulationTest, ARecordedRunReplaysExactly) {
   }
 }
 
-// The shrinker replaces draws by zeros.
+// The shrinker replaces random choices with zeros, so a run must terminate even if all of them are zero.
 TEST(MultiSimulationTest, ARunEndsIfEveryDrawIsZero) {
   Choices zeros = Choices::Replay({});
   EXPECT_EQ(Text(Simulate(DrawScenario(1, {.stack = Stack::kMulti}), zeros)), "");
 }
 
-// The shrinker and --nodes choose sizes that no seed draws.
+// The shrinker and --nodes can select cluster sizes that no seed generates.
 TEST(MultiSimulationTest, RunsOnEveryNumberOfServers) {
   for (const uint32_t servers : {1, 2, 7}) {
     for (uint64_t seed = 1; seed <= 4; ++seed) {

@@ -15,8 +15,8 @@ using runtime::DiskRole;
 // These are generous bounds on the size of an entry's record without its command, and of a group's other records.
 constexpr uint64_t kEntryRecordBytes = 64;
 constexpr uint64_t kGroupRecordBytes = 512;
-// The shared log may have this many segments beyond its live data: it tolerates two segments of garbage, counts an
-// almost empty segment as half a segment, and has a current and a next segment.
+// The shared log may have this many segments beyond its live data. The bound allows for two segments of tolerated
+// garbage, for nearly empty segments (which the log counts as half full), and for the current and next segments.
 constexpr uint64_t kExtraSegments = 6;
 
 uint64_t BytesAt(Host& host, const std::string& directory) {

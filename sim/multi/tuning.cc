@@ -47,7 +47,7 @@ runtime::GroupSetOptions DrawProcessOptions(Choices& choices, const Scenario& sc
   options.catch_up.groups_max = DrawOneOf<size_t>(choices, {1, 1, 2});
   options.catch_up.lag_bytes = DrawOneOf<uint64_t>(choices, {300, 4 << 20});
   options.catch_up.stall_micros = 4 * election;
-  options.catch_up.turn_micros = DrawOneOf<int64_t>(choices, {4 * election, 60 * election});
+  options.catch_up.time_slice_micros = DrawOneOf<int64_t>(choices, {4 * election, 60 * election});
   options.send_bytes_max = DrawOneOf<uint64_t>(choices, {256 << 20, 256 << 20, 8192});
   options.reconnect_min_micros = election / 10;
   options.reconnect_max_micros = election;

@@ -9,7 +9,8 @@ namespace lockstep::sim::multi {
 namespace {
 
 constexpr uint32_t kClientsPerProcess = 4;
-// Values are larger than in other stacks, so that commits span sectors and the log goes through many segments.
+// Values are this many times larger than in the other simulations, so that commits span disk sectors and the log
+// fills many segments.
 constexpr uint32_t kPaddingFactor = 3;
 
 }  // namespace
@@ -45,7 +46,7 @@ void Workload::Think(uint32_t client) {
   });
 }
 
-// Returns a random open group, or null. Destroyed groups are candidates in one call out of 16.
+// Returns a random group that clients may use, or null. In one call out of 16, destroyed groups are included too.
 GroupRecord* Workload::DrawGroup() {
   const bool includes_destroyed = world_.choices.Below(16) == 15;
   std::vector<GroupRecord*> groups;
@@ -111,7 +112,7 @@ void Workload::BeginOnRegister(ClientProcess& process, const std::shared_ptr<Ope
   const CallKind kind = !reads ? CallKind::kPropose : by_lease ? CallKind::kReadLease : CallKind::kReadLinearizable;
   process.caller().Call(group.id, kind, std::move(request), [this, operation, reads](const lockstep::Answer& answer) {
     if (!answer.done()) return operation->End(reads ? Answer::kFailed : AnswerOf(answer.outcome), 0, answer.why);
-    // Every reply is the value that the register had before.
+    // The reply to every command is the register's previous value.
     const Command& asked = operation->command();
     const std::optional<uint64_t> value = DecodeRegisterValue(answer.reply);
     if (!value.has_value() || register_values_[*value] != answer.reply) {

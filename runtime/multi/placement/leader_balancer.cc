@@ -14,10 +14,10 @@ namespace {
 
 constexpr char kNoteVersion = 1;
 constexpr size_t kNoteHeaderBytes = 9;
-// A peer's report of its leader count stays valid for this many rounds.
+// A peer's report of its leader count stays valid for this many balancing rounds.
 constexpr uint64_t kReportRounds = 2;
-// A group is requested at most once in this many rounds, so that a transfer that fails or is undone is not repeated at
-// once.
+// This process requests the leadership of a group at most once in this many balancing rounds, so that a transfer
+// that fails or is undone is not retried immediately.
 constexpr uint64_t kCooldownRounds = 10;
 // A replica that lags by more entries than this, in storing or applying them, would pause the group's writes for too
 // long if it became leader.
@@ -44,7 +44,8 @@ LeaderBalancer::LeaderBalancer(Scheduler& scheduler, Entropy& entropy, GroupSet&
 
 LeaderBalancer::~LeaderBalancer() { groups_.transport().SetNoteReceiver(Topic::kPlacement, nullptr); }
 
-// The jitter keeps processes from acting simultaneously on each other's outdated reports.
+// Schedules the next balancing round after a randomized delay. The jitter keeps processes from acting
+// simultaneously on each other's outdated leader counts.
 void LeaderBalancer::ScheduleRound() {
   const int64_t jitter = options_.balance_micros / 4;
   timer_.Set(options_.balance_micros + entropy_.DrawBetween(-jitter, jitter), [this] { Round(); });

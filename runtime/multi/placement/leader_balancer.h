@@ -43,7 +43,7 @@ class LeaderBalancer {
   using Candidates = std::map<NodeId, std::vector<GroupId>>;
   struct Report {
     uint64_t leaders = 0;
-    uint64_t round = 0;  // The report arrived in this local round.
+    uint64_t round = 0;  // Holds this process's round number at the time the report arrived.
   };
 
   void ScheduleRound();
@@ -51,7 +51,7 @@ class LeaderBalancer {
   void Request(uint64_t leaders, Candidates candidates);
   void Send(NodeId process, uint64_t leaders, const std::vector<GroupId>& requested);
   void Receive(NodeId process, std::string_view note);
-  // Counts the groups that this process leads and is not giving up.
+  // Counts the groups that this process leads, excluding those whose leadership it is transferring away.
   uint64_t CountLeaders();
   // Starts a leadership transfer to `process` and returns true, if that process's replica of the group can take over
   // promptly.

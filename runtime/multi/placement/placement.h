@@ -24,18 +24,18 @@ class LeaderBalancer;
 class ReplicaMover;
 
 struct PlacementOptions {
-  // If false, this process neither asks for leaders nor gives them up. Disable it if the program chooses its leaders,
-  // because the balancer may undo a transfer.
+  // If false, this process neither requests nor gives up the leadership of any group. Set it to false if the
+  // application places leaders itself, because the balancer may undo the application's leadership transfers.
   bool balances_leaders = true;
   // Processes compare their numbers of leaders about this often. It should be several round trips at least.
   int64_t balance_micros = 1'000'000;
-  // A process takes at most this many leaders per interval, and gives up at most this many at a time. Each transfer
-  // pauses its group's writes for a few round trips.
+  // A process requests at most this many leadership transfers per `balance_micros`, and has at most this many
+  // outgoing transfers pending. Each transfer pauses its group's writes for a few round trips.
   uint32_t transfers_max = 8;
-  // A move checks its progress this often.
+  // MoveReplica polls the progress of a move at this interval.
   int64_t move_poll_micros = 100'000;
-  // A move is answered DeadlineExceeded after this long without progress. It must exceed the time that the new replica
-  // may wait for its turn to catch up, and the time that it takes to install a snapshot.
+  // MoveReplica fails with DeadlineExceeded after this long without progress. The value must exceed both the time
+  // that the new replica may be queued behind other catch-ups (CatchUpOptions) and the time to install a snapshot.
   int64_t move_stall_micros = 120'000'000;
 };
 
@@ -45,7 +45,7 @@ absl::Status ValidatePlacementOptions(const PlacementOptions& options);
 struct ReplicaMove {
   GroupId group = 0;
   NodeId from;          // Identifies the replica that leaves the group.
-  NodeId to;            // This id is the one that GroupSet::AddReplica returned on the destination.
+  NodeId to;            // Identifies the new replica, as returned by GroupSet::AddReplica on the destination.
   std::string address;  // The destination listens for its peers at this address.
 };
 

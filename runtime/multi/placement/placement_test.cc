@@ -83,7 +83,7 @@ class PlacementTest : public GroupSetFixture {
     EXPECT_EQ(Propose(1, "k=after").status, absl::OkStatus());
   }
 
-  // Cuts the new replica off as soon as it is a member, before it has any entry.
+  // Starts the move, and disconnects the new replica as soon as it is a learner, before it receives any entry.
   void BeginMoveAndIsolateLearner(const ReplicaMove& move) {
     BeginMove(move);
     ASSERT_TRUE(clock_.RunUntil([&] { return At(1).Find(1)->state().configuration().IsMember(move.to); }));

@@ -115,7 +115,7 @@ void ReplicaMover::Take(uint64_t id, Group& group, Step step) {
     case Step::kPromote:
       return group.Promote(move.request.to, done);
     case Step::kRemove:
-      // A leader that removes itself hands over once the removal is committed.
+      // If the leader is removing itself, it hands over leadership once the removal is committed.
       return group.Remove(move.request.from, done);
   }
 }
@@ -130,8 +130,8 @@ void ReplicaMover::OnAnswer(uint64_t id, Step step, const Answer& answer) {
     move.stalled_micros = 0;
     return move.timer.Set(0, [this, id] { Poll(id); });
   }
-  // Refusals by the Raft core are transient, except for an invalid change. Refusals by Promote and Remove are transient
-  // too.
+  // Only two errors end the move: the new replica is unreachable when it is added, or the Raft core rejects the
+  // membership change as invalid. All other errors are transient, so the step is retried.
   const bool is_unreachable = step == Step::kAdd && answer.reason == effect::Reason::kNone;
   if (is_unreachable || answer.reason == effect::Reason::kInvalidChange) return Finish(id, answer);
   move.obstacle = std::string(answer.status.message());

@@ -40,7 +40,7 @@ class ReplicaMover {
 
     ReplicaMove request;
     AnswerDone done;
-    absl::Status refusal;  // If this status is an error, the move was refused and only waits for its callback to run.
+    absl::Status refusal;  // An error here means that the move was rejected and its callback is still to run.
     Timer timer;
     bool is_changing = false;  // A membership change for this move is pending.
     // The new replica has caught up once its log reaches this index. The index is 0 until the replica is a member.

@@ -43,7 +43,7 @@ struct SwitchedFaults final : DiskFaults {
   int64_t delay_micros = 200;
 };
 
-// The disks of a process outlive it.
+// ProcessDisks holds a process's disks, which survive restarts of the process.
 struct ProcessDisks {
   MemoryDisk log;
   MemoryDisk data;

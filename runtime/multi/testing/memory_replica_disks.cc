@@ -43,7 +43,7 @@ class MemoryReplicaDisks::View final : public Files {
     held_.emplace_back(std::move(work), std::move(done));
   }
 
-  // Queues the work that was held back again.
+  // Resubmits the background work that was blocked by Hang.
   void Release() {
     for (auto& [work, done] : std::exchange(held_, {})) RunInBackground(std::move(work), std::move(done));
   }

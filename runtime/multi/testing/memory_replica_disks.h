@@ -39,7 +39,7 @@ class MemoryReplicaDisks final : public ReplicaDisks {
   Scheduler& scheduler_;
   DiskFaults& faults_;
   std::set<std::string> hanging_;
-  std::vector<View*> holding_;  // Lists the views that hold work back, in the order in which they began to do so.
+  std::vector<View*> holding_;  // Lists the views with work blocked by Hang, in the order in which they blocked.
 };
 
 }  // namespace lockstep::runtime

@@ -34,7 +34,8 @@ void CatchUpLimiter::GrantFreeSlots() {
     on_changed_(group, true);
   }
   if (holders_.empty() || timer_.is_set()) return;
-  timer_.Set(std::max<int64_t>(1, std::min(options_.stall_micros, options_.turn_micros) / 4), [this] { Expire(); });
+  timer_.Set(std::max<int64_t>(1, std::min(options_.stall_micros, options_.time_slice_micros) / 4),
+             [this] { Expire(); });
 }
 
 void CatchUpLimiter::Expire() {
@@ -46,7 +47,7 @@ void CatchUpLimiter::Expire() {
   for (auto at = holders_.begin(); at != holders_.end();) {
     const auto [group, slot] = *at;
     const bool has_stalled = now - slot.progress_micros >= options_.stall_micros;
-    const bool must_yield = unserved > 0 && now - slot.granted_micros >= options_.turn_micros;
+    const bool must_yield = unserved > 0 && now - slot.granted_micros >= options_.time_slice_micros;
     if (!has_stalled && !must_yield) {
       ++at;
       continue;

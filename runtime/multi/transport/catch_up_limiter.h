@@ -1,8 +1,9 @@
 // CatchUpLimiter decides which groups may send snapshots and large backlogs of entries to this process.
 //
-// There is a fixed number of slots, and groups get them in the order of their first request. A group loses its slot if
-// it makes no progress, or if it has held the slot for `turn_micros` while others wait. A waiting group must repeat its
-// request, and loses its place otherwise, so that no slot goes to a leader that is gone.
+// A group needs one of a fixed number of permits, called slots, which are granted in the order of first request.
+// A group loses its slot if it makes no progress, or if it has held the slot for `time_slice_micros` while others
+// wait. A waiting group is dropped from the queue unless it keeps repeating its request, so that no slot is
+// granted to a leader that has crashed or stepped down.
 #ifndef LOCKSTEP_RUNTIME_MULTI_TRANSPORT_CATCH_UP_LIMITER_H_
 #define LOCKSTEP_RUNTIME_MULTI_TRANSPORT_CATCH_UP_LIMITER_H_
 
@@ -24,10 +25,10 @@ class CatchUpLimiter {
   // `clock` and `scheduler` must outlive this object.
   CatchUpLimiter(const Clock& clock, Scheduler& scheduler, const CatchUpOptions& options, OnChanged on_changed);
 
-  // Asks for a slot, unless the group has one. OnChanged runs within the call if one is free.
+  // Requests a slot, unless the group already has one. If a slot is free, OnChanged runs within this call.
   void Request(uint64_t group);
   void RecordProgress(uint64_t group);
-  // Frees the group's slot, or its place among those that wait. OnChanged is not called for this group.
+  // Frees the group's slot, or removes the group from the wait queue. OnChanged is not called for this group.
   void Release(uint64_t group);
 
   size_t holders() const { return holders_.size(); }

@@ -161,11 +161,11 @@ TEST(CatchUpTest, FetchingDataInNotesKeepsTheSlot) {
 
 TEST(CatchUpTest, LongCatchUpsTakeTurns) {
   MultiTransportOptions options = Slots(1);
-  options.catch_up.turn_micros = 400'000;
+  options.catch_up.time_slice_micros = 400'000;
   TransportCluster cluster(options);
   std::deque<Transfer> transfers;
   for (uint64_t group = 1; group <= 3; ++group) transfers.emplace_back(cluster, group, Transfer::kSnapshot, 2000);
-  cluster.clock.Advance(4 * options.catch_up.turn_micros);
+  cluster.clock.Advance(4 * options.catch_up.time_slice_micros);
   for (const Transfer& transfer : transfers) EXPECT_GT(transfer.stored, 100U);
   EXPECT_TRUE(cluster.clock.RunUntil([&transfers] { return AllAreDone(transfers); }));
 }
@@ -194,7 +194,7 @@ TEST(CatchUpTest, RemovedReplicaFreesItsSlot) {
 TEST(CatchUpTest, AllGroupsFinishWhileConnectionsBreak) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     MultiTransportOptions options = Slots(2);
-    options.catch_up.turn_micros = seed % 2 == 0 ? 300'000 : 30'000'000;
+    options.catch_up.time_slice_micros = seed % 2 == 0 ? 300'000 : 30'000'000;
     TransportCluster cluster(options, seed);
     cluster.cut_ppm = 30'000;
     std::deque<Transfer> transfers;

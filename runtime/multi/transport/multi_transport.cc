@@ -32,8 +32,9 @@ absl::Status ValidateMultiTransportOptions(const MultiTransportOptions& options)
     return absl::InvalidArgumentError("`bulk_bytes_max` and `control_bytes_max` must be positive");
   }
   const CatchUpOptions& catch_up = options.catch_up;
-  if (catch_up.groups_max == 0 || catch_up.stall_micros <= 0 || catch_up.turn_micros <= 0) {
-    return absl::InvalidArgumentError("`groups_max`, `stall_micros` and `turn_micros` of `catch_up` must be positive");
+  if (catch_up.groups_max == 0 || catch_up.stall_micros <= 0 || catch_up.time_slice_micros <= 0) {
+    return absl::InvalidArgumentError(
+        "`groups_max`, `stall_micros` and `time_slice_micros` of `catch_up` must be positive");
   }
   return absl::OkStatus();
 }
@@ -181,7 +182,7 @@ void MultiTransport::ExchangeClientAddresses(std::string own, std::function<void
   ReportClientAddresses();
 }
 
-// The address needs no retries, because it is sent on every new connection.
+// Sends this process's client address to `process`. No retry is needed, because every new connection resends it.
 void MultiTransport::SendClientAddress(NodeId process) {
   if (client_address_.empty() || client_address_.size() > kClientAddressBytesMax || process == options_.peers.self)
     return;

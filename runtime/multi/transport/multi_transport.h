@@ -1,4 +1,5 @@
-// MultiTransport carries the messages and notes of all groups of a process over one set of connections.
+// MultiTransport carries the Raft messages and the non-Raft messages (notes) of all groups of a process over one
+// set of connections.
 //
 //     replica --> its queues --.                  .-- control connection: votes, heartbeats, replies, small notes
 //     replica --> its queues ---+-- fair shares --+
@@ -42,22 +43,23 @@ struct CatchUpOptions {
   // This many groups may catch up on this process at once. A higher value makes better use of a fast network and disk,
   // and a lower value leaves more bandwidth to the groups that are up to date.
   size_t groups_max = 4;
-  // A replica needs a catch-up slot if about this many bytes of committed entries are still to be sent to it.
+  // A replica that lacks more than about this many bytes of committed entries counts as catching up, and so needs
+  // one of the `groups_max` permits (slots).
   uint64_t lag_bytes = 4 << 20;
-  // A group loses its slot after this long without progress. Choose at least ten heartbeat intervals.
+  // A group loses its catch-up permit after this long without progress. Choose at least ten heartbeat intervals.
   int64_t stall_micros = 2'000'000;
-  // If other groups wait, a group gives up its slot after this long. It resumes where it stopped when it gets a slot
-  // again.
-  int64_t turn_micros = 30'000'000;
+  // If other groups are waiting, a group gives up its catch-up permit after this long. Its transfer resumes where
+  // it stopped once it gets a permit again.
+  int64_t time_slice_micros = 30'000'000;
 };
 
 struct MultiTransportOptions {
-  // `self` is the id of the process. `send_bytes_max` and `application_version` are not used.
+  // `peers.self` is the id of the process. `peers.send_bytes_max` and `peers.application_version` are ignored.
   PeersOptions peers;
-  // Limits the total size of the entries, snapshot chunks and large notes that wait to be sent, across all groups and
-  // peers. Choose several times core.inflight_bytes_max.
+  // Limits the total size of the entries, snapshot chunks and large non-Raft messages that wait to be sent, across
+  // all groups and peers. Choose several times core.inflight_bytes_max.
   uint64_t bulk_bytes_max = 256 << 20;
-  // Limits the total size of the control messages and small notes that wait to be sent.
+  // Limits the total size of the votes, heartbeats, replies and small non-Raft messages that wait to be sent.
   uint64_t control_bytes_max = 16 << 20;
   CatchUpOptions catch_up;
 };
@@ -66,7 +68,8 @@ struct MultiTransportOptions {
 absl::Status ValidateMultiTransportOptions(const MultiTransportOptions& options);
 
 struct MultiTransportStatistics {
-  // These counters are cumulative. A record is a Raft message, a note or one of the transport's own messages.
+  // These counters are cumulative. A record is a Raft message, a non-Raft message (note) or one of the transport's
+  // own control messages.
   uint64_t sent_frames = 0;
   uint64_t sent_records = 0;
   uint64_t dropped_over_budget = 0;        // Counts records dropped from the longest queue to meet the budget.
@@ -109,11 +112,11 @@ class MultiTransport final : private Multiplexer {
   // address that is set here takes precedence over the addresses that groups know.
   Peers& peers() { return peers_; }
   const Peers& peers() const { return peers_; }
-  // Closes the connections to a process that has left for good, and stops announcing it to clients.
+  // Closes the connections to a process that has left permanently, and stops advertising its address to clients.
   void Forget(NodeId process);
 
-  // These two methods carry notes between processes rather than replicas. Such a note may be lost, and has at most 64
-  // KiB.
+  // These two methods carry notes (non-Raft messages) between processes rather than between replicas. Such a
+  // message may be lost, and is limited to 64 KiB.
   void SetNoteReceiver(Topic topic, GroupTransport::ReceiveNote receive);
   void SendNote(Topic topic, NodeId process, std::string_view bytes);
 
@@ -151,7 +154,8 @@ class MultiTransport final : private Multiplexer {
   MultiTransportStatistics statistics_;
   const std::unique_ptr<SendQueues> queues_;
   const std::unique_ptr<CatchUpLimiter> limiter_;
-  // The replicas are sorted by group. Every record needs a lookup, which in a tree would miss the cache at each level.
+  // This vector is sorted by group. Every received record needs a lookup here, and a tree would cause a CPU cache
+  // miss at each level.
   Replicas replicas_;
   std::map<NodeId, uint64_t> accepted_;  // Counts the control connections accepted from each process.
   std::map<Topic, GroupTransport::ReceiveNote> note_receivers_;

@@ -11,11 +11,12 @@
 namespace lockstep::runtime {
 namespace {
 
-// kind 1 | group 8 | source generation 2 | dest generation 2 | application version 4 | header bytes 4 | payload bytes 4
+// A record's prefix has these fields, with sizes in bytes: kind (1), group (8), source generation (2), destination
+// generation (2), application version (4), header size (4) and payload size (4).
 constexpr size_t kRecordPrefixBytes = 25;
-constexpr size_t kHeartbeatBytes = 24;       // term 8 | commit index 8 | round 8
-constexpr size_t kHeartbeatReplyBytes = 16;  // term 8 | round 8, and then the checkpoint form
-constexpr size_t kNoteHeaderBytes = 5;       // topic 1 | checksum of the payload 4
+constexpr size_t kHeartbeatBytes = 24;       // The fields are term (8 bytes), commit index (8) and round (8).
+constexpr size_t kHeartbeatReplyBytes = 16;  // Term (8 bytes) and round (8) precede the checkpoint format.
+constexpr size_t kNoteHeaderBytes = 5;       // The fields are topic (1 byte) and payload checksum (4).
 
 // Returns the prefix of a record, with capacity for `more_bytes`.
 std::string RecordPrefix(TransportRecordKind kind, const RecordLabel& label, size_t header_bytes,

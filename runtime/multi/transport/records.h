@@ -4,8 +4,9 @@
 //     frame header    record, record, ...    each with its payload inline
 //     frame payload   empty
 //
-// A record with a large payload is alone in its frame, and the payload is the frame's. It is copied on neither side.
-// The receiver copies an inline payload, so that an entry of an idle group does not keep a whole frame in memory.
+// A record with a large payload gets a frame of its own, and its payload becomes the frame's payload. Neither
+// side copies such a payload. The receiver does copy an inline payload, so that an entry of an idle group does
+// not keep a whole frame in memory.
 #ifndef LOCKSTEP_RUNTIME_MULTI_TRANSPORT_RECORDS_H_
 #define LOCKSTEP_RUNTIME_MULTI_TRANSPORT_RECORDS_H_
 
@@ -28,8 +29,8 @@ enum class TransportRecordKind : uint8_t {
   kMessage = 1,
   kHeartbeat = 2,  // Heartbeats and their replies avoid protobuf, because they are nearly all that idle groups send.
   kHeartbeatReply = 3,
-  kNote = 4,            // A note with group 0 goes from a process to a process.
-  kCatchUpRequest = 5,  // A leader asks for a catch-up slot. The next three kinds are the responses.
+  kNote = 4,            // A note is a non-Raft message. With group 0, it goes from process to process.
+  kCatchUpRequest = 5,  // A leader asks to send catch-up data. The next three kinds are responses.
   kCatchUpGranted = 6,
   kCatchUpDeferred = 7,
   kCatchUpEnded = 8,
@@ -68,7 +69,7 @@ struct DecodedNote {
 
 // A payload is inline if it has at most this many bytes, and the record fits into a frame header.
 inline constexpr uint64_t kInlinePayloadBytesMax = 32 << 10;
-// A note larger than this travels on the bulk connection.
+// A note (non-Raft message) larger than this is sent on the bulk connection instead of the control connection.
 inline constexpr size_t kControlNoteBytesMax = 64 << 10;
 
 OutgoingRecord EncodeMessageRecord(const Envelope& envelope, uint32_t application_version, const FrameLimits& limits);

@@ -7,14 +7,16 @@
 namespace lockstep::runtime {
 namespace {
 
-// A waiting leader repeats its request this many times within CatchUpOptions::stall_micros.
+// A leader that waits for permission to send catch-up data repeats its request this many times per
+// CatchUpOptions::stall_micros.
 constexpr int64_t kRequestsPerStall = 4;
 // An entry costs the receiver about as much as this many bytes, in addition to its command.
 constexpr uint64_t kEntryOverheadBytes = 16;
 
 }  // namespace
 
-// The size of the entries that remain to be sent is estimated from those in the message.
+// Classifies `message` as a snapshot chunk, as entries for a follower that is far behind, or as ordinary traffic.
+// The follower's lag in bytes is estimated from the average size of the entries in the message.
 SendQueues::Purpose ReplicaTransport::PurposeOf(const Message& message) const {
   if (std::holds_alternative<InstallSnapshot>(message.body)) return SendQueues::Purpose::kSnapshotChunk;
   const auto* append = std::get_if<AppendEntries>(&message.body);
@@ -40,7 +42,7 @@ bool ReplicaTransport::AdmitCatchUp(Route& route, const Message& message) {
   }
   const auto* chunk = std::get_if<InstallSnapshot>(&message.body);
   if (chunk == nullptr) return true;
-  // The core resends a chunk even if it is only delayed. One copy in the queue is enough.
+  // The Raft core resends a chunk even if it is only delayed, so drop the chunk if a copy is still queued.
   const std::pair<LogPosition, uint64_t> id{chunk->last_included, chunk->offset};
   return std::exchange(route.last_chunk, id) != id || !route.bulk.Contains(SendQueues::Purpose::kSnapshotChunk);
 }
@@ -51,7 +53,7 @@ bool ReplicaTransport::DefersCatchUp(NodeId peer) {
   Route& route = *found;
   if (route.permission == Permission::kDeferred &&
       now_micros() - route.requested_micros > shared_.options_.catch_up.stall_micros) {
-    // The request has expired, so the peer may need no catch-up any more.
+    // The follower has expired the request by now, and may no longer need to catch up, so stop waiting.
     SetPermission(route, Permission::kNone);
   }
   if (route.permission == Permission::kRequested || route.permission == Permission::kDeferred) RenewRequest(route);
@@ -63,15 +65,16 @@ void ReplicaTransport::RequestSlot(Route& route) {
   SendControl(route, TransportRecordKind::kCatchUpRequest);
 }
 
-// A request without a response counts as deferred, so that it does not hold up the queue's other records.
+// Repeats the catch-up request when it is due. An unanswered request is treated as deferred, which unpauses the
+// bulk queue so that its other records can be sent.
 void ReplicaTransport::RenewRequest(Route& route) {
   if (now_micros() - route.requested_micros < shared_.options_.catch_up.stall_micros / kRequestsPerStall) return;
   SetPermission(route, Permission::kDeferred);
   RequestSlot(route);
 }
 
-// Discarded records are not reported to this replica's Raft core as lost, because the core would restart a snapshot
-// from its beginning.
+// Pauses the bulk queue while a request is unanswered, and discards the queued catch-up records on a deferral. The
+// Raft core is not notified of that loss, because it would restart the snapshot transfer from the beginning.
 void ReplicaTransport::SetPermission(Route& route, Permission permission) {
   route.permission = permission;
   if (permission == Permission::kDeferred) route.bulk.DiscardCatchUp();
@@ -83,7 +86,7 @@ void ReplicaTransport::SetPermission(Route& route, Permission permission) {
 void ReplicaTransport::OnSlotRequested(Route& route) {
   slot_requester_ = route.peer;
   if (slot_.has_value()) return SendControl(route, TransportRecordKind::kCatchUpGranted);
-  // A replica without a receiver could not use a slot.
+  // A replica without a receiver cannot accept messages, so no catch-up slot is requested for it.
   if (receiver_ != nullptr) shared_.limiter_->Request(group_);
   if (!slot_.has_value()) SendControl(route, TransportRecordKind::kCatchUpDeferred);
 }
@@ -101,8 +104,9 @@ void ReplicaTransport::OnCatchUpReceived(Route& route, const Message& message) {
   slot_->target = chunk != nullptr ? chunk->last_included.index : std::get<AppendEntries>(message.body).commit_index;
 }
 
-// The slot is kept after a snapshot has been installed, because the entries after the snapshot follow. If they had to
-// wait for another slot, the leader could compact them meanwhile.
+// Records the progress that this follower's `reply` shows, and frees its catch-up slot once it has caught up. The
+// slot is kept after a snapshot has been installed, because the entries after the snapshot are sent next. If they
+// had to wait for a new slot, the leader could compact them meanwhile.
 void ReplicaTransport::TrackProgress(const Message& reply) {
   if (const auto* stored = std::get_if<InstallSnapshotReply>(&reply.body)) {
     if (std::exchange(slot_->snapshot_offset, stored->next_offset) != stored->next_offset) RecordProgress();

@@ -58,8 +58,8 @@ void ReplicaTransport::Forget(NodeId peer) {
   if (at != routes_.end()) routes_.erase(at);
 }
 
-// Returns the route for a record that is about to be sent. A route's retries happen here, on each send, so they need no
-// timer.
+// Returns the route for a record that is about to be sent. It also retries the peer's address after a lost
+// connection and renews an unanswered catch-up request, so that neither retry needs a timer.
 ReplicaTransport::Route& ReplicaTransport::PrepareRoute(NodeId peer) {
   Route& route = RouteTo(peer);
   if (std::exchange(route.was_lost, false)) OfferAddress(route);
@@ -173,8 +173,8 @@ absl::Status ReplicaTransport::DeliverMessage(Route& route, const TransportRecor
 absl::Status ReplicaTransport::DeliverNote(const TransportRecord& record) {
   const absl::StatusOr<DecodedNote> note = DecodeNoteRecord(record);
   if (!note.ok()) return note.status();
-  // These messages outside Raft count as catch-up progress, because a state machine that installs a snapshot may use
-  // them to fetch its data while the core reports nothing.
+  // These non-Raft messages count as catch-up progress. A state machine may use them to fetch data while it
+  // installs a snapshot, and the Raft core reports no progress during that time.
   if (note->topic == Topic::kMachine || note->topic == Topic::kApplication) RecordProgress();
   const auto at = note_receivers_.find(note->topic);
   if (at != note_receivers_.end()) at->second(record.label.source, note->bytes);
@@ -190,7 +190,8 @@ void ReplicaTransport::SuggestAddress(NodeId peer, const std::string& address) {
   OfferAddress(route);
 }
 
-// One group's mistyped or outdated address must not cut the other groups off from a process that they can reach.
+// Suggests this group's address for the peer's process, but only while that process is unreachable. Connections
+// are shared, so one group's mistyped or outdated address must not disconnect the other groups.
 void ReplicaTransport::OfferAddress(const Route& route) {
   const NodeId process = ProcessOf(route.peer);
   Peers& peers = shared_.peers_;
@@ -222,7 +223,7 @@ void ReplicaTransport::RecordVersion(Route& route, uint32_t version) {
     shared_.ReportTrouble(ProcessOf(route.peer), status);
 }
 
-// A version that was stated on an earlier connection does not count, because the process may have been downgraded.
+// A version that the peer reported on an earlier connection is ignored, because it may have been downgraded since.
 std::optional<uint32_t> ReplicaTransport::ApplicationVersionOf(NodeId peer) const {
   const Route* const route = FindRoute(peer);
   const auto connection = shared_.accepted_.find(ProcessOf(peer));

@@ -1,12 +1,12 @@
 // ReplicaTransport is one replica's part of a MultiTransport.
 //
-// A leader needs a slot on the follower's process before it sends a snapshot chunk or old entries:
+// A leader needs a permit (slot) from the follower's process before it sends a snapshot chunk or old entries:
 //
 //     leader                                  follower's process
 //     keeps the message, and asks   ------>   CatchUpLimiter
 //     sends it and those that follow  <----   granted
 //     drops them, and asks again      <----   deferred; the grant follows when a slot is free
-//     asks before the next one        <----   ended: the replica has caught up, has stalled or has had its turn
+//     asks before the next one        <----   ended: the replica has caught up, stalled or used its time slice
 //
 // Any of these records may be lost. A leader repeats its request, and a chunk or old entries that arrive without a
 // slot count as a request. The core resends what was dropped when a later heartbeat is answered.
@@ -73,7 +73,7 @@ class ReplicaTransport final : public GroupTransport {
     const NodeId peer;
     SendQueues::Queue control;
     SendQueues::Queue bulk;
-    std::string address;    // The group believes that the peer's process has this address.
+    std::string address;    // Holds the address that this group has for the peer's process.
     bool was_lost = false;  // Contact was lost after the last record was queued.
     uint64_t received_bytes = 0;
     uint32_t application_version = 0;
@@ -84,9 +84,9 @@ class ReplicaTransport final : public GroupTransport {
     std::pair<LogPosition, uint64_t> last_chunk;  // Identifies the last queued chunk by its snapshot and offset.
   };
 
-  // A Slot tracks this replica's own catch-up while the replica holds a catch-up slot.
+  // A Slot tracks this follower's progress while it holds a catch-up permit from the CatchUpLimiter.
   struct Slot {
-    // The slot is freed when the log reaches this index, which is unset until catch-up traffic has arrived.
+    // The catch-up is complete when the log reaches this index. It is unset until catch-up traffic has arrived.
     std::optional<Index> target;
     Index match_index = 0;
     std::optional<uint64_t> snapshot_offset;
@@ -125,7 +125,7 @@ class ReplicaTransport final : public GroupTransport {
   // A group has few members, and an inline array finds one without a cache miss.
   absl::InlinedVector<std::pair<NodeId, std::unique_ptr<Route>>, 4> routes_;
   std::optional<Slot> slot_;
-  NodeId slot_requester_;  // Identifies the leader that last requested a slot.
+  NodeId slot_requester_;  // Identifies the leader that last asked to send catch-up data to this replica.
 };
 
 }  // namespace lockstep::runtime

@@ -42,7 +42,8 @@ SendQueues::Queue::~Queue() {
 }
 
 void SendQueues::Queue::Push(OutgoingRecord record, Purpose purpose) {
-  // The peer would close the connection, which all groups share, on a frame that exceeds its limits.
+  // Drop a record that exceeds the frame limits. If it were sent, the peer would close the connection, which all
+  // groups share.
   const FrameLimits& limits = queues_.options_.frames;
   if (record.head.size() > limits.header_bytes_max || record.payload_bytes > limits.payload_bytes_max) {
     ++queues_.counters_.dropped_records;
@@ -117,8 +118,8 @@ SendQueues::Queue& SendQueues::ProcessQueue(NodeId process) {
   return process_queues_.try_emplace(process, *this, process, Channel::kMessages, [] {}).first->second;
 }
 
-// Prefetches the next spare items, because unlinking an item also touches its successor. Earlier calls have already
-// loaded the first two list nodes.
+// Prefetches the reusable queue items that the next pushes will take. It also prefetches the third list node,
+// because unlinking a node touches its successor. Earlier calls have already loaded the first two nodes.
 void SendQueues::PrefetchSpareItems() const {
   if (spare_items_.size() < 3) return;
   PrefetchLine(spare_items_.front().record.head.data());
@@ -139,7 +140,8 @@ void SendQueues::EnforceBudget(Channel channel) {
     }
     // A single queued record may exceed the budget, because it could never be sent otherwise.
     if (longest->items_.size() == 1 && longest->charged_bytes_ == charged_bytes_[index]) return;
-    // After a loss the leader resends all that is unacknowledged, so a partial queue would only cause duplicates.
+    // Drop the whole queue. After any loss the leader resends everything that is unacknowledged, so keeping a part
+    // of the queue would only cause duplicates.
     counters_.dropped_records += longest->items_.size();
     longest->Clear();
     longest->lost_();

@@ -51,7 +51,7 @@ class SendQueues {
 
     // Adds a record. The `lost` callback of this or another queue may run within the call.
     void Push(OutgoingRecord record, Purpose purpose = Purpose::kOther);
-    // A paused queue keeps its records.
+    // Pauses or resumes sending. A paused queue keeps its records.
     void SetPaused(bool paused);
     bool Contains(Purpose purpose) const;
     // Discards the records whose purpose is not kOther.
@@ -85,7 +85,8 @@ class SendQueues {
   // `scheduler` and `peers` must outlive this object, and this object must outlive its queues.
   SendQueues(Scheduler& scheduler, Peers& peers, const Options& options);
 
-  // Returns the queue for the process's own records to `process`, on the control connection. Losses are not reported.
+  // Returns the queue for records to `process` that belong to no group. It uses the control connection, and does
+  // not report losses.
   Queue& ProcessQueue(NodeId process);
 
   // These methods handle the corresponding events of the Multiplexer.

@@ -20,7 +20,7 @@ namespace lockstep::runtime::objects {
 inline constexpr GroupId kGroup = 7;
 inline constexpr size_t kTestChunkBytes = 500;
 
-// DataDiskFaults holds the faults of a process's data disk. They outlive the process.
+// DataDiskFaults holds the injected faults of a process's data disk. They persist across restarts of the process.
 struct DataDiskFaults final : DiskFaults {
   absl::Status OnWrite(const std::string& /*path*/, uint64_t /*offset*/, size_t /*bytes*/) override { return Draw(); }
   absl::Status OnSync(const std::string& /*path*/) override { return Draw(); }

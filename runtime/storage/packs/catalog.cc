@@ -73,7 +73,8 @@ void Catalog::Unpin(const DataReference& reference) {
 }
 
 void Catalog::SetDamaged(const Location& location, bool damaged) {
-  // A torn record was not synced by recovery, so it is not durable even if a later read finds it intact.
+  // A torn record stays marked as damaged even if a later read finds it intact. Recovery did not sync it, so it
+  // may not be durable.
   if (location.record.torn) return;
   Update(location.record.reference, [&](Entry& entry) {
     if (entry.IsAt(location.pack, location.record)) entry.damaged = damaged;

@@ -44,7 +44,7 @@ class Catalog {
   void SetInLog(const DataReference& reference, bool in_log);
   void Pin(const DataReference& reference);
   void Unpin(const DataReference& reference);
-  // Records the result of a read. This does nothing if the entry has moved since.
+  // Records whether a read found the copy at `location` damaged. It does nothing if the entry has since moved.
   void SetDamaged(const Location& location, bool damaged);
 
   // Returns the current copy of an entry, even if it is damaged.

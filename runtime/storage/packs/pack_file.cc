@@ -15,7 +15,8 @@ constexpr size_t kCopiedBytesMax = 32 << 10;  // Larger data is written from the
 constexpr size_t kBufferBytes = 512 << 10;
 constexpr size_t kScanWindowBytes = 4 << 10;
 constexpr size_t kSearchWindowBytes = 256 << 10;
-// An index is smaller than the largest pack, because a row is smaller than a record header.
+// Bounds the size of an index file. An index is smaller than its pack, because an index row is smaller than a
+// record header.
 constexpr uint64_t kIndexBytesMax = uint64_t{1} << 30;
 
 absl::Status InFile(const std::string& path, const absl::Status& status) {
@@ -39,7 +40,8 @@ class HeaderScanner {
       if (absl::Status status = Fill(offset, kScanWindowBytes); !status.ok()) return status;
     }
     if (auto found = DecodeAt(offset)) return found;
-    // The search reads this header again, so a single faulty read hides no record.
+    // Scan forward for the next valid header. The scan rereads the bad header first, so a transient read error loses
+    // no record.
     for (; offset <= UINT32_MAX; offset += kSearchWindowBytes - kRecordHeaderBytes + 1) {
       if (absl::Status status = Fill(offset, kSearchWindowBytes); !status.ok()) return status;
       for (size_t at = window_.find(kRecordMagic); at != std::string::npos; at = window_.find(kRecordMagic, at + 1)) {
@@ -87,15 +89,15 @@ absl::StatusOr<std::vector<ScannedRecord>> ScanPack(const File& file, const std:
   }
 }
 
-// Verifies a record of the last batch, whose sync may have failed or never happened. An intact record may therefore
-// exist only in the page cache, where a later sync would ignore it, so it is written again. The same bytes go to the
-// same place, which needs no space and cannot harm a durable record. Returns false if the record is torn.
+// Verifies a record of the pack's last batch, and rewrites it in place if it is intact. Returns false if it is
+// torn. The batch's sync may have failed or never happened, so the record may exist only in the page cache, where
+// a later sync would ignore it. Rewriting the same bytes needs no space and cannot harm a durable record.
 absl::StatusOr<bool> RewriteIfIntact(File& file, const std::string& path, PackId id, const ScannedRecord& scanned) {
   const Record record{scanned.header.reference, scanned.offset};
   auto data = ReadRecord(file, path, record);
   if (!data.ok()) {
-    // The data is read here, because ReadRecord cannot tell a failed read from a torn record, and a failed read must
-    // not be recorded as a torn record.
+    // ReadRecord is not used here, because it does not distinguish an I/O error from a torn record. An I/O error must
+    // not cause the record to be marked as torn.
     std::string bytes(record.reference.bytes, '\0');
     const auto read = file.Read(record.data_offset(), bytes);
     if (!read.ok()) return read.status();
@@ -131,7 +133,8 @@ absl::Status RecoverByScan(File& file, const std::string& path, PackId id, Recov
     if (absl::Status status = file.Sync(); !status.ok()) return status;
   }
   file.LeaveCache();
-  // A gap in the synced prefix means damage. An index would make the gap permanent even if the file is restored.
+  // Write an index only if the scan found every record of the synced prefix. Otherwise the pack is damaged, and an
+  // index would omit the missing records permanently, even if an intact copy of the pack were restored later.
   pack.needs_index = found_bytes >= synced_bytes;
   return absl::OkStatus();
 }

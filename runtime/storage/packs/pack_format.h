@@ -20,7 +20,7 @@ inline constexpr uint32_t kPackHeaderBytes = 16;
 inline constexpr uint32_t kRecordHeaderBytes = 36;
 inline constexpr std::string_view kRecordMagic = "LSpr";
 
-// A PackId is the name of a pack. Packs that are written later have higher numbers.
+// A PackId identifies a pack file. Packs that are written later have higher numbers.
 struct PackId {
   uint64_t number = 0;
   uint64_t salt = 0;

@@ -153,7 +153,7 @@ class ModelRun {
     }
   }
 
-  // Flips a byte in the header or the data of one copy of an entry. No other entry may suffer.
+  // Flips a byte in the header or the data of one copy of an entry. All other entries must remain readable.
   void Damage() {
     Entry& entry = AnyEntry();
     const std::string_view data = entry.datum.data.view();
@@ -189,7 +189,7 @@ class ModelRun {
     }
     faults_.error_percent = 0;
     faults_.operations_left = -1;
-    // The machine has not pinned anything yet, so this must not free anything.
+    // EnableCollection has not been called since the restart, so Collect must not free anything.
     EXPECT_TRUE(store_->Collect().ok());
     for (const auto& [index, entry] : entries_) {
       if (entry.pinned) store_->Pin(entry.datum.reference);

@@ -102,7 +102,7 @@ absl::Status PackStore::Impl::Open(std::span<const DataReference> held) {
 
 absl::Status PackStore::Impl::Append(std::span<const Datum> data, bool in_log) {
   for (const Datum& datum : data) {
-    // The driver has just verified the checksums of the log's entries.
+    // Entries from the log skip the checksum test, because the driver has just verified them.
     if (datum.data.size() != datum.reference.bytes ||
         (!in_log && Crc32c(datum.data.view()) != datum.reference.crc32c)) {
       return absl::InvalidArgumentError(absl::StrCat("the ", datum.data.size(), " bytes given for ",
@@ -117,7 +117,7 @@ absl::Status PackStore::Impl::Append(std::span<const Datum> data, bool in_log) {
   return absl::OkStatus();
 }
 
-// Reads a record, and notes in the catalog whether it is damaged.
+// Reads a record, and updates its `damaged` flag in the catalog according to the result.
 absl::StatusOr<SharedBytes> PackStore::Impl::ReadAndRecord(const absl::StatusOr<std::unique_ptr<File>>& file,
                                                            const Location& location) {
   absl::StatusOr<SharedBytes> data =
@@ -133,7 +133,7 @@ absl::StatusOr<SharedBytes> PackStore::Impl::ReadAndRecord(const absl::StatusOr<
 absl::StatusOr<SharedBytes> PackStore::Impl::Load(const DataReference& reference) {
   std::optional<Location> tried;
   absl::StatusOr<SharedBytes> data;
-  // A read fails if another thread moves the entry and removes its pack. It is then repeated at the new place.
+  // A read fails if another thread moves the entry and removes its old pack. Retry at the entry's new location.
   while (!data.ok()) {
     std::unique_lock lock(state.mutex);
     const std::optional<Location> location = state.catalog.Find(reference);
@@ -168,7 +168,7 @@ bool PackStore::Impl::Scrub() {
   if (records.empty()) return pass_is_done;
 
   const auto file = files_.Open(writer_.PathOf(id), OpenMode::kRead);
-  // The scrub has to read the disk and not the page cache, and must not displace what clients read.
+  // Drop the pack from the page cache, so that the scrub reads the disk and does not displace what clients read.
   if (file.ok()) (*file)->LeaveCache();
   for (const Record& record : records) ReadAndRecord(file, {id, record}).IgnoreError();
   if (file.ok()) (*file)->LeaveCache();
@@ -255,8 +255,9 @@ absl::Status PackStore::Impl::RewriteStep(const ThinPack& pack) {
   return status;
 }
 
-// Moves the live entries of as many mostly dead packs as fit into the reserve (space set aside for a full disk),
-// provided that this frees more than a new reserve takes.
+// Compacts mostly dead packs on a full disk. It copies the live entries of as many packs as fit into the reserve
+// file, which was preallocated for this purpose. It returns the error `full` unless that frees more space than a
+// new reserve file needs.
 absl::Status PackStore::Impl::RewriteIntoReserve(const absl::Status& full) {
   const uint64_t reserved_bytes = writer_.reserved_bytes();
   std::vector<PackId> sources;
@@ -274,7 +275,7 @@ absl::Status PackStore::Impl::RewriteIntoReserve(const absl::Status& full) {
     absl::Status status;
     for (auto source = sources.begin(); status.ok() && source != sources.end(); ++source) {
       status = ReadLive(*source, UINT64_MAX, [&](const Datum& datum) {
-        // More may be live than was planned, if entries have been pinned again since.
+        // The live entries may no longer fit, if some were pinned again after the packs were chosen.
         if (out.end() + packs::RecordBytes(datum.reference) > reserved_bytes) return full;
         bytes += packs::RecordBytes(datum.reference);
         return out.Add(datum.reference, datum.data.view());
@@ -328,7 +329,7 @@ absl::StatusOr<SharedBytes> PackStore::Read(const DataReference& reference, uint
 
 void PackStore::Forget(std::span<const DataReference> references) {
   for (const DataReference& reference : references) {
-    // The lock is taken for each entry, so that the host's thread need not wait for a whole log compaction.
+    // The lock is taken once per entry, so that a large log compaction does not block the scheduler's thread.
     const std::lock_guard lock(impl_->state.mutex);
     impl_->state.catalog.SetInLog(reference, false);
   }

@@ -37,8 +37,8 @@ struct PackStoreOptions {
   std::string directory = "packs";
   // Smaller commands stay in the log. A machine can still store them here with Put.
   uint32_t bytes_min = 1;
-  // A pack is sealed at this size, which must be between 1 KiB and 1 GiB. Smaller packs return space sooner; larger
-  // packs need fewer files. A start scans at most the packs that were not sealed.
+  // A pack is sealed (closed to appends) at this size, which must be between 1 KiB and 1 GiB. Smaller packs free
+  // space sooner; larger packs need fewer files. Open scans at most the packs that were not sealed.
   uint64_t pack_bytes = 64 << 20;
   // A pack is rewritten when at most this percentage of it is live (0 to 90). With 50, the store takes at most about
   // twice its live bytes, and copies at most one byte for each byte that it frees.
@@ -117,7 +117,8 @@ class PackStore final : public DataStore {
   // true if this step completed a pass over the store. The next call then starts a new pass.
   bool Scrub();
 
-  // Declares that everything that the machine needs from before the restart has been pinned.
+  // Allows Collect to free space. Call it once the state machine has pinned every entry that it still needs from
+  // before the restart.
   void EnableCollection();
   // Returns true if Collect has work to do.
   bool NeedsCollection() const;

@@ -11,8 +11,8 @@ namespace {
 constexpr const char* kReserveName = "reserve";
 // This limit bounds the time for which an operation on a whole pack holds the catalog's lock.
 constexpr size_t kRecordsPerPackMax = 16 << 10;
-// Written data is dropped from the page cache in pieces of this size. Dropping it after every batch would make each
-// append read the pack's last page again.
+// Written data is evicted from the page cache once this many bytes have accumulated. Evicting it after every
+// batch would make each append reread the pack's last page from the disk.
 constexpr uint64_t kCachedBytesMax = 8 << 20;
 
 absl::Status RemoveIfPresent(Files& files, const std::string& path) {
@@ -99,8 +99,8 @@ absl::Status PackWriter::AppendToOnePack(std::span<const Datum>& data) {
     status = writer.Add(data.front().reference, data.front().data.view());
   }
   if (status.ok()) status = writer.Flush();
-  // A write that found no space can be repeated in the same place. After any other failure, and after any failed sync,
-  // the end of the file is in doubt.
+  // A write that failed for lack of space can be retried at the same offset. After any other failed write, and
+  // after any failed sync, the content at the end of the file is unknown.
   const bool may_retry_here = absl::IsResourceExhausted(status);
   if (status.ok()) status = file.Sync();
   if (status.ok() && pack.synced_bytes == 0) status = files_.SyncDirectory(options_.directory);
@@ -149,7 +149,8 @@ void PackWriter::WriteIndex(PackId id) {
   if (file.ok()) (*file)->Write(0, index).IgnoreError();
 }
 
-// The directory is not synced: a pack that returns after a power loss holds only superseded or unneeded records.
+// The directory is not synced. If a removed pack reappears after a power loss, it holds only superseded or
+// unneeded records.
 absl::Status PackWriter::RemoveObsolete() {
   std::vector<PackId> obsolete;
   {
@@ -171,8 +172,8 @@ absl::Status PackWriter::RemoveObsolete() {
   return first_error;
 }
 
-// The reserve is disk space set aside to rewrite a mostly dead pack on a full disk. A store has one only while it is
-// large enough to gain from it.
+// Creates or removes the reserve, a preallocated file into which mostly dead packs are rewritten on a full disk.
+// The store keeps a reserve only while its packs are large enough for such a rewrite to free space.
 void PackWriter::AdjustReserve() {
   const uint64_t wanted_bytes = kPackHeaderBytes + options_.pack_bytes * options_.rewrite_live_percent / 100;
   uint64_t disk_bytes = 0;
@@ -193,7 +194,8 @@ void PackWriter::AdjustReserve() {
   if (!is_reserved) files_.Remove(path).IgnoreError();
 }
 
-// The reserve's file is renamed only once it is complete, so a crash cannot use up the reserve without freeing a pack.
+// The reserve file is renamed to a pack only once it is completely written. A crash therefore cannot consume the
+// reserved space without making an old pack removable.
 absl::Status PackWriter::WriteIntoReserve(const std::function<absl::Status(RecordWriter&)>& fill) {
   Seal();  // Later records must be in a pack with a higher number.
   const PackId id = NextId();

@@ -42,14 +42,14 @@ class PackWriter {
 
   // Appends `data` durably. After an error, a prefix of it may have been stored.
   absl::Status Append(std::span<const Datum> data);
-  // Ends the appends to the active pack, if there is one.
+  // Closes the active pack, if there is one, to further appends.
   void Seal();
   // Removes the files of the obsolete packs.
   absl::Status RemoveObsolete();
 
-  // Returns the size of the reserve, or 0 if there is none.
+  // Returns the size of the reserve file (space set aside for garbage collection), or 0 if there is none.
   uint64_t reserved_bytes() const { return reserved_bytes_; }
-  // Turns the reserve into a sealed pack with the records that `fill` adds. They must fit into it.
+  // Turns the preallocated reserve file into a sealed pack with the records that `fill` adds, which must fit.
   absl::Status WriteIntoReserve(const std::function<absl::Status(RecordWriter&)>& fill);
 
   // Returns the path of a pack. This method is thread-safe, and does not block.

@@ -12,14 +12,14 @@
 namespace lockstep::runtime::shared_log {
 namespace {
 
-// A new segment is sized for kRequestsPerSegment times the largest recent request, but for that purpose it grows to at
-// most kGrowthMax times the usual size.
+// A new segment is sized to hold kRequestsPerSegment requests as large as the largest recent one. This rule
+// enlarges it to at most kGrowthMax times `segment_bytes`.
 constexpr uint64_t kRequestsPerSegment = 4;
 constexpr uint64_t kGrowthMax = 16;
-// This many segments of garbage are always tolerated.
+// The log may hold this many segments of garbage, beyond an amount equal to its live bytes, before rewriting starts.
 constexpr uint64_t kSlackSegments = 2;
-// A rewriting step copies at least this much. With smaller steps, the frame headers of the copies would be enough
-// garbage to start the next pass.
+// A rewriting (garbage collection) step copies at least this many bytes. With smaller steps, the frame headers
+// written with the copies would themselves be enough garbage to trigger another pass.
 constexpr uint64_t kStepBytesMin = 256;
 constexpr uint64_t kRequestBytesMax = kFileBytesMax - FrameWriter::kSegmentOverheadBytes;
 
@@ -72,7 +72,8 @@ void Committer::Answer(std::vector<Request> requests, const absl::Status& status
     request.done(status);
     if (!*alive) return;
   }
-  // The frame is scheduled last, so that it includes what the callbacks have scheduled.
+  // Reschedule the next frame behind any tasks that the callbacks have scheduled, so that it also includes the
+  // requests of those tasks.
   frame_timer_.Stop();
   ScheduleFrame();
 }
@@ -99,13 +100,14 @@ void Committer::StartFrame() {
 
   const uint64_t request_bytes = queue_.empty() ? 0 : queue_.front().bytes;
   const uint64_t ready_bytes = may_maintain ? rewriter_.NextCopyBytes() : 0;
-  // While no segment can be allocated, a rewritten record that does not fit must not hold up the requests.
+  // While segment allocation is failing, garbage collection may add copies only if they fit into the current
+  // segment. Otherwise they would block the queued requests.
   const uint64_t limit = pool_.allocation().ok() ? kRequestBytesMax : writer_.room();
   const uint64_t copy_bytes = request_bytes + ready_bytes <= limit ? ready_bytes : 0;
   if (request_bytes + copy_bytes > 0 && MakeRoom(request_bytes + copy_bytes)) {
     return WriteFrame(copy_bytes == 0 ? 0 : writer_.room() - request_bytes, true);
   }
-  // Writing the rewritten records alone may free the segment that the requests are waiting for.
+  // No request can be written now. Write only the copies from garbage collection, which may free a segment.
   if (ready_bytes > 0 && ready_bytes <= writer_.room()) return WriteFrame(writer_.room(), false);
 
   // An empty frame is written to release old segments, or to record that the next segment exists.
@@ -158,7 +160,7 @@ void Committer::OnWritten(const absl::StatusOr<LogAddress>& frame, uint64_t copi
     stats_.rewritten_bytes += copied_bytes;
     stats_.written_bytes += writer_.segments().at(frame->segment).used_bytes - frame->offset;
     mark_timer_.Set(options_.mark_micros, [this] { Flush(); });
-    // A released segment may be what a failed allocation was waiting for.
+    // If a segment has been released, retry a failed allocation immediately, because there may be space now.
     if (std::exchange(stats_.released_segments, pool_.released_segments()) != pool_.released_segments()) {
       allocation_timer_.Stop();
     }
@@ -187,13 +189,14 @@ void Committer::Allocate(uint64_t record_bytes) {
   pool_.Allocate(needed, std::max(needed, usual * growth));
 }
 
-// Only the requests that need another segment fail. A vote or a compaction among the others may still fit.
+// If the allocation failed, only the leading requests that do not fit into the current segment fail. A small
+// request behind them, such as a vote or a compaction, may still succeed.
 void Committer::OnAllocated(const absl::Status& status) {
   if (status.ok()) return ScheduleFrame();
   allocation_timer_.Set(options_.retry_micros, [this] { ScheduleFrame(); });
   std::vector<Request> failed;
-  // While a frame is pending, the free space is unknown and answers would be out of order, so no request fails now. The
-  // allocation is retried later.
+  // No request is failed while a frame is being written, because the free space is unknown and callbacks would run
+  // out of order. The allocation is retried later.
   while (!is_writing_ && !queue_.empty() && queue_.front().bytes > writer_.room()) {
     failed.push_back(std::move(queue_.front()));
     queue_.pop_front();
@@ -221,14 +224,15 @@ uint32_t Committer::FirstNeededSegment() const {
   return index_.first_live_segment().value_or(writer_.synced_segment());
 }
 
-// A pass over all segments copies the live bytes once and frees more than that, so rewriting at most doubles the
-// writes.
+// Returns true if the segment `oldest` should be garbage-collected by copying its live records. Normally that
+// begins only when garbage exceeds the live bytes. A pass over all segments then frees more than it copies, so
+// write amplification is at most 2.
 bool Committer::WantsRewriting(uint32_t oldest) const {
   if (oldest >= writer_.current_segment()) return false;
   uint64_t garbage = 0;
   for (auto at = writer_.segments().find(oldest); at->first < writer_.current_segment(); ++at) {
-    // Space that a large request left unused is not garbage, since it would be left unused again. An almost empty
-    // segment counts as half full.
+    // The unused end of a segment, left when a large request did not fit, is not garbage, because rewriting would
+    // waste such space again. However, every segment counts as at least half full.
     garbage += std::max(at->second.used_bytes, at->second.file_bytes / 2) - index_.LiveBytesIn(at->first);
   }
   if (absl::IsResourceExhausted(pool_.allocation())) {

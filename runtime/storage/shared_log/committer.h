@@ -54,7 +54,8 @@ class Committer {
 
   void ScheduleFrame();
   void StartFrame();
-  // Makes room for a frame with `bytes` of records. Returns false if that has to wait.
+  // Ensures that the current segment can take a frame with `bytes` of records, switching to the next segment if
+  // necessary. Returns false if the next segment is not ready yet.
   bool MakeRoom(uint64_t bytes);
   void WriteFrame(uint64_t copy_room, bool takes_requests);
   void OnWritten(const absl::StatusOr<LogAddress>& frame, uint64_t copied_bytes);
@@ -85,9 +86,10 @@ class Committer {
 
   Timer frame_timer_;
   Timer mark_timer_;
-  // While this timer is set, the log writes only for requests, so that a failing disk is not kept busy.
+  // This timer is set after an error. Until it fires, the log writes only requests and does no garbage collection,
+  // so that a failing disk is not kept busy.
   Timer retry_timer_;
-  // While this timer is set, a segment is allocated only for a request that needs it.
+  // This timer is set after a failed allocation. Until it fires, a segment is allocated only if a request needs it.
   Timer allocation_timer_;
   Lifetime lifetime_;
 };

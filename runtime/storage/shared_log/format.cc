@@ -40,7 +40,7 @@ void StoreHead(char* head, const GroupRecord& record) {
   StoreLittle(head + 32, record.position.term);
 }
 
-// Loads everything but the payload's bytes. Returns false if the head is not one that StoreHead writes.
+// Decodes all fields of a record except its payload bytes. Returns false if `head` is not a valid record header.
 bool LoadHead(const char* head, GroupRecord& record) {
   const auto variant = static_cast<uint8_t>(head[1]);
   record.op = static_cast<Op>(head[0]);
@@ -197,7 +197,7 @@ absl::StatusOr<std::vector<GroupRecord>> DecodeFrameRecords(const SharedBytes& s
     if (!LoadHead(head, record) || used + payload_bytes > header.bytes) {
       return absl::InvalidArgumentError(absl::StrCat("record ", i, " of the frame is malformed"));
     }
-    if (payload_bytes == 0) continue;  // An entry's checksum may be that of a command outside the log.
+    if (payload_bytes == 0) continue;  // Skip the check: the checksum may belong to a command in the DataStore.
     record.payload.bytes = segment.Part(offset + used, payload_bytes);
     used += payload_bytes;
     if (!record.payload.intact()) {

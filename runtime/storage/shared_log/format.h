@@ -58,7 +58,7 @@ enum class Op : uint8_t {
   kReplica = 1,  // Sets the group's state and replica. A tombstone discards everything else of the group.
   kVote,         // Replaces the term and the vote.
   kAppend,       // Stores an entry, and discards those from its index on.
-  kCopy,         // Stores an entry again, and discards nothing.
+  kCopy,         // Stores a copy of an entry for garbage collection, and discards nothing.
   kTruncate,     // Discards the entries after an index.
   kCompact,      // Sets the log's base (its last compacted position), and discards the entries up to it.
   kReset,        // Sets the log's base, and discards all entries.
@@ -76,8 +76,8 @@ struct GroupRecord {
   // and only a term for kVote.
   LogPosition position;
   NodeId node;  // kReplica and kVote use this field.
-  // For kAppend and kCopy, the payload is the command or configuration, or only the checksum of a command stored
-  // outside the log. For kCompact and kReset it is the configuration, and for kMetadata the key and the value.
+  // For kAppend and kCopy, the payload is the command or configuration. For a command stored in the DataStore, it
+  // has only the checksum. For kCompact and kReset it is the configuration, and for kMetadata the key and the value.
   Payload payload;
 
   uint64_t encoded_bytes() const { return kRecordHeadBytes + payload.bytes.size(); }
@@ -91,10 +91,10 @@ GroupRecord MakeMetadataRecord(uint64_t group, std::string_view key, std::string
 
 struct FrameHeader {
   uint32_t previous_crc = 0;  // Holds the checksum of the previous frame's header.
-  // The log was durable up to here when the frame was written. For the first frame of a segment, this is also where the
-  // previous part of the log ends.
+  // The log was durable up to this address when the frame was written. In the first frame of a segment, the address
+  // also marks where the valid data in the earlier segments ends.
   LogAddress synced;
-  uint32_t first_segment = 0;  // No earlier segment is needed.
+  uint32_t first_segment = 0;  // Recovery needs no segment before this one.
   uint32_t last_segment = 0;   // The segments up to this one exist.
   // EncodeFrame sets the following fields.
   uint32_t crc = 0;
@@ -117,7 +117,7 @@ struct GatheredBytes {
 // Appends the frame at `address` to `out`, and completes `header`.
 void EncodeFrame(uint32_t salt, LogAddress address, std::span<const GroupRecord> records, FrameHeader& header,
                  GatheredBytes& out);
-// Returns the header at `address` if its checksum holds. `segment` is the content of the segment from its start.
+// Returns the frame header at `address` if its checksum is valid. `segment` holds the file's bytes from offset 0.
 std::optional<FrameHeader> DecodeFrameHeader(std::string_view segment, uint32_t salt, LogAddress address);
 // Decodes the records of the frame at `offset`, whose payloads then refer to `segment`.
 // Errors: DataLoss if the frame is incomplete or damaged; InvalidArgument for an intact record that is not understood.

@@ -30,9 +30,9 @@ absl::Status FrameWriter::Resume(const RecoveredFiles& recovered) {
   auto file = files_.Open(FilePath(options_.directory, kSegmentPrefix, current_segment()), OpenMode::kReadWrite);
   if (!file.ok()) return file.status();
   file_ = *std::move(file);
-  // A killed process or a failed sync may have left the last frame only in the page cache, so it is written again. The
-  // zeros erase the headers of a torn empty frame (see Mark) and of the frame after it, which a later recovery could
-  // otherwise accept.
+  // Write the last frame again, because a killed process or a failed sync may have left it only in the page cache.
+  // Also zero the next two frame headers. They may belong to a torn empty frame (see Mark) and to an intact frame
+  // after it, which a later recovery could otherwise accept.
   const std::string bytes = recovered.unproven + std::string(std::min(free_bytes(), 2 * kFrameHeaderBytes), '\0');
   absl::Status status = file_->Write(end_.address.offset - recovered.unproven.size(), bytes);
   if (status.ok()) status = file_->Sync();
@@ -43,8 +43,8 @@ absl::Status FrameWriter::Resume(const RecoveredFiles& recovered) {
   return status.ok() ? AdoptNextSegment(recovered) : status;
 }
 
-// A segment that has been written to is never restarted from its beginning, because its old frames could be mistaken
-// for new ones.
+// Hands the highest recovered segment to the pool as the next segment, but only if nothing was ever written to
+// it. In a used segment, old frames could be mistaken for new ones.
 absl::Status FrameWriter::AdoptNextSegment(const RecoveredFiles& recovered) {
   const auto [highest, size] = *recovered.segments.rbegin();
   if (!recovered.ends_with_unused_segment) {
@@ -87,7 +87,7 @@ void FrameWriter::Write(std::span<const GroupRecord> records, uint32_t first_seg
   LOCKSTEP_CHECK(header.bytes <= free_bytes());
   const End end{{at.segment, at.offset + header.bytes}, header.crc};
   const uint64_t offset = at.offset - tail_.size();
-  // If the write fails, the segment is abandoned and its tail is not needed.
+  // `tail_` can be updated before the write, because after a failed write nothing more is appended to this segment.
   tail_ = LastBytes(bytes, end.address.offset % kBlockBytes);
   bytes.last.append(RoundUpToBlock(end.address.offset) - end.address.offset, '\0');
   if (!bytes.last.empty()) bytes.parts.emplace_back(std::move(bytes.last));
@@ -116,7 +116,7 @@ void FrameWriter::Mark() {
                      .last_segment = last_segment_};
   GatheredBytes bytes;
   EncodeFrame(salt_, end_.address, {}, header, bytes);
-  // If the write fails, the next frame takes this one's place.
+  // A failed write is ignored: the end of the log does not advance, so the next frame overwrites this one.
   if (!file_->Write(end_.address.offset, bytes.last).ok()) return;
   end_ = {{current_segment(), end_.address.offset + header.bytes}, header.crc};
   tail_ += bytes.last;

@@ -1,7 +1,7 @@
 // FrameWriter appends frames to the current segment of the shared log, one at a time, and tracks the log's segments.
 //
-// A write covers whole blocks, so that it can bypass the page cache. After a failed write or sync, nobody knows what
-// the segment holds behind its last good frame, so nothing more is written to it.
+// A write covers whole blocks, so that it can bypass the page cache. After a failed write or sync, the segment's
+// content after its last good frame is unknown, so nothing more is written to that segment.
 #ifndef LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_FRAME_WRITER_H_
 #define LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_FRAME_WRITER_H_
 
@@ -25,9 +25,10 @@ namespace lockstep::runtime::shared_log {
 
 class FrameWriter {
  public:
-  // The end of each segment is reserved for frames without records, which even a full disk must not prevent.
+  // This many bytes at the end of each segment are reserved for empty frames, which must be writable even when the
+  // disk is full.
   static constexpr uint64_t kReservedBytes = 6 * kFrameHeaderBytes;
-  // A new segment needs this much more than the records of its first frame.
+  // A new segment needs this many bytes in addition to the records of its first frame.
   static constexpr uint64_t kSegmentOverheadBytes = kFileHeaderBytes + kFrameHeaderBytes + kReservedBytes;
 
   // The references must outlive this object.
@@ -40,7 +41,7 @@ class FrameWriter {
   // Returns how many bytes of records fit into one more frame of the current segment.
   uint64_t room() const;
   bool has_room_for_empty_frame() const;
-  // Returns true if a durable frame says that the next segment exists, so that its loss would be noticed.
+  // Returns true if a durable frame records that the next segment exists, so that recovery would detect its loss.
   bool has_announced_next() const { return last_segment_ >= pool_.next_number(); }
   // Continues in the next segment. Requires: the pool has one, and no write is pending.
   void BeginNextSegment();
@@ -53,7 +54,8 @@ class FrameWriter {
   // Requires: no write is pending.
   void Mark();
 
-  // Returns the segments from the first needed one to the one before the pool's next.
+  // Returns the segments in use, starting at the oldest one that recovery needs. The preallocated next segment is
+  // not included.
   const std::map<uint32_t, SegmentSize>& segments() const { return segments_; }
   uint32_t current_segment() const { return end_.address.segment; }
   // Returns the segment that holds the last durable frame.

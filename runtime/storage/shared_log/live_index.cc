@@ -271,7 +271,7 @@ std::optional<uint32_t> LiveIndex::first_live_segment() const {
 
 std::vector<SlotName> LiveIndex::SlotsIn(uint32_t segment) const {
   std::vector<SlotName> names;
-  // Each pair holds a payload's offset and its slot's position in `names`.
+  // Each pair holds a payload's offset in the segment and the index of the corresponding element of `names`.
   std::vector<std::pair<uint32_t, size_t>> order;
   const auto add = [&](const Location& at, uint64_t group, Op op, Index index = 0, const std::string& key = {}) {
     if (at.payload.segment != segment) return;

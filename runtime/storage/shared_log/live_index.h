@@ -1,8 +1,9 @@
-// LiveIndex is the state that the durable records of the shared log amount to, and the location of each live record.
+// LiveIndex holds the state that results from applying the shared log's durable records, and the location of each
+// live record.
 //
-// A group's state consists of independent slots: its replica or tombstone, its vote, its base, each metadata key and
-// each entry. Exactly one record is live for a slot. Applying a copy of a live record moves the slot and changes
-// nothing else, so a replay may start at any segment before which no record is live.
+// A group's state consists of independent items, called slots: its replica or tombstone, its vote, its log base,
+// each metadata key and each entry. Each slot has exactly one live record. Applying a copy of a live record only
+// updates the slot's location, so a replay may skip any leading segments that have no live record.
 #ifndef LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_LIVE_INDEX_H_
 #define LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_LIVE_INDEX_H_
 
@@ -37,7 +38,7 @@ struct EntrySlot {
   EntryMeta meta;
   Location at;
 
-  // Returns true if the command is stored outside the log, which holds only its checksum.
+  // Returns true if the entry's command is stored in the DataStore, so that the log holds only its checksum.
   bool is_outside() const { return meta.kind == EntryKind::kCommand && at.payload_bytes == 0 && meta.bytes > 0; }
 };
 
@@ -53,8 +54,8 @@ struct ReplicaSlots {
 
   Index first = 0;  // Holds the index of entries.front(). After a complete replay, it is base.index + 1.
   std::deque<EntrySlot> entries;
-  // During a replay, this map holds the rewritten entries whose neighbors have not been seen yet. They precede
-  // `entries`.
+  // During a replay, garbage collection's copies of old entries can appear out of order. This map holds them until
+  // their neighbors have been seen. Their indexes are below those in `entries`.
   std::map<Index, EntrySlot> strays;
   std::map<Index, Payload> configurations;  // Holds the payloads of the configuration entries.
 
@@ -66,7 +67,7 @@ struct ReplicaSlots {
 // A SlotName identifies one piece of a group's state, such as its vote or one entry.
 struct SlotName {
   uint64_t group = 0;
-  Op op = Op::kReplica;  // This operation copies the slot: kReplica, kVote, kCompact, kCopy or kMetadata.
+  Op op = Op::kReplica;  // Holds the type of record to copy: kReplica, kVote, kCompact, kCopy or kMetadata.
   Index index = 0;       // Identifies the entry if `op` is kCopy.
   std::string key;       // Identifies the metadata value if `op` is kMetadata.
 };
@@ -94,8 +95,8 @@ class LiveIndex {
   uint64_t LiveBytesIn(uint32_t segment) const;
   // Returns the first segment that has a live record.
   std::optional<uint32_t> first_live_segment() const;
-  // Returns the slots whose live record is in `segment`, in the order of their payloads. It takes time in proportion to
-  // the entries that were written there.
+  // Returns the items of group state whose live record is in `segment`, ordered by payload offset. The running time
+  // is proportional to the number of entries that were written to the segment.
   std::vector<SlotName> SlotsIn(uint32_t segment) const;
 
   struct Copy {
@@ -104,7 +105,7 @@ class LiveIndex {
     // Returns true if the record's payload is a command, which must be read from `at`.
     bool needs_read() const { return record.payload.bytes.size() != at.payload_bytes; }
   };
-  // Returns a record that repeats the slot's present value, unless the slot's live record is not in `segment`.
+  // Returns a record that stores the current value of `slot` again, or nullopt if its live record is not in `segment`.
   std::optional<Copy> CopyFrom(uint32_t segment, const SlotName& slot) const;
 
  private:
@@ -135,7 +136,7 @@ class LiveIndex {
   void DiscardAfter(Index last, GroupSlots& group);
   void DiscardUpTo(Index last, GroupSlots& group);
   void DiscardReplica(GroupSlots& group);
-  // Moves a slot to `to`, which may be no location, and updates the live bytes.
+  // Sets the location `slot` to `to`, which is empty if the item is discarded, and updates the live byte counts.
   void Relocate(Location& slot, const Location& to, GroupSlots& group);
 
   std::map<uint64_t, GroupSlots> groups_;

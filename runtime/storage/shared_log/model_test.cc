@@ -26,7 +26,7 @@ struct ModelLog {
   Term term = 0;
   NodeId voted_for;
   Log log;
-  std::map<Index, Payload> commands;  // A command outside the log has only its checksum.
+  std::map<Index, Payload> commands;  // For a command in the DataStore, this holds only its checksum.
 
   bool IsOutside(Index index) const {
     return commands.contains(index) && commands.at(index).bytes.size() != log.At(index).bytes;
@@ -58,7 +58,7 @@ class RandomFaults final : public DiskFaults {
   absl::Status OnSync(const std::string&) override { return Draw(); }
   absl::Status OnNames(const std::string&) override { return Draw(); }
   absl::Status OnRead(const std::string&, uint64_t, std::span<char> bytes) override {
-    if (Strikes() && !bytes.empty()) bytes[entropy_.Draw() % std::min<size_t>(bytes.size(), 1024)] ^= 4;
+    if (ShouldInjectFault() && !bytes.empty()) bytes[entropy_.Draw() % std::min<size_t>(bytes.size(), 1024)] ^= 4;
     return Draw();
   }
   uint64_t capacity_bytes() override { return capacity; }
@@ -71,15 +71,15 @@ class RandomFaults final : public DiskFaults {
   }
 
   uint64_t one_in = 0;
-  // The process is taken to be dead after this many operations, also in the middle of background work or of Open.
+  // The simulated process dies after this many file operations, even in the middle of background work or of Open.
   int64_t operations_left = INT64_MAX;
   uint64_t capacity = UINT64_MAX;
 
  private:
-  bool Strikes() { return one_in != 0 && entropy_.Draw() % one_in == 0; }
+  bool ShouldInjectFault() { return one_in != 0 && entropy_.Draw() % one_in == 0; }
   absl::Status Draw() {
     if (--operations_left < 0) return absl::InternalError("the process is dead");
-    if (!Strikes()) return absl::OkStatus();
+    if (!ShouldInjectFault()) return absl::OkStatus();
     return entropy_.Draw() % 2 == 0 ? absl::InternalError("I/O error") : absl::ResourceExhaustedError("no space");
   }
 
@@ -265,7 +265,7 @@ class ModelRun {
       log.CompactTo(within);
       model.commands.erase(model.commands.begin(), model.commands.upper_bound(within));
     } else if (choice < 12) {
-      // A compaction to a position that the log does not hold empties it, as a reset to any position does.
+      // A compaction to a position that is not in the log discards all entries. A reset always does.
       const bool resets = Below(2) == 0;
       const LogPosition base{within + Below(3), resets ? *log.TermAt(within) : log.last_term() + 1};
       const ConfigurationEntry configuration = DrawConfiguration(base.index);
@@ -351,7 +351,8 @@ class ModelRun {
     return seen;
   }
 
-  // The log may also hold one unacknowledged frame, which consists of consecutive failed and pending requests.
+  // Returns true if `seen` is a valid recovered state. Besides the acknowledged requests, it may include one
+  // unacknowledged frame, which consists of consecutive failed and pending requests.
   bool IsPossible(const Model& seen) {
     if (seen == model_) return true;
     ++reached_.unacknowledged_survivors;

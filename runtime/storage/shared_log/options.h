@@ -23,13 +23,14 @@ struct SharedLogOptions {
   // Released segments are kept for reuse up to this total size, because a new segment must first be filled with zeros.
   // Choose about as much as the groups compact at once.
   uint64_t spare_bytes_max = 128 << 20;
-  // Rewriting adds about this much to a group commit, or twice what the groups have written since its last step if that
-  // is more. A smaller step delays commits less, and reclaims the space of an idle log more slowly.
+  // Each step of garbage collection copies about this many bytes as part of a group commit, or twice the bytes that
+  // the groups have written since the previous step if that is more. A smaller step delays commits less, and
+  // reclaims the space of an idle log more slowly.
   uint64_t rewrite_step_bytes = 256 << 10;
-  // After this long without a commit, the log records that the last one is durable. Until then, damage to that commit
-  // looks like a torn write. The record costs a write without a sync.
+  // After this long without a commit, the log writes a marker saying that the last commit is durable. Until then,
+  // recovery would mistake damage to that commit for a torn write. The marker costs one write and no sync.
   int64_t mark_micros = 10'000;
-  // After an error, the log waits this long before it allocates or rewrites on its own initiative.
+  // After an error, the log waits this long before it resumes segment preallocation and garbage collection.
   int64_t retry_micros = 1'000'000;
 };
 
@@ -38,8 +39,8 @@ struct LoggedGroup {
   enum class State : uint8_t {
     kUnknown,    // The log has no record of the group.
     kLive,       // The log holds a replica.
-    kRemoved,    // A tombstone refuses incarnations up to that of `replica`.
-    kDestroyed,  // A tombstone refuses the group's number permanently.
+    kRemoved,    // The replica was removed. Only a higher incarnation than `replica` can be created.
+    kDestroyed,  // The group was destroyed, and its id can never be used again.
   };
   State state = State::kUnknown;
   NodeId replica;  // Identifies the live replica, or else the last one, if there was one.
@@ -60,8 +61,8 @@ struct SharedLogStats {
   // The next two fields describe the recovery that Open performed.
   uint64_t replayed_bytes = 0;
   uint64_t torn_bytes = 0;  // Holds the size of the unacknowledged write that a crash had interrupted.
-  // Holds the error of the last attempt to read records for rewriting. DataLoss names a damaged entry, which keeps its
-  // segment and all later ones on disk until its group compacts it.
+  // Holds the result of garbage collection's last attempt to read records. DataLoss names a damaged entry. That
+  // entry's segment and all later ones stay on disk until its group compacts the entry away.
   absl::Status rewrite_status;
 };
 

@@ -15,7 +15,7 @@ constexpr uint64_t kReadBytes = 1 << 20;
 
 uint64_t EndOf(const Location& at) { return uint64_t{at.payload.offset} + at.payload_bytes; }
 
-// Returns how many of the first locations share a read.
+// Returns how many of the leading `locations` are close enough together to be fetched with a single read.
 size_t RunLength(std::span<const Location> locations) {
   size_t count = 1;
   for (; count < locations.size(); ++count) {
@@ -43,7 +43,8 @@ absl::Status ReadRun(const File& file, const std::string& path, std::span<const 
       return absl::DataLossError(
           absl::StrCat(path, ", offset ", at.payload.offset, ": a command does not match its checksum"));
     }
-    // The caller may keep the payload for long, and must not keep a block of other groups' records with it.
+    // Copy the payload if most of the read buffer is other data. The caller may keep the payload for a long time,
+    // which would otherwise keep the whole buffer in memory.
     if (wanted * 2 < bytes) payload.bytes = SharedBytes(std::string(payload.bytes.view()));
     payloads.push_back(std::move(payload));
   }

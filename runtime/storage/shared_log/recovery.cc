@@ -59,14 +59,15 @@ class Recovery {
     return absl::NotFoundError(absl::StrCat(options_.directory, " holds no shared log"));
   }
 
-  // Reads up to `bytes_max` from the start of a segment, and records the file's size. Where an invalid frame would be
-  // taken for a torn one, the bytes are read `twice`, so that a faulty read cannot cut off acknowledged records.
+  // Reads up to `bytes_max` from the start of a segment, and records the file's size. Set `twice` where an invalid
+  // frame would be treated as a torn write. The bytes are then read twice, so that a transient read error cannot
+  // truncate acknowledged records.
   absl::StatusOr<SharedBytes> Read(uint32_t segment, uint64_t bytes_max, bool twice) {
     const auto file = files_.Open(PathOf(segment), OpenMode::kRead);
     if (!file.ok()) return file.status();
     const auto size = (*file)->Size();
     if (!size.ok()) return size.status();
-    // A segment gets its name only once it is preallocated, so no crash can leave it with such a size.
+    // An invalid size means damage rather than a crash, because a segment is named only once it is fully preallocated.
     if (*size == 0 || *size % kBlockBytes != 0 || *size > kFileBytesMax) {
       return Damaged({segment, 0}, absl::StrCat("the file has been truncated or extended to ", *size, " bytes"));
     }
@@ -148,7 +149,8 @@ class Recovery {
     }
   }
 
-  // Data after the log's end is a torn write, unless a frame there says that the log was durable beyond the end.
+  // Checks the data after the end of the log. It is normally a torn write. It is damage if it contains a frame that
+  // records a durable address beyond the end.
   absl::Status CheckBehindEnd() {
     const LogAddress end = result_.end;
     for (auto at = result_.segments.find(end.segment); at != result_.segments.end(); ++at) {
@@ -175,7 +177,8 @@ class Recovery {
     return absl::OkStatus();
   }
 
-  // The last frame names the first segment that is needed and the last one that existed.
+  // Checks that no segment is missing. The last frame names the first segment that is needed and the last one that
+  // existed.
   absl::Status CheckExtent() {
     auto& segments = result_.segments;
     const FrameHeader& frame = result_.last_frame;
@@ -193,7 +196,8 @@ class Recovery {
     return Damaged({highest, 0}, "the segment has the highest possible number");
   }
 
-  // Each segment's first frame says where the log before it ends. That skips what failed writes have left behind.
+  // Replays the needed segments. The first frame of each segment records where the valid data before it ends, so
+  // the replay skips whatever failed writes left at the end of a segment.
   absl::Status ReplayChain() {
     const uint32_t first = result_.last_frame.first_segment;
     LogAddress end = result_.end;

@@ -1,4 +1,4 @@
-// Recovery reads a shared log and tells a torn tail from damage (FORMAT.md). It changes no file.
+// Recovery reads a shared log and distinguishes a torn tail from damage (FORMAT.md). It changes no file.
 #ifndef LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_RECOVERY_H_
 #define LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_RECOVERY_H_
 

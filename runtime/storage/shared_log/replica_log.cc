@@ -67,8 +67,9 @@ void ReplicaLog::Compact(LogPosition base, const ConfigurationEntry& configurati
   Collect(MakeBaseRecord(Op::kCompact, group_, base, configuration));
 }
 
-// A replay may not have seen the entry at a compaction's base, so this method decides before the write whether the log
-// holds that entry. It also checks each record, because a record that no replay accepts would stop all groups.
+// Turns a compaction into a reset if the log lacks the entry at its new base. This is decided before the write,
+// because a replay may start after that entry and could not decide it. The method also validates each record,
+// because one record that a replay rejects would prevent all groups from starting.
 void ReplicaLog::Resolve(std::vector<GroupRecord>& records) const {
   LogPosition base = durable_.base;
   Index last = durable_.last_index();

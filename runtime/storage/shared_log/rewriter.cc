@@ -10,7 +10,8 @@ Rewriter::Rewriter(Files& files, const std::string& directory, const LiveIndex& 
     : files_(files), directory_(directory), index_(index), step_read_(std::move(step_read)) {}
 
 void Rewriter::ReadStep(uint32_t segment, uint64_t bytes) {
-  // If a pass over the segment has left live records behind, a read or a write has failed. The next pass finds them.
+  // List the live records when starting on a segment, and again when the list is exhausted. The new list includes
+  // any records that were left behind because a read or a write failed.
   if (segment != segment_ || planned_ == plan_.size()) {
     segment_ = segment;
     plan_ = index_.SlotsIn(segment);

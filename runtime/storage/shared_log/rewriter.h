@@ -1,8 +1,8 @@
 // Rewriter supplies copies of the live records of the oldest segment, so that the segment can be released.
 //
-// It reads ahead only payloads, which never change. Whether a record is still live, and what it says, is taken from the
-// index at the moment when its frame is built. The copies are the first records of that frame, and no other frame is
-// pending then. A copy therefore repeats the present state, and cannot undo a later vote, truncation or tombstone.
+// Only payloads are read in advance, because they never change. A record's liveness and its other fields are taken
+// from the LiveIndex when its frame is built. The copies come first in that frame, and no other frame is pending
+// then. A copy therefore repeats the current state, and cannot undo a later vote, truncation or tombstone.
 #ifndef LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_REWRITER_H_
 #define LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_REWRITER_H_
 
@@ -50,8 +50,8 @@ class Rewriter {
   const LiveIndex& index_;
   const Completion step_read_;
   uint32_t segment_ = 0;
-  std::vector<SlotName> plan_;  // Lists the slots that were live in the segment when the pass over it began.
-  size_t planned_ = 0;          // This many slots of `plan_` have been handled.
+  std::vector<SlotName> plan_;  // Lists the records that were live when the pass over the segment began.
+  size_t planned_ = 0;          // Counts the elements of `plan_` that have been handled.
   std::deque<Staged> staged_;
   bool is_reading_ = false;
   Lifetime lifetime_;

@@ -9,8 +9,8 @@ namespace {
 
 constexpr uint64_t kZeroBytes = 256 << 10;
 
-// A sync into blocks that are merely reserved costs twice as much as one into written blocks. The zeros are synced in
-// pieces, so that a concurrent group commit waits for one piece at most.
+// Fills `file` with zeros, because syncing a write to blocks that were only preallocated costs twice as much as
+// syncing an overwrite. The zeros are synced in batches, so a concurrent group commit waits for at most one batch.
 absl::Status FillWithZeros(File& file, uint64_t bytes) {
   absl::Status status = file.Preallocate(bytes);
   const std::string zeros(std::min(bytes, kZeroBytes), '\0');
@@ -25,7 +25,7 @@ absl::Status FillWithZeros(File& file, uint64_t bytes) {
 struct Allocation {
   uint64_t needed = 0;
   uint64_t wanted = 0;
-  std::string spare;  // Holds the path of a file to reuse, and is cleared once that file is gone.
+  std::string spare;  // Holds the path of a file to reuse. It is cleared once that path no longer exists.
   SegmentPool::Segment segment;
 };
 
@@ -39,10 +39,10 @@ absl::Status OpenSegment(Files& files, const std::string& directory, SegmentPool
   return absl::OkStatus();
 }
 
-// Gives the segment's name to a file that is large enough.
+// Provides the file of the next segment, by keeping an existing one, renaming a released one or creating a new one.
 absl::Status ProvideFile(Files& files, const std::string& directory, Allocation& allocation) {
   const uint32_t number = allocation.segment.number;
-  // An earlier attempt may have left such a file, and the disk may have no space for another.
+  // Reuse the file of an earlier attempt if it is large enough, because the disk may have no space for a new one.
   SegmentPool::Segment left{number, 0, nullptr};
   if (OpenSegment(files, directory, left).ok() && left.bytes >= allocation.needed)
     return files.SyncDirectory(directory);
@@ -83,9 +83,10 @@ SegmentPool::Segment SegmentPool::TakeNext() { return std::exchange(next_, {next
 void SegmentPool::Allocate(uint64_t needed, uint64_t wanted) {
   if (is_allocating_) return;
   is_allocating_ = true;
-  // An existing next segment is too small. Its file may lose its name even if the allocation fails.
+  // If a next segment already exists, it is too small. Close it now, because its file may be replaced even if the
+  // allocation fails.
   next_.file.reset();
-  // Without space for a new file, any spare that is large enough will do.
+  // After a failed allocation, reuse any released segment of the minimum size instead of the preferred size.
   const uint64_t least = allocation_.ok() ? wanted : needed;
   Spare spare;
   const auto fits = std::ranges::find_if(spares_, [least](const Spare& other) { return other.bytes >= least; });
@@ -114,7 +115,8 @@ void SegmentPool::Release(uint32_t number, uint64_t bytes) {
   ++released_segments_;
   for (const std::string& path : std::exchange(unremoved_, {})) Remove(path);
   const std::string path = FilePath(options_.directory, kSegmentPrefix, number);
-  // A spare that is needed right away is kept whatever the limit, because the disk may have no space for a new file.
+  // If there is no next segment yet, keep this file for reuse even beyond `spare_bytes_max`, because the disk may
+  // have no space for a new file.
   const bool is_needed = !HasNext() && !is_allocating_ && spares_.empty();
   if (!is_needed && spare_bytes() + bytes > options_.spare_bytes_max) return Remove(path);
   const std::string spare = FilePath(options_.directory, kSparePrefix, ++last_spare_);

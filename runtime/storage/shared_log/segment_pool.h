@@ -49,7 +49,7 @@ class SegmentPool {
   // Returns the result of the last allocation.
   const absl::Status& allocation() const { return allocation_; }
 
-  // Keeps a segment as a spare, or removes it. A failed removal is repeated with the next release.
+  // Keeps a segment's file for reuse (as a spare), or removes it. A failed removal is retried by the next Release.
   void Release(uint32_t number, uint64_t bytes);
   uint64_t released_segments() const { return released_segments_; }
   void RemoveSpares();
@@ -72,7 +72,7 @@ class SegmentPool {
   bool is_allocating_ = false;
   absl::Status allocation_;
   std::deque<Spare> spares_;            // The oldest spare is first. A spare's rename may still be queued.
-  uint32_t last_spare_ = 0;             // Spare 0 is the name of a segment that is being created.
+  uint32_t last_spare_ = 0;             // Numbers the spare files. Number 0 names a segment that is being created.
   std::vector<std::string> unremoved_;  // Lists the paths that could not be removed or renamed.
   uint64_t released_segments_ = 0;
   Lifetime lifetime_;

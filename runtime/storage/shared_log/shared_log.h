@@ -8,8 +8,9 @@
 // durable in the order in which they were made, and each is atomic. A request that fails has no effect in this process,
 // but it may be found after a restart unless a later request has succeeded.
 //
-// When the segments hold more garbage than live records, the live records of the oldest segment are copied to the end
-// of the log, a step at a time, and the segment is released. No group takes part in that, so an idle one pins nothing.
+// When the segments hold more garbage than live records, the live records of the oldest segment are copied to the
+// end of the log, a step at a time, and the segment is released. This needs no action from the groups, so an idle
+// group cannot prevent a segment from being released.
 //
 // All calls and callbacks happen on the scheduler's thread. If a method that takes a Completion returns an error, the
 // callback is never called. Otherwise it is called once and never within the call, unless the log is destroyed first.
@@ -91,7 +92,7 @@ class SharedLog {
   // Replaces a replica's vote, entries and metadata with a tombstone. Delete its other files only after `done` reports
   // success. Errors: NotFound without a live replica; FailedPrecondition if its LogStore exists.
   absl::Status RemoveReplica(uint64_t group, Completion done);
-  // Works like RemoveReplica, but the tombstone refuses the group permanently. The group need not have a replica.
+  // Works like RemoveReplica, but also prevents the group from ever being created again. It need not have a replica.
   absl::Status DestroyGroup(uint64_t group, Completion done);
 
   // ---- Metadata: small values that are stored and removed with a replica.
@@ -103,10 +104,10 @@ class SharedLog {
 
   // ---- The log as a whole.
 
-  // Calls `done` when all earlier requests have succeeded or failed. Its own status says nothing about them.
+  // Calls `done` once all earlier requests have completed. The status that `done` gets does not reflect their results.
   void AwaitPending(Completion done);
-  // Records that the last commit is durable, so that later damage to it cannot pass for a torn write. The log does this
-  // by itself after `mark_micros` without a commit. Call it on a clean shutdown.
+  // Records that the last commit is durable, so that recovery cannot mistake later damage to it for a torn write.
+  // The log does this by itself after `mark_micros` without a commit. Call it on a clean shutdown.
   void Flush();
   // Returns ResourceExhausted if the disk has no space for the next segment, and `pending_bytes` more would reach the
   // last quarter of the current one. Writes still succeed then, so the caller can keep the remaining space for votes
@@ -120,7 +121,7 @@ class SharedLog {
   explicit SharedLog(std::unique_ptr<shared_log::Committer> committer);
   absl::Status CheckNotChanging(uint64_t group) const;
   absl::Status WriteTombstone(uint64_t group, LoggedGroup::State state, Completion done);
-  // Marks the group as changing until the returned callback has been called.
+  // Marks a creation or removal as pending for `group`, until the returned callback has been called.
   Completion BeginChange(uint64_t group, Completion done);
 
   std::set<uint64_t> changing_;  // Lists the groups whose creation or removal is pending.

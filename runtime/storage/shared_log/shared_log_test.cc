@@ -357,8 +357,8 @@ TEST_F(SharedLogTest, ADamagedEntryIsNotCopiedAndHoldsItsSegmentUntilItIsCompact
   EXPECT_TRUE(Reopen().ok());
 }
 
-// A mark is the empty frame that Flush writes. The frame after a torn mark is intact, and would become valid again if
-// the same mark were rewritten.
+// A mark is the empty frame that Flush writes. Recovery discards a torn mark and the intact frame after it. That
+// frame must not become valid again when an identical mark is later written at the same offset.
 TEST_F(SharedLogTest, AFrameBehindATornMarkDoesNotComeBack) {
   ASSERT_TRUE(Create(1).ok());
   Settle();

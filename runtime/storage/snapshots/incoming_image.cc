@@ -69,8 +69,8 @@ absl::Status IncomingImage::AppendParts(std::string_view bytes) {
     if (std::exchange(crc_, 0) != part.crc32c) {
       return absl::DataLossError(absl::StrCat(path_, ": the file ", part.name, " arrived damaged"));
     }
-    // Sync this part only after the next one has arrived, when most of it is already on disk. Keep it open until then,
-    // because a new descriptor might not report an earlier write error.
+    // Defer the sync of this file until the next file has arrived, when most of its data is already on disk. Keep it
+    // open until then, because a new descriptor might not report an earlier write error.
     if (absl::Status status = SyncPart(std::exchange(file_, nullptr)); !status.ok()) return status;
     written_ = 0;
     ++part_;

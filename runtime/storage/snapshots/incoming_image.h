@@ -20,7 +20,7 @@ namespace lockstep::runtime {
 
 class IncomingImage final {
  public:
-  // Until Keep, the files in `directory` have names that begin with `name` and end in ".part".
+  // Until Keep is called, the files in `directory` have temporary names that begin with `name` and end in ".part".
   IncomingImage(Files& files, std::string directory, const std::string& name)
       : files_(files), directory_(std::move(directory)), path_(directory_ + "/" + name) {}
 
