@@ -181,7 +181,7 @@ Error Auth::DeleteUser(const std::string& name) {
 Error Auth::ChangePassword(const etcdserverpb::AuthUserChangePasswordRequest& request) {
   const auto at = users_.find(request.name());
   if (at == users_.end()) return Error::kUserNotFound;
-  // A user that was created without a password never gets one.
+  // A password change has no effect on a user that was created without a password.
   if (!at->second.password_hash().empty()) at->second.set_password_hash(request.hashedpassword());
   at->second.set_since(revision_ + 1);
   EndTokens(request.name());

@@ -1,8 +1,8 @@
 // Auth holds users, roles and tokens, and checks permissions by etcd's rules.
 //
 // All of this is replicated state. A command is checked against the state at its position in the log, so all members
-// reach the same decision. Passwords and tokens arrive here as hashes. Nothing is checked until authentication is
-// enabled.
+// reach the same decision. Auth receives only the hashes of passwords and tokens. Nothing is checked until
+// authentication is enabled.
 //
 // The auth revision counts changes to users and roles. It shows whether a password has changed since a login.
 #ifndef LOCKSTEP_KVSM_AUTH_H_
@@ -52,13 +52,13 @@ class Auth {
   Error MayWriteAll(const Asker& asker, const absl::btree_set<std::string>& keys) const;
   // Checks that the caller (`asker`) is an authenticated user.
   Error IsUser(const Asker& asker) const;
-  // Checks that the caller has the role "root". Besides the errors above, the result can be kUserNotFound.
+  // Checks that the caller has the role "root". Besides the errors of MayRead, the result can be kUserNotFound.
   Error IsRoot(const Asker& asker) const;
 
   // Returns the token with this hash, or null if it is unknown or has been removed.
   const proto::AuthToken* FindToken(std::string_view hash) const;
 
-  // ---- Methods for Machine.
+  // ---- Methods that Machine calls when it applies commands.
   // Applies a change to users, roles or tokens. Returns the same errors as etcd.
   Error Change(const Asker& asker, const proto::ChangeAuth& change, int64_t log_millis);
   bool HasExpired(int64_t log_millis) const;

@@ -32,7 +32,7 @@ absl::Status CheckSupportedVersion(uint32_t version) {
 }
 
 absl::Status CheckSupportedCommand(std::string_view bytes) {
-  // Most commands are plain requests, which need no decoding here.
+  // Most commands are etcd requests that every cluster version supports, so they are accepted without decoding.
   const auto first = static_cast<CommandKind>(bytes.empty() ? 0 : bytes.front());
   if (first >= CommandKind::kPut && first <= CommandKind::kAlarm) return absl::OkStatus();
   const std::optional<Command> command = DecodeCommand(bytes);
@@ -43,8 +43,8 @@ absl::Status CheckSupportedCommand(std::string_view bytes) {
   if (command->kind == CommandKind::kZnodes && !znodes::IsWellFormedBatch(command->body)) {
     return Unsupported("the log holds an unknown record of a ZooKeeper client");
   }
-  // Only some kinds of command need their body checked here. For the others, a body that does not parse has a defined
-  // meaning in every version: the command is refused.
+  // The bodies of the following kinds of command can hold values that only a newer release knows. Other bodies are not
+  // checked: if one does not parse, every version rejects the command in the same way, so replicas cannot diverge.
   if (command->kind == CommandKind::kSetClusterVersion) {
     proto::SetClusterVersion request;
     if (Parse(command->body, request)) return CheckSupportedVersion(request.version());

@@ -16,16 +16,17 @@ namespace lockstep::kvsm {
 
 // Version 1 has keys, leases, alarms and members.
 inline constexpr uint32_t kClusterVersionFirst = 1;
-// Version 2 adds users and roles, and commands that name their principal.
+// Version 2 adds users and roles, and commands that name the user who sent them.
 inline constexpr uint32_t kClusterVersionAuth = 2;
-// Version 3 records the version itself, adds kCheckState, and stores each token in its own row on disk.
+// Version 3 stores the cluster version in the state, adds kCheckState, and gives each auth token its own row on disk.
 inline constexpr uint32_t kClusterVersionChecks = 3;
 // Version 4 adds kZnodes. Once a cluster has applied such a command, its version cannot be lowered again.
 inline constexpr uint32_t kClusterVersionZnodes = 4;
 // This program supports all versions up to this one.
 inline constexpr uint32_t kClusterVersionMax = kClusterVersionZnodes;
 
-// Returns the first cluster version in which `kind` may be proposed. `kind` may carry the principal flag (AddAsker).
+// Returns the first cluster version in which `kind` may be proposed. `kind` may include the flag with which AddAsker
+// marks a command that names its user.
 uint32_t RequiredVersion(CommandKind kind);
 
 // Returns FailedPrecondition, with instructions for the operator, if `version` exceeds kClusterVersionMax.

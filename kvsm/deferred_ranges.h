@@ -4,8 +4,10 @@
 //     log:       count [a, z)   put k
 //     later:     get [a, z) at the revision of the count
 //
-// If the range were in the log, every member would read all of its keys while later writes wait. A count is fast, needs
-// the same permission, and yields the revision at which the member that received the request reads the keys.
+// If the range were in the log, every member would read all of its keys while later writes wait. The log therefore
+// holds a count-only read instead, which is fast and needs the same permission. Its reply has a revision, and the
+// member that received the request then reads the keys at that revision.
+//
 // A revision shows the state before or after a transaction, never in between. A range is therefore deferred only if no
 // write precedes it, or if no later write in the transaction touches its keys.
 #ifndef LOCKSTEP_KVSM_DEFERRED_RANGES_H_
@@ -34,7 +36,7 @@ etcdserverpb::TxnRequest WithCounts(etcdserverpb::TxnRequest request, const Work
 // WriteResponse incrementally builds the response to a write from the body of the state machine's reply.
 class WriteResponse {
  public:
-  // Builds a copy of `body`. The data that the arguments refer to must outlive this object.
+  // Builds a response that is a plain copy of `body`. The data that the arguments refer to must outlive this object.
   WriteResponse(std::string_view body, const Work& work) : parts_{{body}}, response_(work) {}
   // Builds the response to `request`, of at most `bytes_max` bytes. `body` is the reply to WithCounts(request).
   WriteResponse(std::string_view body, const etcdserverpb::TxnRequest& request, const Work& work, size_t bytes_max);

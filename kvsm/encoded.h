@@ -1,5 +1,5 @@
-// Encoded holds an encoded protobuf message that may be long. It stores the message in pieces, so that no single step
-// moves or copies much data.
+// Encoded holds an encoded protobuf message that may be long. It stores the message in chunks, so that no single
+// operation moves or copies much data.
 #ifndef LOCKSTEP_KVSM_ENCODED_H_
 #define LOCKSTEP_KVSM_ENCODED_H_
 
@@ -25,7 +25,7 @@ class Encoded {
   static constexpr size_t kPieceBytes = 64 << 10;
 
   Encoded() = default;
-  // Uses pieces of kPieceBytes, scaled down by Work::Threshold in tests and the simulator.
+  // Uses chunks of kPieceBytes, scaled down by Work::Threshold in tests and the simulator.
   explicit Encoded(const Work& work) : piece_bytes_(work.Threshold(kPieceBytes)) {}
   size_t piece_bytes() const { return piece_bytes_; }
 

@@ -1,4 +1,4 @@
-// KeySet is a union of key ranges. It can tell whether it contains a whole range, such as [b, d).
+// KeySet is a union of key ranges. It can check whether it contains a whole range, such as [b, d).
 #ifndef LOCKSTEP_KVSM_KEY_SET_H_
 #define LOCKSTEP_KVSM_KEY_SET_H_
 

@@ -1,6 +1,7 @@
-// LeaseTerms stores the TTL and deadline of each lease. All of them can be frozen cheaply, for a snapshot or a listing.
+// LeaseTerms stores the TTL and deadline of each lease. It provides cheap point-in-time views, for snapshots and
+// listings.
 //
-// The leases are stored by id in copy-on-write pages, so freezing copies only one pointer per page.
+// The leases are stored by id in copy-on-write pages, so creating a view (Freeze) copies only one pointer per page.
 #ifndef LOCKSTEP_KVSM_LEASE_TERMS_H_
 #define LOCKSTEP_KVSM_LEASE_TERMS_H_
 

@@ -16,7 +16,8 @@ namespace lockstep::kvsm {
 Error Permit(const Auth& auth, const Asker& asker, const etcdserverpb::RangeRequest& request);
 Error Permit(const Auth& auth, const Leases& leases, const Asker& asker, const etcdserverpb::PutRequest& request);
 Error Permit(const Auth& auth, const Asker& asker, const etcdserverpb::DeleteRangeRequest& request);
-// Checks both branches, because the result would otherwise reveal the outcome of the comparisons.
+// Checks both branches of the transaction. Checking only the branch that runs would reveal the outcome of the
+// comparisons.
 Error Permit(const Auth& auth, const Leases& leases, const Asker& asker, const etcdserverpb::TxnRequest& request);
 Error PermitRevoke(const Auth& auth, const Leases& leases, const Asker& asker, LeaseId lease);
 

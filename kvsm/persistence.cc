@@ -1,5 +1,5 @@
-// Machine persists its state in the engine's rows and recovers it here, except for versions, leases (leases.cc) and
-// znodes (znode_host.cc).
+// This file saves Machine's state in the engine's named rows, and recovers it at startup. It does not cover key
+// versions, leases (leases.cc) or znodes (znode_host.cc).
 #include <algorithm>
 
 #include "kvsm/cluster_version.h"
@@ -13,8 +13,8 @@ namespace {
 constexpr std::string_view kNumbersRow = "H";
 // This row holds a SnapshotHead with the alarms, members and users. It is written when they change.
 constexpr std::string_view kClusterRow = "C";
-// From kClusterVersionChecks on, each token is a row with this prefix and its hash, so a login writes one small row.
-// In earlier versions the tokens are part of kClusterRow, where older releases look for them.
+// From kClusterVersionChecks on, each auth token has its own row, named by this prefix and the token's hash, so a login
+// writes one small row. In earlier versions the tokens are part of kClusterRow, where older releases look for them.
 constexpr std::string_view kTokenRow = "T";
 
 std::string ReadRow(const Engine& engine, std::string_view wanted) {
@@ -82,7 +82,8 @@ absl::StatusOr<std::unique_ptr<Machine>> Machine::Open(std::unique_ptr<Engine> e
     return absl::DataLossError("key-value store: corrupt lease row");
   }
   machine->leases_.KeepIn(&machine->store_.engine());
-  // Rows of an unsupported cluster version may look damaged, so they are not loaded. The caller reports the version.
+  // The znode rows of an unsupported cluster version could look damaged, so they are not loaded. The caller then
+  // reports the unsupported version as the error.
   if (head.has_znodes() && head.cluster_version() <= kClusterVersionMax) {
     if (absl::Status status = machine->znodes_->Open(); !status.ok()) return status;
   }

@@ -1,7 +1,7 @@
 // Query executes a client's range or read-only transaction at one revision, and encodes the response incrementally.
 //
 // Most queries finish within one loop iteration. A longer one is restarted as a query that pins its revision, so that
-// the versions it needs survive whatever is applied between its slices.
+// the versions it needs survive the commands that are applied between its steps.
 #ifndef LOCKSTEP_KVSM_QUERY_H_
 #define LOCKSTEP_KVSM_QUERY_H_
 
@@ -39,8 +39,8 @@ class PinnedRevision {
 class Query {
  public:
   // `request` must outlive the query. If `holds` is true, the query pins its revision; otherwise it becomes invalid as
-  // soon as a command is applied. The permissions of `asker` are checked against the same state that is read.
-  // `bytes_max` limits the response together with the memory for sorting it.
+  // soon as a command is applied. The permissions of the user (`asker`) are checked against the same state that is
+  // read. `bytes_max` limits the sum of the response's size and the memory for sorting it.
   Query(std::shared_ptr<Machine> machine, const etcdserverpb::RangeRequest& request, const Asker& asker, bool holds,
         size_t bytes_max = kUnlimitedBytes);
   // Requires: IsReadOnly(request).

@@ -40,7 +40,7 @@ void Sorter::Add(const VersionView& version) {
   }
   pair->version = version;
   if (copies_) {
-    // A new string is swapped in, since a reused one would keep the capacity of the largest pair that it has held.
+    // Copy into a new string. Reusing the old one would keep the capacity of the largest pair that it has ever held.
     std::string copy;
     copy.reserve(version.key.size() + version.value.size());
     pair->copy.swap(copy.append(version.key).append(version.value));

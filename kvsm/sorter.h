@@ -1,4 +1,4 @@
-// Sorter orders the key-value pairs of a sorted range read, and keeps only those that can still be in the response.
+// Sorter orders the key-value pairs of a sorted range read. It keeps only the first `limit` pairs seen so far (top-k).
 #ifndef LOCKSTEP_KVSM_SORTER_H_
 #define LOCKSTEP_KVSM_SORTER_H_
 
@@ -15,7 +15,7 @@
 
 namespace lockstep::kvsm {
 
-// Every operation takes O(log size) time, so the caller can stop after any of them.
+// Every operation takes O(log size) time, so a caller can spread a large sort over many event loop iterations.
 class Sorter {
  public:
   // Each kept pair takes this much memory, apart from the copies of its key and value.

@@ -24,11 +24,12 @@ class StateHasher {
   explicit StateHasher(const std::shared_ptr<Machine>& machine);
   ~StateHasher();
 
-  // Returns a hash of the revisions, the zxid, the numbers of keys, leases and znodes, the alarms, the members, the
-  // users and the roles. It is available at once.
+  // Returns a cheap hash that is available without calling Step. It covers the revisions, the zxid, the alarms,
+  // members, users and roles, and how many keys, leases and znodes there are.
   uint32_t summary() const { return summary_; }
 
-  // Continues hashing until `slice` is over. The slice must measure the machine's Work. Returns true if work remains.
+  // Continues hashing until the work budget `slice` is used up, and returns true if work remains. `slice` must have
+  // been created from the machine's Work.
   bool Step(const Slice& slice);
   // Returns the hash of the whole state. Requires: Step has returned false.
   uint32_t hash() const { return hash_.value(); }

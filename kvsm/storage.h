@@ -1,7 +1,7 @@
-// Storage creates an engine for each state, and recovers the persistent state after a restart.
+// Storage creates an engine for each state of the store, and recovers the persistent state after a restart.
 //
-// One state is active at a time. A new state exists beside it during a restore, and then replaces it. With persistent
-// storage, the old state may be dismantled only after the new one has been synced.
+// One state is active at a time. While a snapshot is restored, a new state is built beside it, and then replaces it.
+// With persistent storage, the old state may be deleted (Dismantle) only after the new one has been synced.
 #ifndef LOCKSTEP_KVSM_STORAGE_H_
 #define LOCKSTEP_KVSM_STORAGE_H_
 
@@ -25,8 +25,8 @@ class Storage {
  public:
   virtual ~Storage() = default;
 
-  // Returns an engine with an empty state. With persistent storage, its first EndTurn makes it the state that a restart
-  // recovers.
+  // Returns an engine with an empty state. With persistent storage, the engine's first commit (EndTurn) makes its state
+  // the one that a restart recovers.
   virtual std::unique_ptr<Engine> MakeEngine() = 0;
 
   // Returns the total size of the files, including unused space, or 0 if there are no files.
@@ -48,7 +48,7 @@ class Storage {
 
   // Returns true if the state survives a restart.
   virtual bool is_persistent() const { return false; }
-  // Recovers the state as of one of the completed EndTurn calls. Returns null if none is stored. Errors: DataLoss.
+  // Recovers the state as of one of the completed commits (EndTurn). Returns null if none is stored. Errors: DataLoss.
   virtual absl::StatusOr<std::unique_ptr<Engine>> OpenEngine() { return nullptr; }
   // Returns a background task that makes everything durable that EndTurn has committed.
   virtual std::function<absl::Status()> Sync() {

@@ -1,9 +1,10 @@
 // Work counts the work done, so that long operations can yield to the event loop.
 //
 // One unit is one key read or changed, one watch notified, or one kilobyte copied, and takes a fraction of a
-// microsecond. All code counts its work. A long operation checks whether its slice is over, and resumes in a later loop
-// iteration. A count is deterministic, unlike a time, so the simulator can enforce the limit on every iteration. A
-// clock also ends slices only where files are read, which can take any time.
+// microsecond. All code counts its work. A long operation gets a budget of units, called a slice, in each loop
+// iteration. When the slice is used up, the operation returns, and resumes in a later iteration. A count is
+// deterministic, unlike a time, so the simulator can enforce the limit on every iteration. Slices have a time limit
+// too, but only in code that reads files, because a read can take any time.
 #ifndef LOCKSTEP_KVSM_WORK_H_
 #define LOCKSTEP_KVSM_WORK_H_
 
@@ -29,8 +30,8 @@ class Work {
   uint64_t slice() const { return slice_; }
   void SetSlice(uint64_t units) { slice_ = std::max<uint64_t>(1, units); }
 
-  // Returns the size at which code changes to its path for large data: `normal`, unless a test or the simulator has set
-  // a divisor so that small data takes that path too. No result may depend on a threshold.
+  // Returns the size at which code switches to its strategy for large data. That is `normal`, unless a test or the
+  // simulator has set a divisor so that small data takes the same code path. No result may depend on a threshold.
   uint64_t Threshold(uint64_t normal) const { return std::max<uint64_t>(1, normal / threshold_divisor_); }
   void SetThresholdDivisor(uint64_t divisor) { threshold_divisor_ = std::max<uint64_t>(1, divisor); }
 

@@ -72,7 +72,8 @@ absl::Status ZnodeHost::Adopt(znodes::State::Loader& loader) {
   return absl::OkStatus();
 }
 
-// SetConfig ignores unchanged lines, so the result does not depend on followed_changes_, which is not replicated.
+// followed_changes_ only avoids redundant calls. It is not replicated, but replicas cannot diverge because of it:
+// SetConfig does nothing if the lines are unchanged.
 void ZnodeHost::FollowMembers(const Members& members) {
   if (std::exchange(followed_changes_, members.changes()) == members.changes()) return;
   state_->SetConfig(ZooKeeperServerLines(members), observer_);

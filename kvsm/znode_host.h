@@ -17,8 +17,9 @@
 namespace lockstep::kvsm {
 
 // Returns a "server.N=host:port:0:participant" line for each voter, and an "observer" line for each learner. The port
-// is that of the first peer URL. The second port, ZooKeeper's for elections, is 0 because its parser refuses two equal
-// ones. The lines name no client address, so clients that follow the configuration keep the addresses that they have.
+// is that of the first peer URL. The second port is ZooKeeper's election port. It is 0, because ZooKeeper's parser
+// rejects two equal ports. The lines have no client address, so clients that watch the configuration keep their server
+// lists.
 std::string ZooKeeperServerLines(const Members& members);
 
 class ZnodeHost {
@@ -53,7 +54,7 @@ class ZnodeHost {
   std::optional<uint64_t> followed_changes_;  // Holds Members::changes() as of the last FollowMembers call.
 };
 
-// ZnodeLoader builds the znodes of an image, and stores their rows in the engine as they arrive.
+// ZnodeLoader builds the znodes from a snapshot (image), and stores their rows in the engine as they arrive.
 class ZnodeLoader {
  public:
   // `engine` must outlive the loader and its result.

@@ -1,4 +1,4 @@
-// Tests the znodes as a part of Machine: cluster versions, time, alarms, members, images and the state hash.
+// Tests the znodes as a part of Machine: cluster versions, time, alarms, members, snapshots and the state hash.
 #include "kvsm/znode_host.h"
 
 #include <memory>
@@ -31,7 +31,7 @@ class ZnodeHostTest : public testing::TestWithParam<EngineKind> {
     machine->work().SetSlice(3);
     return machine;
   }
-  // Applies a command in slices.
+  // Applies a command incrementally, one work slice at a time.
   static Error ApplyTo(Machine& machine, const std::string& command) {
     std::string reply;
     while (machine.ApplySome(command, Slice(machine.work()), reply)) {

@@ -1,4 +1,5 @@
-// ZnodeReader reads the rows of a machine's znodes (znodes/rows.h) in slices, while later commands are applied.
+// ZnodeReader reads a point-in-time view of a machine's znode rows (znodes/rows.h) incrementally, while later commands
+// are applied.
 #ifndef LOCKSTEP_KVSM_ZNODE_READER_H_
 #define LOCKSTEP_KVSM_ZNODE_READER_H_
 
@@ -16,7 +17,7 @@ class ZnodeReader {
   enum class Source : uint8_t {
     // The rows come from the tree in memory, so the reader must stay on the machine's thread.
     kTree,
-    // The rows come from the engine if that is persistent, and the reader may then move to another thread.
+    // If the engine is persistent, the rows come from the engine, and the reader may move to another thread.
     kEngineIfPersistent,
   };
 

@@ -11,8 +11,9 @@
 namespace lockstep::kvsm {
 namespace {
 
-// The engine's metadata rows hold the key counts of each key bucket, the engine's counters, and the bytes that a
-// compaction would free in each revision bucket and in each large revision.
+// These constants name the engine's metadata rows. In order, the rows hold: the key counts of each bucket of keys
+// (key_counts.h); the bytes that a compaction would free in each bucket of revisions, and in each revision with very
+// many changes (garbage.h); and the engine's counters.
 constexpr std::string_view kCountRow = "\1c";
 constexpr std::string_view kGarbageRow = "\1g";
 constexpr std::string_view kSummaryRow = "\1s";
@@ -39,7 +40,8 @@ bool DiskEngine::TryFlush() const {
   return true;
 }
 
-// If the disk is full, the refused writes stay in the batch until EndTurn, whose caller can wait for space.
+// If the disk is full, the refused writes stay in the batch until EndTurn commits it. The caller of EndTurn can wait
+// for free space.
 void DiskEngine::WriteEarly() {
   if (is_persistent() && rows_.unwritten() + counts_.changed() >= database_->options_.unwritten_rows_max &&
       TryFlush()) {
@@ -53,7 +55,8 @@ void DiskEngine::WriteEarly() {
 absl::Status DiskEngine::EndTurn() {
   if (is_persistent()) AddRows();
   if (turn_->batch.Count() > 0) {
-    // The first commit of a state blocks instead of failing, because a failure would mean loading the state again.
+    // A newly loaded state's first commit waits for a slow disk instead of failing, because a failure would mean
+    // loading the state again.
     absl::Status status = database_->Write(turn_->batch, /*may_refuse=*/is_active_);
     if (!status.ok()) return status;
   }
@@ -69,7 +72,8 @@ absl::Status DiskEngine::EndTurn() {
 
 void DiskEngine::SetRow(std::string_view name, std::string_view value) {
   rows_.Set(name, value);
-  // A state that is not active yet is invisible to recovery, so its rows can be written before the commit.
+  // Crash recovery ignores a state until its first commit makes it active. Until then, rows can safely be written
+  // early.
   if (is_active_ || rows_.unwritten() < database_->thresholds().loaded_rows) return;
   rows_.Write();
   Flush();
@@ -149,7 +153,7 @@ bool DiskEngine::LoadRows() {
     KeyCounts::Bucket bucket{std::string(name.substr(kCountRow.size())), take(row)};
     if (!row.empty()) bucket.gone = take(row);
     if (!row.empty()) bucket.weight = {take(row), take(row), take(row)};
-    bucket.last_gone = last_change_.revision;  // The exact revision is not stored, so an upper bound is used.
+    bucket.last_deleted = last_change_.revision;  // The exact revision is not stored, so an upper bound is used.
     counts_.Load(bucket);
   });
   ScanRows(kGarbageRow, [&](std::string_view name, std::string_view row) {

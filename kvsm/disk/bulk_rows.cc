@@ -1,4 +1,5 @@
-// This file implements the disk engine's bulk rows, which are stored as ordinary rows with a common name prefix.
+// This file implements the disk engine's bulk rows (engine.h), which hold large data sets such as the znodes. They are
+// stored as ordinary rows with a common name prefix.
 #include <rocksdb/db.h>
 
 #include <memory>
@@ -14,7 +15,7 @@ constexpr std::string_view kBulkRow = "Z";
 
 }  // namespace
 
-// BulkCursor opens an iterator for each call, since an iterator pins files and memtables.
+// BulkCursor opens a new RocksDB iterator for each call, because a long-lived one would pin files and memtables.
 class DiskEngine::BulkCursor final : public RowCursor {
  public:
   BulkCursor(std::shared_ptr<DiskDatabase> database, StateNumber state)
@@ -57,14 +58,16 @@ void DiskEngine::SetBulkRow(std::string_view name, std::string_view value) {
     ++unsynced_;
     return WriteEarly();
   }
-  // A state that is not active yet is invisible to recovery, so its rows need neither a commit nor undo records.
+  // Crash recovery ignores a state until its first commit makes it active. Until then, rows go straight into the write
+  // batch, without undo records.
   rows_.WriteOne(row, value);
   const DiskThresholds& thresholds = database_->thresholds();
   if (turn_->batch.Count() >= thresholds.loaded_rows || turn_->batch.GetDataSize() > thresholds.batch_bytes) Flush();
 }
 
 std::unique_ptr<Engine::RowCursor> DiskEngine::FreezeBulkRows() {
-  // Rows are pending only if commands have been applied since the last EndTurn.
+  // Write any uncommitted rows, so that the cursor sees them. There are none unless commands have been applied since
+  // the last commit (EndTurn).
   for (Flush(); rows_.unwritten() > 0; Flush()) rows_.WriteUndoably();
   return std::make_unique<BulkCursor>(database_, state_);
 }

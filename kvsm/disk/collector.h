@@ -1,8 +1,9 @@
 // Collector is the garbage collector. It removes compacted versions incrementally, over many loop iterations.
 //
-// Each change up to the horizon makes its predecessor obsolete, and a deletion before the horizon is obsolete itself.
-// At the end, all change records before the horizon are removed. Surviving values are first moved to the `versions`
-// column family, unless a cached later version shows that this collection will remove them anyway.
+// The horizon is the oldest revision that must remain readable. Each change up to the horizon makes the key's previous
+// version obsolete, and a deletion marker before the horizon is obsolete itself. At the end of a collection, all change
+// records before the horizon are removed. The values in those records are first moved to the `versions` column family,
+// unless the key cache holds a later version which shows that this collection will remove them anyway.
 #ifndef LOCKSTEP_KVSM_DISK_COLLECTOR_H_
 #define LOCKSTEP_KVSM_DISK_COLLECTOR_H_
 
@@ -25,7 +26,7 @@ class Collector {
   Collector(const DiskDatabase& database, StateNumber state, rocksdb::WriteBatch& batch, std::function<void()> flush)
       : database_(database), state_(state), batch_(batch), flush_(std::move(flush)) {}
 
-  // This row records the collector's progress. It is written with each step, without waiting for EndTurn.
+  // This row records the collector's progress. It is written with each step, without waiting for the engine's commit.
   static constexpr std::string_view kRow = "\1d";
   // Resumes from the progress `row`, which is empty if none was stored. Returns false if the row is corrupt.
   bool Load(Revision changes_begin, std::string_view row);
@@ -50,7 +51,7 @@ class Collector {
   Revision horizon_ = 0;
   bool is_collecting_ = false;
   ChangePosition next_;                   // The collector visits the change at this position next.
-  std::unique_ptr<ChangeCursor> cursor_;  // The cursor stands at next_, unless it is null.
+  std::unique_ptr<ChangeCursor> cursor_;  // Unless it is null, the cursor is positioned at next_.
   size_t cursor_steps_ = 0;
   Revision changes_begin_ = 0;
 };

@@ -18,12 +18,13 @@
 
 namespace lockstep::kvsm {
 
-// This sub-revision sorts after every change of a revision.
+// A sub-revision numbers the changes within one revision. This value sorts after all of them.
 inline constexpr uint32_t kLastSub = UINT32_MAX;
 
 inline std::string_view View(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
 
-// Returns the version at the iterator `files`. Its value is omitted if it is stored in the change record.
+// Returns the version at which the RocksDB iterator `files` is positioned. The value is omitted if it is stored in the
+// change record instead of the version record.
 VersionView VersionAt(const rocksdb::Iterator& files, std::string_view key, ValueInfo& value);
 
 // KeyCursor iterates over keys in order. It reads from `snapshot`, or the current data if that is null. Each step is
@@ -43,15 +44,15 @@ class KeyCursor {
   // Finds the current key's version at revision `at`, and returns false if the key did not exist then. Call it at most
   // once per key. `found` is valid until the cursor moves, and includes the value if the range wants values.
   bool Find(Revision at, VersionView& found);
-  // Returns the accounted size (BytesOf) of the version that was found last.
+  // Returns the size, as computed by BytesOf, of the version that the last call of Find returned.
   int64_t bytes_found() const { return bytes_found_; }
 
  private:
   // Reads the value from the change record at `position`.
   std::string_view TakeValue(ChangePosition position);
   void ReadAhead();
-  // Returns the RocksDB key at which the iterator stands, or at which it paused in a long run of deleted entries.
-  // Returns an empty view at the end.
+  // Returns the RocksDB key at which the iterator is positioned, or at which it paused in a long run of deleted
+  // entries. Returns an empty view at the end.
   std::string_view Place();
   bool IsAtKey();
   void Settle();

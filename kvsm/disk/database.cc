@@ -144,9 +144,10 @@ bool DiskDatabase::ReadValue(StateNumber state, const rocksdb::Snapshot* snapsho
     Check(status);
   } else {
     bool is_in_memory = false;
-    // KeyMayExist also sets `is_in_memory` when it knows that the key is absent, so both results are checked.
+    // KeyMayExist can set `is_in_memory` even for a key that it knows to be absent, so its return value is checked too.
     if (!db_->KeyMayExist(options, changes_, place, space.GetSelf(), &is_in_memory) || !is_in_memory) return false;
-    // RocksDB 11 may leave the flag set although it would have had to read a file. No stored change is empty.
+    // RocksDB 11 may leave `is_in_memory` set and return no data when it would have had to read a file. No stored
+    // change record is empty, so an empty result identifies that case.
     if (space.GetSelf()->empty()) return false;
     space.PinSelf();
   }

@@ -1,4 +1,5 @@
-// DiskDatabase holds the disk engine's files, which several states can share (StateFiles), and the key cache.
+// DiskDatabase holds the disk engine's RocksDB database and its key cache. The database can hold several complete
+// states of the store at once (see StateFiles).
 #ifndef LOCKSTEP_KVSM_DISK_DATABASE_H_
 #define LOCKSTEP_KVSM_DISK_DATABASE_H_
 

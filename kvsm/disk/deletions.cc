@@ -1,4 +1,5 @@
-// The disk engine deletes a range key by key, or whole buckets at a time with tombstones (tombstones.h).
+// The disk engine deletes a range either key by key, or with one range tombstone (tombstones.h) for each whole bucket
+// of adjacent keys (key_counts.h).
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -10,8 +11,8 @@
 namespace lockstep::kvsm {
 namespace {
 
-// Each step of a tombstone expansion costs a seek, so a step runs only once its budget exceeds
-// 1/kExpansionsPerSlice of a slice.
+// A range tombstone is expanded into single deletions in steps, and each step costs a seek. To amortize the seek, a
+// step runs only once it may handle more than 1/kExpansionsPerSlice of one loop iteration's work budget.
 constexpr uint64_t kExpansionsPerSlice = 32;
 
 }  // namespace
@@ -118,7 +119,7 @@ bool DiskEngine::ScanTombstone(const Tombstone& tombstone, uint32_t first, Visit
   return true;
 }
 
-// The deletions and the remainder of the tombstone are written in one atomic batch.
+// Each step writes its single deletions and the shrunken tombstone in one atomic batch.
 void DiskEngine::ExpandTombstone(size_t keys_max) {
   expansion_budget_ += std::min<uint64_t>(keys_max, work().slice());
   if (expansion_budget_ <= work().slice() / kExpansionsPerSlice) return;

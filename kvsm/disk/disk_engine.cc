@@ -121,7 +121,7 @@ bool DiskEngine::ScanSome(const KeyRange& range, Revision at, const Slice& slice
   if (range.kind == KeyRange::Kind::kOne) {
     VersionView found;
     if (!LookUp(range.begin, at, range.wants_values, found)) return false;
-    // The visitor may look up other keys, which would invalidate `found`.
+    // Take over the cache entry that `found` points into, so that a key lookup by the visitor cannot release it.
     const HeldVersion held = std::move(turn_->found);
     const std::unique_ptr<OwnVersion> historical = std::move(turn_->found_historical);
     visitor(found);
@@ -145,7 +145,7 @@ bool DiskEngine::ScanSome(const KeyRange& range, Revision at, const Slice& slice
     } else if (snapshot_ == nullptr && ++gone >= database_->thresholds().deleted_keys_before_skip) {
       gone = 0;
       KeyCounts::Place place = counts_.Find(walk.key());
-      const auto is_empty = [&] { return counts_[place].count == 0 && counts_[place].last_gone <= at; };
+      const auto is_empty = [&] { return counts_[place].count == 0 && counts_[place].last_deleted <= at; };
       if (is_empty()) {
         while (is_empty()) {
           if (!counts_.Next(place)) return false;
@@ -213,8 +213,8 @@ int64_t DiskEngine::Count(const KeyRange& range, Revision at) const {
   return CountBefore(range.end) - CountBefore(range.begin);
 }
 
-// Splits the bucket in the middle. If the newly added `key` is the bucket's last, the split is just before it instead:
-// keys are then probably arriving in order, and none need to be counted.
+// Splits the key-count bucket of the newly added `key` in the middle. If `key` is the last key of the bucket, keys are
+// probably arriving in order. The bucket is then split just before `key`, which needs no scan to count the two parts.
 void DiskEngine::SplitBucket(std::string_view key, const KeyWeight& weight) {
   Flush();
   const KeyCounts::Place place = counts_.Find(key);
@@ -318,7 +318,7 @@ absl::Status DiskEngine::EndLoad(Visitor visitor) {
   absl::Status status = loader_->Finish();
   loader_.reset();
   if (!status.ok()) return status;
-  // A new bucket starts whenever the current one is half full.
+  // A new key-count bucket starts whenever the current one is half full.
   const int64_t enough = std::max<int64_t>(1, counts_.keys_max() / 2);
   int64_t passed = 0;
   bool goes_on = true;
@@ -338,8 +338,8 @@ absl::Status DiskEngine::EndLoad(Visitor visitor) {
 
 // ---- Compaction and garbage collection.
 
-// Whole revision buckets are subtracted at once. In the last, partial bucket, the change records give the bytes for
-// each revision.
+// Subtracts from bytes() what the compaction frees. For a bucket of revisions (garbage.h) that is compacted entirely,
+// the total is known. For the last, partly compacted bucket, the bytes are added up from the change records.
 bool DiskEngine::CompactSome(Revision revision, const Slice& slice) {
   LOCKSTEP_CHECK(revision >= compacted_);
   if (revision == compacted_) return false;
@@ -391,8 +391,8 @@ void DiskEngine::Unpin(Revision revision) {
 }
 
 bool DiskEngine::Collect(size_t versions_max) {
-  // On a full disk, the collector's writes would only use up the memory that commands need. The next command resumes
-  // the collection.
+  // Pause garbage collection while the disk is full: its writes would wait in memory that commands need. The collection
+  // resumes after the next command.
   if (!database_->space().ok()) return false;
   // Tombstones are expanded first, because the collector follows change records and would remove the versions that
   // tombstones refer to.
@@ -403,11 +403,12 @@ bool DiskEngine::Collect(size_t versions_max) {
   const Revision horizon = pins_.empty() ? compacted_before_ : std::min(compacted_before_, pins_.begin()->first);
   const Revision before = collector_->changes_begin();
   const bool more = collector_->Collect(horizon, versions_max, work());
-  // The last batch of a collection is written too, so that a defragmentation sees all of it.
+  // When a collection ends, its last batch is written at once, so that a defragmentation sees all of the removals.
   const bool has_ended = collector_->changes_begin() != before;
   if (has_ended) Flush();
   if (more && turn_->batch.Count() >= database_->thresholds().collected_records) TryFlush();
-  // Buckets are merged one compaction late, because removed keys slow down scans until RocksDB compacts their files.
+  // Merge small key-count buckets, but only up to the previous collection's horizon. Keys that this collection removed
+  // still slow down scans until RocksDB compacts their files, so they still count toward a bucket's size.
   if (has_ended) counts_.Join(before);
   return more;
 }

@@ -34,8 +34,8 @@ class DiskEngine final : public Engine {
  public:
   // This string is the format version of the stored records.
   static constexpr const char* kFormat = "3";
-  // A state with bulk rows has this format version instead of kFormat, so that older programs, which would ignore those
-  // rows, refuse to open it.
+  // A state that has bulk rows (see Engine::SetBulkRow) has this format version instead of kFormat. Older programs,
+  // which would ignore those rows, then refuse to open it.
   static constexpr const char* kFormatWithBulkRows = "4";
 
   DiskEngine(std::shared_ptr<DiskDatabase> database, StateNumber state);
@@ -84,7 +84,7 @@ class DiskEngine final : public Engine {
  private:
   class BulkCursor;
 
-  // Turn holds the changes that have not been written to the database yet.
+  // Turn holds the changes of the current loop iteration that have not been written to the database yet.
   struct Turn {
     rocksdb::WriteBatch batch;
     // `held` pins the changed keys in the cache until the batch is written. `holds_all` is false if some changed keys
@@ -97,7 +97,8 @@ class DiskEngine final : public Engine {
     std::unique_ptr<OwnVersion> found_historical;
   };
 
-  // `bytes` is the accounted size of the version, including its value.
+  // Returns what `version` adds to its bucket's totals (key_counts.h). `bytes` is its BytesOf size, including its
+  // value.
   static KeyWeight WeightOf(const VersionView& version, int64_t bytes) {
     return version.is_deletion() ? KeyWeight{}
                                  : KeyWeight{bytes, BytesOf({version.key, {}}), version.lease != 0 ? 1 : 0};
@@ -113,11 +114,12 @@ class DiskEngine final : public Engine {
   // Like FindVersion, but ignores tombstones.
   const OwnVersion* FindVersionIgnoringTombstones(std::string_view key, const std::string& prefix, Revision at,
                                                   bool wants_value) const;
-  // Reads the version at the iterator `files`. It may be called from any thread.
+  // Reads the version at which the RocksDB iterator `files` is positioned. It may be called from any thread.
   static std::unique_ptr<OwnVersion> Read(const DiskDatabase& database, StateNumber state,
                                           const rocksdb::Iterator& files, std::string_view key, bool wants_value,
                                           bool may_wait);
-  // Adds the value to a cached version. Returns false in the same cases as DiskDatabase::ReadValue.
+  // Reads the value of a version that was cached without it. Returns false in the same cases as
+  // DiskDatabase::ReadValue.
   bool AddValue(const std::string& prefix, HeldVersion& held, bool may_wait) const;
   // Adds the records of a change to the batch.
   void WriteChange(const std::string& prefix, const VersionView& version, const Predecessor& before);
@@ -131,7 +133,7 @@ class DiskEngine final : public Engine {
   // ---- deletions.cc
   bool DeleteEach(const KeyRange& range, Revision revision, uint32_t& sub, const Slice& slice, Visitor before,
                   std::string& next);
-  // Writes the deletion of the version that `walk` has just found.
+  // Writes a deletion marker for the version that the cursor `walk` has just found.
   Predecessor WriteDeletion(const KeyCursor& walk, const VersionView& found, const VersionView& deletion);
   void DeleteBucket(KeyCounts::Place place, const Tombstone& tombstone);
   // Visits the tombstone's deletions from sub-revision `first` on. Returns false if the visitor stopped the scan.
@@ -144,7 +146,7 @@ class DiskEngine final : public Engine {
   void Flush() const;
   // Like Flush, but returns false without writing if the disk is full or RocksDB applies backpressure.
   bool TryFlush() const;
-  // Writes the batch early if it is large, so that the commit is fast.
+  // Writes the batch before its commit if it is large, so that the commit has little left to write.
   void WriteEarly();
   // Adds the engine's own metadata rows and the caller's rows to the batch.
   void AddRows();
@@ -160,7 +162,7 @@ class DiskEngine final : public Engine {
 
   const std::shared_ptr<DiskDatabase> database_;
   const StateNumber state_;
-  std::shared_ptr<const rocksdb::Snapshot> snapshot_;  // Only a frozen engine has a snapshot.
+  std::shared_ptr<const rocksdb::Snapshot> snapshot_;  // Only a read-only view made by Freeze has a snapshot.
   const std::unique_ptr<Turn> turn_;
   Rows rows_;
   bool is_active_ = false;  // Is true if a restart would recover this state.

@@ -52,15 +52,15 @@ struct DiskThresholds {
   // millisecond for 512 records, however small they are.
   size_t batch_bytes = 1 << 20;
   uint32_t batch_records = 512;
-  // The garbage collector writes its batch once it has this many records, so that the commit of a client's write does
-  // not have to write them.
+  // The garbage collector shares its write batch with clients' writes. It writes the batch once that has this many
+  // records, so that they do not delay the next client's commit.
   uint32_t collected_records = 128;
   // A state that is being restored writes its metadata rows in batches of this many.
   size_t loaded_rows = 10'000;
-  // A flush starts after this many changes, which bounds the log replay after a crash to about a second.
+  // A memtable flush starts after this many changes. That limits the Raft log replay after a crash to about a second.
   int64_t unsynced_changes = 50'000;
-  // An undo record covers `rows_per_undo_record` rows. The iterator that reads their old values seeks at most once per
-  // `rows_per_seek` rows.
+  // One undo record (rows.h) holds the old values of up to `rows_per_undo_record` rows. The iterator that reads those
+  // values seeks at most once per `rows_per_seek` rows.
   int rows_per_undo_record = 128;
   int rows_per_seek = 8;
   // A cursor steps over this many versions of a key before it seeks instead.
@@ -71,14 +71,16 @@ struct DiskThresholds {
   // A range read fetches several values in parallel. Their number starts at the minimum and doubles up to the maximum.
   size_t read_ahead_min = 8;
   size_t read_ahead_max = 64;
-  // After this many consecutive deleted keys, a scan skips the empty buckets.
+  // After this many consecutive deleted keys, a scan uses the key counts (key_counts.h) to skip ranges without live
+  // keys.
   int deleted_keys_before_skip = 64;
   // The garbage collector renews its iterator after this many changes, since an iterator pins files and memory.
   size_t collector_cursor_steps = 1000;
-  // If a batch of commands names more keys than this, the check for which keys are cached moves to the prefetch
-  // threads.
+  // Before a prefetch, the calling thread filters out the keys that are already cached. If a batch of commands names
+  // more keys than this, the prefetch threads do that check instead.
   size_t prefetch_probes = 512;
-  // The engine remembers this many positions at which readers of range tombstones have paused.
+  // The engine remembers this many positions at which scans of range tombstones have stopped, so that they resume
+  // cheaply.
   size_t tombstone_positions = 64;
   // The key counts are summed in groups of at most this many buckets. The value must be at least 2.
   size_t buckets_per_group = 512;
@@ -100,8 +102,8 @@ struct DiskOptions {
   uint64_t cache_bytes = 512 << 20;
   // If false, the engine starts empty every time, whatever the directory holds.
   bool is_persistent = true;
-  // This monotonic clock limits the duration of a slice, since file reads can take any time. If it is null, as in the
-  // simulator, only the amount of work limits a slice.
+  // This monotonic clock limits how long one slice of a long operation (kvsm/work.h) runs, since file reads can take
+  // any time. If it is null, as in the simulator, only the amount of work limits a slice.
   std::function<int64_t()> clock_micros;
   // The engine calls this function when the files can no longer be read or written. The function must not return. If it
   // is null, the process prints the error and exits.

@@ -1,8 +1,8 @@
-// Garbage tracks how many bytes a compaction will free, in buckets of revisions.
+// Garbage tracks how many bytes a compaction will free, in buckets of consecutive revisions.
 //
 // A compaction must report the new size of the state at once, long before the collector has removed anything. It takes
-// the totals of whole buckets from here, and reads only the changes of its last bucket. A revision with very many
-// changes has a summary, so that they need not be read.
+// the totals of whole buckets from here, and reads only the change records of its last bucket. For a revision with very
+// many changes, Garbage also keeps that revision's own totals (a summary), so that its changes need not be read.
 #ifndef LOCKSTEP_KVSM_DISK_GARBAGE_H_
 #define LOCKSTEP_KVSM_DISK_GARBAGE_H_
 
@@ -34,7 +34,8 @@ class Garbage {
   // Adds `bytes`, which may be negative, to what a compaction at `revision` or later frees. Requires: `revision` is not
   // before the first bucket.
   void Add(int64_t revision, int64_t bytes);
-  // Works like Add, for the bytes that the changes of `revision` make obsolete.
+  // Records the bytes that the changes of `revision` make obsolete: `at_once` under `revision`, `later` under the next
+  // one.
   void AddOf(int64_t revision, Freed freed);
 
   // Stores the Freed totals of the newest revision as a summary, so that a compaction need not read its changes.

@@ -52,7 +52,7 @@ void KeyCounts::Remove(std::string_view key, int64_t revision) {
   --group.count;
   --total_;
   ++bucket.gone;
-  bucket.last_gone = std::max(bucket.last_gone, revision);
+  bucket.last_deleted = std::max(bucket.last_deleted, revision);
   Change(bucket);
   LOCKSTEP_CHECK(bucket.count >= 0);
 }
@@ -63,7 +63,7 @@ KeyWeight KeyCounts::RemoveAll(Place place, int64_t revision) {
   group.count -= bucket.count;
   total_ -= bucket.count;
   bucket.gone += std::exchange(bucket.count, 0);
-  bucket.last_gone = bucket.last_changed = revision;
+  bucket.last_deleted = bucket.last_changed = revision;
   Change(bucket);
   return std::exchange(bucket.weight, {});
 }
@@ -85,7 +85,7 @@ void KeyCounts::Split(std::string_view first, int64_t count, int64_t gone, const
   bucket.gone -= gone;
   bucket.weight = bucket.weight - weight;
   Change(bucket);
-  Bucket upper{std::string(first), count, gone, bucket.last_gone, weight, bucket.last_changed};
+  Bucket upper{std::string(first), count, gone, bucket.last_deleted, weight, bucket.last_changed};
   Change(upper);
   group.buckets.insert(group.buckets.begin() + static_cast<ptrdiff_t>(place.at) + 1, std::move(upper));
   SplitGroup(place.group);
@@ -136,14 +136,14 @@ void KeyCounts::Join(int64_t horizon) {
   for (Group& group : groups_) {
     std::vector<Bucket>& buckets = group.buckets;
     for (Bucket& bucket : buckets) {
-      if (bucket.last_gone < horizon) bucket.gone = 0;
+      if (bucket.last_deleted < horizon) bucket.gone = 0;
     }
     size_t last = 0;
     for (size_t at = 1; at < buckets.size(); ++at) {
       if (size(buckets[last]) + size(buckets[at]) <= keys_max_ / 2) {
         buckets[last].count += buckets[at].count;
         buckets[last].gone += buckets[at].gone;
-        buckets[last].last_gone = std::max(buckets[last].last_gone, buckets[at].last_gone);
+        buckets[last].last_deleted = std::max(buckets[last].last_deleted, buckets[at].last_deleted);
         buckets[last].weight += buckets[at].weight;
         buckets[last].last_changed = std::max(buckets[last].last_changed, buckets[at].last_changed);
         Change(buckets[last]);

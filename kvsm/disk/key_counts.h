@@ -4,7 +4,7 @@
 //
 // To count a range, the caller adds up whole buckets and scans only the two at its ends. Deleted keys stay in the
 // database until a compaction, and a scan must skip them, so they count toward a bucket's size. The counts are kept in
-// memory, at a fraction of a byte per key.
+// memory, where they take less than a byte per key.
 #ifndef LOCKSTEP_KVSM_DISK_KEY_COUNTS_H_
 #define LOCKSTEP_KVSM_DISK_KEY_COUNTS_H_
 
@@ -42,7 +42,7 @@ class KeyCounts {
     std::string first;  // The bucket starts at this key, which is "" for the first bucket.
     int64_t count = 0;
     int64_t gone = 0;          // At most this many deleted keys are still stored.
-    int64_t last_gone = 0;     // No key of the bucket was deleted after this revision.
+    int64_t last_deleted = 0;  // No key of the bucket was deleted after this revision.
     KeyWeight weight;          // Sums the weights of the live keys.
     int64_t last_changed = 0;  // Holds the revision of the latest change since startup, or 0.
     bool is_changed = false;   // Is true if the bucket has changed since the last TakeChanged.
@@ -66,11 +66,13 @@ class KeyCounts {
   void Remove(std::string_view key, int64_t revision);
   // Records that all keys of the bucket were deleted. Returns their weight.
   KeyWeight RemoveAll(Place place, int64_t revision);
-  // Adds `more` to the weight of the bucket of `key`, which was created, changed or deleted at `revision`.
+  // Adds `more` to the KeyWeight totals of the bucket that contains `key`. The key was created, changed or deleted at
+  // `revision`.
   void Weigh(std::string_view key, const KeyWeight& more, int64_t revision);
-  // Splits a bucket at the key `first`. `count`, `gone` and `weight` describe the upper part.
+  // Splits a bucket at the key `first`. `count` (live keys), `gone` (deleted keys) and `weight` describe the upper
+  // part.
   void Split(std::string_view first, int64_t count, int64_t gone, const KeyWeight& weight = {});
-  // Corrects the bucket's number of deleted keys. Remove overcounts a key that is deleted several times.
+  // Sets the bucket's number of deleted keys to an exact count. Remove overcounts a key that is deleted several times.
   void SetGone(Place place, int64_t gone);
   // Forgets the keys that were deleted before `horizon`, and merges small adjacent buckets.
   void Join(int64_t horizon);
@@ -81,7 +83,8 @@ class KeyCounts {
   // Appends a bucket that TakeChanged reported earlier. Requires: buckets are loaded in order, starting at "".
   void Load(const Bucket& bucket);
 
-  // Returns the number of keys before `place`. It sums the preceding groups, and the preceding buckets of one group.
+  // Returns the number of keys before `place`. It sums the preceding groups, and the preceding buckets in the same
+  // group.
   int64_t Before(Place place) const;
   int64_t total() const { return total_; }
   int64_t keys_max() const { return keys_max_; }

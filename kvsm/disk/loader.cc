@@ -77,7 +77,7 @@ void Loader::Write() {
     const std::string prefix = KeyPrefix(state_, version.key);
     Predecessor& before = sorted[i]->before;
     if (version.version == 1) {
-      // This version supersedes no other.
+      // This is the key's first version, so it has no predecessor.
     } else if (i + 1 == sorted.size() || sorted[i + 1]->version.key != version.key) {
       before = Find(*files, version.key, prefix);
     } else if (const VersionView& older = sorted[i + 1]->version; !older.is_deletion()) {

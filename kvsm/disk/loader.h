@@ -30,7 +30,7 @@ class Loader {
   using Replaced = std::function<void(Revision revision, const Predecessor& before)>;
   Loader(DiskDatabase& database, StateNumber state, Replaced replaced);
 
-  // These correspond to Engine::LoadBase and Engine::Append.
+  // These two methods correspond to Engine::LoadBase and Engine::Append.
   void AddBase(const VersionView& version);
   void AddChange(const VersionView& version);
   // Makes everything that was added readable. Errors: ResourceExhausted if the disk is full.

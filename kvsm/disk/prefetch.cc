@@ -10,7 +10,7 @@
 namespace lockstep::kvsm {
 namespace {
 
-bool Serves(const HeldVersion& held, bool wants_value) {
+bool SatisfiesLookup(const HeldVersion& held, bool wants_value) {
   return held.get() != nullptr && (held.get()->has_value || !wants_value);
 }
 
@@ -20,8 +20,8 @@ bool DiskEngine::IsAtHand(const WantedKey& wanted) const {
   LOCKSTEP_CHECK(snapshot_ == nullptr);  // The result goes into the cache, which must hold only the newest versions.
   const std::string prefix = KeyPrefix(state_, wanted.key);
   HeldVersion held(*database_->keys_, prefix);
-  if (Serves(held, wanted.wants_value)) return true;
-  // An in-memory file system simulates a disk whose blocks are never in the block cache.
+  if (SatisfiesLookup(held, wanted.wants_value)) return true;
+  // With an in-memory file system, treat every key cache miss as a disk read, as if the block cache were always cold.
   if (database_->options_.memory != nullptr) return false;
   if (held.get() != nullptr) return AddValue(prefix, held, /*may_wait=*/false);
   const std::unique_ptr<rocksdb::Iterator> files =
@@ -70,9 +70,10 @@ std::function<void()> DiskEngine::Prefetch(std::vector<WantedKey> keys) const {
   };
 }
 
-// The versions that the task reads stay the newest until the commands are applied, so they go into the key cache.
+// The returned task puts the versions that it reads into the key cache. That is safe, because they remain the newest
+// versions until the commands are applied.
 std::function<void()> DiskEngine::PrefetchForCommands(std::vector<WantedKey> keys) const {
-  // Keys under a tombstone are excluded, because its expansion may write newer versions meanwhile.
+  // Skip the keys that a range tombstone covers: its expansion may write newer versions of them while the task runs.
   std::erase_if(keys, [this](const WantedKey& wanted) { return tombstones_.Over(wanted.key) != nullptr; });
   if (keys.size() <= database_->thresholds().prefetch_probes)
     std::erase_if(keys, [this](const WantedKey& wanted) { return IsAtHand(wanted); });
@@ -85,7 +86,7 @@ std::function<void()> DiskEngine::PrefetchForCommands(std::vector<WantedKey> key
       for (size_t i = 0; next(i);) {
         const auto& [key, wants_value] = keys[i];
         const std::string prefix = KeyPrefix(state, key);
-        if (Serves(HeldVersion(*database->keys_, prefix), wants_value)) continue;
+        if (SatisfiesLookup(HeldVersion(*database->keys_, prefix), wants_value)) continue;
         files->Seek(VersionPlace(prefix, kNewest, kLastSub));
         if (!files->status().ok()) continue;  // The next lookup reports the error.
         std::unique_ptr<OwnVersion> version =

@@ -48,17 +48,17 @@ class PrefetchTest : public testing::Test {
     std::filesystem::remove_all(folder_);
   }
   static std::string Key(int number) { return "key" + std::to_string(number); }
-  int AtHand(const std::vector<WantedKey>& keys) const {
+  int CountInMemory(const std::vector<WantedKey>& keys) const {
     int count = 0;
     for (const WantedKey& wanted : keys) count += engine->IsAtHand(wanted) ? 1 : 0;
     return count;
   }
   // The prefetch is retried, because a RocksDB compaction may replace the files with ones that are not cached.
-  int AtHandAfterPrefetch(const std::vector<WantedKey>& keys) const {
+  int CountInMemoryAfterPrefetch(const std::vector<WantedKey>& keys) const {
     int count = 0;
     for (int tries = 0; tries < 20 && count != static_cast<int>(keys.size()); ++tries) {
       engine->Prefetch(keys)();
-      count = AtHand(keys);
+      count = CountInMemory(keys);
     }
     return count;
   }
@@ -71,7 +71,8 @@ class PrefetchTest : public testing::Test {
   std::unique_ptr<Engine> engine;
 
  private:
-  // On a busy machine the flushes fall behind, and the engine asks its caller to try again.
+  // Commits the batch, and retries if the engine applies backpressure because its flushes fall behind on a busy
+  // machine.
   absl::Status EndTurnDespiteBackpressure() {
     absl::Status status = engine->EndTurn();
     for (int attempt = 0; absl::IsResourceExhausted(status) && attempt < 100; ++attempt) {
@@ -104,8 +105,8 @@ TEST_F(PrefetchTest, LargeBatchesProbeTheCacheInTheBackground) {
 
 TEST_F(PrefetchTest, PrefetchedKeysAreInMemory) {
   const std::vector<WantedKey> keys = SomeKeys(/*with_values=*/true);
-  EXPECT_LT(AtHand(keys), 10) << "the keys are in files that have not been read";
-  EXPECT_EQ(AtHandAfterPrefetch(keys), 100);
+  EXPECT_LT(CountInMemory(keys), 10) << "the keys are in files that have not been read";
+  EXPECT_EQ(CountInMemoryAfterPrefetch(keys), 100);
   VersionView found;
   ASSERT_TRUE(engine->Find(keys[7].key, kNewest, found));
   EXPECT_EQ(found.mod_revision, 7 * 40 + 2);
@@ -114,8 +115,8 @@ TEST_F(PrefetchTest, PrefetchedKeysAreInMemory) {
 
 TEST_F(PrefetchTest, KeyOnlyPrefetchReadsNoValues) {
   const std::vector<WantedKey> keys = SomeKeys(/*with_values=*/false);
-  EXPECT_EQ(AtHandAfterPrefetch(keys), 100);
-  EXPECT_LT(AtHand(SomeKeys(/*with_values=*/true)), 10);
+  EXPECT_EQ(CountInMemoryAfterPrefetch(keys), 100);
+  EXPECT_LT(CountInMemory(SomeKeys(/*with_values=*/true)), 10);
   VersionView found;
   ASSERT_TRUE(engine->FindWithoutValue(keys[7].key, found));
   EXPECT_EQ(found.mod_revision, 7 * 40 + 2);
@@ -125,13 +126,13 @@ TEST_F(PrefetchTest, KeyOnlyPrefetchReadsNoValues) {
 
 TEST_F(PrefetchTest, AValueIsFoundThoughACompactionHasMovedItMeanwhile) {
   const std::vector<WantedKey> keys = SomeKeys(/*with_values=*/false);
-  EXPECT_EQ(AtHandAfterPrefetch(keys), 100);
+  EXPECT_EQ(CountInMemoryAfterPrefetch(keys), 100);
   engine->Compact(kKeys + 1);
   ASSERT_TRUE(engine->EndTurn().ok());
   while (engine->Collect(1000)) {
   }
   ASSERT_TRUE(engine->EndTurn().ok());
-  AtHand(SomeKeys(/*with_values=*/true));
+  CountInMemory(SomeKeys(/*with_values=*/true));
   for (const WantedKey& wanted : keys) {
     VersionView found;
     ASSERT_TRUE(engine->Find(wanted.key, kNewest, found));
@@ -141,7 +142,7 @@ TEST_F(PrefetchTest, AValueIsFoundThoughACompactionHasMovedItMeanwhile) {
 
 TEST_F(PrefetchTest, CachesTheAbsenceOfAKey) {
   const std::vector<WantedKey> keys = {{"key1x"}, {"nothing"}};
-  EXPECT_EQ(AtHandAfterPrefetch(keys), 2);
+  EXPECT_EQ(CountInMemoryAfterPrefetch(keys), 2);
   VersionView found;
   EXPECT_FALSE(engine->Find(keys[0].key, kNewest, found));
 }

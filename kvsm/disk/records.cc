@@ -6,8 +6,8 @@ namespace lockstep::kvsm {
 namespace {
 
 constexpr size_t kStateBytes = 4;
-// A zero byte in a key is followed by this escape byte. It is greater than kEndOfKey, which follows a zero byte
-// at the end of a key, so that "a" sorts before "a\0".
+// A zero byte within a key is encoded as zero and this byte, and the end of a key as zero and kEndOfKey. This byte is
+// the greater of the two, so that "a" sorts before "a\0".
 constexpr char kZeroInKey = '\xff';
 constexpr char kEndOfKey = '\x01';
 constexpr size_t kEndBytes = 2;

@@ -35,7 +35,7 @@ std::string RowPlace(StateNumber state, std::string_view name);
 // Returns an exclusive upper bound for all RocksDB keys of the state.
 std::string EndOfState(StateNumber state);
 
-// Decodes the key from a KeyPrefix. The result points into `prefix` or into `space`.
+// Decodes the client's key from a KeyPrefix. The result points into `prefix` or into the scratch buffer `space`.
 std::string_view KeyIn(std::string_view prefix, std::string& space);
 ChangePosition PositionOfVersion(std::string_view place);
 ChangePosition PositionOfChange(std::string_view place);

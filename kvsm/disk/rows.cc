@@ -15,7 +15,7 @@ namespace {
 constexpr std::string_view kUndoRow = "\1u";
 constexpr uint64_t kSkippedMax = 8;
 
-// The newest undo record sorts first.
+// Returns the row name of undo record `number`. The names sort so that the newest record comes first.
 std::string UndoName(int64_t number) { return std::string(kUndoRow) + ChangePlace(0, {kNewest - number, 0}); }
 
 }  // namespace
@@ -45,7 +45,8 @@ void Rows::Write() {
 }
 
 void Rows::WriteUndoably() {
-  // The rows are often adjacent, like those of one lease. An iterator then saves a point lookup for each.
+  // Read the old values with an iterator. The rows are often adjacent, like those of one lease, and stepping to the
+  // next row is then cheaper than a point lookup.
   const std::unique_ptr<rocksdb::Iterator> next = database_.files_->Iterate(
       database_.rows_, /*is_point=*/false, /*snapshot=*/nullptr, /*may_wait=*/true, kSkippedMax);
   std::string undo;

@@ -34,7 +34,7 @@ struct Tombstone {
   KeyRange From(std::string_view first) const {
     return (end.empty() ? KeyRange::From(first) : KeyRange::Between(first, end)).WithValues(false);
   }
-  // Returns the name of the row, which does not change while the tombstone shrinks.
+  // Returns the name of the row that stores this tombstone. The name does not change while the tombstone shrinks.
   std::string RowName() const;
   std::string ToRow() const;
   // Returns nullopt if the row is corrupt.

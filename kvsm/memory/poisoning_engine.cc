@@ -74,7 +74,8 @@ class PoisoningEngine final : public MemoryEngine {
   }
 
  private:
-  // Two buffers alternate, so that looking up the same key again does not revive an expired view.
+  // Lookups alternate between two buffers. With one, looking up the same key again would rewrite the same bytes, and a
+  // caller's use of the expired view would go unnoticed.
   Buffer& found() const { return found_[lookups_ % 2]; }
 
   bool LookUp(std::string_view key, Revision at, bool with_value, VersionView& version) const {

@@ -1,5 +1,5 @@
 // Compares a persistent state with one in memory. After a kill at any point, the next process must recover the state of
-// a committed batch, no older than the last sync, and must produce the same images from there on.
+// a committed batch, no older than the last sync. From there on, both states must produce the same snapshots (images).
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 #include <rapidcheck/gtest.h>
@@ -85,7 +85,7 @@ RC_GTEST_PROP(Lasting, AKilledProcessRecoversACommittedBatch, ()) {
   auto process = std::make_unique<Process>(memory);
   const auto reference = std::make_shared<Machine>(MakeEngine(EngineKind::kMemory));
   std::vector<std::string> log;
-  std::vector<std::string> images = {WholeImage(reference)};  // Holds the state's image after each command.
+  std::vector<std::string> images = {WholeImage(reference)};  // Holds a snapshot of the state after each command.
   size_t ended = 0;                                           // Counts the committed commands.
   size_t synced = 0;                                          // Counts the durable commands.
   for (const std::vector<uint8_t>& tape_bytes : tapes) {
@@ -99,7 +99,7 @@ RC_GTEST_PROP(Lasting, AKilledProcessRecoversACommittedBatch, ()) {
       std::string reply;
       process->machine->work().SetSlice(static_cast<uint64_t>(1 + tape.Draw(20)));
       while (process->machine->ApplySome(log[process->applied], Slice(process->machine->work()), reply)) {
-        // Recovery must ignore the writes of a partly applied command.
+        // Make the writes of a partly applied command durable. Recovery must still ignore them.
         if (syncs_within) process->Sync();
       }
       ++process->applied;

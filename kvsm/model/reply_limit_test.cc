@@ -1,4 +1,5 @@
-// A limit on replies never changes what a command does, and omits only the replies that exceed it.
+// Tests that a limit on the size of replies never changes what a command does, and omits only the replies that exceed
+// it.
 #include <gtest/gtest.h>
 
 #include <algorithm>

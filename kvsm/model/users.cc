@@ -19,7 +19,8 @@ Error Users::WantsRoot(const Asker& asker) const {
   return users_.at(asker.user).roles.contains("root") ? Error::kNone : Error::kPermissionDenied;
 }
 
-// Advances through the range from one permission to the next, until no permission extends the covered part.
+// Checks that the user's permissions cover the whole range. It starts at the first key, and repeatedly moves to the end
+// of a permission that covers the current position, until no permission moves it further.
 Error Users::WantsKeys(const Asker& asker, bool write, const std::string& key, const std::string& end) const {
   if (WantsRoot(asker) == Error::kNone) return Error::kNone;
   const Error denied = WantsUser(asker);

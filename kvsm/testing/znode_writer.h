@@ -51,7 +51,7 @@ class ZnodeWriter {
     return *this;
   }
 
-  // These methods return the records that have been added since the last call of either method.
+  // Batch returns the records added since the last call of either method as a batch, and Command as a log command.
   std::string Batch() {
     std::string batch;
     znodes::AppendBatchHeader({.owner = session_, .lease_millis = kLeaseMillis, .wall_millis = 1}, batch);

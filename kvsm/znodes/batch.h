@@ -1,12 +1,13 @@
 // A batch is the body of a CommandKind::kZnodes log entry. It holds what one server collected from its connections in
-// one event loop iteration. All fields are in Jute.
+// one event loop iteration. All fields are encoded in Jute, ZooKeeper's serialization format.
 //
 //     batch    | no_space | owner | sequence | lease_millis | wall_millis | record ... |
 //     record   | 1, Open |  or  | 2, Write |  or  | 3, Expire |
 //
 // The server that accepted a session's latest connection is the session's owner. Every batch, even an empty one, renews
-// its owner's lease. While the lease lasts, only the owner expires its sessions, when their clients fall silent. After
-// it has lapsed, each session expires one session timeout later, by the log's time. Pings therefore need no log entry.
+// its owner's lease. While the lease is valid, only the owner expires its sessions, when their clients fall silent.
+// After it has lapsed, each session expires one session timeout later, as measured by the timestamps in the log. Pings
+// therefore need no log entry.
 #ifndef LOCKSTEP_KVSM_ZNODES_BATCH_H_
 #define LOCKSTEP_KVSM_ZNODES_BATCH_H_
 
@@ -33,8 +34,9 @@ struct BatchHeader {
   int64_t wall_millis = 0;  // The nodes that the batch changes get this time as their ctime or mtime.
 };
 
-// Open creates or resumes a session. If it succeeds, the batch's owner owns the session, the timeout is replaced, and a
-// new epoch begins. It fails if a new session's id is taken, or if a resumed one has ended or has another password.
+// Open creates or resumes a session. If it succeeds, the server that sent the batch becomes the session's owner, the
+// timeout is replaced, and the session's epoch is incremented, which fences off writes from earlier connections. It
+// fails if a new session's id is taken, or if a resumed session has ended or has another password.
 struct Open {
   int64_t connection = 0;  // The owner recognizes its connection by this number. The state ignores it.
   bool is_new = false;
@@ -54,7 +56,7 @@ struct Write {
   std::string_view body;
 };
 
-// Expire ends a session whose client was silent for its timeout, unless a later epoch has begun.
+// Expire ends a session whose client was silent for its timeout, unless the session has since been resumed (new epoch).
 struct Expire {
   SessionId session = 0;
   int64_t epoch = 0;

@@ -9,8 +9,8 @@
 namespace lockstep::znodes {
 namespace {
 
-// Ending a session deletes at least this many ephemeral nodes in each slice, even if that overruns the slice. Reads
-// wait while the transaction is half applied, so it should not be spread over many slices.
+// Ending a session deletes at least this many ephemeral nodes in each step, even if that exceeds the step's work budget
+// (slice). Reads wait while the transaction is half applied, so it should not be spread over many steps.
 constexpr uint64_t kDeletionsPerSliceMin = 64;
 
 // Compares in constant time, so that the timing does not reveal where the passwords differ.
@@ -173,7 +173,8 @@ bool Commands::EndSome(SessionId session, const kvsm::Slice& slice, Observer* ob
 
 // ---- Configuration.
 
-// In a ZooKeeper ensemble, /zookeeper/config always has the version -1, and the last line of its data holds its mzxid.
+// Mimics a ZooKeeper ensemble, where /zookeeper/config always has the version -1, and the last line of its data holds
+// its mzxid.
 void Commands::SetConfig(std::string_view servers, Observer* observer) {
   Node& config = *tables_.tree.Find(kConfigPath);
   const auto text_at = [servers](Zxid zxid) {

@@ -1,4 +1,5 @@
-// Commands applies the log's commands to the tables, and remembers how far a command got when its slice ended.
+// Commands applies the log's commands to the sessions and the tree (Tables). If a command uses up its work budget
+// (slice), Commands remembers where to resume it.
 #ifndef LOCKSTEP_KVSM_ZNODES_COMMANDS_H_
 #define LOCKSTEP_KVSM_ZNODES_COMMANDS_H_
 
@@ -18,7 +19,8 @@
 
 namespace lockstep::znodes {
 
-// A new leader extends every lease to at least this long, which gives the session owners time to find the new leader.
+// A new leader extends the lease of every server that owns sessions (batch.h) to at least this long. That gives those
+// servers time to find the new leader.
 inline constexpr int64_t kLeaseExtensionMillis = 3000;
 // One command expires at most this many sessions, container nodes and TTL nodes.
 inline constexpr int kExpiriesPerCommandMax = 1000;
@@ -46,8 +48,8 @@ class Commands {
   };
 
   bool BeginBatch(std::string_view batch, int64_t log_millis, bool no_space, Observer* observer);
-  // These methods return true if the record has not finished ending a session, and must be applied again in the next
-  // slice.
+  // These methods return true if the record ends a session and `slice` was used up before all of the session's
+  // ephemeral nodes were deleted. The caller must then apply the same record again in the next slice.
   bool ApplyRecord(const Record& record, const kvsm::Slice& slice, Observer* observer);
   bool ApplyWrite(const Write& write, const kvsm::Slice& slice, Observer* observer);
   void ApplyOpen(const Open& open, Observer* observer);
@@ -56,7 +58,7 @@ class Commands {
   // Starts or continues to end a session. Returns true if some of the session's ephemeral nodes remain. Otherwise the
   // transaction is complete, and the caller must report it to the observer.
   bool EndSome(SessionId session, const kvsm::Slice& slice, Observer* observer);
-  // Returns the transaction that takes the next zxid. The caller increments head.zxid once it is complete.
+  // Returns a transaction with the next zxid. The caller increments head.zxid once the transaction is complete.
   Transaction NextTransaction(int64_t wall_millis, Observer* observer);
 
   Tables& tables_;

@@ -68,7 +68,7 @@ class Journal::View final : public State::Frozen {
  private:
   Journal& journal_;
   std::string last_name_;
-  // An empty value means that the row did not exist.
+  // Maps the name of each changed row to its value when the view was created, which is empty if the row did not exist.
   absl::btree_map<std::string, std::string, std::less<>> old_values_;
   bool is_done_ = false;
 };

@@ -40,12 +40,13 @@ class Journal {
   Journal(const Journal&) = delete;
   Journal& operator=(const Journal&) = delete;
 
-  // Returns false if changes are not tracked and no frozen view exists. WillChange and DidDelete need not be called
-  // then.
+  // Returns true if changes are tracked or a point-in-time view (Freeze) exists. Otherwise, WillChange and DidDelete
+  // need not be called.
   bool is_active() const { return is_tracking_ || !views_.empty(); }
   // Call this method before a row is created, changed or deleted.
   void WillChange(std::string_view name);
-  // Call this method after a row has been deleted, so that short-lived rows do not accumulate in a frozen view.
+  // Call this method after a row has been deleted. It lets a point-in-time view forget a row that was both created and
+  // deleted after the view began.
   void DidDelete(std::string_view name);
 
   // These methods implement the methods of State that have the same names.

@@ -56,8 +56,8 @@ void Node::SetData(std::optional<std::string_view> data) {
 }
 
 Stat Node::stat() const {
-  // The cversion counts both creations and deletions of children. The deletions are the creations minus the current
-  // children.
+  // The cversion counts both creations and deletions of children. The number of deletions is not stored: it is the
+  // number of children ever created minus the number that exist now.
   const int32_t children_deleted = WrappingAdd(children_created(), -child_count());
   return {.czxid = czxid,
           .mzxid = mzxid,

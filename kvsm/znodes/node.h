@@ -26,7 +26,7 @@ inline int32_t NextVersion(int32_t version) { return version == -2 ? 0 : Wrappin
 struct Branch {
   Branch* parent = nullptr;  // The root has no parent.
   Zxid pzxid = 0;
-  int64_t due_millis = 0;  // A container or TTL node is deleted after this time on the state's clock.
+  int64_t due_millis = 0;  // A container or TTL node expires after this time (HeadRow::clock_millis).
   int32_t children_created = 0;
   int32_t child_count = 0;
   int32_t descendant_count = 0;
@@ -76,7 +76,7 @@ class Node {
   bool is_data_inline() const { return data_size_ <= inline_bytes_; }
   char* heap_data() const;
 
-  // A search reads only these fields and the path, so they are next to each other.
+  // A tree search reads only these fields and the path. They come last, next to the path, for cache locality.
   uint32_t data_size_ = 0;
   uint32_t path_size_ = 0;
   uint32_t depth_ = 0;

@@ -1,4 +1,5 @@
-// Observer learns what a State does while it applies commands. The server builds responses and watch events from it.
+// An Observer is notified of what a State does while it applies commands. The server builds responses and watch events
+// from these notifications.
 #ifndef LOCKSTEP_KVSM_ZNODES_OBSERVER_H_
 #define LOCKSTEP_KVSM_ZNODES_OBSERVER_H_
 
@@ -31,7 +32,8 @@ class Observer {
   // response is encoded.
   virtual bool OnBatch(const BatchHeader& header) = 0;
 
-  // Reports each Open record of any owner. `epoch` is the session's new epoch, or 0 if the record was refused.
+  // Reports each Open record, whichever server sent it. `epoch` is the session's new epoch, or 0 if the record was
+  // refused.
   virtual void OnOpen(OwnerId owner, const Open& open, int64_t epoch) = 0;
 
   // Reports each change of a successful transaction, in order, and before OnWrite or OnSessionEnded.

@@ -68,8 +68,8 @@ Error Planner::PlanCreate(const Operation& operation, Step& step) {
   if (!IsValidPath(path)) return Error::kBadArguments;
   if (Look(path).has_value()) return Error::kNodeExists;
   if (parent->is_ephemeral) return Error::kNoChildrenForEphemerals;
-  // ZooKeeper's tools set a quota by creating nodes below /zookeeper/quota. Accepting them would promise a limit that
-  // nothing enforces.
+  // Reject nodes below /zookeeper/quota. ZooKeeper's tools create them to set a quota, and accepting them would promise
+  // a limit that nothing enforces.
   if (IsBelowQuotaPath(path)) return Error::kBadArguments;
   if (options_.no_space) return Error::kQuotaExceeded;
 

@@ -19,8 +19,8 @@
 
 namespace lockstep::znodes {
 
-// The ACLs that one multi creates may have this many bytes in all. Without a limit, the scheme "auth" would let a small
-// request take much memory.
+// The ACLs that one multi creates may have this many bytes in all. Each entry of the scheme "auth" expands to all of
+// the client's logins, so without a limit a small request could take much memory.
 inline constexpr size_t kTransactionAclBytesMax = 4 << 20;
 
 // A Step is an operation that will succeed.
@@ -42,7 +42,7 @@ class Planner {
     bool no_space = false;
   };
 
-  // The planner and its steps are valid until the tree changes, except through these steps.
+  // Any change to the tree, other than applying the planned steps, invalidates the planner and its steps.
   Planner(Tree& tree, kvsm::Work& work, Identities identities, Options options, std::string& scratch)
       : tree_(tree), work_(work), identities_(identities), options_(options), scratch_(scratch) {}
 

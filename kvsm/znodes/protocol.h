@@ -91,7 +91,7 @@ enum class WatcherType : int32_t { kChildren = 1, kData = 2, kAny = 3, kPersiste
 // These are the values of `mode` in addWatch.
 enum class AddWatchMode : int32_t { kPersistent = 0, kPersistentRecursive = 1 };
 
-// A response with one of these xids belongs to no numbered request.
+// These xids are reserved. They mark watch events, and responses to requests that have no sequence number.
 inline constexpr int32_t kEventXid = -1;
 inline constexpr int32_t kPingXid = -2;
 inline constexpr int32_t kAuthXid = -4;

@@ -87,7 +87,7 @@ Error ReadNode(const Tree& tree, kvsm::Work& work, const Operation& read, Identi
       if (read.op == OpCode::kGetChildren) return Error::kOk;
       break;
     case OpCode::kGetAllChildrenNumber:
-      // For the empty path, ZooKeeper counts the root too.
+      // An empty path means the root, but ZooKeeper then includes the root itself in the count.
       writer.Int((node->branch == nullptr ? 0 : node->branch->descendant_count) + (read.path.empty() ? 1 : 0));
       return Error::kOk;
     default:

@@ -56,10 +56,11 @@ bool IsStepOf(OpCode multi, OpCode step) {
   return IsCreate(step) || step == OpCode::kDelete || step == OpCode::kSetData || step == OpCode::kCheck;
 }
 
-// Returns true if JuteReader has read `text` from a null string. An empty string points into the input.
+// Returns true if JuteReader has read `text` from a null string. A view of an empty string differs from that: it has a
+// non-null pointer into the input.
 bool IsNull(std::string_view text) { return text.data() == nullptr; }
 
-// Returns true if ZooKeeper reports a null path as malformed. The other requests treat it like an empty path.
+// Returns true if ZooKeeper rejects a null path as malformed for this opcode. Other opcodes treat it as an empty path.
 bool NeedsPath(OpCode op) {
   return IsCreate(op) || op == OpCode::kDelete || op == OpCode::kExists || op == OpCode::kGetData ||
          op == OpCode::kGetAcl || op == OpCode::kGetChildren || op == OpCode::kGetChildren2 ||
@@ -71,7 +72,8 @@ bool LacksId(const Acl& acl) {
   return IsNull(acl.id.id) && (scheme == "world" || scheme == "digest" || scheme == "ip" || scheme == "x509");
 }
 
-// Within a multi, the mode decides what a step creates, so a TTL mode needs the field that only kCreateTtl has.
+// Returns true if a step of a multi has a TTL mode but no TTL field, which only the opcode kCreateTtl carries. Within a
+// multi, the mode decides what a step creates, so such a step is malformed.
 bool LacksTtl(const Operation& step) {
   const auto mode = static_cast<CreateMode>(step.mode);
   return step.op != OpCode::kCreateTtl &&
@@ -100,7 +102,7 @@ void EncodeFields(const Operation& operation, JuteWriter& out) {
   if (fields & kWatch) out.Bool(operation.watch);
 }
 
-// Each step has a header with its opcode, a "done" flag and an unused error. A header with that flag ends the list.
+// Each step has a header with its opcode, a "done" flag and an unused error. A header with "done" set ends the list.
 void DecodeSteps(JuteReader& in, Request& request) {
   while (in.ok()) {
     const auto op = static_cast<OpCode>(in.Int());

@@ -191,7 +191,8 @@ void EncodeRows(const SessionRow& session, RowVisitor visitor) {
   visitor(name, value);
 }
 
-// The clock of a new state starts at 0, so a TTL or a grace period can be stored unchanged as the deadline.
+// Deadlines are relative to the state's clock (HeadRow), which starts at 0 in a new state. A node's TTL, or a
+// container's grace period, is therefore stored unchanged as its deadline.
 void EncodeRows(const NodeRow& node, RowVisitor visitor) {
   std::string acl;
   JuteWriter(acl).Acls(node.acl);

@@ -8,8 +8,9 @@
 //                                    session or TTL, size of ACL, ACL, data
 //     branch   "t" depth path NUL    children created, pzxid, deadline
 //
-// In the order of the names, every row follows those that it refers to. A node has a branch row only if that holds
-// more than the defaults; it is separate so that creating a child does not rewrite the parent's data.
+// When rows are sorted by name, every row comes after the rows that it refers to. A node has a branch row only if one
+// of that row's fields differs from its default. The row is separate so that creating a child does not rewrite the
+// parent's data.
 #ifndef LOCKSTEP_KVSM_ZNODES_ROW_FORMAT_H_
 #define LOCKSTEP_KVSM_ZNODES_ROW_FORMAT_H_
 
@@ -33,10 +34,12 @@ inline constexpr char kTreeTag = 't';
 inline constexpr int64_t kClockMillisMax = int64_t{1} << 60;
 inline constexpr int64_t kTtlMillisMax = (int64_t{1} << 40) - 1;
 
-// A container is deleted when it has been empty for this long, so that a client that is about to use it still can.
+// A container node is deleted only after it has been empty for this long, so that a client that is about to create a
+// child in it does not fail.
 inline constexpr int64_t kContainerGraceMillis = 10'000;
 
-// A TreeKey orders nodes as the names of their rows do. The children of a node are adjacent, and follow it.
+// A TreeKey orders nodes by depth and then by path, like the names of their rows. The children of a node are therefore
+// adjacent to each other, and come later than the node.
 struct TreeKey {
   uint32_t depth = 0;
   std::string_view path;

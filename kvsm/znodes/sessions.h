@@ -1,4 +1,5 @@
-// Sessions holds the sessions and the leases of their owners. All times are on the state's clock.
+// Sessions holds the client sessions, and the lease of each server that owns sessions (batch.h). All times refer to the
+// state's own clock (HeadRow::clock_millis).
 #ifndef LOCKSTEP_KVSM_ZNODES_SESSIONS_H_
 #define LOCKSTEP_KVSM_ZNODES_SESSIONS_H_
 
@@ -31,7 +32,7 @@ class Sessions final : public RowSource {
   // Returns a session whose timeout has passed since its owner's lease lapsed, or nothing if there is no such session.
   std::optional<SessionId> FirstExpired(int64_t clock_millis) const;
 
-  // Adds a session, or replaces the one with its id. Its owner's lease then lasts until at least `deadline_millis`.
+  // Adds a session, or replaces the one with its id. Extends its owner's lease to at least `deadline_millis`.
   void Put(const SessionRow& session, int64_t deadline_millis);
   // Requires: the session exists.
   void Remove(SessionId id);

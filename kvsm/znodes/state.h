@@ -49,9 +49,10 @@ class State {
   State(const State&) = delete;
   State& operator=(const State&) = delete;
 
-  // ---- Commands. A method that returns true has more to do, and must be called again with the same arguments, apart
-  // from the slice, before any other command. `observer` may be null. The log's time goes back only after a restore;
-  // each deadline then keeps its remaining time.
+  // ---- Commands. A method returns true if its work budget `slice` ran out before the command was complete. It must
+  // then be called again with the same arguments, apart from the slice, before any other command. `observer` may be
+  // null. `log_millis` is the command's timestamp in the log. It goes back only after a restore, and each deadline then
+  // keeps its remaining time.
 
   // Applies a batch at the log time `log_millis`. If `no_space` or the batch's own flag is set, every create and
   // setData fails whatever its data, and so does a setACL that makes the ACL larger. The error is kQuotaExceeded,
@@ -73,7 +74,7 @@ class State {
 
   // ---- Reads.
 
-  // Returns true if a slice has ended in the middle of a transaction. Only zxid() and statistics() may be read then.
+  // Returns true if a command has paused in the middle of a transaction. Only zxid() and statistics() may be read then.
   bool is_in_transaction() const;
   // Returns the zxid of the last complete transaction.
   Zxid zxid() const;
@@ -101,7 +102,8 @@ class State {
   // outlive the state.
   std::unique_ptr<Frozen> Freeze();
 
-  // Frees memory until `slice` is over, before the destructor runs. Returns true if more remains.
+  // Frees memory incrementally, so that the destructor has little to do. Stops when `slice` is over, and returns true
+  // if more remains.
   bool Dismantle(const kvsm::Slice& slice);
 
  private:

@@ -1,4 +1,4 @@
-// Tables is all that a State replicates: the head, the sessions and the tree.
+// Tables holds all of a State's replicated data: the head (the last zxid and the clock), the sessions and the tree.
 #ifndef LOCKSTEP_KVSM_ZNODES_TABLES_H_
 #define LOCKSTEP_KVSM_ZNODES_TABLES_H_
 
@@ -22,7 +22,7 @@ struct Tables final : RowSource {
   // Adds the four nodes that always exist to an empty tree.
   void AddSystemNodes();
 
-  // Returns what the state's clock shows at the log time `log_millis`.
+  // Returns the value that head.clock_millis would have for a command with the log timestamp `log_millis`.
   int64_t ClockAt(int64_t log_millis) const;
   // Call this method before a command changes `head`.
   void WillChangeHead();

@@ -74,7 +74,7 @@ class TestState : public Observer {
     state->Freeze()->ReadSome(kvsm::Slice::Whole(work), Into(rows));
     return rows;
   }
-  // Replaces the state if `rows` are accepted.
+  // Replaces the state with one that is loaded from `rows`. If loading fails, the state is unchanged.
   absl::Status Load(const Rows& rows) {
     State::Loader loader(work);
     for (const auto& [name, value] : rows) loader.Add(name, value).IgnoreError();

@@ -23,7 +23,7 @@ namespace lockstep::znodes {
 struct Stamp {
   Zxid zxid = 0;
   int64_t wall_millis = 0;
-  int64_t clock_millis = 0;  // This time is on the state's clock, which never goes back.
+  int64_t clock_millis = 0;  // This time is from HeadRow::clock_millis, which never goes back.
 };
 
 // All nodes are in one B-tree, in the order of their rows. No method recurses, so a deep path cannot overflow the
@@ -49,7 +49,7 @@ class Tree final : public RowSource {
   void ScanEphemerals(SessionId session, std::string_view prefix, NodeScanner scanner) const;
   // Returns the session's first ephemeral node, or null.
   Node* FirstEphemeral(SessionId session) const;
-  // Returns the container or TTL node that has been due the longest, or null.
+  // Returns the container or TTL node with the earliest deadline if that deadline has passed, and otherwise null.
   Node* FirstDue(int64_t clock_millis) const;
 
   // Adds a node whose `acl` and `session_or_ttl` are set. Requires: its path is free.

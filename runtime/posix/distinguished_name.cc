@@ -102,7 +102,7 @@ std::string FormatAttribute(const X509_NAME_ENTRY* entry) {
 }  // namespace
 
 std::string FormatDistinguishedName(const X509_NAME* name) {
-  // The components appear in reverse order, but the attributes within one component do not.
+  // The components (RDNs) are printed in reverse order, but the attributes within one component keep their order.
   std::vector<std::string> components;
   int previous_component = -1;
   for (int i = 0; i < X509_NAME_entry_count(name); ++i) {

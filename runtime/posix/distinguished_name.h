@@ -1,4 +1,4 @@
-// FormatDistinguishedName prints the subject of a certificate, as ZooKeeper's x509 ACLs spell it.
+// FormatDistinguishedName prints the subject of a certificate in the form that ZooKeeper's x509 ACLs use.
 #ifndef LOCKSTEP_RUNTIME_POSIX_DISTINGUISHED_NAME_H_
 #define LOCKSTEP_RUNTIME_POSIX_DISTINGUISHED_NAME_H_
 

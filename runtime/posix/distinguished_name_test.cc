@@ -50,7 +50,8 @@ TEST(DistinguishedNameTest, AValueCannotImitateAnotherName) {
 
 TEST(DistinguishedNameTest, TextIsUtf8) {
   EXPECT_EQ(Formatted({{"L", "Z\xc3\xbcrich"}}), "L=Z\xc3\xbcrich");
-  // OpenJDK 17 misreads a BMPString as UTF-8, which gives different names the same text.
+  // This result differs from OpenJDK 17, which misreads a BMPString as UTF-8 and so prints distinct names as the same
+  // text.
   EXPECT_EQ(Formatted({{"L", std::string("\0Z\0\xfc", 4), V_ASN1_BMPSTRING}}), "L=Z\xc3\xbc");
 }
 

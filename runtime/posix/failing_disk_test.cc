@@ -49,7 +49,7 @@ TEST_P(FailingDiskTest, FailuresAreReported) {
        {std::pair(EIO, absl::StatusCode::kUnknown), std::pair(ENOSPC, absl::StatusCode::kResourceExhausted),
         std::pair(EDQUOT, absl::StatusCode::kResourceExhausted),
         std::pair(EFBIG, absl::StatusCode::kResourceExhausted)}) {
-    // The first size uses direct I/O, the second buffered I/O.
+    // A block-aligned write of 4096 bytes uses direct I/O, and a write of 100 bytes uses buffered I/O.
     for (const size_t bytes : {size_t{4096}, size_t{100}}) {
       std::atomic<bool> fails = true;
       FaultyCalls calls([&fails, failure = error](std::string_view call, const std::string&) {
@@ -92,7 +92,7 @@ TEST_P(FailingDiskTest, ShortWritesAndInterruptionsAreOvercome) {
 
 // During a disk stall, work piles up: one write of 70,000 buffers, and thousands of writes behind it.
 TEST_P(FailingDiskTest, AStallOfAnyLengthIsWaitedFor) {
-  std::atomic<int> refusals = 20;  // Submissions fail first, and then reads of completions.
+  std::atomic<int> refusals = 20;  // The first 10 failures hit submissions, and the rest hit completion polls.
   FaultyCalls calls([&refusals](std::string_view call, const std::string&) -> Fault {
     const bool is_short_of_memory = call == "io_uring_enter" && refusals > 10;
     const bool is_late = call == "io_uring_peek" && refusals > 0;

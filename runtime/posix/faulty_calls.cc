@@ -60,7 +60,7 @@ int FaultyCalls::Close(int fd) {
     const std::lock_guard lock(mutex_);
     paths_.erase(fd);
   }
-  // The descriptor is closed even if the call fails.
+  // Close the descriptor even when injecting a failure, as close(2) does on Linux.
   const int result = SystemCalls::Close(fd);
   if (fails) errno = error;
   return fails ? -1 : result;

@@ -28,7 +28,7 @@ class FaultyCalls : public SystemCalls {
   using Decide = std::function<Fault(std::string_view call, const std::string& path)>;
   explicit FaultyCalls(Decide decide) : decide_(std::move(decide)) {}
 
-  // Decide sees this call as "open", or as "open_direct" with O_DIRECT.
+  // The Decide callback receives this call under the name "open", or "open_direct" if O_DIRECT is set.
   int Open(const char* path, int flags, mode_t mode) override;
   int Stat(const char* path, struct stat* info) override;
   int LStat(const char* path, struct stat* info) override;
@@ -51,8 +51,9 @@ class FaultyCalls : public SystemCalls {
   int FDataSync(int fd) override;
   int FSync(int fd) override;
 
-  // Decide sees these calls as "io_uring_setup", "io_uring_enter" and "io_uring_peek", for which EAGAIN means that
-  // nothing has completed. "io_uring_result" is the result of a request that the kernel has performed.
+  // The Decide callback receives these calls under the names "io_uring_setup", "io_uring_enter" and "io_uring_peek".
+  // For the last, EAGAIN means that nothing has completed. A fault for "io_uring_result" changes the result of a
+  // request that the kernel has already performed.
   int UringInit(unsigned entries, io_uring* ring) override;
   int UringSubmit(io_uring* ring) override;
   int UringPeek(io_uring* ring, io_uring_cqe** completion) override;

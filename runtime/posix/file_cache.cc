@@ -80,7 +80,8 @@ absl::StatusOr<std::unique_ptr<File>> FileCache::Open(const std::string& path, O
   std::unique_ptr<File> cached = std::make_unique<CachedFile>(*this, entry);
   {
     const std::lock_guard lock(mutex_);
-    // During a rename or a removal, it is unknown which file the name will refer to.
+    // While `path` is being renamed or removed, it is unknown which file the name will refer to. The entry then gets no
+    // path, so its file stays open and is never reopened by name.
     if (!changing_.contains(path)) {
       entry->path = path;
       by_name_.emplace(path, entry);

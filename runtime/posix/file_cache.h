@@ -1,8 +1,9 @@
 // FileCache limits how many idle files hold a descriptor.
 //
-// A File that it returns behaves like one of the underlying Files, but the least recently used ones are closed, and are
-// reopened by name on their next use. A file stays open while it has unsynced writes, so that no write error is lost,
-// and once its name has been removed or replaced. All renames and removals must therefore go through this object.
+// The files that it returns behave like those of the underlying Files object. However, the least recently used ones are
+// closed, and are reopened by name on their next use. A file stays open while it has unsynced writes, so that no write
+// error is lost. It also stays open once its name has been removed or replaced, because it could not be reopened. All
+// renames and removals must therefore go through this object.
 //
 // All methods are thread-safe, provided that Open, Rename and Remove of the underlying Files are.
 #ifndef LOCKSTEP_RUNTIME_POSIX_FILE_CACHE_H_
@@ -44,10 +45,11 @@ class FileCache {
   // Opens the entry's file if necessary, and keeps it open until the matching Release.
   absl::StatusOr<File*> Acquire(Entry& entry);
   void Release(Entry& entry);
-  // Acquires all files with this name, and appends them to `held`. EndChange must follow, also after an error.
+  // Prepares to rename or remove `path`: acquires all files with this name, and appends them to `held`. The caller must
+  // then call EndChange, even after an error.
   absl::Status BeginChange(const std::string& path, std::vector<EntryPtr>& held);
-  // If `is_done` is true, the files in `held` now have the name `new_path`. An empty `new_path` means they were
-  // removed.
+  // Ends a rename or removal. If `is_done` is true, it succeeded: the files in `held` now have the name `new_path`, or
+  // were removed if that is empty.
   void EndChange(const std::string& path, const std::vector<EntryPtr>& held, bool is_done, const std::string& new_path);
   void Forget(Entry& entry);
   // The next two methods require `mutex_` to be held.

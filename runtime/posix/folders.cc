@@ -12,7 +12,7 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr mode_t kFolderMode = 0700;
+constexpr mode_t kDirectoryMode = 0700;
 constexpr mode_t kPermissions = 0777;
 
 // Returns true if a directory entry is a file, following links. A dangling link is an error, because it means that data
@@ -54,11 +54,12 @@ absl::Status MakeFolders(SystemCalls& calls, const std::string& path) {
   if (above != path) {
     if (absl::Status status = MakeFolders(calls, above); !status.ok()) return status;
   }
-  if (calls.MkDir(path.c_str(), kFolderMode) != 0 && errno != EEXIST) {
+  if (calls.MkDir(path.c_str(), kDirectoryMode) != 0 && errno != EEXIST) {
     return ErrnoStatus(errno, path, "make the folder");
   }
-  // The umask may have removed the owner's permissions. This call fails on file systems without permissions.
-  calls.ChMod(path.c_str(), kFolderMode);
+  // Restore any permissions of the owner that the umask has removed. Errors are ignored, because chmod fails on file
+  // systems without permissions.
+  calls.ChMod(path.c_str(), kDirectoryMode);
   return SyncFolder(calls, above);
 }
 
@@ -84,7 +85,7 @@ absl::StatusOr<std::vector<std::string>> ListFiles(SystemCalls& calls, const std
 absl::Status KeepPrivate(SystemCalls& calls, const std::string& path) {
   struct stat info {};
   if (calls.Stat(path.c_str(), &info) != 0) return ErrnoStatus(errno, path, "stat");
-  const mode_t wanted = S_ISDIR(info.st_mode) ? kFolderMode : kPrivateFileMode;
+  const mode_t wanted = S_ISDIR(info.st_mode) ? kDirectoryMode : kPrivateFileMode;
   if ((info.st_mode & kPermissions) == wanted) return absl::OkStatus();
   struct stat top {};
   const bool is_top = calls.Stat("/", &top) == 0 && info.st_dev == top.st_dev && info.st_ino == top.st_ino;

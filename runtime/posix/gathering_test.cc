@@ -48,12 +48,12 @@ class GatheringTest : public testing::Test {
   void TearDown() override { close(sockets_[1]); }
 
   // Writes one letter in each of `turns` loop iterations, which take `micros` each, and then stops the loop.
-  void WriteInTurns(int turns, int64_t micros) {
+  void WriteInIterations(int turns, int64_t micros) {
     loop.RunAfter(0, [this, turns, micros] {
       calls.micros += micros;
       connection->Write({SharedBytes("x")});
       if (turns == 1) return loop.Stop();
-      WriteInTurns(turns - 1, micros);
+      WriteInIterations(turns - 1, micros);
     });
   }
   void Say(const std::string& bytes) const {
@@ -74,20 +74,20 @@ class GatheringTest : public testing::Test {
 };
 
 TEST_F(GatheringTest, WritesOfShortIterationsAreBatched) {
-  WriteInTurns(5, 10);
+  WriteInIterations(5, 10);
   loop.Run();
   EXPECT_EQ(Arrived(), "xxxxx");
   EXPECT_EQ(calls.sends, 1);
 }
 
 TEST_F(GatheringTest, ALoopThatStaysBusySendsAllTheSame) {
-  WriteInTurns(20, EventLoop::kGatherMicros / 5);
+  WriteInIterations(20, EventLoop::kGatherMicros / 5);
   loop.Run();
   EXPECT_EQ(calls.sends, 4);
 }
 
 TEST_F(GatheringTest, NothingWaitsForASecondLongTurn) {
-  WriteInTurns(3, 4'000);
+  WriteInIterations(3, 4'000);
   loop.Run();
   EXPECT_EQ(calls.sends, 3);
 }
@@ -137,7 +137,7 @@ TEST_F(GatheringTest, ManyBusyDescriptorsAndTasksMakeNoLongTurnAndNoneIsPassedOv
       if (served.size() == kBusy - 1) loop.Stop();
     });
   }
-  // This descriptor is ready, but has not been served yet.
+  // Stop watching a descriptor that is ready but whose callback has not run yet. The callback must then never run.
   loop.Post([this, &fds] { loop.Unwatch(fds[kBusy / 2]); });
   loop.Run();
   EXPECT_EQ(loop.turns().long_count, 0U);

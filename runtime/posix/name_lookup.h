@@ -1,4 +1,4 @@
-// NameLookup is the seam for host name resolution. SystemNames implements it with the system's resolver.
+// NameLookup is the interface for host name resolution. SystemNames implements it with the system's resolver.
 //
 // SystemNames calls getaddrinfo on a separate thread for each lookup, so that lookups do not block each other. A DNS
 // library such as c-ares would need no threads, but /etc/nsswitch.conf may list sources other than DNS and /etc/hosts,

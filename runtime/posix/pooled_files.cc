@@ -24,7 +24,7 @@ std::string PooledFiles::InBase(const std::string& path) const {
 absl::Status PooledFiles::CreateRoot() {
   if (has_root_) return absl::OkStatus();
   absl::Status status = MakeFolders(loop_.calls(), PlaceOf(""));
-  // Another thread, or a process that crashed, may have created a part of the path without syncing it yet.
+  // Sync every parent directory. Another thread, or a process that crashed, may have created one without syncing it.
   for (std::string parent = directory_; status.ok() && !parent.empty();) {
     const size_t slash = parent.rfind('/');
     parent.resize(slash == std::string::npos ? 0 : slash);
@@ -66,8 +66,8 @@ absl::Status PooledFiles::SyncDirectory(const std::string& directory) {
 
 uint64_t PooledFiles::FreeBytes() {
   struct statvfs disk {};
-  // The root is queried, because this directory may not exist yet. A file system that reports a size of 0 does not
-  // report its free space either.
+  // Query the root, because this directory may not exist yet. A file system that reports a total size of 0 does not
+  // report its free space either, so it is treated as unlimited.
   if (statvfs(cache_.files().PlaceOf("").c_str(), &disk) != 0 || disk.f_blocks == 0) return UINT64_MAX;
   return uint64_t{disk.f_bavail} * disk.f_frsize;
 }

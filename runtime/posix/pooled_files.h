@@ -28,8 +28,8 @@ class PooledFiles final : public Files {
   // `directory` is relative to the root of the cache's Files, which is a PosixFiles. The other arguments outlive this
   // object.
   PooledFiles(EventLoop& loop, WorkerPool& pool, FileCache& cache, std::string directory);
-  // Drops the background work that has not started, and all completions. It does not wait for work that is running: if
-  // that uses this object, wait for its completion or stop the pool first.
+  // Drops the background work that has not started, and all completion callbacks. The destructor does not wait for work
+  // that is running. If such work uses this object, first wait for its completion or stop the pool.
   ~PooledFiles() override;
 
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode) override;

@@ -11,7 +11,7 @@ constexpr int kFamilies[] = {AF_INET6, AF_INET};
 constexpr int64_t kFreshMicros = 1'000'000;
 // A result serves as a fallback for this long if no newer one arrives.
 constexpr int64_t kKeptMicros = 24 * 3'600'000'000;
-// If a cached result exists, a caller waits this long for a newer one.
+// If an old result is cached, a caller waits this long for the new lookup before it gets the cached result.
 constexpr int64_t kNewerMicros = 100'000;
 // A caller waits this long for the other address family's result. [RFC 8305, 3: Resolution Delay]
 constexpr int64_t kOtherFamilyMicros = 50'000;
@@ -70,7 +70,7 @@ void Resolver::NotifyWaiters(const std::string& host) {
   NameLookup::Found found = Order(name);
   if (found->empty()) {
     if (name.answers[0].is_pending || name.answers[1].is_pending) return;
-    // A lookup failure is more informative than the absence of an address in one family.
+    // Both address families have an error. Prefer a lookup failure to NotFound, because it is more informative.
     found = absl::IsNotFound(name.answers[1].error) ? name.answers[0].error : name.answers[1].error;
   }
   for (const Done& done : std::exchange(name.waiting, {})) done(found);

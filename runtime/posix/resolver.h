@@ -1,8 +1,8 @@
 // Resolver caches the addresses of host names, and returns them in the order in which to try them.
 //
-// Addresses change, for containers at every start, so each connection triggers a new lookup unless the result is less
-// than a second old. The cached result is used if the lookup is slow or fails, so members that have connected once can
-// reconnect during a DNS outage. A response that the name does not exist is trusted.
+// Addresses change; a container gets a new one at every start. Each connection therefore triggers a new lookup, unless
+// the result is less than a second old. The cached result is used if the lookup is slow or fails, so members that have
+// connected once can reconnect during a DNS outage. A response that the name does not exist discards the cached result.
 //
 // IPv6 and IPv4 addresses alternate [RFC 8305]. After a connection is made, its address moves to the end of the list
 // until the connection has stayed up for a while, because the name may also resolve to an unrelated server that accepts
@@ -56,8 +56,8 @@ class Resolver {
   struct Name {
     std::array<Answer, 2> answers;  // The IPv6 result comes first, and then the IPv4 result.
     std::vector<Done> waiting;
-    // Ranks the addresses that were connected to but have not had a stable connection yet. A higher value is more
-    // recent.
+    // Holds the addresses that have accepted a connection which has not yet proved stable. A higher value means a more
+    // recent connection, and that the address is tried later.
     std::map<std::string, uint64_t> used;
   };
 

@@ -87,12 +87,13 @@ TEST_F(ResolverTest, NoNameWaitsForAnother) {
 TEST_F(ResolverTest, AFamilyThatIsNeverAnsweredIsNotWaitedFor) {
   Set("a", {{}, std::nullopt}, {{"127.0.0.1"}});
   EXPECT_EQ(Resolve("a", 60'000), "127.0.0.1");
-  // The resolver briefly waits for the preferred family.
+  // The IPv4 result arrives first, but the resolver waits briefly for IPv6, which it prefers.
   Set("b", {{"::1"}, 40'000}, {{"127.0.0.1"}});
   EXPECT_EQ(Resolve("b"), "[::1] 127.0.0.1");
 }
 
-// The first caller has already timed out, as a connection does after two seconds.
+// The first caller times out after two seconds, as a connection attempt does. The late result is cached for the next
+// one.
 TEST_F(ResolverTest, ALateAnswerServesTheNextOne) {
   Set("slow", {{}, 5'000'000}, {{"127.0.0.1"}, 5'000'000});
   EXPECT_EQ(Resolve("slow", 2'000'000), "nothing yet");

@@ -1,4 +1,4 @@
-// SystemCalls is the seam through which the host makes all system calls.
+// SystemCalls is the interface through which the runtime makes all system calls.
 //
 // Each method has the arguments, result and errno of the system call of the same name. This class calls the kernel, and
 // tests override it (faulty_calls.h). Code that has an event loop uses the loop's `calls()`.

@@ -66,13 +66,14 @@ TcpListener::~TcpListener() {
 
 void TcpListener::AcceptAll() {
   const FileReserve reserve = ReserveOf(options_.reserved_files);
-  // Another listener may have used up the descriptors since this one last accepted.
+  // Check for free descriptors first, because another listener may have used them up since this one last accepted.
   if (NextDescriptor(fd_) >= reserve.begin) return Pause(Text(reserve));
   for (int i = 0; i < kAcceptsMax; ++i) {
     const int fd = loop_.calls().Accept4(fd_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (fd >= 0) {
       StartHandshake(fd);
-      // The kernel assigns the lowest free descriptor number.
+      // The kernel assigns the lowest free descriptor number, so the next one would be at least fd + 1. Pause if that
+      // number is in the reserved range.
       if (static_cast<uint64_t>(fd) + 1 >= reserve.begin) return Pause(Text(reserve));
     } else if (errno == EAGAIN) {
       return;

@@ -1,7 +1,7 @@
-// TcpListener accepts connections, and passes each one on after its handshake.
+// TcpListener accepts connections, and passes each one to the caller after its handshake.
 //
-// When file descriptors run low, connections wait in the kernel's backlog until some are closed. Otherwise clients
-// could take the last descriptor and leave none for the log.
+// When file descriptors run low, new connections wait in the kernel's backlog until some are closed. Otherwise clients
+// could take the last descriptor and leave none for the Raft log.
 #ifndef LOCKSTEP_RUNTIME_POSIX_TCP_LISTENER_H_
 #define LOCKSTEP_RUNTIME_POSIX_TCP_LISTENER_H_
 

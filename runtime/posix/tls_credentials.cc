@@ -73,8 +73,9 @@ void SetProtocol(SSL_CTX* context, const TlsPolicy& policy) {
   SSL_CTX_set_mode(context,
                    SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_RELEASE_BUFFERS);
   SSL_CTX_set_verify(context, VerifyMode(policy.verify), OnVerified);
-  // Clients store sessions in tickets that only this context can decrypt. A changed authority or revocation list
-  // creates a new context, which invalidates them. A server that requests certificates must set a session id context.
+  // Clients store their sessions in tickets that only this context can decrypt. When the CA or the revocation list
+  // changes, a new context is created, which invalidates the tickets. OpenSSL requires a session id context on a server
+  // that requests client certificates.
   static constexpr unsigned char kSessionIdContext[] = "lockstep";
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_session_id_context(context, kSessionIdContext, sizeof kSessionIdContext - 1);

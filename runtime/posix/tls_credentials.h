@@ -33,7 +33,8 @@ absl::Status VerifyAnew(SSL_CTX* credentials, SSL* session);
 class TlsFileWatch {
  public:
   explicit TlsFileWatch(const TlsFiles& files) : files_(files) {}
-  // Returns true on the first call, and if the contents have changed since the last call. Reads them only if necessary.
+  // Returns true on the first call, and if the files' contents have changed since the last call. Reads the files only
+  // if their stat data cannot rule out a change.
   bool HasChanged();
 
  private:

@@ -45,7 +45,7 @@ void WorkerPool::Stop() {
   has_work_.notify_all();
   monitor_wakeup_.notify_one();
   if (monitor_.joinable()) monitor_.join();
-  // Only the monitor thread changes `threads_`.
+  // No lock is needed: only the monitor thread changes `threads_`, and it has exited.
   for (Thread& each : threads_) each.thread.join();
 }
 
@@ -128,7 +128,7 @@ void WorkerPool::ReplaceBlockedThreads() {
   for (Thread& each : threads_) {
     if (each.is_busy && ticks_ - each.job_began >= 2 && !std::exchange(each.is_blocked, true)) ++blocked_;
   }
-  // If the system refuses a thread, the next tick tries again.
+  // If the system cannot create a thread, the monitor thread tries again on its next tick.
   while (!ready_.empty() && idle_ == 0 && running_ - blocked_ < options_.threads &&
          running_ < options_.threads + options_.spare_threads_max && AddThread()) {
   }

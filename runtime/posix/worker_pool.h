@@ -27,7 +27,8 @@ struct WorkerPoolOptions {
   size_t threads = 4;
   // At most this many spare threads replace blocked ones. If more jobs than that hang at once, other queues wait.
   size_t spare_threads_max = 64;
-  // A job counts as blocked once it has run for between one and two times this long.
+  // A job that has run for this long counts as blocked. The check is periodic, so detection can take up to twice as
+  // long.
   int64_t blocked_micros = 25'000;
 };
 

@@ -45,7 +45,7 @@ struct Recorder::Batch {
   int64_t begun_micros = 0;
 };
 
-// WriteQueue passes batches from the host's thread to the background thread.
+// WriteQueue passes batches from the node's event loop thread to the background thread.
 struct Recorder::WriteQueue {
   WriteQueue(Files& files, const RecorderOptions& options) : ring(files, options.directory, options.bytes_max) {}
 

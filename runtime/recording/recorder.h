@@ -1,4 +1,4 @@
-// Recorder records the inputs of a running node's core, so that its steps can be replayed.
+// Recorder records the inputs of a running node's Raft core, so that its steps can be replayed.
 //
 //     driver --- OnStep ---> batch of inputs --- in the background ---> ring of files
 //
@@ -46,7 +46,7 @@ class Recorder final : public DriverObserver {
   void OnStep(const Input& input, const State& state, const EffectSink& effects) override;
   void OnStorage(const absl::Status& status) override;
   void OnStopped(const absl::Status& why) override;
-  // Records an event that is not an input of the core.
+  // Records an event that is not an input of the Raft core, such as a disk failure.
   void Note(traces::proto::NoteKind kind, NodeId peer, const std::string& words);
   // Records a response to a client. The times in `told` must come from the recorder's clock.
   void Keep(const traces::proto::Told& told);

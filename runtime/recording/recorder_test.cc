@@ -63,7 +63,8 @@ class RecorderTest : public ::testing::Test {
     }
   }
 
-  // Summarizes the records: "h" for a header, "s" for a state, "n" and its kind for a note, or the number of inputs.
+  // Summarizes each record as a string: "h" for a header, "s" for a state, "n" and the kind for an event
+  // (Recorder::Note), or the count for a record of inputs.
   std::vector<std::string> Read() {
     const std::string folder =
         ::testing::TempDir() + "/" + ::testing::UnitTest::GetInstance()->current_test_info()->name() + "/recording";

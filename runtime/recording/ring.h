@@ -1,7 +1,7 @@
 // Ring keeps the most recently written data in a set of files of bounded total size.
 //
-// It runs in the background (Files::RunInBackground), and must not touch the state of the host's thread. After a write
-// error the current file is abandoned, and later data goes to the next one.
+// It runs in the background (Files::RunInBackground), and must not touch data that belongs to the event loop's thread.
+// After a write error the current file is abandoned, and later data goes to the next one.
 #ifndef LOCKSTEP_RUNTIME_RECORDING_RING_H_
 #define LOCKSTEP_RUNTIME_RECORDING_RING_H_
 

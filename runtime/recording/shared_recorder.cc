@@ -74,7 +74,8 @@ void SharedRecorder::Track::OnStep(const Input& input, const State& state, const
   ++steps_;
   if (!recorder_.status_.ok()) return;
   recorder_.AddStep(group_, steps_, input, traces::StepCheck(state, effects));
-  // Idle groups step in unison. Adding the group's id spreads their digests over time.
+  // Idle groups all have the same step count. Adding the group's id keeps them from computing their digests all at
+  // once.
   if ((steps_ + group_) % kStepsPerDigest == 0) {
     const Fingerprint digest = traces::StateDigest(state);
     char* const bytes = recorder_.AddEntry(SharedEntryKind::kDigest, group_, steps_, 3 * sizeof(uint64_t));
@@ -103,7 +104,7 @@ void SharedRecorder::Track::AddState(const State& state) {
   proto::Record whole;
   traces::ToProto(state, whole.mutable_state());
   const size_t bytes = whole.ByteSizeLong();
-  // No reader would accept such a large record. The next file tries again.
+  // Skip a state that exceeds the record size that readers accept. Recording it is retried when the next file begins.
   if (bytes > traces::kRecordBytesMax) return;
   proto::Record header;
   header.mutable_header()->set_build(kCoreBuild);
@@ -159,7 +160,8 @@ void SharedRecorder::AddStep(uint64_t group, uint64_t step, const Input& input, 
   if (std::holds_alternative<input::HeartbeatTimeout>(input.event)) {
     return AddShortStep(SharedEntryKind::kHeartbeatTimeout, group, step, check, {now, error});
   }
-  // The structured bindings stop compiling if a message gains a field that the compact encodings below lack.
+  // The compact encodings below must cover every field of a message. If a message gains a field, its structured binding
+  // stops compiling.
   if (const auto* const receive = std::get_if<input::Receive>(&input.event)) {
     const auto& [from, to, term, body] = receive->message;
     if (const auto* const heartbeat = std::get_if<Heartbeat>(&body)) {
@@ -174,7 +176,7 @@ void SharedRecorder::AddStep(uint64_t group, uint64_t step, const Input& input, 
                           {now, error, from.number, from.incarnation, to.number, to.incarnation, term, round});
     }
   }
-  // Nearly all inputs fit into this block, and so allocate nothing.
+  // The protobuf arena starts with this block on the stack. Nearly all inputs fit into it, and need no heap allocation.
   alignas(uint64_t) std::array<char, 8192> block;
   google::protobuf::ArenaOptions arena_options;
   arena_options.initial_block = block.data();
@@ -232,8 +234,8 @@ void SharedRecorder::Write() {
         if (!status.ok()) Suspend(status);
       }));
   batch_.reserve(bytes + bytes / 8);
-  // Each file repeats the replicas' full states, so it may grow to at least twice their size. Otherwise the states
-  // alone could fill a file, and every step would begin a new one.
+  // Each file repeats the replicas' full states, so a file is not rotated before it is twice as large as those states.
+  // Otherwise the states alone could fill a file, and every step would begin a new one.
   file_bytes_ += bytes;
   if (file_bytes_ >= std::max(options_.bytes_max / Ring::kFilesMin, 2 * file_state_bytes_)) BeginFile();
 }

@@ -53,7 +53,7 @@ class BackgroundCall final {
   std::jthread thread_;
 };
 
-// BackgroundWork listens to one database, and holds the calls that run on it.
+// BackgroundWork receives the events of one RocksDB database, and owns the BackgroundCalls that run on that database.
 struct BackgroundWork final : rocksdb::EventListener {
   explicit BackgroundWork(std::shared_ptr<DeferringFileSystem> files) : disk(std::move(files)) {}
 
@@ -72,7 +72,7 @@ struct BackgroundWork final : rocksdb::EventListener {
     compaction_lacks_space = IsDiskFull(job.status);
     is_level0_changed = true;
   }
-  // A compaction that has run out of space has changed nothing. With its error cleared, RocksDB retries it.
+  // A compaction that has run out of space has changed nothing. Clearing its error makes RocksDB retry the compaction.
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
     if (reason == rocksdb::BackgroundErrorReason::kCompaction && IsDiskFull(*error)) {
       *error = rocksdb::Status::OK();

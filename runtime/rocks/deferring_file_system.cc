@@ -45,7 +45,8 @@ class DeferringFileSystem::Directory final : public rocksdb::FSDirectory {
   IOStatus FsyncWithDirOptions(const IOOptions&, IODebugContext*, const rocksdb::DirFsyncOptions& how) override {
     return files_.Submit([base = base_, how] { return base->FsyncWithDirOptions({}, nullptr, how); });
   }
-  // The descriptor is closed when the last queued operation has let go of it.
+  // Close does nothing, because queued operations may still need the descriptor. It is closed when the last one
+  // releases it.
   IOStatus Close(const IOOptions&, IODebugContext*) override { return IOStatus::OK(); }
 
  private:
@@ -53,8 +54,8 @@ class DeferringFileSystem::Directory final : public rocksdb::FSDirectory {
   const std::shared_ptr<FSDirectory> base_;
 };
 
-// MetadataFile writes a small file such as the MANIFEST. Each sync writes the bytes since the previous sync at their
-// offset, so a refused sync can be repeated as a whole.
+// MetadataFile writes a small file such as the MANIFEST. Each sync writes the bytes appended since the previous sync at
+// an explicit offset, so a sync that fails on a full disk can be repeated as a whole.
 class DeferringFileSystem::MetadataFile final : public rocksdb::FSWritableFile {
  public:
   explicit MetadataFile(DeferringFileSystem& files) : files_(files) {}
@@ -95,7 +96,8 @@ class DeferringFileSystem::MetadataFile final : public rocksdb::FSWritableFile {
   std::string unsynced_;
 };
 
-// A refused append may have written some of its bytes, so the rest of the table is written at explicit offsets.
+// FlushedTable writes the table file of a memtable flush, and waits for space if the disk is full. An append that fails
+// on a full disk may have written some of its bytes, so from then on the file is written at explicit offsets.
 class DeferringFileSystem::FlushedTable final : public rocksdb::FSWritableFile {
  public:
   FlushedTable(DeferringFileSystem& files, std::string path, std::unique_ptr<FSWritableFile> base)
@@ -137,12 +139,13 @@ class DeferringFileSystem::FlushedTable final : public rocksdb::FSWritableFile {
   uint64_t size_ = 0;
 };
 
-// No MANIFEST ever lists a table whose write has failed, so its deletion may overtake the queue. It has to: the queue
-// may be waiting for the space that this table takes.
+// OtherTable writes a table file for a compaction or an ingestion, and records it if a write fails. A failed table is
+// deleted at once, ahead of the queued operations, because they may be waiting for the space that it takes. That is
+// safe, because no MANIFEST ever lists such a table.
 //
 // A compaction that drops all of its rows writes an empty table and deletes it again. If that write fails, an assertion
-// in RocksDB 7.8 aborts the process. So a table that may be empty reports its error only when it is opened, which a
-// compaction does with every table that it keeps, before it commits.
+// in RocksDB 7.8 aborts the process. So a table that may be empty reports its write error only when it is opened. A
+// compaction opens every table that it keeps before it commits, so no error is missed.
 class DeferringFileSystem::OtherTable final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
   OtherTable(DeferringFileSystem& files, std::string path, std::unique_ptr<FSWritableFile> base)
@@ -286,7 +289,8 @@ IOStatus DeferringFileSystem::NewWritableFile(const std::string& path, const roc
     const std::lock_guard lock(tables_mutex_);
     is_flush = expected_flushes_.erase(path) != 0;
   }
-  // RocksDB's own threads can wait for the queue. The thread that restores a state has to report the full disk.
+  // RocksDB's own threads, which write the .sst files, can wait until the queued operations are done. The thread that
+  // restores a state must not wait: it retries them once, and reports a full disk.
   if (IOStatus status = name.ends_with(".sst") ? AwaitQueue() : Retry(); !status.ok()) return status;
   std::unique_ptr<rocksdb::FSWritableFile> base;
   const auto create = [&] { return target()->NewWritableFile(path, options, &base, debug); };

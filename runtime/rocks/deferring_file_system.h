@@ -1,9 +1,9 @@
 // DeferringFileSystem sits between RocksDB and the disk, and postpones the writes that cannot or must not happen yet.
 //
-// It has two uses. RocksDB changes its directory while it opens it: it starts a new MANIFEST and deletes every table
-// that the old one does not list. Holding these changes until the caller has accepted the state makes a failed start
-// harmless. And RocksDB cannot open on a full disk, and refuses all writes, even to memory, after a flush has failed.
-// Hiding ENOSPC from it keeps the database readable.
+// It has two uses. First, RocksDB changes its directory while it opens it: it starts a new MANIFEST and deletes every
+// table that the old one does not list. Holding these changes until the caller has accepted the stored state makes a
+// failed start harmless. Second, RocksDB cannot open on a full disk, and after a flush has failed it refuses all
+// writes, even to memory. Hiding ENOSPC from RocksDB keeps the database readable.
 //
 //     operation                               while held     on a full disk
 //     MANIFEST, CURRENT, renames, deletions   is queued      is queued
@@ -38,7 +38,7 @@ bool IsDiskFull(const rocksdb::Status& status);
 
 class DeferringFileSystem final : public rocksdb::FileSystemWrapper {
  public:
-  // A new file system passes every operation through, which the creation of a database requires.
+  // Until Hold is called, every operation goes straight to the disk. RocksDB needs that to create a database.
   explicit DeferringFileSystem(std::shared_ptr<StorageEnvironment> environment)
       : FileSystemWrapper(environment->env().GetFileSystem()), environment_(std::move(environment)) {}
 
@@ -56,7 +56,8 @@ class DeferringFileSystem final : public rocksdb::FileSystemWrapper {
   bool is_full() const { return is_queue_stuck_ || waiting_flushes_ > 0; }
   // Returns how often the disk has refused a change that was then postponed. Each refusal calls NotifyAll.
   uint64_t refusals() const { return refusals_; }
-  // Announces that a flush is about to create `path`.
+  // Marks `path` as a table that a memtable flush is about to create, so that its writes wait for space instead of
+  // failing.
   void ExpectFlush(const std::string& path);
 
   const char* Name() const override { return "lockstep.DeferringFileSystem"; }

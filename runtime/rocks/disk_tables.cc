@@ -24,7 +24,7 @@ constexpr uint64_t kUnwrittenPart = 4;
 // The memory budget is divided by this number to limit the rows that a restore sorts at a time.
 constexpr uint64_t kLoadedPart = 8;
 
-// These keys mark the metadata rows, which belong to no table: the log position and the notes.
+// These key tags mark the rows that belong to no table: the log position, and the driver's metadata rows (Note).
 constexpr char kPositionRow = 'P';
 constexpr char kNoteRow = 'N';
 
@@ -74,7 +74,7 @@ struct DiskTables::State {
   State(std::shared_ptr<StateFiles> in, StateNumber its_number)
       : files(std::move(in)), number(its_number), prefix(StatePrefix(number)) {}
   ~State() {
-    if (is_gone) files->RemoveStates(number, number + 1);
+    if (is_discarded) files->RemoveStates(number, number + 1);
   }
   State(const State&) = delete;
   State& operator=(const State&) = delete;
@@ -82,8 +82,8 @@ struct DiskTables::State {
   const std::shared_ptr<StateFiles> files;
   const StateNumber number;
   const std::string prefix;
-  bool serves = false;   // If true, the next start opens this state.
-  bool is_gone = false;  // If true, this state was replaced or never completed.
+  bool serves = false;        // If true, the next start opens this state.
+  bool is_discarded = false;  // If true, this state was replaced or never completed.
 };
 
 struct DiskTables::Changes {
@@ -118,7 +118,7 @@ struct DiskRows::Walk {
     rocksdb::ReadOptions options;
     options.iterate_upper_bound = &bound;
     options.total_order_seek = true;
-    // Range deletions only cover states that are no longer read.
+    // Skipping range deletions is safe, because they only cover removed states, which are never read.
     options.ignore_range_deletions = true;
     if (snapshot != nullptr) {
       options.snapshot = snapshot->snapshot();
@@ -175,7 +175,8 @@ DiskRows DiskTables::WalkOver(size_t table, std::string_view prefix, bool is_fro
   walk->family = files_->family(table + 1);
   const std::string place = KeyOf(table, prefix);
   const std::string begin = place.substr(1);
-  // The state number is never the maximum, so the prefix can always be incremented.
+  // Compute the scan's upper bound by incrementing the prefix. The prefix starts with the state number, which is never
+  // the maximum, so it cannot consist only of 0xff bytes.
   walk->end = begin;
   while (walk->end.back() == '\xff') walk->end.pop_back();
   ++walk->end.back();
@@ -366,7 +367,7 @@ absl::Status DiskTables::RestoreFiles(LogPosition last, const Checkpoint& files,
   const auto found = Open(notes);
   if (!found.ok()) return found.status();
   if (*found != last) {
-    return absl::DataLossError("the tables are of the state after " + ToString(*found) + ", and not " + ToString(last));
+    return absl::DataLossError("the tables are at log position " + ToString(*found) + ", expected " + ToString(last));
   }
   options_.replaced();
   return absl::OkStatus();
@@ -390,9 +391,9 @@ absl::Status DiskTables::Restore(LogPosition last, std::span<const Note> notes, 
   if (status.ok() && options_.lasts) status = files_->Sync();
   changes_->batch.Clear();
   if (status.ok()) {
-    for (const std::shared_ptr<State>& old : std::exchange(superseded, {})) old->is_gone = true;
+    for (const std::shared_ptr<State>& old : std::exchange(superseded, {})) old->is_discarded = true;
   } else if (!state_->serves) {
-    state_->is_gone = true;
+    state_->is_discarded = true;
     state_ = std::move(superseded.back());
     superseded.pop_back();
   }

@@ -7,8 +7,9 @@
 //     DurableMachine* durable() override { return &tables; }        // DiskTables implements the whole interface
 //
 // Changes are visible immediately. When the driver commits, they are written atomically with the log position and the
-// notes. The state machine defines the snapshot format: it produces a snapshot from FrozenRows, and reads one in
-// `load`. If some members keep their state in memory, both kinds of machine must produce the same bytes.
+// driver's metadata rows (notes). The state machine defines the snapshot format: it produces a snapshot from
+// FrozenRows, and reads one in `load`. If some members keep their state in memory, both kinds of machine must produce
+// the same bytes.
 #ifndef LOCKSTEP_RUNTIME_ROCKS_DISK_TABLES_H_
 #define LOCKSTEP_RUNTIME_ROCKS_DISK_TABLES_H_
 
@@ -102,8 +103,8 @@ class DiskTables final : public DurableMachine {
   void Delete(size_t table, std::string_view key) { Change(table, key, std::nullopt); }
   // Returns an iterator over the current rows whose keys begin with `prefix`.
   DiskRows Rows(size_t table, std::string_view prefix = {}) const { return WalkOver(table, prefix, false); }
-  // Works like Rows, but suits long scans on any thread. The iterator does not pin memory or files longer than
-  // necessary.
+  // Works like Rows, but suits long scans on any thread. It renews its RocksDB iterator periodically, so that the scan
+  // does not pin memtables and files for its whole duration.
   DiskRows FrozenRows(size_t table, std::string_view prefix = {}) const { return WalkOver(table, prefix, true); }
 
   // Implements StateMachine::Restore, which is called only if the tables are not persistent.

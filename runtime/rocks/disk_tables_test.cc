@@ -19,7 +19,7 @@ class DiskTablesTest : public testing::Test {
  protected:
   void SetUp() override { Begin(/*is_killed=*/false); }
 
-  // Reopens the tables as a new process would. If `is_killed` is true, the new instance ends as in a crash.
+  // Reopens the tables as a new process would. If `is_killed` is true, closing the new instance will simulate a crash.
   void Begin(bool is_killed) {
     tables_.reset();
     auto made = DiskTables::Make({.folder = "/tables",
@@ -169,7 +169,7 @@ TEST(DiskTablesOptionsTest, OptionsThatMakeNoSenseAreRefused) {
   EXPECT_FALSE(DiskTables::Make({.folder = "/t", .tables = {{"a"}}}).ok());
 }
 
-// One node's checkpoint atomically and durably replaces another node's rows, position and notes.
+// One node's checkpoint atomically and durably replaces another node's rows, log position and metadata rows (notes).
 TEST_F(DiskTablesTest, CheckpointReplacesTheLocalState) {
   tables_->Put(kNames, "a", "1");
   ASSERT_TRUE(tables_->Commit({5, 2}, std::vector<Note>{{"x", "1"}}).ok());

@@ -13,7 +13,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// Opens a database that insists on its OPTIONS file, as every database does in recent versions of RocksDB.
+// Opens a database that fails to open if it cannot write its OPTIONS file, as every database does in recent RocksDB.
 template <typename Options = rocksdb::Options>
 rocksdb::Status OpenInsistingOnOptionsFile(rocksdb::Env& disk, OptionsFile mode) {
   const std::unique_ptr<rocksdb::Env> env = rocksdb::NewCompositeEnv(MakeOptionsFileSystem(disk.GetFileSystem(), mode));

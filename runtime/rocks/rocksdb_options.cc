@@ -74,8 +74,8 @@ std::vector<rocksdb::ColumnFamilyDescriptor> MakeColumnFamilies(const StateFiles
   rocksdb::ColumnFamilyOptions plain;
   plain.write_buffer_size =
       in_memory ? StateFiles::kFileBytes : std::min(thresholds.memtable_bytes, state.unwritten_bytes / 2);
-  // RocksDB's write stalls are disabled, because a reader that has to write would block on a full disk.
-  // StateFiles::Write applies these limits instead.
+  // RocksDB's write stalls are disabled. Some reads first have to write a pending batch, and a stall would block them
+  // on a full disk. StateFiles::Write applies backpressure instead.
   plain.max_write_buffer_number = kNoLimit;
   plain.level0_stop_writes_trigger = kNoLimit;
   plain.hard_pending_compaction_bytes_limit = 0;
@@ -91,7 +91,8 @@ std::vector<rocksdb::ColumnFamilyDescriptor> MakeColumnFamilies(const StateFiles
     rocksdb::ColumnFamilyOptions& mine = descriptors.emplace_back(family.name, plain).options;
     if (family.is_in_order) {
       rocksdb::BlockBasedTableOptions ordered = table;
-      // Adjacent rows are unrelated, so each block is read for the sake of one row.
+      // Use smaller blocks. Adjacent rows in this column family are unrelated, so a lookup needs only one row of each
+      // block.
       ordered.block_size = thresholds.block_bytes / 2;
       mine.table_factory.reset(rocksdb::NewBlockBasedTableFactory(ordered));
       mine.compression = rocksdb::kZSTD;

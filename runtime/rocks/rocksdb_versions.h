@@ -25,7 +25,8 @@ rocksdb::Status InsertOwned(Cache& cache, const rocksdb::Slice& key, Value* valu
   }
 }
 
-// Calls `open` with the last argument of DB::Open or DB::OpenForReadOnly, and puts the database into `db`.
+// Opens a database into `db` by calling `open`. `open` receives the output argument for DB::Open or
+// DB::OpenForReadOnly, whose type depends on the RocksDB version.
 template <typename Db, typename Open>
 rocksdb::Status OpenOwned(std::unique_ptr<Db>& db, const Open& open) {
   if constexpr (requires(const rocksdb::Options& options) { Db::Open(options, "", &db); }) {

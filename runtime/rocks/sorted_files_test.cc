@@ -117,7 +117,8 @@ TEST_F(SortedFilesTest, ARowOutOfItsOrderIsAnErrorAndLeavesNoFile) {
   EXPECT_FALSE(HasUnfinished());
 }
 
-// Each read of an ingestion fails in turn. The tables have one block, a few, and several index partitions.
+// Fails each read of an ingestion, one per run. The three table sizes give one block, a few blocks, and several index
+// partitions.
 TEST_F(SortedFilesTest, AFaultyReadFailsTheIngestionOrLosesNoRow) {
   for (const ReadFault fault : {ReadFault::kError, ReadFault::kFlippedBit, ReadFault::kShortRead}) {
     for (const int count : {1, 10, 300}) {
@@ -143,7 +144,8 @@ TEST_F(SortedFilesTest, AFaultyReadFailsTheIngestionOrLosesNoRow) {
   }
 }
 
-// Ingested rows are durable immediately, while the rest of their state is lost.
+// Ingested rows are durable immediately, so they survive a crash that loses the rest of the state that was being
+// loaded.
 TEST_F(SortedFilesTest, RowsOfAnInterruptedLoadDoNotLeakIntoAnotherState) {
   const StateNumber state = files_->MakeState();
   {

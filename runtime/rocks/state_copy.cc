@@ -29,7 +29,7 @@ StateCopy::StateCopy(std::shared_ptr<StorageEnvironment> environment, bool is_li
       folder_(std::move(folder)),
       form_(std::move(form)) {}
 
-StateCopy::~StateCopy() { RemoveFolder(*env_, folder_).PermitUncheckedError(); }
+StateCopy::~StateCopy() { RemoveDirectory(*env_, folder_).PermitUncheckedError(); }
 
 rocksdb::Status StateCopy::Take(rocksdb::DB& db) {
   rocksdb::Status status = env_->CreateDirIfMissing(folder_);

@@ -22,7 +22,8 @@ namespace lockstep::runtime {
 
 class StateCopy final : public Checkpoint {
  public:
-  // Creates the copy in `folder`, which the destructor removes. If `is_linkable` is false, only Read gives access.
+  // Creates the copy in `folder`, which the destructor removes. If `is_linkable` is false, PlaceOf returns no file
+  // paths, and the files can be accessed only through Read.
   StateCopy(std::shared_ptr<StorageEnvironment> environment, bool is_linkable, std::string folder, std::string form);
   ~StateCopy() override;
   StateCopy(const StateCopy&) = delete;

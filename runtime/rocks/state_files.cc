@@ -25,7 +25,7 @@ namespace lockstep::runtime {
 namespace {
 
 // These rows belong to no state. They hold the number of the active state, and the last state number assigned.
-constexpr std::string_view kServes = "serves";
+constexpr std::string_view kActiveStateRow = "serves";
 constexpr std::string_view kLast = "last";
 // A parallel read uses one helper thread per this many keys.
 constexpr size_t kKeysPerReader = 8;
@@ -71,7 +71,7 @@ absl::StatusOr<std::unique_ptr<StateFiles>> StateFiles::Open(const StateFilesOpt
   files->is_new_ = !found.exists;
   files->has_leftovers_ = true;
   if (status.ok() && !found.exists)
-    status = StatusIn(options.folder, MakeParentFolders(environment.env(), options.folder));
+    status = StatusIn(options.folder, MakeParentDirectories(environment.env(), options.folder));
   if (status.ok()) status = files->OpenFiles(found.exists);
   if (status.ok()) status = files->OpenStates();
   if (status.ok()) return files;
@@ -93,7 +93,7 @@ StateFiles::StateFiles(const StateFilesOptions& options, const std::vector<State
     : options_(options),
       named_(families),
       folder_number_(folder_number),
-      folder_(StateFolder(options.folder, folder_number)),
+      folder_(StateDirectory(options.folder, folder_number)),
       disk_(std::make_shared<DeferringFileSystem>(options.environment)),
       disk_env_(options.environment->MakeEnv(
           MakeOptionsFileSystem(MakeVerifyingFileSystem(disk_, *options.environment),
@@ -116,7 +116,7 @@ StateFiles::~StateFiles() {
   }
   db_.reset();
   if (!is_replaced_) return;
-  (folder_number_ == 0 ? RemoveFiles(env(), folder_) : RemoveFolder(env(), folder_)).PermitUncheckedError();
+  (folder_number_ == 0 ? RemoveFiles(env(), folder_) : RemoveDirectory(env(), folder_)).PermitUncheckedError();
 }
 
 absl::Status StateFiles::OpenFiles(bool exists) {
@@ -154,7 +154,7 @@ absl::Status StateFiles::OpenStates() {
     if (status.ok()) number = static_cast<StateNumber>(std::strtoul(row.c_str(), nullptr, 10));
     return ToStatus(status.IsNotFound() ? rocksdb::Status::OK() : status);
   };
-  absl::Status status = read(kServes, kept_state_);
+  absl::Status status = read(kActiveStateRow, kept_state_);
   if (status.ok()) status = read(kLast, last_state_);
   if (!status.ok()) return status;
   if (kept_state_ > 1) RemoveStates(1, kept_state_);
@@ -211,12 +211,12 @@ std::unique_ptr<rocksdb::Iterator> StateFiles::Iterate(rocksdb::ColumnFamilyHand
   options.total_order_seek = !is_point;
   options.prefix_same_as_start = is_point;
   options.fill_cache = snapshot == nullptr;
-  // Range deletions only cover states that are no longer read.
+  // Skipping range deletions is safe, because they only cover removed states, which are never read.
   options.ignore_range_deletions = true;
   return std::unique_ptr<rocksdb::Iterator>(db_->NewIterator(options, family));
 }
 
-// A disk serves several parallel reads in about the time of one.
+// Reads in parallel, because a disk serves several reads in about the time of one.
 void StateFiles::SideBySide(size_t count, absl::FunctionRef<void(Next next)> read) const {
   std::atomic<size_t> taken = 0;
   const auto next = [&](size_t& at) { return (at = taken++) < count; };
@@ -240,7 +240,7 @@ void StateFiles::Read(rocksdb::ColumnFamilyHandle* family, const std::vector<std
 }
 
 void StateFiles::SetServing(StateNumber state, rocksdb::WriteBatch& batch) const {
-  Check(batch.Put(families_[0], RowOfNoState(kServes), std::to_string(state)));
+  Check(batch.Put(families_[0], RowOfNoState(kActiveStateRow), std::to_string(state)));
 }
 
 void StateFiles::RemoveStates(StateNumber first, StateNumber last) {
@@ -264,7 +264,8 @@ std::string StateFiles::MakePath() {
 }
 
 absl::Status StateFiles::Ingest(size_t family, const std::vector<std::string>& paths) {
-  // Ingested rows are durable immediately, so their state's number must not be reused after a crash.
+  // Ingested rows are durable immediately, so their state's number must not be reused after a crash. Flush the row that
+  // records the last state number first.
   is_changed_ = true;
   if (!is_last_state_kept_) {
     if (absl::Status status = Flush(); !status.ok()) return status;
@@ -274,7 +275,8 @@ absl::Status StateFiles::Ingest(size_t family, const std::vector<std::string>& p
   options.move_files = true;
   options.snapshot_consistency = false;  // This state has no readers yet.
   options.write_global_seqno = false;
-  // RocksDB's own flush would block all writes for as long as the disk is full.
+  // Do not let the ingestion flush the memtable itself: that flush would block all writes for as long as the disk is
+  // full.
   options.allow_blocking_flush = false;
   const rocksdb::Status status = db_->IngestExternalFile(families_[family], paths, options);
   if (!status.IsInvalidArgument()) return ToStatus(status);
@@ -287,7 +289,7 @@ std::string StateFiles::FormOf(const std::string& rows) { return rows + ", Rocks
 absl::StatusOr<std::shared_ptr<const Checkpoint>> StateFiles::Copy(const std::string& form, const std::string& name,
                                                                    std::string& value) {
   if (absl::Status flushed = CheckFlushed(Flush()); !flushed.ok()) return flushed;
-  const std::string folder = CopyFolder(folder_, ++last_copy_);
+  const std::string folder = CheckpointDirectory(folder_, ++last_copy_);
   const auto copy = std::make_shared<StateCopy>(options_.environment, options_.memory == nullptr, folder, form);
   rocksdb::Status status = copy->Take(*db_);
   if (!status.ok()) return ToStatus(status);
@@ -296,7 +298,7 @@ absl::StatusOr<std::shared_ptr<const Checkpoint>> StateFiles::Copy(const std::st
   status = OpenOwned(db, [&](auto* opened) { return rocksdb::DB::OpenForReadOnly(options, folder, opened); });
   if (!status.ok()) return ToStatus(status);
   std::string serving;
-  status = db->Get({}, RowOfNoState(kServes), &serving);
+  status = db->Get({}, RowOfNoState(kActiveStateRow), &serving);
   const auto state = static_cast<StateNumber>(std::strtoul(serving.c_str(), nullptr, 10));
   if (status.ok()) status = db->Get({}, StatePrefix(state).append(name), &value);
   if (!status.ok()) return ToStatus(status);
@@ -306,7 +308,7 @@ absl::StatusOr<std::shared_ptr<const Checkpoint>> StateFiles::Copy(const std::st
 absl::StatusOr<std::unique_ptr<StateFiles>> StateFiles::Replace(const Checkpoint& files) {
   Accept();
   std::unique_ptr<StateFiles> next(new StateFiles(options_, named_, folder_number_ + 1));
-  if (const rocksdb::Status made = MakeStateFolder(env(), next->folder_, files); !made.ok()) return ToStatus(made);
+  if (const rocksdb::Status made = MakeStateDirectory(env(), next->folder_, files); !made.ok()) return ToStatus(made);
   // The next start opens the new database in any case. Free the old database's cache to make room for the new one.
   is_replaced_ = true;
   blocks_->SetCapacity(0);

@@ -51,7 +51,7 @@ std::string StatePrefix(StateNumber state);
 // Returns an in-memory file system for StateFilesOptions::memory.
 std::shared_ptr<rocksdb::Env> MakeFilesInMemory();
 
-// These sizes affect speed and memory use, never an answer. Tests and the simulator make them small.
+// These sizes affect speed and memory use, but never a result. Tests and the simulator make them small.
 struct StorageThresholds {
   // The next two fields set the target sizes of table files and of their blocks.
   uint64_t table_file_bytes = 64 << 20;
@@ -108,8 +108,8 @@ struct StateFigures {
 
 class StateFiles final {
  public:
-  // Opens the database, or creates one if the folder has none. An existing folder is not changed until the caller
-  // accepts its state by writing, syncing, copying or replacing it. Errors: DataLoss; those of the disk.
+  // Opens the database, or creates one if the directory has none. An existing directory is not changed until the caller
+  // accepts the stored state by writing, syncing, copying or replacing it. Errors: DataLoss; I/O errors.
   static absl::StatusOr<std::unique_ptr<StateFiles>> Open(const StateFilesOptions& options,
                                                           const std::vector<StateFamily>& families);
   // Removes the files in a directory. Does nothing if there are none.
@@ -128,8 +128,9 @@ class StateFiles final {
   void Check(const rocksdb::Status& status) const;
   // Converts `status` for a caller that can handle errors. A full disk becomes ResourceExhausted.
   absl::Status ToStatus(const rocksdb::Status& status) const;
-  // Writes `batch` and clears it. Errors: ResourceExhausted if the disk is full, or so far behind that the write would
-  // stall. Without `may_refuse` it waits for a slow disk, and keeps the batch in memory if the disk is full.
+  // Writes `batch` and clears it. Errors: ResourceExhausted if the disk is full, or if flushes or compactions lag so
+  // much that the write would stall. If `may_refuse` is false, the call instead waits for a slow disk, and keeps the
+  // batch in memory if the disk is full.
   absl::Status Write(rocksdb::WriteBatch& batch, bool may_refuse);
   // While `is_recovering` is true, writes are treated as repairs that the next start would repeat. They do not count as
   // accepting the state (see Open).
@@ -137,25 +138,27 @@ class StateFiles final {
   // Makes all earlier writes durable. Thread-safe. Returns ResourceExhausted if the disk is full. Any other error ends
   // the process.
   absl::Status Sync();
-  // Starts a flush in the background, so that less has to be reapplied after a crash.
+  // Starts a memtable flush in the background, so that less of the Raft log has to be reapplied after a crash.
   void BeginSync();
-  // Returns ResourceExhausted while writes wait in memory because the disk is full. Write refuses only later, when
-  // their memory budget is used up.
+  // Returns ResourceExhausted while writes wait in memory because the disk is full. Write itself starts to fail only
+  // later, when those writes have used up their memory budget.
   absl::Status space() const;
   // Retries the writes that the full disk has refused.
   void RetryWrites();
-  // Returns a function that starts a full compaction in the background, and returns its result once there is one. The
-  // function must not outlive this object, and all such functions must be called from one thread.
+  // Defragment returns a Poll function, which starts a full compaction in the background. It returns nullopt until the
+  // compaction ends, and then the result. It must not outlive this object, and all Polls must be called from one
+  // thread.
   using Poll = std::function<std::optional<absl::Status>()>;
   Poll Defragment();
-  // Returns an iterator. Set `is_point` to read within one filtered key prefix. Pass a `snapshot` for a single full
-  // scan as of that snapshot. Without `may_wait`, the iterator reports an error instead of reading from disk. Its
-  // status is Incomplete if one step skips `skipped_max` deleted rows; 0 means no limit.
+  // Returns an iterator. Set `is_point` if it only reads within one key prefix (StateFamily::filtered_part). Pass a
+  // `snapshot` for a single full scan as of that snapshot. If `may_wait` is false, the iterator reports an error
+  // instead of reading from disk. Its status is Incomplete if one step skips `skipped_max` deleted rows; 0 means no
+  // limit.
   std::unique_ptr<rocksdb::Iterator> Iterate(rocksdb::ColumnFamilyHandle* family, bool is_point,
                                              const rocksdb::Snapshot* snapshot, bool may_wait = true,
                                              uint64_t skipped_max = 0) const;
-  // Calls `read` on several threads in parallel, and returns when all calls have. Each call obtains indexes below
-  // `count` from `next`, until that returns false.
+  // SideBySide calls `read` on several threads in parallel, and returns when all of those calls have returned. Each
+  // call obtains indexes below `count` from `next`, until `next` returns false.
   using Next = absl::FunctionRef<bool(size_t& next)>;
   void SideBySide(size_t count, absl::FunctionRef<void(Next next)> read) const;
   // Prefetches in parallel the first row at or after each key. With `is_exact` it reads only exact matches, which is
@@ -204,15 +207,16 @@ class StateFiles final {
   absl::Status OpenFiles(bool exists);
   // Reads which state is active, and removes all others.
   absl::Status OpenStates();
-  // Allows changes to the folder from now on, and removes what earlier processes have left there.
+  // Accepts the stored state (see Open): allows changes to the directory from now on, and removes the leftovers of
+  // earlier processes.
   void Accept();
   absl::Status Flush();
-  // Returns `status` if it is OK or reports a full disk, and otherwise ends the process. After any other error of a
-  // flush the database stays read-only, and a leader that has nothing to apply would never notice.
+  // Returns the `status` of a flush if it is OK or reports a full disk, and otherwise ends the process. Any other flush
+  // error leaves the database read-only, and an idle leader would never notice that.
   absl::Status CheckFlushed(absl::Status status) const;
   [[noreturn]] void Fail(const absl::Status& why) const;
   rocksdb::Status WriteToMemory(rocksdb::WriteBatch& batch);
-  // Returns true if so much waits for a flush or a compaction that writes have to stop.
+  // Returns true if the backlog of flushes or compactions is so large that writes have to stop.
   bool IsBehind() const;
   uint64_t Level0Files() const;
   uint64_t SumOf(const std::string& property) const;

@@ -14,7 +14,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// On a full disk the memtables may hold this much more, so that the entries already in the log can be applied.
+// On a full disk the memtables may exceed their budget by this much, so that the entries already in the Raft log can be
+// applied.
 constexpr uint64_t kFullDiskExtraBytes = 32 << 20;
 constexpr int64_t kPollMicros = 1000;
 
@@ -22,7 +23,8 @@ constexpr int64_t kPollMicros = 1000;
 
 absl::Status StateFiles::Sync() {
   if (is_changed_) return CheckFlushed(Flush());
-  // The state that Open has found is durable already, so a start does not depend on free space.
+  // Nothing has changed since Open, so the state is durable already. A full disk is therefore not an error here, which
+  // lets a node start without free space.
   Accept();
   const rocksdb::Status status = disk_->Retry();
   return IsDiskFull(status) ? absl::OkStatus() : CheckFlushed(ToStatus(status));
@@ -40,7 +42,7 @@ absl::Status StateFiles::Flush() {
   const uint64_t refusals = disk_->refusals();
   if (const rocksdb::Status status = disk_->Retry(); !status.ok()) return ToStatus(status);
   const auto is_refused = [&] { return disk_->refusals() != refusals; };
-  // An earlier flush that still runs does not cover the writes since it began.
+  // If an earlier flush is still running, wait for it and then start a new one, because it does not cover later writes.
   if (flush != nullptr && !flush->Wait(is_refused)) return ToStatus(rocksdb::Status::NoSpace());
   flush = std::make_unique<BackgroundCall>(options_.environment, [this] {
     rocksdb::FlushOptions options;
@@ -52,8 +54,8 @@ absl::Status StateFiles::Flush() {
 }
 
 absl::Status StateFiles::space() const {
-  // Compactions may lack space for a while. The disk counts as full only once level 0 has more than half of the files
-  // that it may have.
+  // A compaction that lacks space is tolerated for a while. It makes the disk count as full only once level 0 has more
+  // than half of its maximum number of files.
   const bool is_full = disk_->is_full() || (background_->compaction_lacks_space &&
                                             Level0Files() >= options_.thresholds.level0_files_max * 5 / 9);
   return is_full ? ToStatus(rocksdb::Status::NoSpace()) : absl::OkStatus();
@@ -114,7 +116,7 @@ bool StateFiles::IsBehind() const {
   if (Level0Files() >= options_.thresholds.level0_files_max) return true;
   const uint64_t limit = options_.unwritten_bytes * 3 / 2 + (disk_->is_full() ? kFullDiskExtraBytes : 0);
   if (memtables_->memory_usage() <= limit) return false;
-  // Only memtables that wait for a flush count. The total also includes those that an iterator keeps alive.
+  // memory_usage() includes flushed memtables that an iterator keeps alive. Count only those that wait for a flush.
   const uint64_t all = SumOf(rocksdb::DB::Properties::kCurSizeAllMemTables);
   return all > limit + SumOf(rocksdb::DB::Properties::kCurSizeActiveMemTable);
 }

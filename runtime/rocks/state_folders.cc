@@ -42,9 +42,9 @@ bool IsOfCreatedDatabase(std::string_view name) {
 
 bool IsCopy(std::string_view name) { return name.starts_with(kCopy); }
 
-bool IsFolder(std::string_view name) { return NumberOf(name) != 0 || IsCopy(name); }
+bool IsDatabaseOrCheckpoint(std::string_view name) { return NumberOf(name) != 0 || IsCopy(name); }
 
-rocksdb::Status SyncFolder(rocksdb::Env& env, const std::string& folder) {
+rocksdb::Status SyncDirectory(rocksdb::Env& env, const std::string& folder) {
   std::unique_ptr<rocksdb::Directory> directory;
   const rocksdb::Status status = env.NewDirectory(folder, &directory);
   return status.ok() ? directory->Fsync() : status;
@@ -58,16 +58,16 @@ rocksdb::Status StatusOf(const absl::Status& status) {
 
 // Removes a received database that has not been opened. Its CURRENT file is removed first, and durably. Otherwise a
 // start after a crash would mistake the partly removed database for the newest one.
-rocksdb::Status DiscardStateFolder(rocksdb::Env& env, const std::string& folder) {
+rocksdb::Status DiscardStateDirectory(rocksdb::Env& env, const std::string& folder) {
   std::vector<std::string> names;
   rocksdb::Status status = List(env, folder, names);
   if (status.ok() && std::ranges::count(names, kCurrent + 1) != 0) status = env.DeleteFile(folder + kCurrent);
-  if (status.ok() && !names.empty()) status = SyncFolder(env, folder);
-  return status.ok() ? RemoveFolder(env, folder) : status;
+  if (status.ok() && !names.empty()) status = SyncDirectory(env, folder);
+  return status.ok() ? RemoveDirectory(env, folder) : status;
 }
 
-// Copies one file of another node's checkpoint to `to`. The file was verified when it arrived, but this read can be
-// damaged too, and the copy is about to replace a good database.
+// Copies one file of another node's checkpoint to `to`, and verifies its checksum. The file was verified when it
+// arrived, but this read can return damaged data too, and the copy is about to replace a good database.
 rocksdb::Status ReadInto(rocksdb::Env& env, const Checkpoint& files, size_t part, const std::string& to) {
   std::unique_ptr<rocksdb::WritableFile> file;
   rocksdb::Status status = env.NewWritableFile(to, &file, rocksdb::EnvOptions());
@@ -97,11 +97,11 @@ std::string UnfinishedPath(const std::string& state, uint64_t number) {
 
 bool IsUnfinishedPath(std::string_view path) { return path.substr(path.rfind('/') + 1).starts_with(kUnfinished); }
 
-std::string CopyFolder(const std::string& state, uint64_t number) {
+std::string CheckpointDirectory(const std::string& state, uint64_t number) {
   return state + "/" + std::string(kCopy) + std::to_string(number);
 }
 
-std::string StateFolder(const std::string& root, uint64_t number) {
+std::string StateDirectory(const std::string& root, uint64_t number) {
   return number == 0 ? root : root + "/" + std::string(kState) + std::to_string(number);
 }
 
@@ -110,7 +110,7 @@ rocksdb::Status RemoveFiles(rocksdb::Env& env, const std::string& folder) {
   rocksdb::Status status = List(env, folder, names);
   bool is_empty = true;
   for (const std::string& name : names) {
-    if (IsFolder(name)) {
+    if (IsDatabaseOrCheckpoint(name)) {
       is_empty = false;
     } else if (status.ok()) {
       status = env.DeleteFile(folder + "/" + name);
@@ -120,12 +120,12 @@ rocksdb::Status RemoveFiles(rocksdb::Env& env, const std::string& folder) {
   return status;
 }
 
-rocksdb::Status RemoveFolder(rocksdb::Env& env, const std::string& folder) {
+rocksdb::Status RemoveDirectory(rocksdb::Env& env, const std::string& folder) {
   std::vector<std::string> names;
   rocksdb::Status status = List(env, folder, names);
   for (const std::string& name : names) {
     const std::string path = folder + "/" + name;
-    if (status.ok()) status = IsFolder(name) ? RemoveFolder(env, path) : env.DeleteFile(path);
+    if (status.ok()) status = IsDatabaseOrCheckpoint(name) ? RemoveDirectory(env, path) : env.DeleteFile(path);
   }
   if (status.ok() && env.FileExists(folder).ok()) env.DeleteDir(folder).PermitUncheckedError();
   return status;
@@ -137,31 +137,33 @@ rocksdb::Status FindDatabase(rocksdb::Env& env, const std::string& root, FoundDa
   std::set<uint64_t, std::greater<>> numbers = {0};
   for (const std::string& name : names) numbers.insert(NumberOf(name));
   for (const uint64_t number : numbers) {
-    const std::string folder = StateFolder(root, number);
+    const std::string folder = StateDirectory(root, number);
     names.clear();
     if (rocksdb::Status status = List(env, folder, names); !status.ok()) return status;
     found = {.exists = std::ranges::count(names, kCurrent + 1) != 0, .number = number};
     if (found.exists) return rocksdb::Status::OK();
-    // CURRENT is missing, which is damage only if the database was once complete. A received database gets its LOCK
-    // file only once it is complete, and the database that it replaces exists until then.
+    // CURRENT is missing. That is corruption only if the database was once complete. A database received from another
+    // node was complete if it has a LOCK file. Database 0 was complete if it has files that RocksDB writes after
+    // CURRENT, or if an incomplete received database exists, because the old database is kept until its replacement is
+    // complete.
     const bool is_damaged = number != 0 ? std::ranges::count(names, "LOCK") != 0
                                         : numbers.size() > 1 || std::ranges::any_of(names, IsOfCreatedDatabase);
     if (is_damaged) {
-      return rocksdb::Status::Corruption(StateFolder(root, number != 0 ? number : *numbers.begin()) + kCurrent +
+      return rocksdb::Status::Corruption(StateDirectory(root, number != 0 ? number : *numbers.begin()) + kCurrent +
                                          " is missing");
     }
   }
   return rocksdb::Status::OK();
 }
 
-rocksdb::Status MakeParentFolders(rocksdb::Env& env, const std::string& folder) {
+rocksdb::Status MakeParentDirectories(rocksdb::Env& env, const std::string& folder) {
   const size_t name_end = folder.find_last_not_of('/');
   std::string above = folder.starts_with('/') ? "/" : ".";
   for (size_t end = folder.find('/', 1); end < name_end; end = folder.find('/', end + 1)) {
     const std::string parent = folder.substr(0, end);
     if (env.FileExists(parent).IsNotFound()) {
       rocksdb::Status status = env.CreateDirIfMissing(parent);
-      if (status.ok()) status = SyncFolder(env, above);
+      if (status.ok()) status = SyncDirectory(env, above);
       if (!status.ok()) return status;
     }
     above = parent;
@@ -175,11 +177,11 @@ rocksdb::Status RemoveLeftovers(rocksdb::Env& env, const std::string& root, uint
   for (const std::string& name : names) {
     const uint64_t other = NumberOf(name);
     const bool is_obsolete = other != 0 ? other != number : IsCopy(name);
-    if (status.ok() && is_obsolete) status = RemoveFolder(env, root + "/" + name);
+    if (status.ok() && is_obsolete) status = RemoveDirectory(env, root + "/" + name);
     if (status.ok() && name.starts_with(kUnfinished)) status = env.DeleteFile(root + "/" + name);
   }
   if (!status.ok() || number == 0) return status;
-  status = RemoveLeftovers(env, StateFolder(root, number), 0);
+  status = RemoveLeftovers(env, StateDirectory(root, number), 0);
   return status.ok() ? RemoveFiles(env, root) : status;
 }
 
@@ -189,9 +191,9 @@ rocksdb::Status SyncManifest(rocksdb::Env& env, const std::string& folder) {
   std::unique_ptr<rocksdb::RandomRWFile> manifest;
   if (status.ok()) status = env.NewRandomRWFile(folder + "/" + name.substr(0, name.find('\n')), &manifest, {});
   if (status.ok()) status = manifest->Sync();
-  if (status.ok()) status = SyncFolder(env, folder);
-  // RocksDB does not sync the parent of the directory that it creates. A parent without read permission cannot be
-  // synced.
+  if (status.ok()) status = SyncDirectory(env, folder);
+  // Sync the parent directory too, because RocksDB does not when it creates the database. Skip this if the parent
+  // cannot be opened, for example without read permission.
   std::unique_ptr<rocksdb::Directory> parent;
   return status.ok() && env.NewDirectory(folder + "/..", &parent).ok() ? parent->Fsync() : status;
 }
@@ -211,8 +213,8 @@ rocksdb::Status LinkFile(rocksdb::Env& env, const std::string& from, const std::
   return status.IsNotSupported() ? CopyFile(env, from, to, size) : status;
 }
 
-rocksdb::Status MakeStateFolder(rocksdb::Env& env, const std::string& folder, const Checkpoint& files) {
-  rocksdb::Status status = DiscardStateFolder(env, folder);
+rocksdb::Status MakeStateDirectory(rocksdb::Env& env, const std::string& folder, const Checkpoint& files) {
+  rocksdb::Status status = DiscardStateDirectory(env, folder);
   if (status.ok()) status = env.CreateDirIfMissing(folder);
   for (size_t i = 0; i < files.parts().size() && status.ok(); ++i) {
     const Checkpoint::Part& part = files.parts()[i];
@@ -221,11 +223,11 @@ rocksdb::Status MakeStateFolder(rocksdb::Env& env, const std::string& folder, co
     status = place.empty() ? rocksdb::Status::NotSupported() : env.LinkFile(place, to);
     if (status.IsNotSupported()) status = ReadInto(env, files, i, to);
   }
-  if (status.ok()) status = SyncFolder(env, folder);
+  if (status.ok()) status = SyncDirectory(env, folder);
   if (status.ok()) status = env.RenameFile(folder + kNextCurrent, folder + kCurrent);
-  if (status.ok()) status = SyncFolder(env, folder);
-  if (status.ok()) status = SyncFolder(env, folder.substr(0, folder.rfind('/')));
-  if (!status.ok()) DiscardStateFolder(env, folder).PermitUncheckedError();
+  if (status.ok()) status = SyncDirectory(env, folder);
+  if (status.ok()) status = SyncDirectory(env, folder.substr(0, folder.rfind('/')));
+  if (!status.ok()) DiscardStateDirectory(env, folder).PermitUncheckedError();
   return status;
 }
 

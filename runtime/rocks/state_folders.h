@@ -21,9 +21,9 @@
 namespace lockstep::runtime {
 
 // Returns the directory of database `number` below `root`. Database 0 is in `root` itself.
-std::string StateFolder(const std::string& root, uint64_t number);
+std::string StateDirectory(const std::string& root, uint64_t number);
 // Returns the directory of a checkpoint below the database directory `state`.
-std::string CopyFolder(const std::string& state, uint64_t number);
+std::string CheckpointDirectory(const std::string& state, uint64_t number);
 // Returns the path of a table that is written beside the database in `state`, before it is ingested.
 std::string UnfinishedPath(const std::string& state, uint64_t number);
 // Returns true if `path` is a result of UnfinishedPath.
@@ -36,14 +36,14 @@ struct FoundDatabase {
 // Finds the newest database below `root`, and changes nothing. Returns Corruption if a database has lost its CURRENT.
 rocksdb::Status FindDatabase(rocksdb::Env& env, const std::string& root, FoundDatabase& found);
 // Creates the missing directories above `folder`, durably.
-rocksdb::Status MakeParentFolders(rocksdb::Env& env, const std::string& folder);
+rocksdb::Status MakeParentDirectories(rocksdb::Env& env, const std::string& folder);
 // Removes all databases except database `number`, and also that database's checkpoint copies and unfinished files.
 rocksdb::Status RemoveLeftovers(rocksdb::Env& env, const std::string& root, uint64_t number);
-// Makes the directory, CURRENT and MANIFEST of a database durable as they are. This needs no free space.
+// Syncs the directory, CURRENT and MANIFEST of a database without changing them. This needs no free space.
 rocksdb::Status SyncManifest(rocksdb::Env& env, const std::string& folder);
 // Removes a database or checkpoint directory with all its contents.
-rocksdb::Status RemoveFolder(rocksdb::Env& env, const std::string& folder);
-// Works like RemoveFolder, but keeps nested database and checkpoint directories.
+rocksdb::Status RemoveDirectory(rocksdb::Env& env, const std::string& folder);
+// Works like RemoveDirectory, but keeps nested database and checkpoint directories.
 rocksdb::Status RemoveFiles(rocksdb::Env& env, const std::string& folder);
 
 // Copies the first `size` bytes of a file.
@@ -52,7 +52,7 @@ rocksdb::Status CopyFile(rocksdb::Env& env, const std::string& from, const std::
 rocksdb::Status LinkFile(rocksdb::Env& env, const std::string& from, const std::string& to, uint64_t size);
 
 // Creates a database from another node's checkpoint. A crash leaves either the complete database or none.
-rocksdb::Status MakeStateFolder(rocksdb::Env& env, const std::string& folder, const Checkpoint& files);
+rocksdb::Status MakeStateDirectory(rocksdb::Env& env, const std::string& folder, const Checkpoint& files);
 
 }  // namespace lockstep::runtime
 

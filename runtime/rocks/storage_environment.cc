@@ -61,7 +61,8 @@ class ReaderPool final {
   }
 
   void Serve() {
-    // Reads from the page cache never block, and would take the cores from the node's thread.
+    // Run at a low priority. Reads that hit the page cache never block, so these threads could otherwise starve the
+    // node's event loop thread of CPU.
     LowerThreadPriority();
     std::unique_lock lock(mutex_);
     while (true) {

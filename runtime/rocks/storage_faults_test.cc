@@ -128,7 +128,8 @@ class StorageFaultsTest : public testing::Test {
           fs::resize_file(path, content.size() * static_cast<size_t>(quarters) / 4);
         }
         const auto damaged = ReadFiles();
-        // A truncated MANIFEST may open as an older state, which the node then refuses.
+        // Ignore the result: with a truncated MANIFEST, the database may open with an older state, which the node would
+        // reject.
         for (int start = 0; start < 2; ++start) Open().IgnoreError();
         tables_.reset();
         ASSERT_TRUE(ReadFiles() == damaged);

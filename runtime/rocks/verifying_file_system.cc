@@ -45,15 +45,15 @@ class RepeatableFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
     if (status.ok()) results_->emplace(std::pair(offset, size), result->ToString());
     return status;
   }
-  // RocksDB does its own read-ahead if a file does not support Prefetch. Reporting success makes it read each data
-  // block with a separate call.
+  // Prefetch does nothing but reports success. RocksDB then skips its own read-ahead, which it uses for files without
+  // Prefetch, and reads each data block with a separate call.
   IOStatus Prefetch(uint64_t, size_t, const IOOptions&, IODebugContext*) override { return IOStatus::OK(); }
 
  private:
   const std::shared_ptr<ReadResults> results_;
 };
 
-// RepeatableTable opens one table any number of times, as RepeatableFiles that share their results.
+// RepeatableTable opens one table file any number of times, as RepeatableFiles that share their cached reads.
 class RepeatableTable final : public rocksdb::FileSystemWrapper {
  public:
   using FileSystemWrapper::FileSystemWrapper;

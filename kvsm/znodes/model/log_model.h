@@ -1,5 +1,5 @@
 // LogModel adds the log's commands to a Model: batches, epochs, leases and expiry. It is the oracle for the commands of
-// znodes::State, which it applies without slices.
+// znodes::State. Unlike State, it applies each command in a single call.
 #ifndef LOCKSTEP_KVSM_ZNODES_MODEL_LOG_MODEL_H_
 #define LOCKSTEP_KVSM_ZNODES_MODEL_LOG_MODEL_H_
 

@@ -108,7 +108,7 @@ void Model::Multi(const Request& request, Call& call) {
   const std::map<std::string, Node> before = nodes_;
   std::string results;
   for (size_t i = 0; i < request.steps.size(); ++i) {
-    // Within a multi, the mode decides which kind of create a step is.
+    // Within a multi, a create step's mode, not its opcode, decides which kind of node it creates.
     Operation step = request.steps[i];
     if (IsCreate(step.op) && step.op != OpCode::kCreate2) step.op = OpCode::kCreate;
     if (IsCreate(step.op) && step.mode >= 4) step.op = OpCode::kCreate2;

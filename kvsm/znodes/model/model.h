@@ -37,7 +37,7 @@ struct Outcome {
 struct Moment {
   Zxid zxid = 0;
   int64_t wall_millis = 0;  // Changed nodes get this time as their ctime or mtime.
-  int64_t log_millis = 0;   // The log's time affects only Node::due_millis.
+  int64_t log_millis = 0;   // The command's log timestamp affects only Node::due_millis.
   bool no_space = false;
 };
 

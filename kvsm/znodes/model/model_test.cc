@@ -62,8 +62,8 @@ auto Collect(RowMap& rows) {
   };
 }
 
-// A Comparison has three replicas: the model; a State that works in small slices and is repeatedly frozen and reloaded;
-// and a State that runs undisturbed.
+// A Comparison applies the same commands to three replicas: the model; a State that works in small steps and is
+// repeatedly snapshotted and reloaded; and a State that runs undisturbed.
 class Comparison {
  public:
   explicit Comparison(uint64_t seed, int damage_percent = 0) : damage_percent_(damage_percent) {
@@ -82,7 +82,7 @@ class Comparison {
     } else if (choice < 88) {
       Expire();
     } else if (choice < 90) {
-      // A restore moves the log's time back.
+      // Sometimes move the log's timestamps back, as a restore does.
       if (random.Chance(30)) log_millis_ = static_cast<int64_t>(random.Below(log_millis_ + 1));
       model_.ExtendLeases(log_millis_);
       sliced_->ExtendLeases(log_millis_);
@@ -132,7 +132,7 @@ class Comparison {
   }
 
   std::string NextBatch(Generator& random) {
-    // Negative ids sort differently as numbers and as row names.
+    // Include a negative id, because it sorts first as a number but last as a row name.
     const auto small_id = [&] { return random.Chance(70) ? 1 + static_cast<int64_t>(random.Below(2)) : -1; };
     std::string batch;
     AppendBatchHeader({.no_space = random.Chance(2),
@@ -162,7 +162,7 @@ class Comparison {
         AppendRecord(znodes::Expire{id, mostly(session.epoch)}, record);
       } else {
         Request request = random.Chance(1) ? random.NextRead() : random.NextWrite(&ahead.tree());
-        // Sessions need several ephemeral nodes, so that ending a session spans several slices.
+        // Give sessions several ephemeral nodes, so that ending a session takes several work slices.
         if (request.op == OpCode::kCreate && random.Chance(50)) {
           request.mode = static_cast<int32_t>(CreateMode::kEphemeralSequential);
         }
