@@ -46,7 +46,7 @@ void CampaignOutput::AddOptions(CLI::App& app) {
   app.add_option("--junit", junit_,
                  "Also write a JUnit XML report to this file, with a test case for each violated property");
   app.add_flag("--json", json_, "Print the summary as one JSON object instead of text");
-  app.add_flag("--no-color", no_color_, "No colours, also on a terminal");
+  app.add_flag("--no-color", no_color_, "Disable coloured output");
 }
 
 absl::Status CampaignOutput::CheckPaths() const {

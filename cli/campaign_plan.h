@@ -13,11 +13,11 @@ inline constexpr uint32_t kShardsMax = 100'000;
 inline constexpr uint64_t kSeedsPerTimedShard = 1'000'000'000;
 
 struct CampaignPlan {
-  // These fields describe the program. Only `build` has to be equal among the shards of a campaign.
+  // These fields describe the program that runs the campaign. Of them, only `build` must match in all shards.
   std::string build;    // The program's fingerprint is written as 16 hexadecimal digits.
   std::string version;  // The version of a user's program includes the name of the executable.
   std::string command;  // Holds the command name by which the program was started.
-  bool is_own = false;  // This is true for a user's program, which has no --stack.
+  bool is_own = false;  // This is true for a user's own simulator program, which has no --stack flag.
 
   // These fields are the options of `fuzz`. Exactly one of `seeds` and `minutes` is above 0.
   std::string stack = "full";

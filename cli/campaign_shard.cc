@@ -50,8 +50,8 @@ Tally CountsOf(const sim::CampaignResult& result, const sim::CampaignOptions& op
       .coverage = CoverageOf(times, result.seeds_with, options.faults, options.stack)};
 }
 
-// Replaces invalid UTF-8 in the failure's text, because a result file holds only valid UTF-8. Doing so at once makes
-// the report the same with and without a result file.
+// Replaces invalid UTF-8 in the failure's text, because a result file holds only valid UTF-8. This is done as soon
+// as the failure is recorded, so that the report is the same with and without a result file.
 RecordedFailure WithValidText(RecordedFailure failure) {
   for (std::string* text : {&failure.violation.evidence, &failure.violation.output}) *text = ValidUtf8(*text);
   for (std::string& line : failure.last_lines) line = ValidUtf8(line);
@@ -113,8 +113,8 @@ class ShardRun {
     return result;
   }
 
-  // Returns the shard's failure of `property` with the fewest steps: either `candidate` or one from before the shard
-  // was resumed. The trace of `candidate` is recorded only if `candidate` is the result.
+  // Returns the shard's violation of `property` that takes the fewest steps. It is either `candidate` or a failure
+  // found before the shard was resumed. A trace file is written for `candidate` only if it is the shorter one.
   const RecordedFailure& Smallest(const std::string& property, const sim::CampaignFailure& candidate) {
     const FailureGroup* const earlier = start_.tally.FailuresOf(property);
     if (earlier != nullptr && earlier->smallest.violation.step <= candidate.result.violation->step) {

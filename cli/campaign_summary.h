@@ -22,7 +22,7 @@ struct PaceSample {
   uint64_t steps = 0;
 };
 
-// Pace records how the number of steps grew over time.
+// Pace samples the number of simulated steps over wall time, for the report's throughput chart.
 class Pace {
  public:
   // Records that `steps` steps ran in the first `seconds` seconds. At most a few hundred samples are kept.
@@ -76,7 +76,7 @@ struct ShardResult {
 
   // Returns true if the shard has used up its seeds or its time.
   bool IsExhausted() const;
-  // Returns true if running the same command again would run no seed.
+  // Returns true if the shard has nothing left to run, because it is exhausted or has stopped at a violation.
   bool IsFinished() const { return IsExhausted() || (!keep_going && !tally.failures.empty()); }
 };
 
@@ -96,7 +96,7 @@ struct CampaignSummary {
   bool IsFinished() const { return missing.empty() && unfinished.empty(); }
 };
 
-// Returns the summary of one shard alone.
+// Returns a campaign summary that covers only the shard of `result`.
 CampaignSummary SummaryOf(const ShardResult& result);
 
 // Returns a sorted list of indexes in the syntax of Slurm's --array, such as "0-3,7".

@@ -36,22 +36,25 @@ using linearizability::format::Source;
 constexpr int kUnusable = static_cast<int>(CheckStatus::kUnusable);
 
 constexpr char kFooter[] = R"(
-FILE may also be what members of a cluster recorded with --record-answers: their data folders, or what `recording save`
-wrote. All are judged together: was everything that clients were told linearizable?
+FILE may also be the recordings of cluster members that ran with --record-answers: their data directories, or files from
+`recording save`. They are checked together, to decide whether all responses to clients were linearizable.
 
-Formats are told from the content: Jepsen's EDN, JSON, history.txt and logs, records of whole operations with their
-begin and end, the directories of etcd's robustness reports, our NDJSON and protobuf; each
-also in UTF-16 or compressed by gzip (spec/linearizability/format/FORMATS.md).
-What a file does not say is taken by default, and said:
-  initial value        nil; a bank's balances as first read; a counter's 0
-  a read of nil        EDN, JSON: says nothing, as in Knossos; the others: nil was read;
-                       inside a transaction nil is always a value
-  a failed cas         EDN, JSON: says nothing, as in Knossos; the others: the value was another one
+The format is detected from the content: Jepsen's EDN, JSON, history.txt and logs; records of whole operations with
+begin and end times; the directories of etcd's robustness reports; or Lockstep's NDJSON and protobuf. Files may be in
+UTF-16 or compressed with gzip (spec/linearizability/format/FORMATS.md).
+These defaults apply unless a file or an option overrides them, and the output lists those that were used:
+  initial value        nil; for a bank, the balances that are read first; for a counter, 0
+  a read of nil        EDN and JSON: no information, as in Knossos; other formats: the value was nil;
+                       inside a transaction, nil is always a value
+  a failed cas         EDN and JSON: no information, as in Knossos; other formats: the comparison failed
 
-Exit status: 0 every history is linearizable (if not in the order of its log indices, the output says so), 1 one is
-not, 2 a file or argument cannot be used, 3 unknown: the budget ended, no operation succeeded, or the file can be meant
-in two ways of which only one is linearizable; the output names the option that says which. Of several, 1 counts before
-2 before 3.)";
+Exit status:
+  0  every history is linearizable (the output says if it is not linearizable in the order of its log indices)
+  1  a history is not linearizable
+  2  invalid arguments or input
+  3  unknown: the budget ran out, no operation succeeded, or the file has two interpretations of which only one is
+     linearizable (the output names the options that select one)
+With several files, 1 takes precedence over 2, and 2 over 3.)";
 
 struct Arguments : FileCheckOptions {
   std::vector<std::string> files;
@@ -75,7 +78,7 @@ class Reporter {
 
   // `is_printed`: the text for people has been printed already.
   void Add(FileVerdict verdict, bool is_printed = false) {
-    status_ = Graver(status_, verdict.status);
+    status_ = MoreSevere(status_, verdict.status);
     if (verdict.status == CheckStatus::kUnusable) Complain(verdict.reason);
     std::string text;
     if (arguments_.json) {
@@ -90,7 +93,7 @@ class Reporter {
 
   void Complain(const std::string& message) {
     std::fprintf(stderr, "lockstep check: %s\n", message.c_str());
-    status_ = Graver(status_, CheckStatus::kUnusable);
+    status_ = MoreSevere(status_, CheckStatus::kUnusable);
   }
 
   // Prints the summary, writes the JUnit file, and returns the exit status.
@@ -165,10 +168,10 @@ void AddReadOptions(CLI::App& app, ReadOptions* read) {
   namespace format = linearizability::format;
   app.add_option_function<std::string>(
          "--format", [read](const std::string& name) { read->format = format::FormatOf(name); },
-         "The format of the files; without it, it is told from their content")
+         "The format of the files (default: detected from their content)")
       ->check(CLI::IsMember(
           {"edn", "json", "ndjson", "jepsen-log", "jepsen-text", "intervals", "etcd-report", "protobuf"}));
-  app.add_option("--initial", read->initial, "Initial value, as EDN spells it: nil, 0, '\"\"', [1 2]")
+  app.add_option("--initial", read->initial, "The initial value, in EDN syntax: nil, 0, '\"\"', [1 2]")
       ->type_name("VALUE");
   app.add_option_function<std::vector<std::string>>(
          "--initial-of",
@@ -188,7 +191,7 @@ void AddReadOptions(CLI::App& app, ReadOptions* read) {
          [read](const std::string& name) {
            read->nil_read = name == "value" ? Semantics::NilRead::kValue : Semantics::NilRead::kNoAnswer;
          },
-         "Whether a read that returned nil means the value nil, or no answer")
+         "Whether a read that returned nil observed the value nil, or got no response")
       ->check(CLI::IsMember({"value", "no-answer"}));
   app.add_option_function<std::string>(
          "--failed-cas",
@@ -196,7 +199,7 @@ void AddReadOptions(CLI::App& app, ReadOptions* read) {
            read->failed_cas =
                name == "fact" ? Semantics::FailedCompareAndSet::kFact : Semantics::FailedCompareAndSet::kDropped;
          },
-         "What a failed compare-and-set tells: that the value was another one (fact), or nothing (dropped)")
+         "Whether a failed compare-and-set proves that the value differed (fact), or is ignored (dropped)")
       ->check(CLI::IsMember({"fact", "dropped"}));
   app.add_flag("--independent", read->independent, "Values are pairs [key value], as jepsen.independent writes them");
   app.add_option_function<std::string>(
@@ -204,23 +207,23 @@ void AddReadOptions(CLI::App& app, ReadOptions* read) {
          [read](const std::string& name) {
            read->order = name == "time" ? format::EventOrder::kTime : format::EventOrder::kFile;
          },
-         "Which order counts if a file's timestamps run backwards: that of its lines, or that of the timestamps")
+         "Whether to order events by line (file) or by timestamp (time) if the two orders disagree")
       ->check(CLI::IsMember({"file", "time"}));
   app.add_option_function<std::string>(
          "--ties",
          [read](const std::string& name) {
            read->ties = name == "overlap" ? format::Ties::kOverlap : format::Ties::kClientOrder;
          },
-         "Whether two records of one client overlap or follow each other if one begins when the other ends")
+         "Whether two operations of one client are concurrent or sequential if one begins exactly when the other ends")
       ->check(CLI::IsMember({"overlap", "client-order"}));
   app.add_option_function<std::string>(
          "--missing-result",
          [read](const std::string& name) {
            read->missing_result = name == "nil" ? format::MissingResult::kNull : format::MissingResult::kUnknown;
          },
-         "Whether a successful read without a result says nothing (unknown), or returned nil")
+         "Whether a successful read without a recorded result may have returned any value (unknown), or returned nil")
       ->check(CLI::IsMember({"unknown", "nil"}));
-  app.add_option("--ignore-field", read->ignored_fields, "An unknown field that is irrelevant; may be repeated")
+  app.add_option("--ignore-field", read->ignored_fields, "Ignore this unknown field; may be repeated")
       ->type_name("NAME")
       ->allow_extra_args(false);
 }
@@ -239,28 +242,28 @@ int RunCheck(int argc, char** argv) {
   Arguments arguments;
   CLI::App app("Decides whether recorded histories of client operations are linearizable.", "lockstep check");
   app.footer(kFooter);
-  app.add_option("FILE", arguments.files, "Histories; - is standard input")->required()->type_name("");
+  app.add_option("FILE", arguments.files, "History files; - is standard input")->required()->type_name("");
   AddReadOptions(app, &arguments.read);
   app.add_option_function<std::string>(
          "--model",
          [&arguments](const std::string& text) {
            if (const std::string error = ParseModel(text, &arguments); !error.empty()) throw CLI::ValidationError(error);
          },
-         "What the operations act on: register, key-value, list-append, mutex, lease, set, queue, counter, bank, or a\n"
-         "file that declares functions of your own (docs/histories.md); without it, the only\n"
-         "model that fits them")
+         "The data type: register, key-value, list-append, mutex, lease, set, queue, counter, bank, or a\n"
+         "file that defines your own model (docs/histories.md)\n"
+         "(default: the only model that fits the operations)")
       ->type_name("MODEL");
   app.add_option("--clock-error", arguments.clock_error_millis,
-                 "Recordings of members: so far their machines' clocks may be apart")
+                 "For recordings: the maximum clock skew between members")
       ->check(CLI::NonNegativeNumber)
       ->type_name("MILLISECONDS")
       ->capture_default_str();
   app.add_option("--keys", arguments.recordings.keys_file,
-                 "Recordings of members: a file with a key on each line, to be called by their names")
+                 "For recordings: a file of keys, one per line, that are shown by name instead of by hash")
       ->type_name("FILE");
   app.add_option("--salt", arguments.recordings.salt, "With --keys: the members' --record-answers-salt")
       ->type_name("WORD");
-  app.add_option("--budget", arguments.check.budget.steps, "Steps to spend on a file before its verdict is unknown")
+  app.add_option("--budget", arguments.check.budget.steps, "The step limit for each file, after which its verdict is unknown")
       ->transform(
           CLI::AsNumberWithUnit(std::map<std::string, uint64_t>{{"k", 1'000}, {"M", 1'000'000}, {"G", 1'000'000'000}})
               .description(""))
@@ -268,25 +271,25 @@ int RunCheck(int argc, char** argv) {
       ->capture_default_str();
   arguments.check.budget.bytes = MemoryAllowed(arguments.check.budget.bytes);
   app.add_option("--budget-bytes", arguments.check.budget.bytes,
-                 "Memory to use besides the history; without it, half of what is free, and at most 4 GiB")
+                 "The memory limit, excluding the history itself (default: half of the free memory, at most 4 GiB)")
       ->transform(CLI::AsSizeValue(false).description(""))
       ->type_name("BYTES");
-  app.add_option("--seconds", arguments.seconds, "Time to spend on a file before its verdict is unknown")
+  app.add_option("--seconds", arguments.seconds, "The time limit for each file, after which its verdict is unknown")
       ->check(CLI::PositiveNumber)
       ->type_name("SECONDS");
-  app.add_flag("--report", arguments.report, "Also print how much this history could reveal: unknown outcomes, overlap, ambiguous values");
-  app.add_flag("-q,--quiet", arguments.quiet, "Print only errors; the exit status is the answer");
+  app.add_flag("--report", arguments.report, "Also print statistics on how strong a test the history is: unknown outcomes, concurrency, ambiguous values");
+  app.add_flag("-q,--quiet", arguments.quiet, "Print only errors; the exit status gives the verdict");
   app.add_option_function<std::string>(
          "--consistency",
          [&arguments](const std::string& name) {
            arguments.consistency = linearizability::transactions::ConsistencyOf(name);
          },
-         "The level that transactions must satisfy; without it, strict-serializable")
+         "The consistency level that transactions must satisfy (default: strict-serializable)")
       ->check(CLI::IsMember({"strict-serializable", "serializable", "snapshot-isolation", "read-committed"}));
   app.add_flag("--json", arguments.json, "Print one JSON object for each file, each on its own line");
   app.add_option("--junit", arguments.junit, "Write the verdicts as JUnit XML")->type_name("FILE");
   CLI::Option* page =
-      app.add_option("--html", arguments.page, "Write a page that draws the history")->type_name("PAGE");
+      app.add_option("--html", arguments.page, "Draw the history as an HTML page")->type_name("PAGE");
   CLI::Option* certificate =
       app.add_option("--certificate", arguments.certificate, "Write a verified proof of the verdict, as JSON")
           ->type_name("NAME");

@@ -58,7 +58,8 @@ std::string StageInWords(Stage stage) {
   return "search";
 }
 
-// Describes the operations that contradict the log's order. Returns an empty string if there is nothing to report.
+// Describes the operations that cannot be linearized in the order of their log indices. Returns an empty string if
+// there are none, or if the history is not linearizable in any order.
 std::string LogOrderInWords(const HistoryFile& file, const CheckResult& result) {
   if (result.log_order != LogOrder::kViolated || result.verdict == Verdict::kNotLinearizable) return "";
   std::string text = "The order that the log indices claim does not explain the answers, though another order does";
@@ -142,8 +143,9 @@ class FileCheck {
     out_.reason = std::move(reason);
   }
 
-  // Sets the status of the result. Each Reading in `doubts` is another interpretation of an ambiguous file. The verdict
-  // is kept only if it is not vacuous and every plausible interpretation leads to the same verdict.
+  // Sets the status of the result from `verdict`. `doubts` lists the other interpretations of an ambiguous file, and
+  // `judge` checks one of them. The status becomes unknown if the history tests nothing, or if a plausible
+  // interpretation leads to a different verdict.
   void Conclude(Verdict verdict, const std::vector<Reading>& doubts,
                 const std::function<absl::StatusOr<Verdict>(const Reading&)>& judge) {
     const bool holds = verdict == Verdict::kLinearizable;
@@ -241,7 +243,8 @@ class FileCheck {
   }
 
   absl::Status WriteCertificate(const HistoryFile& file, const TransactionResult& result) const {
-    // The independent verifier does not accept a cycle as a certificate, so the search has to find a conflict.
+    // The certificate verifier does not accept a dependency cycle as proof of a violation. For a history with
+    // anomalies, the general checker therefore runs too, to find a set of conflicting operations.
     const absl::StatusOr<CheckResult> proof =
         result.anomalies.empty() ? result.check : linearizability::Check(file.history, check_);
     const absl::StatusOr<std::string> text = proof.ok() ? report::MakeCertificate(file, *proof) : proof.status();

@@ -273,7 +273,8 @@ lin::History WithFreshProcesses(const lin::History& history) {
   });
 }
 
-// Turns a counter into a bank with the same verdict: the counter is the balance of account 1, and account 0 pays.
+// Converts a counter history into a bank history with the same verdict. The counter becomes the balance of account
+// 1, and each addition becomes a transfer from account 0.
 lin::History AsBank(lin::History counter) {
   lin::ValuePool& values = counter.mutable_values();
   std::vector<lin::Operation> edited(counter.operations().begin(), counter.operations().end());

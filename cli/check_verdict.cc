@@ -49,7 +49,7 @@ std::string Details(const FileVerdict& verdict, bool with_assumptions) {
 
 }  // namespace
 
-CheckStatus Graver(CheckStatus a, CheckStatus b) {
+CheckStatus MoreSevere(CheckStatus a, CheckStatus b) {
   for (const CheckStatus status : {CheckStatus::kViolated, CheckStatus::kUnusable, CheckStatus::kUnknown}) {
     if (a == status || b == status) return status;
   }

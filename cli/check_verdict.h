@@ -15,7 +15,7 @@ namespace lockstep::cli {
 enum class CheckStatus { kHolds = 0, kViolated = 1, kUnusable = 2, kUnknown = 3 };
 
 // Returns the more severe status. A violation outranks an unusable file, which outranks an unknown verdict.
-CheckStatus Graver(CheckStatus a, CheckStatus b);
+CheckStatus MoreSevere(CheckStatus a, CheckStatus b);
 
 struct FileVerdict {
   struct Anomaly {
@@ -30,7 +30,7 @@ struct FileVerdict {
   std::string format;
   std::string model;
   std::string consistency;  // The consistency level is set only for histories of transactions.
-  std::string engine;       // Names the algorithm that decided, and is empty for declared models.
+  std::string engine;       // Names the algorithm that decided. It is empty for a user-defined model.
   size_t keys = 0;
   linearizability::report::Basis basis;
   std::vector<std::string> assumed;

@@ -33,9 +33,9 @@ int RunCoverage(const Program& program, int argc, char** argv) {
       ->check(CLI::Range(1, 1'000'000'000))
       ->capture_default_str();
   app.add_option("--start-seed", options.start_seed, "The first seed")->capture_default_str();
-  app.add_option("--jobs", options.jobs, "Runs at the same time (without it, one for each core)")
+  app.add_option("--jobs", options.jobs, "The number of parallel runs (default: one per CPU core)")
       ->check(CLI::Range(1, 1024));
-  app.add_flag("--no-color", no_color, "No colours, also on a terminal");
+  app.add_flag("--no-color", no_color, "Disable coloured output");
   if (const auto status = ParseArguments(app, argc, argv)) return *status;
   OperationCounts operations;
   options.stack = sim::Stack::kFull;

@@ -117,10 +117,10 @@ int RunExplore(int argc, char** argv) {
   double memory_gb = 4;
   std::vector<std::string> targets;
   std::vector<uint32_t> candidates;
-  CLI::App app("Try every schedule of the core within bounds, and check every property at every step.",
+  CLI::App app("Explores all schedules of the Raft core within bounds, and checks every property at every step.",
                "lockstep explore");
   std::string config;
-  std::string about = "start from bounds that are known to finish; the other options change them:";
+  std::string about = "use preset bounds for which the search is known to finish; other options override them:";
   for (const explore::NamedBounds& named : explore::NamedConfigurations()) {
     about += std::string("\n") + named.name + ": " + named.about;
     for (int i = 1; i < argc; ++i) {
@@ -134,42 +134,43 @@ int RunExplore(int argc, char** argv) {
     return "there is no configuration '" + name + "' (--help lists them; write --config=NAME)";
   });
   app.add_option("--nodes", bounds.nodes, "number of nodes, 1 to 5")->capture_default_str();
-  app.add_option("--voters", bounds.voters, "how many of them found the cluster as voters; 0: all")->capture_default_str();
-  app.add_option("--terms", bounds.terms, "no node campaigns beyond this term")->capture_default_str();
-  app.add_option("--elections", bounds.elections, "election timeouts in all; 0: no limit but --terms");
-  app.add_option("--entries", bounds.entries, "commands proposed")->capture_default_str();
-  app.add_option("--crashes", bounds.crashes, "crashes; each may lose any suffix of the unfinished writes");
-  app.add_option("--write-failures", bounds.write_failures, "writes that fail");
-  app.add_option("--duplicates", bounds.duplicates, "messages that are delivered and come a second time");
+  app.add_option("--voters", bounds.voters, "number of initial voters; 0: all nodes")->capture_default_str();
+  app.add_option("--terms", bounds.terms, "highest term in which a node may start an election")->capture_default_str();
+  app.add_option("--elections", bounds.elections, "total number of election timeouts; 0: limited only by --terms");
+  app.add_option("--entries", bounds.entries, "number of proposed commands")->capture_default_str();
+  app.add_option("--crashes", bounds.crashes, "number of crashes; each may lose any suffix of the unfinished writes");
+  app.add_option("--write-failures", bounds.write_failures, "number of failed writes");
+  app.add_option("--duplicates", bounds.duplicates, "number of messages that are delivered twice");
   app.add_option("--in-flight", bounds.in_flight,
-                 "most messages on their way at once; 0: no limit");
-  app.add_option("--unreachables", bounds.unreachables, "how often the transport reports that a peer cannot be reached");
-  app.add_option("--cancels", bounds.cancels, "client requests that are withdrawn");
-  app.add_option("--snapshot-chunks", bounds.snapshot_chunks, "number of parts in which a snapshot is sent")
+                 "maximum number of messages in flight; 0: no limit");
+  app.add_option("--unreachables", bounds.unreachables, "number of times that the transport reports a peer as unreachable");
+  app.add_option("--cancels", bounds.cancels, "number of cancelled client requests");
+  app.add_option("--snapshot-chunks", bounds.snapshot_chunks, "number of chunks in which a snapshot is sent")
       ->capture_default_str();
-  app.add_option("--lease", bounds.lease, "ticks of the clock that a leader's lease lasts; reads are by lease then; 0: no leases");
-  app.add_option("--ticks", bounds.ticks, "ticks of the clock");
-  app.add_option("--heartbeats", bounds.heartbeats, "heartbeat timeouts");
-  app.add_option("--quorum-checks", bounds.quorum_checks, "quorum checks");
-  app.add_option("--reads", bounds.reads, "linearizable reads");
-  app.add_option("--transfers", bounds.transfers, "leadership transfers");
-  app.add_option("--snapshots", bounds.snapshots, "snapshots");
-  app.add_option("--changes", bounds.changes, "membership changes; each is one of the --target options");
-  app.add_option("--target", targets, "a change: voter:4, learner:4, remove:1, joined by +; leave; joint+…");
+  app.add_option("--lease", bounds.lease, "duration of the leader's lease in clock ticks, which enables lease reads; 0: no leases");
+  app.add_option("--ticks", bounds.ticks, "number of clock ticks");
+  app.add_option("--heartbeats", bounds.heartbeats, "number of heartbeat timeouts");
+  app.add_option("--quorum-checks", bounds.quorum_checks, "number of quorum checks");
+  app.add_option("--reads", bounds.reads, "number of linearizable reads");
+  app.add_option("--transfers", bounds.transfers, "number of leadership transfers");
+  app.add_option("--snapshots", bounds.snapshots, "number of snapshots");
+  app.add_option("--changes", bounds.changes, "number of membership changes; each is one of the --target options");
+  app.add_option("--target", targets, "a membership change: voter:N, learner:N or remove:N, combined with +; the prefix joint+ forces joint "
+                 "consensus, and leave ends it");
   app.add_flag("--reorder-completions", bounds.reorder_completions, "let writes complete in any order");
   app.add_option("--leader", bounds.leader, "begin with this node leading term 1; 0: begin when all nodes have started");
-  app.add_flag("!--cluster-only", bounds.step_checks, "check only the properties of the whole cluster, not each step by itself");
+  app.add_flag("!--cluster-only", bounds.step_checks, "check only the cluster-wide properties, not the per-step ones");
   app.add_option("--candidates", candidates, "only these nodes may campaign, separated by commas (default: all)")->delimiter(',');
-  app.add_flag("!--keep-dead", bounds.drop_dead, "keep messages on their way that can no longer have an effect");
+  app.add_flag("!--keep-dead", bounds.drop_dead, "keep in-flight messages that can no longer have an effect");
   app.add_flag("!--slow-apply", bounds.prompt_apply, "let the state machine apply entries at any later time, not at once");
   app.add_flag("!--no-pre-vote", bounds.pre_vote, "run without PreVote");
   app.add_flag("!--no-check-quorum", bounds.check_quorum, "run without CheckQuorum");
-  app.add_flag("!--no-symmetry", bounds.symmetry, "count states separately that differ only in the names of the nodes");
+  app.add_flag("!--no-symmetry", bounds.symmetry, "count states separately that differ only by a permutation of the nodes");
   app.add_option("--order", order, "breadth (shortest counterexamples) or depth")
       ->check(CLI::IsMember({"breadth", "depth"}))
       ->capture_default_str();
-  app.add_option("--jobs", options.jobs, "threads")->check(CLI::Range(1, 64))->capture_default_str();
-  app.add_option("--checkpoint", options.checkpoint, "with --order=breadth: save the search in this file, and continue from it");
+  app.add_option("--jobs", options.jobs, "number of threads")->check(CLI::Range(1, 64))->capture_default_str();
+  app.add_option("--checkpoint", options.checkpoint, "with --order=breadth: save the search in this file, and resume from it");
   app.add_option("--memory", memory_gb, "GB of memory that the search may use; three quarters of it are for the table of visited states")
       ->check(CLI::Range(0.1, 1000.0))
       ->capture_default_str();

@@ -138,19 +138,19 @@ int RunExploreModel(int argc, char** argv) {
   bool model = true;
   CLI::App app(
       "Visits every state of the specification (spec/model, the same as spec/raft.tla) within the bounds of\n"
-      "spec/MCNAME.cfg, breadth first, and checks every property. Exit status: 0 all states seen; 1 a property is\n"
-      "broken; 2 the arguments cannot be used; 3 stopped before the end.",
+      "spec/MCNAME.cfg, breadth first, and checks every property. Exit status: 0 all states visited; 1 a property is\n"
+      "violated; 2 invalid arguments; 3 the search is incomplete.",
       "lockstep explore --model");
   app.add_flag("--model", model, "Explore the specification; without this flag, the core itself is explored");
-  app.add_option("--config", arguments.config, "NAME, of spec/MCNAME.cfg");
+  app.add_option("--config", arguments.config, "The configuration: NAME selects spec/MCNAME.cfg");
   app.add_flag("--list", arguments.list, "List configurations and properties");
   app.add_option("--property", arguments.property, "Check only this property; it may be one that is known to be false (--list)");
   app.add_flag("!--no-symmetry", arguments.symmetry,
                "Count states separately that differ only in the names of nodes and values");
   app.add_flag("--levels", arguments.levels, "Print the number of distinct states at each depth, as TLC counts them");
-  app.add_option("--depth", arguments.depth_max, "Instead of the configuration's MaxDepth; 0: no bound");
-  app.add_option("--messages", arguments.messages_max, "Instead of its MaxMessages; 0: no bound");
-  app.add_option("--states", arguments.states_max, "Stop after this many states; 0: go on to the end");
+  app.add_option("--depth", arguments.depth_max, "Override the configuration's MaxDepth; 0: no bound");
+  app.add_option("--messages", arguments.messages_max, "Override the configuration's MaxMessages; 0: no bound");
+  app.add_option("--states", arguments.states_max, "Stop after this many states; 0: no limit");
   if (const auto status = ParseArguments(app, argc, argv)) return *status;
   return arguments.list ? List() : Run(arguments);
 }

@@ -208,52 +208,55 @@ int Fuzz(const Program& program, const Arguments& arguments, const std::vector<s
 int RunFuzz(const Program& program, int argc, char** argv) {
   Arguments arguments;
   CLI::App app(
-      "Drives clusters through failure scenarios in simulated time, one for each seed, and checks every step.\n"
-      "Stops at the first violation, writes its trace and says how to replay it. Ctrl-C ends with the summary.\n"
-      "Each campaign runs seeds of its own, and names the command that runs the same ones again.\n"
-      "With --shard or --result, it saves its progress, also at SIGTERM, and the same command resumes from there.\n"
-      "Exit status: 0 no violation; 1 a violation; 2 the arguments or a file cannot be used; 3 interrupted and saved.",
+      "Simulates a cluster under a random failure scenario for each seed, and checks every step.\n"
+      "Stops at the first violation, writes its trace and prints how to replay it. Ctrl-C stops and prints a summary.\n"
+      "By default, each invocation uses new seeds, and prints the command that repeats them.\n"
+      "With --shard or --result, progress is saved periodically and on SIGTERM, and the same command resumes the run.\n"
+      "Exit status: 0 no violation; 1 a violation; 2 invalid arguments or input; 3 interrupted and saved.",
       program.command + " fuzz");
   const std::string of_core = program.is_own ? ""
                                              : absl::StrCat("; with --stack=core ", kCoreSeedsByDefault,
                                                             ", with member or multi ", kMemberSeedsByDefault);
   auto* seeds =
       app.add_option("--seeds", arguments.seeds,
-                     absl::StrCat("Run this many seeds (", kSeedsByDefault, " without --minutes", of_core, ")"))
+                     absl::StrCat("Run this many seeds (default without --minutes: ", kSeedsByDefault, of_core, ")"))
           ->check(Positive());
-  auto* minutes = app.add_option("--minutes", arguments.minutes, "Run for this long")->check(Positive());
+  auto* minutes = app.add_option("--minutes", arguments.minutes, "Run for this many minutes")->check(Positive());
   seeds->excludes(minutes);
-  app.add_option("--nodes", arguments.nodes, "Servers in every cluster, 1 to 7 (without it, drawn for each seed)")
+  app.add_option("--nodes", arguments.nodes, "The cluster size, 1 to 7 (default: random for each seed)")
       ->check(CLI::Range(1, 7));
-  app.add_option("--jobs", arguments.jobs, "Runs at the same time (without it, one for each core)")
+  app.add_option("--jobs", arguments.jobs, "The number of parallel runs (default: one per CPU core)")
       ->check(CLI::Range(1, 1024));
   app.add_option("--faults", arguments.faults,
-                 "The faults to inject, separated by commas; or all, or none (without it, all)");
+                 "The faults to inject: a comma-separated list, all, or none (default: all)");
   if (!program.is_own) {
     app.add_option(
            "--stack", arguments.stack_name,
-           "What runs in each server: full, a whole node with its files and connections; service, the same with the "
-           "key-value store on it and clients of its own; member, all of lockstepd with HTTP clients and operators; "
-           "multi, a process with many groups and objects; or core, the bare core (without it, full)")
+           "What each simulated server runs (default: full):\n"
+           "core: only the Raft core\n"
+           "full: a whole node, with its storage and network connections\n"
+           "service: a whole node with the key-value store and its clients\n"
+           "member: all of lockstepd, with HTTP clients and operators\n"
+           "multi: a process with many Raft groups and objects")
         ->check(CLI::IsMember({"full", "service", "member", "multi", "core"}));
     app.add_flag(
         "--disk-engine", arguments.disk_engine,
-        "With --stack=service: some servers use the disk engine in every run (without it, in a third of the runs)");
+        "With --stack=service: some servers use the disk engine in every run (default: in a third of the runs)");
   }
-  app.add_flag("--list-faults", arguments.list_faults, "Print the faults and what they do");
+  app.add_flag("--list-faults", arguments.list_faults, "List the faults with their descriptions");
   app.add_option("--start-seed", arguments.start_seed,
-                 "The first seed (without it, drawn anew each time and printed; with --shard, 1)");
+                 "The first seed (default: random, and printed; with --shard, 1)");
   app.add_flag("--keep-going", arguments.keep_going,
                "Do not stop at a violation; report each violated property with its smallest trace");
   app.add_option("--shard", arguments.shard,
-                 "Run only part I of N of the seeds, with I from 0, and write a result file for `merge`")
+                 "Run only shard I of N, counting from 0, and write a result file for `merge`")
       ->type_name("I/N");
   app.add_option("--result", arguments.result,
-                 "Save the result in this file, and resume from it (with --shard, shard-I-of-N.result in --output)");
+                 "Save the result in this file, and resume from it (default with --shard: shard-I-of-N.result in --output)");
   app.add_option("--checkpoint-seconds", arguments.checkpoint_seconds, "Save the result file at this interval")
       ->check(Positive())
       ->capture_default_str();
-  app.add_option("--output", arguments.output, "The folder for traces and the result file (without it, this one)");
+  app.add_option("--output", arguments.output, "The directory for traces and the result file (default: the current directory)");
   arguments.reports.AddOptions(app);
   if (const auto status = ParseArguments(app, argc, argv)) return *status;
   arguments.stack = *sim::StackNamed(arguments.stack_name);

@@ -1,4 +1,4 @@
-// This program fuzzes any stack.
+// This program runs the verb `fuzz` for every value of --stack (the layers that a simulated server runs).
 #include "cli/fuzz_program.h"
 #include "sim/member/run.h"
 

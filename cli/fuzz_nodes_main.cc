@@ -1,4 +1,4 @@
-// This program fuzzes the stacks `core`, `full` and `service`.
+// This program runs the verb `fuzz` for --stack=core, --stack=full and --stack=service only.
 #include "cli/fuzz_program.h"
 #include "sim/disk_runner.h"
 

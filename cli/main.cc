@@ -10,9 +10,9 @@ int main(int argc, char** argv) {
   Program program = Lockstep();
   program.recorder.run = lockstep::sim::RunAnyStack;
   std::vector<Verb> verbs = RunVerbs(program);
-  verbs.push_back({"recording", "save what a member of a cluster recorded of itself, for replay", RunRecording});
+  verbs.push_back({"recording", "save a cluster member's recording as one file, for replay", RunRecording});
   verbs.push_back({"check", "decide whether recorded histories are linearizable", RunCheck});
-  verbs.push_back({"explore", "try every schedule of the core within bounds", RunExplore});
-  verbs.push_back({"version", "print the version and how the program was built", RunVersion});
+  verbs.push_back({"explore", "check all schedules of the Raft core within bounds", RunExplore});
+  verbs.push_back({"version", "print the version and the build options", RunVersion});
   return Dispatch("lockstep", verbs, argc, argv);
 }

@@ -34,7 +34,8 @@ int RunMerge(const Program& program, int argc, char** argv) {
     std::fprintf(stderr, "merge: %s\n", absl::StrReplaceAll(status.message(), {{"\n", "\nmerge: "}}).c_str());
     return 2;
   }
-  // The shards may have started the program by a path that exists only on their machines.
+  // The report's replay commands use this program's path if it is the same build. The path in the result files may
+  // exist only on the machines that ran the shards.
   if (summary->plan.build == BuildName(program.recorder.build)) {
     summary->plan.command = program.command;
   } else {

@@ -29,7 +29,7 @@ constexpr std::string_view kInProcessFlag = "--in-process";
 constexpr std::string_view kCallTimeoutFlag = "--call-timeout";
 constexpr const char* kIsolationHelp =
     "Each run has its own process, so that a crash or an endless loop is reported like any other failure:\n"
-    "  --call-timeout=SECONDS  A call of your code that takes longer counts as an endless loop (without it, 3)\n"
+    "  --call-timeout=SECONDS  A call of your code that takes longer counts as an endless loop (default: 3)\n"
     "  --in-process            Run in this process instead, for a debugger, a leak checker or coverage\n";
 
 // Removes the flags that all verbs share from `arguments`. Returns false if the timeout is not a positive number.
@@ -86,7 +86,7 @@ int MainWith(int argc, char** argv, const Runner& run) {
   const std::string_view verb = arguments.size() > 1 ? arguments[1] : "";
   const cli::Program program = cli::OwnProgram(argv[0], RunnerFor(verb, run, options));
   std::vector<cli::Verb> verbs = cli::RunVerbs(program);
-  verbs.push_back({"coverage", "count what seeds reach: operations and answers, actions, faults and situations",
+  verbs.push_back({"coverage", "count the operation outcomes, actions, faults and node situations that the seeds reach",
                    [&program](int count, char** words) { return cli::RunCoverage(program, count, words); }});
   const bool wants_help = verb == "help" || std::ranges::any_of(arguments, [](std::string_view argument) {
                             return argument == "--help" || argument == "-h";

@@ -12,7 +12,7 @@ namespace lockstep::cli {
 struct Program {
   std::string command;    // Holds the shell command that started the program.
   sim::Program recorder;  // The recorder runs scenarios and identifies the program in traces.
-  // This is true for a user's program, which has one application, whereas `lockstep` has one for each stack.
+  // This is true for a user's own simulator, which runs one application. `lockstep` selects one with --stack.
   bool is_own = false;
 };
 

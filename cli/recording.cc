@@ -80,7 +80,8 @@ Source UrlSource(const std::string& url) {
           }};
 }
 
-// Concatenates the ring files that were last modified at or after `since` (Unix seconds). Returns the bytes saved.
+// Concatenates the recording's files that were last modified at or after `since` (Unix seconds) into `output`.
+// Returns the number of bytes saved.
 absl::StatusOr<uint64_t> Save(const Source& source, int64_t since, const std::string& output) {
   const auto files = source.list();
   if (!files.ok()) return files.status();

@@ -218,38 +218,37 @@ int RunAgain(const Program& program, const Arguments& arguments, const Palette& 
 int RunReplay(const Program& program, int argc, char** argv) {
   Arguments arguments;
   CLI::App app(
-      "Runs a recorded trace again, prints what happens and says whether it is the same run; or plays a scenario file\n"
-      "(its syntax: docs/scenarios.md); or runs again what members of a real cluster recorded, and tells what "
-      "happened\n"
-      "there: FILE... are then their data folders or what `recording save` wrote; saves of one member are merged.\n"
-      "Exit status: 0 no violation, as recorded; 1 the recorded violation is reproduced, a scenario breaks a property "
-      "or\n"
-      "an expectation; 2 the file or the arguments cannot be used; 3 the run differs from the recorded one.",
+      "Replays a trace, prints its events, and checks that the run matches the recorded one. It also runs scenario\n"
+      "files (docs/scenarios.md), and replays the recordings of a real cluster to print a timeline. For recordings,\n"
+      "pass the members' data directories or files from `recording save`; several files of one member are merged.\n"
+      "Exit status: 0 no violation, as recorded; 1 the recorded violation is reproduced, or a scenario violates a\n"
+      "property or an expectation; 2 invalid arguments or input; 3 the run differs from the recorded one.",
       program.command + " replay");
-  app.add_option("file", arguments.paths, "The trace, as `fuzz` wrote it, a scenario file, or recordings of members")
+  app.add_option("file", arguments.paths, "A trace from `fuzz`, a scenario file, or the recordings of cluster members")
       ->required();
   app.add_flag("-v,--verbose", arguments.verbose, "Print each step's effects, and the node's whole state after it");
-  app.add_option("--from", arguments.from, "Print from this step on");
-  app.add_option("--to", arguments.to, "Print up to this step");
-  app.add_flag("--ndjson,--json", arguments.ndjson, "Print one JSON object per line; words go to standard error");
-  app.add_flag("--recorded", arguments.recorded, "Print what was recorded, without running it again");
+  app.add_option("--from", arguments.from, "The first step to print");
+  app.add_option("--to", arguments.to, "The last step to print");
+  app.add_flag("--ndjson,--json", arguments.ndjson, "Print one JSON object per line; other messages go to standard error");
+  app.add_flag("--recorded", arguments.recorded, "Print the recorded events without replaying them");
   app.add_option("--compare", arguments.compare,
-                 "Print the first difference between this trace and that one, without running either");
+                 "Print the first difference between the trace and this other trace, without replaying either");
   app.add_option(
       "--tla", arguments.tla,
-      "Write the steps up to --to in the specification's words (NDJSON), for `./run tlc Trace FILE` and --model");
+      "Write the steps up to --to as actions of the specification (NDJSON), for `./run tlc Trace FILE` and --model");
   app.add_flag("--model", arguments.model,
-               "FILE is what --tla wrote: check each line against the specification in C++");
-  app.add_option("--group", arguments.group, "Of recordings of processes with many groups: the group to replay")
+               "Check a file from --tla, line by line, against the C++ version of the specification");
+  app.add_option("--group", arguments.group, "For recordings of processes with many Raft groups: the group to replay")
       ->check(CLI::PositiveNumber);
   app.add_option("--scenario", arguments.scenario,
-                 "Of recordings: write what happened around a moment as a scenario file, which plays in the simulator");
+                 "For recordings: write the events of a time window as a scenario file for the simulator");
   app.add_option("--at", arguments.stretch.at,
-                 "With --scenario: this moment (without it, where something was wrong, or nobody led)");
-  app.add_option("--seconds", arguments.stretch.seconds, "With --scenario: so much time around it")
+                 "With --scenario: the midpoint of the window (default: the first violation, or else the "
+                 "longest period without a leader)");
+  app.add_option("--seconds", arguments.stretch.seconds, "With --scenario: the length of the window")
       ->capture_default_str()
       ->check(CLI::PositiveNumber);
-  app.add_flag("--no-color", arguments.no_color, "No colours, also on a terminal");
+  app.add_flag("--no-color", arguments.no_color, "Disable coloured output");
   if (const auto status = ParseArguments(app, argc, argv)) return *status;
   arguments.path = arguments.paths.front();
   const bool is_recording = traces::IsRecording(arguments.path) || traces::IsSharedRecording(arguments.path);

@@ -9,10 +9,10 @@ std::vector<Verb> RunVerbs(const Program& program) {
     return [program, verb](int argc, char** argv) { return verb(program, argc, argv); };
   };
   return {
-      {"fuzz", "drive clusters through failure scenarios and check every step", of(RunFuzz)},
+      {"fuzz", "simulate clusters under faults and check every step", of(RunFuzz)},
       {"merge", "combine the result files of a campaign's shards into one report", of(RunMerge)},
-      {"replay", "run a recorded trace again and compare, or play a scenario file", of(RunReplay)},
-      {"shrink", "make a failing run as small as it can be", of(RunShrink)},
+      {"replay", "replay a trace, a scenario file, or the recordings of a real cluster", of(RunReplay)},
+      {"shrink", "minimize a failing run", of(RunShrink)},
       {"view", "draw a run as one HTML page", of(RunView)},
   };
 }

@@ -198,17 +198,15 @@ int Shrink(const Program& program, const Arguments& arguments) {
 int RunShrink(const Program& program, int argc, char** argv) {
   Arguments arguments;
   CLI::App app(
-      "Makes a failing run smaller while it still breaks the same property: first its size and its random draws, then "
-      "the\n"
-      "lines of a scenario file that describes what is left. Every try is a run of the simulator. Ctrl-C saves the "
-      "best\n"
-      "run found so far.\n"
-      "Exit status: 0 it was shrunk; 2 the trace or the arguments cannot be used.",
+      "Minimizes a failing run while it still violates the same property. It first reduces the run's size and random\n"
+      "choices, and then the lines of an equivalent scenario file. Each attempt is a run of the simulator. Ctrl-C\n"
+      "saves the smallest run found so far.\n"
+      "Exit status: 0 success; 2 invalid arguments or input.",
       program.command + " shrink");
-  app.add_option("file", arguments.path, "The trace of a failing run, as `fuzz` wrote it")->required();
-  app.add_option("--output", arguments.output, "Write NAME.trace and NAME.scenario (without it, FILE-small)");
-  app.add_option("--seconds", arguments.seconds, absl::StrCat("Stop after this long (", kSecondsByDefault, ")"));
-  app.add_option("--jobs", arguments.jobs, "Runs at the same time (without it, one for each core)")
+  app.add_option("file", arguments.path, "The trace of a failing run, from `fuzz`")->required();
+  app.add_option("--output", arguments.output, "Write NAME.trace and NAME.scenario (default: FILE-small)");
+  app.add_option("--seconds", arguments.seconds, absl::StrCat("Stop after this many seconds (default: ", kSecondsByDefault, ")"));
+  app.add_option("--jobs", arguments.jobs, "The number of parallel runs (default: one per CPU core)")
       ->check(CLI::Range(1, 1024));
   if (const auto status = ParseArguments(app, argc, argv)) return *status;
   if (arguments.jobs == 0) arguments.jobs = std::max(1u, std::thread::hardware_concurrency());

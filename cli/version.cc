@@ -9,7 +9,7 @@
 namespace lockstep::cli {
 
 int RunVersion(int argc, char** argv) {
-  CLI::App app("Prints the version and how the program was built.", "lockstep version");
+  CLI::App app("Prints the version and the build options.", "lockstep version");
   if (const auto status = ParseArguments(app, argc, argv)) return *status;
   std::printf("lockstep %s (%s, compiler %s)\n", kVersion, LOCKSTEP_BUILD_MODE, __VERSION__);
   return 0;

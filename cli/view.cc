@@ -95,16 +95,17 @@ int RunView(const Program& program, int argc, char** argv) {
   double seconds = 4;
   uint64_t group = 0;
   CLI::App app(
-      "Draws a run as one HTML page that works from a file: a lane for each node, messages as arrows, clients'\n"
-      "operations as bars. The page opens at the violation. Exit status: 0 the page is written; 2 it cannot be.",
+      "Draws a run as a self-contained HTML page, with a lane for each node, messages as arrows, and client\n"
+      "operations as bars. The page opens at the violation. Exit status: 0 the page was written; 2 error.",
       program.command + " view");
-  app.add_option("file", paths, "A trace, as `fuzz` wrote it, a scenario file, or recordings of a cluster's members")
+  app.add_option("file", paths, "A trace from `fuzz`, a scenario file, or the recordings of cluster members")
       ->required();
-  app.add_option("--at", at, "Of recordings: this moment (without it, where something was wrong, or nobody led)");
-  app.add_option("--seconds", seconds, "Of recordings: so much time around it")->capture_default_str();
-  app.add_option("--group", group, "Of recordings of processes with many groups: the group to draw")
+  app.add_option("--at", at, "For recordings: the midpoint of the time window (default: the first violation, or else the "
+                 "longest period without a leader)");
+  app.add_option("--seconds", seconds, "For recordings: the length of the time window")->capture_default_str();
+  app.add_option("--group", group, "For recordings of processes with many Raft groups: the group to draw")
       ->check(CLI::PositiveNumber);
-  app.add_option("--output", output, "The page (without it, the file's name with .html)");
+  app.add_option("--output", output, "The output file (default: the input's name with .html)");
   if (const auto status = ParseArguments(app, argc, argv)) return *status;
   const std::string& path = paths.front();
   const bool is_recording = traces::IsRecording(path) || traces::IsSharedRecording(path);

@@ -30,7 +30,7 @@ class Counter final : public lockstep::StateMachine {
 
 int main(int argc, char** argv) {
   if (argc < 4) {
-    std::cerr << "usage: counter NUMBER FOLDER HOST1:PORT [HOST2:PORT ...]\n";
+    std::cerr << "usage: counter NUMBER DIR HOST1:PORT [HOST2:PORT ...]\n";
     return 2;
   }
   lockstep::NodeOptions options;

@@ -13,7 +13,7 @@ namespace kv = lockstep::kv;
 constexpr int64_t kPatienceMicros = 5'000'000;
 
 int main(int argc, char** argv) {
-  if (argc != 2) return std::cerr << "usage: keys FOLDER\n", 2;
+  if (argc != 2) return std::cerr << "usage: keys DIR\n", 2;
   lockstep::NodeOptions options;
   options.cluster = 0x6b657973;
   options.id = {1, 0};

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""./run coverage: reports, per folder, the share of shipped lines that the simulator executes.
+"""./run coverage: reports, per directory, the share of production code that the simulator executes.
 
-The libraries in the chosen folders are built with gcov's instrumentation, in a separate Bazel output base. Each stack
+The libraries in the chosen directories are built with gcov instrumentation, in a separate Bazel output base. Each stack
 then runs fresh seeds for an equal share of the time. Short replays and small exhaustive searches follow, because only
 they print and fingerprint a core's steps. A library that the simulator does not link counts as not executed.
 """
@@ -22,8 +22,8 @@ OUTPUT = ROOT / ".build" / "coverage"
 OUTPUT_BASE = pathlib.Path.home() / ".cache" / "lockstep-bazel-coverage"
 SIMULATOR = "//cli:lockstep"
 SHIPPED = ["client", "core", "kvsm", "runtime", "server"]
-# The linker keeps one copy of an inline function. For the inline code of shipped headers, that copy may come from these
-# parts of the simulator, so they are instrumented too. They add executions, but no lines, to the count.
+# These simulator directories are instrumented too, because the linker keeps only one copy of an inline function from a
+# shipped header, and that copy may come from them. Their own lines are not counted.
 INLINE_CALLERS = ["sim/explore", "sim/member", "sim/multi"]
 STACKS = ["core", "full", "service", "member", "multi"]
 REPLAYS = ["traces/scenarios/*.scenario", "tests/scenarios/*.scenario", "traces/golden/*.trace"]
@@ -140,8 +140,8 @@ def report(lines: Lines) -> None:
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="./run coverage", description=__doc__)
-    parser.add_argument("folders", nargs="*", metavar="FOLDER", default=SHIPPED, help="default: " + " ".join(SHIPPED))
-    parser.add_argument("--minutes", type=float, default=10, help="the campaigns' times together (default: 10)")
+    parser.add_argument("folders", nargs="*", metavar="DIR", default=SHIPPED, help="default: " + " ".join(SHIPPED))
+    parser.add_argument("--minutes", type=float, default=10, help="the total simulation time (default: 10)")
     parser.add_argument("--stack", action="append", choices=STACKS, help="may be repeated (default: all stacks)")
     arguments = parser.parse_args()
     folders = [folder.rstrip("/") for folder in arguments.folders]

@@ -36,7 +36,8 @@ if [[ ! -d $profile ]]; then
   rm -rf "$base.profiles"
   mkdir -p "$profile.new"
   for stack in "${!training_seeds[@]}"; do
-    # The counters are not atomic, so the runs use one thread. A violation (status 1) is for the campaign to report.
+    # The profile counters are not atomic, so the runs use one thread. A violation (status 1) is ignored here, because
+    # the campaign that follows the build reports violations.
     GCOV_PREFIX="$profile.new" GCOV_PREFIX_STRIP=1 "$instrumented" fuzz "--stack=$stack" --start-seed=1000000 \
       "--seeds=${training_seeds[$stack]}" --jobs=1 --keep-going "--output=$profile.new" >&2 || [[ $? -eq 1 ]]
   done

@@ -8,7 +8,7 @@ root="$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.." && pwd)"
 sources="${LOCKSTEP_PROOF_SOURCES:-$root/spec/proof}"
 work="${LOCKSTEP_BUILD_DIRECTORY:-$root/.build}/proof"
 
-# A run of at least this many seeds of a stack, or walks over the specification, must cover every action.
+# A check of at least this many simulator seeds, or random walks over the specification, must cover every action.
 seeds_for_coverage=2000
 walks_for_coverage=200
 planted_seeds=300
@@ -19,10 +19,10 @@ usage: ./run prove                      check the proof and print its theorems
        ./run prove FILE...              check traces, scenario files, or the recordings of all members of a cluster
        ./run prove --seeds=N            check N fresh seeds of the core stack and of the full stack
                    [--start-seed=S]     ... beginning with seed S
-                   [--stack=NAME]       ... of core, full or service only, or random walks over spec/model: spec
-       ./run prove --planted[=ID,...]   check that the checker alone refuses the bugs in tests/proof/planted.txt
+                   [--stack=NAME]       ... of one stack: core, full, service, or spec (random walks over spec/model)
+       ./run prove --planted[=ID,...]   check that the checker alone detects the bugs in tests/proof/planted.txt
 
-Exit status: 0 proved or accepted; 1 the proof fails or a run is refused; 2 nothing could be checked.
+Exit status: 0 proved or accepted; 1 the proof fails or a run is rejected; 2 nothing could be checked.
 EOF
 }
 

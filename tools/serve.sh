@@ -4,15 +4,15 @@ set -euo pipefail
 
 usage() {
   cat <<'END'
-usage: ./run serve [--single] [--data=FOLDER] [--port=PORT] [--zookeeper[=PORT]] [-- FLAGS OF lockstepd]
+usage: ./run serve [--single] [--data=DIR] [--port=PORT] [--zookeeper[=PORT]] [-- FLAGS]
 
 Starts three members of the key-value store on this machine, prints how to reach them with etcdctl, and stops them on Ctrl-C.
 
   --single        start one member instead of three
-  --data=FOLDER   keep data and logs there (default: lockstep-data); started again with the same folder, the members go on
-                  where they were
-  --port=PORT     the first member's client port (default: 2379). Member N serves clients at PORT + 100 (N - 1) and the other
-                  members at the port above that. Everything listens on 127.0.0.1 only.
+  --data=DIR      the directory for data and logs (default: lockstep-data); a restart with the same directory keeps
+                  the data
+  --port=PORT     the first member's client port (default: 2379). Member N serves clients at PORT + 100 (N - 1) and its peers
+                  at the next port. Everything listens on 127.0.0.1 only.
   --zookeeper     also serve ZooKeeper's clients, and print their connect string. Member N uses port 2181 + N - 1;
                   --zookeeper=PORT selects another first port.
   -- FLAGS        passed to every member, for example -- --log-level=debug; .build/lockstepd --help lists them

@@ -13,7 +13,8 @@
 namespace lockstep::traces {
 namespace {
 
-// Appends the ring files that `file` contains to `found`. Each begins with the format's first line and a valid header.
+// Finds the ring files (a recording's rotating files) that are concatenated in `file`, and appends them to `found`.
+// Each begins with the format's first line and a valid header.
 void Scan(const std::string& file, std::vector<RingFile>& found) {
   const std::string line = FirstLine();
   found.push_back({{file, 0, 0}});
@@ -70,7 +71,7 @@ absl::Status CheckRelated(const std::vector<Save>& saves) {
   return absl::OkStatus();
 }
 
-// Sorts the files by when they were begun, and keeps the longest copy of each.
+// Sorts the files by their start time, and keeps only the longest copy of each.
 std::vector<RingFile> WithoutCopies(std::vector<RingFile> files) {
   std::map<std::tuple<int64_t, uint64_t, int64_t>, RingFile> longest;
   for (RingFile& file : files) {
@@ -105,7 +106,8 @@ absl::StatusOr<std::vector<MemberRecording>> MergeRecordings(const std::vector<s
       save.member = file.header.node().number();
       save.clusters.emplace(file.header.cluster(), file.header.group());
     }
-    // A saved recording can link two earlier ones, so all related recordings are merged into the first of them.
+    // A saved recording can overlap two earlier ones that do not overlap each other. All related recordings are
+    // therefore merged into the first of them.
     size_t into = saves.size();
     saves.push_back(std::move(save));
     for (size_t other = into; other-- > 0;) {

@@ -1,4 +1,5 @@
-// These functions find the ring files inside saved recordings, and merge several saved recordings of one member.
+// These functions find the rotating files (ring files) that are concatenated in saved recordings, and merge several
+// saved recordings of one member.
 #ifndef LOCKSTEP_TRACES_RECORDING_INDEX_H_
 #define LOCKSTEP_TRACES_RECORDING_INDEX_H_
 
@@ -26,7 +27,7 @@ struct MemberRecording {
 };
 
 // Returns one recording for each member. Where saved recordings of a member overlap, each ring file appears once, in
-// its longest copy. The old and the new cluster of a member that was forced into a new cluster count as related.
+// its longest copy. After --force-new-cluster, a member's old and new clusters count as related.
 // Errors: those of RecordingFiles; InvalidArgument for members of unrelated clusters.
 absl::StatusOr<std::vector<MemberRecording>> MergeRecordings(const std::vector<std::string>& paths);
 

@@ -68,7 +68,8 @@ RecordingReader RecordingReader::OfPieces(std::vector<RecordingPiece> pieces) {
 absl::StatusOr<bool> RecordingReader::Next(proto::Record* record) {
   absl::StatusOr<bool> read = ReadHere(record);
   if (read.ok() || absl::IsNotFound(read.status())) return read;
-  // Reading an incomplete record may have consumed the beginning of the next ring file.
+  // After an error, reading resumes at the next ring file. The search for it starts at `scan_from_`, because reading
+  // an incomplete record may have consumed the beginning of that file.
   const uint64_t end = offset_;
   const bool more = SkipToNextFile(scan_from_);
   if (absl::IsOutOfRange(read.status())) return read;

@@ -1,7 +1,8 @@
 // RecordingReader reads a node's recording, and holds only one record in memory at a time. The input is not trusted.
 //
-// A recording is a directory of ring files, or one file that concatenates them (Recording in trace.proto). After
-// corruption or truncation, reading resumes at the next ring file, which starts with the node's complete state.
+// A recording is a directory of rotating files (ring files), or one file that concatenates them (Recording in
+// trace.proto). After corruption or truncation, reading resumes at the next ring file, which starts with the node's
+// complete state.
 #ifndef LOCKSTEP_TRACES_RECORDING_READER_H_
 #define LOCKSTEP_TRACES_RECORDING_READER_H_
 
@@ -52,8 +53,8 @@ class RecordingReader {
  private:
   absl::StatusOr<bool> ReadHere(proto::Record* record);
   absl::Status ReadFirstLine();
-  // Advances to the next ring file, either at or after offset `from` in the open file or in the following file. Returns
-  // true in the first case.
+  // Advances to the next ring file. Returns true if it begins in the open file, at or after offset `from`. Otherwise
+  // returns false, and reading continues with the next of `files_`.
   bool SkipToNextFile(uint64_t from);
   bool OpenNext();
   std::string Read(size_t bytes);

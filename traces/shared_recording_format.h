@@ -22,7 +22,8 @@ inline constexpr uint32_t kSharedFrameBytesMax = 2 * kRecordBytesMax;
 
 enum class SharedEntryKind : uint8_t {
   kStep = 1,  // The entry holds the step's check byte (recording_digest.h) and its Input (core.proto).
-  // The entry holds a Record (trace.proto) with a header, a state or a note. A note of group 0 concerns all groups.
+  // The entry holds a Record (trace.proto) with a header, a state or an annotation (Note). An annotation for group 0
+  // applies to all groups.
   kRecord = 2,
   // The entry holds three uint64 LE: the Unix time in milliseconds, and the high and low words of the state's digest.
   kDigest = 3,

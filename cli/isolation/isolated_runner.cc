@@ -25,7 +25,8 @@ namespace lockstep::cli {
 
 namespace {
 
-// The draws of one call are limited, because rejection sampling never ends if a shrunk trace answers every draw with 0.
+// One call into user code may draw at most this many random numbers. Rejection sampling would otherwise never end
+// when a shrunk trace returns 0 for every draw.
 constexpr uint64_t kDrawsPerCallMax = 1 << 22;
 constexpr double kLoweredSecondsMin = 0.1;
 
@@ -51,7 +52,7 @@ struct LastCall {
 };
 static_assert(std::is_trivially_copyable_v<LastCall> && sizeof(LastCall) <= kWorkerNoteBytes);
 
-// WorkerRun is the worker's side of a run.
+// WorkerRun executes one simulated run inside the worker process, and streams it to the parent process.
 class WorkerRun final : private sim::Choices::Source, private sim::UserCallListener {
  public:
   WorkerRun(WorkerChannel& channel, sim::Choices& choices)
@@ -121,8 +122,8 @@ class WorkerRun final : private sim::Choices::Source, private sim::UserCallListe
   uint64_t draws_in_call_ = 0;
 };
 
-// Returns the result of a run whose worker crashed or stalled. A replay compares the violation's evidence, so the
-// evidence contains nothing that depends on the machine or on the limits.
+// Returns the result of a run whose worker crashed or stalled. The violation's text contains nothing that depends on
+// the machine or on the timeouts, because a replay compares that text with the recorded one.
 sim::RunResult ResultOfLostRun(const WorkerEnd& end) {
   LastCall last;
   std::memcpy(&last, end.note.data(), sizeof(last));

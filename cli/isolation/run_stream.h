@@ -46,7 +46,8 @@ class RunWriter final : public sim::Observer {
   std::string head_;
 };
 
-// RunReader repeats the run's draws on `choices`, and its events on `observer`, which may be null.
+// RunReader decodes the stream. It replays the run's random draws on `choices`, and reports the run's events to
+// `observer`, which may be null.
 class RunReader {
  public:
   // `choices` must be in the state in which the writer's run began. `choices` and `observer` must outlive this object.

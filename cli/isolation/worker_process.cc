@@ -190,7 +190,8 @@ class Worker {
     _exit(EXIT_SUCCESS);
   }
 
-  // Waits for at most kTickMillis, and returns the seconds waited. The cap excludes time spent stopped by a signal.
+  // Waits at most kTickMillis for the worker's output, and returns the seconds waited. The result is capped, so that
+  // time during which this process was stopped by a signal does not count as a stall.
   double Poll() const {
     std::array<pollfd, 2> pipes = {{{stream_.read_end(), POLLIN, 0}, {errors_.read_end(), POLLIN, 0}}};
     const Clock::time_point began = Clock::now();

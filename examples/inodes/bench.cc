@@ -414,7 +414,7 @@ int main(int argc, char** argv) {
       options[word.substr(2, is - 2)] = word.substr(is + 1);
     }
   }
-  if (words.size() < 2) Fail("usage: bench [OPTION ...] FOLDER load|create|lookup|list|rename|restart ...");
+  if (words.size() < 2) Fail("usage: bench [OPTION ...] DIR load|create|lookup|list|rename|restart ...");
   const std::string program = std::filesystem::canonical("/proc/self/exe").parent_path() / "master";
   Masters masters(program, words[0], std::stoi(options["masters"]),
                   {"--storage=" + options["storage"], "--cache-bytes=" + options["cache-bytes"]});

@@ -29,7 +29,7 @@ class Primary final : public lockstep::NodeObserver {
 };
 
 int Usage() {
-  std::cerr << "usage: master [--storage=memory|disk] [--cache-bytes=N] NUMBER FOLDER HOST1:PORT,CLIENTS1 "
+  std::cerr << "usage: master [--storage=memory|disk] [--cache-bytes=N] NUMBER DIR HOST1:PORT,CLIENTS1 "
                "[HOST2:PORT,CLIENTS2 ...]\n";
   return 2;
 }

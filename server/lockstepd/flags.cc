@@ -231,9 +231,9 @@ std::string FlagsHelp() {
     }
   };
   add([](FlagKind kind) { return kind != FlagKind::kIgnored && kind != FlagKind::kRefused; });
-  help += "\nThese flags of etcd are accepted and have no effect:\n\n";
+  help += "\nThese etcd flags are accepted and ignored:\n\n";
   add([](FlagKind kind) { return kind == FlagKind::kIgnored; });
-  help += "\nThese flags of etcd are refused:\n\n";
+  help += "\nThese etcd flags are rejected:\n\n";
   add([](FlagKind kind) { return kind == FlagKind::kRefused; });
   return help;
 }

@@ -156,7 +156,7 @@ TEST(FlagsTest, OlderNamesAndGatesAreUnderstood) {
   ASSERT_TRUE(older.ok()) << older.status();
   EXPECT_EQ(older->DurationMicros("watch-progress-notify-interval"), 5'000'000);
   EXPECT_EQ(Refusal({"--discovery-srv=example.com"}),
-            "--discovery-srv=example.com: Members are not discovered: name them in --initial-cluster.");
+            "--discovery-srv=example.com: Discovery is not supported. List the members in --initial-cluster.");
   EXPECT_EQ(Refusal({"--discovery-srv="}), "");
 }
 

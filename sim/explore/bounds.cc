@@ -48,10 +48,10 @@ std::vector<NamedBounds> NamedConfigurations() {
   lease.lease = 1;
   lease.ticks = 1;
   lease.in_flight = 4;
-  return {{"elections", "three nodes elect, with PreVote, twice over two terms; one crash", elections},
+  return {{"elections", "three nodes with PreVote; two elections in two terms; one crash", elections},
           {"replication", "a leader with an entry; two crashes that lose unsynced writes; an election", replication},
           {"membership", "a joint change from nodes (1 2) to (1 3); two elections, one crash", membership},
-          {"lease", "a leader reads by lease while time passes and the others elect another; four messages under way",
+          {"lease", "a leader serves lease reads while the others elect a new leader; four messages in flight",
            lease}};
 }
 

@@ -1,8 +1,9 @@
-// Decides one component of a history by running several engines in alternating slices.
+// Contest checks one independent part of a history by running several algorithms (engines) in alternating time slices.
 //
-// Which engine is fastest depends on the history. For a register, the frontier (frontier.h) restarts with a larger
-// slice each time, which at most doubles its work. The search (search.h) and, for all other models, the state frontier
-// (state_frontier.h) resume where they stopped. The first result wins. An engine that runs out of memory drops out.
+// Which engine is fastest depends on the history. For a register, the frontier algorithm (frontier.h) restarts with a
+// larger slice each time, which at most doubles its work. The search (search.h) and, for all other models, the state
+// frontier (state_frontier.h) resume where they stopped. The first result wins. An engine that runs out of memory
+// drops out.
 //
 // The result is a function of the history, the semantics and the budget. See witness.h and zones.h for cases that need
 // no search, and conflict.h for evidence.
@@ -39,7 +40,8 @@ class Contest {
   // Returns true if there is a result or if all engines have dropped out.
   bool Advance(uint64_t steps);
 
-  // Returns the result. If no engine has one yet, the decision is kExhausted and `event` is the event that was reached.
+  // Returns the result. If no engine has one yet, the decision is kExhausted, and `event` shows how far into the
+  // history the check has advanced.
   const Answer& answer() const { return answer_; }
   // Returns the engine that produced the result.
   Engine engine() const { return engine_; }

@@ -22,8 +22,8 @@ Answer CheckCalls(std::span<const Call> calls, std::span<const uint32_t> alike, 
         frontier.reset();
       }
       if (!search || !search->Advance(steps)) continue;
-      // Only the state frontier can identify the first impossible event, so it runs once more after the search has
-      // refuted the history.
+      // The search has found the history not linearizable, but cannot say where it fails. The state frontier algorithm
+      // gets one more slice to find the first impossible event.
       if (search->answer().decision == Decision::kNotLinearizable && frontier && frontier->Advance(8 * steps) &&
           frontier->answer().decision == Decision::kNotLinearizable) {
         return frontier->answer();

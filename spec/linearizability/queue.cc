@@ -71,7 +71,8 @@ class QueueCheck {
       element.dequeue_invoke = op.invoke;
       element.dequeue_complete = op.complete;
     }
-    // An unanswered enqueue whose element nobody saw need not have happened.
+    // Drops each element whose enqueue has no response and that no dequeue returned. That enqueue need not have
+    // happened.
     std::erase_if(elements_, [](const Element& e) { return e.is_lost() && e.enqueue_complete == kNever; });
     return true;
   }
@@ -160,8 +161,9 @@ class QueueCheck {
     return Refute(std::move(ids));
   }
 
-  // Returns the operations on `elements`, for a conflict. A lost element stays in the queue only because older lost
-  // elements use up the unanswered dequeues, so the operations on those older elements are included.
+  // Returns the operations on `elements`, as evidence of a violation. If no completed dequeue returned an element, the
+  // operations on older such elements are included too. They show that the dequeues without a response were all needed
+  // for the older elements, and so cannot have removed this one.
   std::vector<OperationId> OperationsOf(const std::vector<const Element*>& elements) const {
     std::vector<OperationId> ids;
     const Element* last_lost = nullptr;
@@ -202,8 +204,9 @@ class QueueCheck {
     return false;
   }
 
-  // The empty dequeues cut time into segments. Each element passes through the queue in the first segment in which both
-  // of its operations have begun, and each operation takes effect as early as the order of elements allows.
+  // Builds the linearization. The dequeues that returned nil divide time into segments. Each element is enqueued and
+  // dequeued in the first segment in which both operations have been invoked. Each operation takes effect as early as
+  // the order of elements allows.
   Order Linearize() {
     const auto segment_of = [&](uint32_t index) {
       const Element& e = elements_[index];

@@ -160,7 +160,8 @@ void RevisionCheck::CheckFact(const AnswerName& name, const KeyFact& fact) {
       return;
     }
   }
-  // The response reveals a change that was not known, so that change must belong to an unrecorded revision.
+  // The response shows a write to this key that the checker has not seen. That is a contradiction if the request that
+  // created the write's revision was recorded, because that request changed only other keys.
   const auto back = static_cast<size_t>(last_ - fact.mod_revision);
   if (fact.mod_revision > std::max(known_from_, forgotten_) && back < changes_.size()) {
     return ReportContradiction(
@@ -178,7 +179,7 @@ void RevisionCheck::CheckFact(const AnswerName& name, const RangeFact& range) {
   absl::flat_hash_set<uint64_t>& members = ranges_[range.range];
   const bool is_complete = range.keys.size() == range.count;
   if (!is_complete && members.size() <= range.count) return;
-  // Absent keys are dropped from large ranges, so that the cost of this loop is amortized.
+  // Keys that no longer exist are removed from a large range's key set, which amortizes the cost of this loop.
   constexpr size_t kSmallRange = 256;
   const bool drops_absent = members.size() > kSmallRange;
   uint64_t present = 0, missing = 0;

@@ -45,8 +45,8 @@ struct KeyFact {
   std::vector<uint64_t> ranges = {};  // Lists some ranges that are known to contain the key.
 };
 
-// A RangeFact is the contents of a key range according to a read-only response. If `range` also identifies a key, the
-// range contains that key.
+// A RangeFact is the contents of a key range according to a read-only response. `range` is the range's id. If a key
+// has the same id, the range contains that key.
 struct RangeFact {
   uint64_t range = 0;
   uint64_t count = 0;          // The range holds this many keys.
@@ -144,7 +144,7 @@ class RevisionCheck {
   size_t range_keys_ = 0;  // Counts all keys in `ranges_`.
   int64_t forgotten_ = 0;  // Keys last changed at or before this revision may have been evicted.
   int64_t last_ = 0;
-  // Each revision after this one was created by a response that lists all changed keys.
+  // The history after this revision is complete: for each later revision, a recorded response lists all changed keys.
   int64_t known_from_ = 0;
   std::deque<AnswerName> changes_;  // Holds the responses that created the latest consecutive revisions, up to `last_`.
 };

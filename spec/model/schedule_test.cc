@@ -181,7 +181,8 @@ TEST(ScheduleTest, AnAcknowledgementLeavesAfterALaterTermTruncatedItsEntry) {
   schedule.CompleteWrites(2);
   schedule.Elect(2, {3, 4});
   schedule.Elect(3, {4, 5});
-  // The acknowledgement waits for the write of term 2. Term 3, the truncation and the new entry are queued after it.
+  // Node 1 holds back its acknowledgement until term 2 is on disk. The writes of term 3, of the truncation and of the
+  // new entry are then queued behind that write.
   schedule.Deliver(2, 1, "AppendEntries term 2 previous 1:1 entries ()");
   const Local holding = schedule.local(1);
   ASSERT_EQ(holding.writes.at(0).held.size(), 1u);
@@ -191,7 +192,8 @@ TEST(ScheduleTest, AnAcknowledgementLeavesAfterALaterTermTruncatedItsEntry) {
   schedule.Take(1, "WriteDone 1");
   EXPECT_EQ(schedule.local(1).disk.log.last_index(), 0u);
 
-  // Until a later term is on disk, a missing entry is a violation, whether the acknowledgement is held or sent.
+  // Until a later term is on disk, it is a violation if the acknowledged entry is missing from the disk. This applies
+  // whether the acknowledgement is still held back or has been sent.
   const auto holds = FindProperty("EntryDurableBeforeAckProp")->step;
   Local broken = holding;
   broken.disk.log.TruncateAfter(0);

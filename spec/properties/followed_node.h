@@ -1,7 +1,7 @@
-// Checks the properties that can be verified from the steps of a single node, such as those in its recording.
+// FollowedNode checks the properties that can be verified from the steps of a single node, as in its recording.
 //
-// These are the monitor's checks of single steps, durability before acknowledgement, leases, the membership rules for
-// one log, and that every outcome belongs to an open request. Checking may start at any state of the node.
+// It checks the simulator's per-step properties, durability before acknowledgement, leases, the membership rules for
+// one log, and that every reported outcome belongs to a pending request. Checking may start at any state of the node.
 // cluster_facts.h checks the properties that involve several nodes.
 #ifndef LOCKSTEP_SPEC_PROPERTIES_FOLLOWED_NODE_H_
 #define LOCKSTEP_SPEC_PROPERTIES_FOLLOWED_NODE_H_

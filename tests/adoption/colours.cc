@@ -1,7 +1,7 @@
 // This user program links several of Lockstep's libraries. A node stores a colour, two threads write and read it, and
 // their history must be linearizable.
 //
-//   colours FOLDER
+//   colours DIR
 #include <chrono>
 #include <iostream>
 #include <mutex>
@@ -18,7 +18,7 @@ namespace runtime = lockstep::runtime;
 constexpr int64_t kTimeoutMicros = 5'000'000;
 
 int main(int argc, char** argv) {
-  if (argc != 2) return std::cerr << "usage: colours FOLDER\n", 2;
+  if (argc != 2) return std::cerr << "usage: colours DIR\n", 2;
   lockstep::NodeOptions options;
   options.cluster = 1;
   options.id = {1, 0};

@@ -88,8 +88,8 @@ class Run:
                     self._expect_as_etcd(request, expected, comparable(path, actual), member)
                 return
             self.counts["writes with unknown outcome"] += 1
-            # A later write through the same member settles the unknown outcome: the original write is applied before
-            # that write, or never.
+            # The write's outcome is unknown. A later write through the same member resolves it, because the original
+            # write is applied either before the later one or never.
             member = member if member.is_started else self._cluster.running()[0]
             barrier = member.call_until_answered("kv/deleterange", {"key": encode(b"no such key")})
             revision = int(barrier.get("header", {}).get("revision", -1))
@@ -180,7 +180,7 @@ class Run:
 
     def switch_engine(self) -> None:
         engines = [member.flags["storage-engine"] for member in self._cluster.members]
-        # The cluster always keeps a member with each engine.
+        # Changes the storage engine only of a member that shares its engine with another, so both engines stay in use.
         member = self._pick([m for m, engine in zip(self._cluster.members, engines) if engines.count(engine) > 1])
         self._during_write(member.kill)
         self.requests(self._random.choice((0, 30)))

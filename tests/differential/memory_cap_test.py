@@ -69,7 +69,8 @@ class MemoryCapTest(unittest.TestCase):
             self.assert_applied(self.leader, "kv/txn", {"success": [PUT, *reads]}, "ran its success operations")
         for member, peak in zip(self.followers, before):
             self.assertLess(member.peak_memory_bytes() - peak, SLACK_BYTES, f"{member} has built a response")
-        # The member that receives a transaction may read its ranges itself (kvsm/deferred_ranges.h), up to the limit.
+        # The member that receives a transaction may execute its range reads locally (kvsm/deferred_ranges.h), so its
+        # memory may grow by up to the response limit.
         for member, peak in zip(self.followers, before):
             self.assert_applied(member, "kv/txn", {"success": [PUT, *cases[2]]}, "ran its success operations")
             self.assertLess(member.peak_memory_bytes() - peak, LIMIT_BYTES + SLACK_BYTES, f"{member} exceeds the limit")

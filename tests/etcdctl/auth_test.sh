@@ -2,7 +2,7 @@
 # Checks that etcdctl's commands for users and roles print the same for lockstepd and for Debian's etcd. It then tests
 # watches that lose their permission, signed tokens, and users named by certificates, on lockstepd alone.
 #
-#   auth_test.sh LOCKSTEPD [FOLDER]
+#   auth_test.sh LOCKSTEPD [DIR]
 # shellcheck disable=SC1091,SC2034,SC2154  # cluster.sh defines the functions and the arrays used here.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"

@@ -1,11 +1,11 @@
 # shellcheck shell=bash
 # Creates elliptic-curve CAs and certificates with openssl. Source this file.
 #
-#   make_authority FOLDER                          creates FOLDER/ca.pem and an empty CRL, FOLDER/crl.pem
-#   make_certificate FOLDER NAME [HOSTS [USAGES]]  FOLDER/NAME.pem and .key, signed by the authority: for HOSTS, as
-#                                                  OpenSSL writes them (IP:127.0.0.1,DNS:localhost), and USAGES, such as
-#                                                  serverAuth,clientAuth
-#   revoke_certificate FOLDER NAME                 adds the certificate to the CRL
+#   make_authority DIR                          creates DIR/ca.pem and an empty CRL, DIR/crl.pem
+#   make_certificate DIR NAME [HOSTS [USAGES]]  DIR/NAME.pem and .key, signed by the authority: for HOSTS, as
+#                                               OpenSSL writes them (IP:127.0.0.1,DNS:localhost), and USAGES, such as
+#                                               serverAuth,clientAuth
+#   revoke_certificate DIR NAME                 adds the certificate to the CRL
 
 make_authority() {
   mkdir -p "$1"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests client certificates: verification, resumed TLS sessions, revocation, and reloading of changed files.
 #
-#   client_certificates_test.sh LOCKSTEPD [FOLDER]
+#   client_certificates_test.sh LOCKSTEPD [DIR]
 # shellcheck disable=SC1091,SC2004,SC2034,SC2154  # cluster.sh defines the functions and the arrays used here.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"

@@ -2,7 +2,7 @@
 # Migrates a store from Debian's etcd to lockstepd and back, through backups and a data directory. No key, revision,
 # lease or user may be lost.
 #
-#   etcd_files_test.sh LOCKSTEPD [FOLDER]
+#   etcd_files_test.sh LOCKSTEPD [DIR]
 #
 # If ETCDUTL names an etcdutl binary, it restores the backup for etcd instead of etcdctl. ETCD selects another etcd
 # binary than Debian's.

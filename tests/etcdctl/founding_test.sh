@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Checks that common operator mistakes with disks and flags lose no acknowledged write.
 #
-#   founding_test.sh LOCKSTEPD [FOLDER]
+#   founding_test.sh LOCKSTEPD [DIR]
 #
 # shellcheck disable=SC1091,SC2034,SC2154  # cluster.sh defines and reads these variables.
 set -euo pipefail

@@ -2,7 +2,7 @@
 # Opens more idle connections than there are file descriptors. Writes must continue, and new clients must soon be
 # served.
 #
-#   many_clients_test.sh LOCKSTEPD [FOLDER]
+#   many_clients_test.sh LOCKSTEPD [DIR]
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 lockstepd="$(readlink -f "$1")"

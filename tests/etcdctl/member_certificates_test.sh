@@ -2,7 +2,7 @@
 # Tests peer certificates. Each member has its own address (127.0.0.N) and a certificate for that address. The test also
 # checks the log lines for rejected, lost and missing peers.
 #
-#   member_certificates_test.sh LOCKSTEPD [FOLDER]
+#   member_certificates_test.sh LOCKSTEPD [DIR]
 # shellcheck disable=SC1091,SC2004,SC2034,SC2154  # cluster.sh defines the functions and the arrays used here.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"

@@ -4,7 +4,7 @@
 #   enter_namespaces "$@"    restarts the script as root in new namespaces, with an empty /run and only a loopback
 #                            interface. They are destroyed however the script ends. If namespaces are unavailable,
 #                            it prints a notice and exits successfully.
-#   end_and_remove FOLDER    for the EXIT trap: stops the script's background jobs, then removes FOLDER
+#   end_and_remove DIR       for the EXIT trap: stops the script's background jobs, then removes DIR
 enter_namespaces() {
   local why
   if [[ -n ${IN_NAMESPACES:-} ]]; then

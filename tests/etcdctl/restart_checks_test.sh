@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests the cluster version, the corruption check, the log lines of alarms, and authentication across a restart.
 #
-#   restart_checks_test.sh LOCKSTEPD [FOLDER]
+#   restart_checks_test.sh LOCKSTEPD [DIR]
 #
 # shellcheck disable=SC2034,SC2154  # cluster.sh defines and reads these variables.
 set -euo pipefail

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests restores with real processes: cluster identity, several members, etcdutl's flags, interruptions and migration.
 #
-#   restore_test.sh LOCKSTEPD [FOLDER]
+#   restore_test.sh LOCKSTEPD [DIR]
 #
 # PARTS selects a subset of the test functions that are listed at the end of this file.
 # shellcheck disable=SC1091,SC2034,SC2154  # cluster.sh, checks.sh and certificates.sh are sourced.
@@ -114,7 +114,7 @@ members() {
   expect 'a restored member can go on alone' nobody ctl 1 get owner
 }
 
-# Restored members agree over TLS, and the command needs no certificates.
+# Checks that restored members form one cluster over peer TLS, and that `lockstepd restore` needs no certificates.
 peer_tls() {
   local pki="$top/pki" number
   make_authority "$pki"
@@ -213,7 +213,8 @@ migration() {
   for number in 1 2 3; do expect "m$number has the write" nobody ctl "$number" get owner; done
   for number in 1 2 3; do kill -STOP "${member_pid[$number]}"; done
   for number in 1 2 3; do stop_member "$number" KILL; done
-  # Operators drop --initial-cluster after the first start, so the command must not depend on it.
+  # Operators drop --initial-cluster after the first start. The restore command that lockstepd suggests in its error
+  # message must therefore work without that flag.
   cluster_program="$lockstepd"
   cluster_initial=''
   for number in 1 2 3; do

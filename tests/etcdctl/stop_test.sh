@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Checks that a leader without a majority shuts down cleanly while a forwarded request is pending.
 #
-#   stop_test.sh LOCKSTEPD [FOLDER]
+#   stop_test.sh LOCKSTEPD [DIR]
 #
 # shellcheck disable=SC2034,SC2154  # cluster.sh defines and reads these variables.
 set -euo pipefail

@@ -2,7 +2,7 @@
 # Checks that members with different storage engines agree, and that a member can switch engines at any start, even
 # after it was killed.
 #
-#   storage_test.sh LOCKSTEPD [FOLDER]
+#   storage_test.sh LOCKSTEPD [DIR]
 # shellcheck disable=SC1091,SC2034,SC2154  # cluster.sh defines the functions and the arrays used here.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests the permanent loss of a majority: what the surviving member still serves, and how its data is recovered.
 #
-#   survivor_test.sh LOCKSTEPD [FOLDER]
+#   survivor_test.sh LOCKSTEPD [DIR]
 # shellcheck disable=SC1091,SC2034,SC2154  # cluster.sh is sourced.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"

@@ -102,14 +102,14 @@ class CommandsTest(ClusterTest):
     def test_an_interrupted_get_leaves_nothing(self):
         cluster = self.start_cluster(5)
         cluster.must('put', 'file', '-', data=b'data')
-        # The first object is in group 3, on servers 3 to 5. The names remain available on servers 1 to 3.
+        # The first file's data is in group 3, on servers 3 to 5. The file names remain available on servers 1 to 3.
         cluster.stop(4, 5)
         directory = self.scratch / 'local'
         directory.mkdir()
         (directory / 'file').write_bytes(b'old')
         (directory / 'file').chmod(0o644)
         client = cluster.spawn('get', 'file', directory / 'file')
-        # The client sets the mode of its temporary file after it has installed its signal handlers.
+        # Wait until the client has set the mode of its temporary file. By then it has installed its signal handlers.
         wait_for(lambda: any(path.stat().st_mode & 0o040 for path in directory.glob('.filestore-*')), 'the download')
         client.terminate()
         self.assertEqual(-signal.SIGTERM, client.wait(TIMEOUT_SECONDS))

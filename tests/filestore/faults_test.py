@@ -90,7 +90,7 @@ class FaultsTest(ClusterTest):
     def test_a_crash_between_the_data_and_the_name_leaks_nothing(self):
         cluster = self.start_cluster(5)
         client = cluster.begin_put('file', contents(1, PREFIX_BYTES), '--lease=2')
-        # The names are on servers 1 to 3. The first object is in group 3, which keeps servers 4 and 5.
+        # The file names are on servers 1 to 3. The first file's data is in group 3, which still has servers 4 and 5.
         cluster.stop(1, 2, 3)
         client.stdin.close()
         wait_for(lambda: b'group 3: 1 objects' in cluster.call('status', '3').stdout, 'the data to commit')
@@ -105,7 +105,8 @@ class FaultsTest(ClusterTest):
         cluster.must('put', 'file', '-', data=b'old')
         paused = cluster.begin_put('file', contents(1, PREFIX_BYTES), '--lease=1')
         paused.send_signal(signal.SIGSTOP)
-        # A renewal may be in flight. Each round waits for a garbage collection, and those are a second apart.
+        # The paused put's lease must expire, although a renewal may still be in flight. Each round waits for one
+        # garbage collection, and garbage collections are a second apart.
         for _ in range(5):
             cluster.must('put', 'garbage', '-')
             cluster.must('delete', 'garbage')

@@ -50,7 +50,7 @@ int RunSeeds(const std::vector<std::string>& seeds) {
   int accepted = 0;
   for (int i = 0; i < kMutations; ++i) accepted += FuzzOne(Mutate(seeds[random() % seeds.size()], random)) ? 1 : 0;
   std::printf("%zu seeds; %d of %d mutations accepted\n", seeds.size(), accepted, kMutations);
-  // A target that accepts all mutations, or none, does not reach its parser.
+  // The test fails if the target accepts all mutations or none, because they then do not exercise its parser.
   return accepted > 0 && accepted < kMutations ? 0 : 1;
 }
 

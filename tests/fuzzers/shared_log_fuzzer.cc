@@ -110,8 +110,8 @@ std::string SeedOf(const Process& process) {
   for (uint32_t number = first; process.disk.Exists(process.PathOf(number)); ++number) {
     const std::string& content = process.disk.Content(process.PathOf(number));
     const auto header = format::DecodeFileHeader(content);
-    // Correcting the checksums would make the stale frames of a recycled segment valid, so the seed inputs recycle
-    // none.
+    // The seed inputs must contain no recycled segment, because recomputing the checksums would make its stale frames
+    // valid.
     LOCKSTEP_CHECK(!header.ok() || header->segment == number);
     segments += content;
   }

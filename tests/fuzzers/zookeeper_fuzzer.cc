@@ -1,5 +1,5 @@
-// Fuzzes the ZooKeeper server with the bytes of one connection, from its decoder to the tree. A second connection has
-// the session and the watch that the first one must not be able to disturb.
+// Fuzzes the ZooKeeper server, from its decoder to the znode tree, with the bytes of one connection. A second
+// connection holds a session and a watch, which the fuzzed connection must not be able to disturb.
 #include "core/check.h"
 #include "kvsm/znodes/jute.h"
 #include "server/zookeeper/testing/test_server.h"

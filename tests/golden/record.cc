@@ -9,7 +9,7 @@
 
 int main(int argc, char** argv) {
   if (argc != 2) {
-    std::fprintf(stderr, "usage: record FOLDER\n");
+    std::fprintf(stderr, "usage: record DIR\n");
     return 2;
   }
   for (const lockstep::tests::GoldenRun& run : lockstep::tests::GoldenRuns()) {

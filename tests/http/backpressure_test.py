@@ -35,7 +35,7 @@ class FloodTest(unittest.TestCase):
         self.ports = member.port, member.peer_port, member.metrics_port
 
     def tearDown(self):
-        # Small requests are never refused. A larger one gets through once the stalled connections have been closed.
+        # Small requests are never rejected. A larger one succeeds once the member has closed the stalled connections.
         member = self.member
         try:
             wait_for(member.is_idle, 'the member has done all that the test asked of it')
@@ -234,7 +234,8 @@ class FloodTest(unittest.TestCase):
             client.send(**lock)
             return client
 
-        # A cancelled Lock deletes its key. The second client has sent so much that the member has stopped reading.
+        # A Lock call that is cancelled by a disconnect deletes its key. In the second case, the client has sent so much
+        # that the member has stopped reading from its connection.
         for connect in lambda: http1(0), lambda: http1(1500), http2, websocket:
             client = connect()
             wait_for(lambda: waiters() == 1, 'the call waits for the lock')

@@ -83,18 +83,18 @@ class LogCampaign {
     for (int i = 0; i < 40 && !testing::Test::HasFailure(); ++i) {
       faults_.Switch(true);
       const uint64_t writes = 1 + choices_.Below(3);
-      for (uint64_t write = 0; write < writes; ++write) Ask();
+      for (uint64_t write = 0; write < writes; ++write) IssueWrite();
       Commit();
-      if (choices_.Below(6) == 0) StartAgain();
+      if (choices_.Below(6) == 0) Restart();
     }
-    StartAgain();
+    Restart();
   }
   uint64_t struck() const { return faults_.struck(); }
 
  private:
   // Issues one more write, and records what the log would hold after it.
-  void Ask() {
-    Content next = asked_.back();
+  void IssueWrite() {
+    Content next = possible_states_.back();
     const uint64_t kind = choices_.Below(8);
     if (kind < 2) {
       next.term += 1 + choices_.Below(2);
@@ -109,7 +109,7 @@ class LogCampaign {
       log_->Append({1, next.entries.size(), {{next.term, bytes, EntryKind::kCommand}}, {}},
                    {runtime::MakePayload(runtime::SharedBytes(std::string(bytes, 'c')))});
     }
-    asked_.push_back(next);
+    possible_states_.push_back(next);
   }
 
   void Commit() {
@@ -117,9 +117,9 @@ class LogCampaign {
     log_->Commit([&](const absl::Status& status) {
       told = true;
       // After an error, none of the batch has taken effect, but a restart may find any prefix of it.
-      if (status.ok()) asked_ = {asked_.back()};
-      found_after_failure_.insert(found_after_failure_.end(), asked_.begin(), asked_.end());
-      asked_ = {status.ok() ? asked_.back() : asked_.front()};
+      if (status.ok()) possible_states_ = {possible_states_.back()};
+      found_after_failure_.insert(found_after_failure_.end(), possible_states_.begin(), possible_states_.end());
+      possible_states_ = {status.ok() ? possible_states_.back() : possible_states_.front()};
       if (status.ok()) found_after_failure_.clear();
       loop_->Stop();
     });
@@ -137,7 +137,7 @@ class LogCampaign {
 
   // Simulates a process crash, sometimes with a power loss. If the log then cannot be opened, it must report that and
   // delete nothing.
-  void StartAgain() {
+  void Restart() {
     Close();
     if (choices_.Below(3) != 0) disk_.LosePower(root_);
     for (int attempt = 0; attempt < 3; ++attempt) {
@@ -161,10 +161,11 @@ class LogCampaign {
     Content found{opened->stored.term, opened->stored.voted_for, {}};
     const Log& log = opened->stored.log;
     for (Index i = 1; i <= log.last_index(); ++i) found.entries.push_back(log.At(i).term);
-    const bool possible = found == asked_.front() || std::find(found_after_failure_.begin(), found_after_failure_.end(),
-                                                               found) != found_after_failure_.end();
-    EXPECT_TRUE(possible) << "found " << Text(found) << "; acknowledged was " << Text(asked_.front());
-    asked_ = {found};
+    const bool possible =
+        found == possible_states_.front() ||
+        std::find(found_after_failure_.begin(), found_after_failure_.end(), found) != found_after_failure_.end();
+    EXPECT_TRUE(possible) << "found " << Text(found) << "; acknowledged was " << Text(possible_states_.front());
+    possible_states_ = {found};
     found_after_failure_.clear();
     return absl::OkStatus();
   }
@@ -178,7 +179,8 @@ class LogCampaign {
   std::unique_ptr<EventLoop> loop_;
   std::unique_ptr<PosixFiles> files_;
   std::unique_ptr<WriteAheadLog> log_;
-  std::vector<Content> asked_{Content{}};  // Holds the acknowledged state, then the state after each pending write.
+  // Holds the acknowledged state, then the state after each pending write.
+  std::vector<Content> possible_states_{Content{}};
   std::vector<Content> found_after_failure_;
 };
 

@@ -21,7 +21,7 @@ using runtime::SharedBytes;
 using runtime::TcpNetwork;
 
 // The first list of faults only delays data. The second one breaks the connection.
-const std::vector<CallFault> kPassing = {
+const std::vector<CallFault> kDelaying = {
     {{"sendmsg", "recv"}, {}, 500'000, 1},
     {{"sendmsg", "recv"}, {EAGAIN, EINTR}, 300'000, 1},
     {{"accept4"}, {ECONNABORTED, EINTR, EAGAIN, EPROTO}, 200'000, 1},
@@ -62,7 +62,7 @@ struct Result {
 };
 
 // Both sides send random data. Under any fault, the received bytes must be a prefix of the sent ones.
-Result Talk(uint64_t seed, const std::vector<CallFault>& known) {
+Result ExchangeData(uint64_t seed, const std::vector<CallFault>& known) {
   sim::Choices choices = sim::Choices::Seeded(seed);
   KernelFaults faults(seed, known);
   faults.Switch(false);
@@ -111,7 +111,7 @@ Result Talk(uint64_t seed, const std::vector<CallFault>& known) {
 TEST(NetworkCampaignTest, WhatPassesCostsNothingButTime) {
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
-    const Result result = Talk(seed, kPassing);
+    const Result result = ExchangeData(seed, kDelaying);
     EXPECT_TRUE(result.arrived);
     EXPECT_FALSE(result.closed);
     if (HasFailure()) return;
@@ -122,7 +122,7 @@ TEST(NetworkCampaignTest, WhatBreaksAConnectionIsToldAndNothingArrivesOutOfOrder
   int closed = 0;
   for (uint64_t seed = 1; seed <= 60; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
-    closed += Talk(seed, kBreaking).closed ? 1 : 0;
+    closed += ExchangeData(seed, kBreaking).closed ? 1 : 0;
     if (HasFailure()) return;
   }
   EXPECT_GT(closed, 20);

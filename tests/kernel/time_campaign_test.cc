@@ -14,10 +14,10 @@
 namespace lockstep::tests {
 namespace {
 
-// SleepyMachine simulates a machine that is suspended at random times without notice.
-class SleepyMachine final : public runtime::FaultyCalls {
+// SuspendingMachine simulates a machine that is suspended at random times without notice.
+class SuspendingMachine final : public runtime::FaultyCalls {
  public:
-  SleepyMachine(sim::Choices& choices, Decide decide) : FaultyCalls(std::move(decide)), choices_(choices) {}
+  SuspendingMachine(sim::Choices& choices, Decide decide) : FaultyCalls(std::move(decide)), choices_(choices) {}
 
   int ClockGetTime(clockid_t clock, timespec* time) override {
     // Consecutive readings may be equal, or may have a suspend between them.
@@ -26,7 +26,7 @@ class SleepyMachine final : public runtime::FaultyCalls {
     *time = {static_cast<time_t>(micros_ / 1'000'000), (micros_ % 1'000'000) * 1000};
     return clock == CLOCK_BOOTTIME || clock == CLOCK_REALTIME || clock == CLOCK_MONOTONIC ? 0 : -1;
   }
-  // Returns on time, early or much too late.
+  // Simulates a wait that returns on time, early, or much too late.
   int EpollPWait2(int epoll_fd, epoll_event* events, int events_max, const timespec* timeout) override {
     const timespec none{};
     const int count = FaultyCalls::EpollPWait2(epoll_fd, events, events_max, &none);
@@ -49,8 +49,8 @@ TEST(TimeCampaignTest, TimersNeverEndEarlyNorOutOfOrderNorTwice) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     sim::Choices choices = sim::Choices::Seeded(seed);
     KernelFaults faults(seed, interruptions);
-    SleepyMachine machine(choices,
-                          [&faults](std::string_view call, const std::string& path) { return faults(call, path); });
+    SuspendingMachine machine(choices,
+                              [&faults](std::string_view call, const std::string& path) { return faults(call, path); });
     runtime::EventLoop loop(machine);
     std::vector<int64_t> ended;  // Lists the earliest due time of each timer, in firing order.
     std::map<int, int> runs;

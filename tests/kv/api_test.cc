@@ -171,7 +171,7 @@ TEST_P(ApiTest, KeepsLeasesAndLocks) {
   Must(store().Lock("lock", {.ttl = seconds(600)}));
   Must(store().Lock("lock", {}, kTimeout));
 
-  // The lease that is kept alive outlives a longer one that is not.
+  // The lease that is kept alive survives, while a lease with a longer TTL and no keep-alive expires.
   EXPECT_THAT(TakeEvents(expiry, 2), ElementsAre("dropped=1", "-dropped"));
   EXPECT_TRUE(keeper.is_alive());
   EXPECT_THAT(Must(store().InspectLease(kept)).keys, ElementsAre("kept"));

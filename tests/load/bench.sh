@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# ./run bench etcd: compares lockstepd with Debian's etcd on this machine, with the same client, in turns; prints ratios.
+# ./run bench etcd: compares lockstepd with Debian's etcd on this machine, alternately and with the same client; prints ratios.
 #
 #   bench.sh [--rounds=N] [--seconds=N] [--only=put,range,memory,failover,check,large,join] [--million=KEYS] [--large=KEYS]
 #           [--beside=PROGRAM] [--turns=N] [--generators=go,lean]
 #
-# A round of puts or ranges begins with fresh clusters, which are then loaded in turns: each --turns times, for --seconds.
-# Puts and ranges are measured with each of the load generators; LEAN names the lean one. If a request fails, the exit status is 1.
-# PROGRAM is compared with instead of etcd: a newer etcd, or lockstepd as it was before a change.
-# LOCKSTEPD names the program. Three members on loopback, data on disk, synced, values of 256 bytes. Needs Go and Debian's
-# golang-etcd-server-dev and etcd-server; `quiet` figures want a machine that does nothing else.
+# Each round of puts or ranges starts new clusters, and loads them alternately: each --turns times, for --seconds.
+# Puts and ranges are measured with each load generator; LEAN names the C++ one. If a request fails, the exit status is 1.
+# PROGRAM replaces etcd in the comparison, for example a newer etcd or an earlier lockstepd.
+# LOCKSTEPD names the daemon. It runs three members on loopback, with synced writes to disk and values of 256 bytes. It needs
+# Go and Debian's golang-etcd-server-dev and etcd-server. For reliable results, use an otherwise idle machine.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 source "$here/../etcdctl/cluster.sh"

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # ./run bench long: measures how much one client's large requests raise another client's p99 latency.
 #
-#   long.sh [--keys=N] [--watches=N] [--leases=N] [--seconds=N] [--rate=PUTS_A_SECOND] [--in-flight=N] [--storage-engine=disk]
+#   long.sh [--keys=N] [--watches=N] [--leases=N] [--seconds=N] [--rate=PUTS_PER_SECOND] [--in-flight=N] [--storage-engine=disk]
 #           [--only=range,count,sorted,txn,json,hash,snapshot,history,ttl,list,watches,lease,delete,compact,emptied]
 #
 # LOCKSTEPD names the program. It runs three members on loopback, by default with a million keys and 100,000 watches.
 # It needs Go and Debian's golang-etcd-server-dev.
 #
-# shellcheck disable=SC1091,SC2034,SC2154  # What cluster.sh gives and takes.
+# shellcheck disable=SC1091,SC2034,SC2154  # cluster.sh defines and reads these variables.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 source "$here/../etcdctl/cluster.sh"

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # ./run soak: loads three members for a long time and kills the leader every minute. Fails, with status 1, if an acknowledged
-# write is lost, a watch misses a change, memory grows, the members' recordings do not replay 20 times as fast as it was, or a
-# client was told what cannot be.
+# write is lost, a watch misses a change, memory grows, the members' recordings replay slower than 20 times real time, or the
+# responses to clients are not linearizable.
 #
 #   soak.sh [--minutes=N] [--kill-seconds=N] [--clients=N]
 #
-# LOCKSTEPD names the daemon, LOCKSTEP the program that replays the members' recordings. Three members on loopback. Needs Go
-# and Debian's golang-etcd-server-dev. Memory: the largest that a member is in the last third of the time may be at most a
-# quarter and 16 MiB above the largest in the middle third.
+# LOCKSTEPD names the daemon, and LOCKSTEP the program that replays the recordings. The members run on loopback. It needs Go
+# and Debian's golang-etcd-server-dev. A member's peak memory in the last third of the run may exceed the peak in the middle
+# third by at most 25% plus 16 MiB.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 source "$here/../etcdctl/cluster.sh"

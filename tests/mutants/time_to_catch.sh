@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # ./run bench bugs: measures the CPU time that the simulator needs to catch each bug of a fixed sample.
 #
-# Whole nodes hunt each bug three times, from different first seeds. The exit status is 1 if a hunt finds nothing.
+# The simulator runs whole nodes, and searches for each bug three times, from different first seeds. The exit status is
+# 1 if a search finds nothing.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.."
 [[ $# -eq 0 ]] || { echo 'usage: ./run bench bugs' >&2; exit 2; }

@@ -12,7 +12,7 @@ export folder rows="$work/rows"
 touch "$rows"
 
 if [[ ${1:-} == -* ]]; then
-  echo 'usage: ./run zoo [ID...]     plants every bug of tests/mutants/patches, or those named, and prints which layer catches it'
+  echo 'usage: ./run zoo [ID...]     injects each bug in tests/mutants/patches, or the named ones, and reports which checks catch it'
   [[ $1 == -h || $1 == --help ]] && exit 0 || exit 2
 fi
 if (($#)); then ids=("$@"); else mapfile -t ids < <(basename -s .patch $folder/patches/*.patch | sort -V); fi

@@ -216,7 +216,8 @@ class ForgetfulApplication : public DiskIdApplication {
 };
 
 TEST(MistakesTest, ACounterThatIsNotReloadedFromDiskTables) {
-  // The schedule decides whether the restarted machine is first compared with another node or with its own disk.
+  // Either message can appear. The seed decides whether the restarted state machine is first compared with another
+  // node or with its own state on disk.
   EXPECT_THAT(FailureOf(ForgetfulApplication()),
               AllOf(testing::AnyOf(HasSubstr("StatesAgreeProp"), HasSubstr("DiskMatchesState")),
                     HasSubstr("first differ at offset ")));

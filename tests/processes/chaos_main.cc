@@ -16,15 +16,14 @@ namespace lockstep::tests {
 namespace {
 
 constexpr const char* kUsage =
-    "usage: ./run chaos [--planted=ID] [--minutes=2] [--seed=N] [--folder=FOLDER]\n\n"
+    "usage: ./run chaos [--planted=ID] [--minutes=2] [--seed=N] [--folder=DIR]\n\n"
     "Runs three real processes under load, injects faults, and checks that the clients' history is linearizable.\n\n"
-    "  --planted=ID      first, and of ./run: with a bug of tests/mutants in the core, to see which property its steps "
-    "break\n"
-    "  --minutes=M       how long (2)\n"
-    "  --seed=N          draw the same faults as an earlier run, which printed this number\n"
-    "  --folder=FOLDER   where the processes' files and the history are kept (below the system's folder for such "
-    "files)\n\n"
-    "Exit status: 0 all is well; 1 a check failed; 2 the arguments cannot be used.\n";
+    "  --planted=ID      inject a bug from tests/mutants into the core, to see which property it violates;\n"
+    "                    only with ./run, and as the first argument\n"
+    "  --minutes=M       the duration of the run (default: 2)\n"
+    "  --seed=N          inject the same faults as the earlier run that printed this seed\n"
+    "  --folder=DIR      the directory for the nodes' data and the history (default: in the temporary directory)\n\n"
+    "Exit status: 0 success; 1 a check failed; 2 invalid arguments.\n";
 
 int Usage() {
   std::fputs(kUsage, stderr);

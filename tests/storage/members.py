@@ -20,7 +20,7 @@ PROGRAM = os.path.abspath(os.environ['LOCKSTEPD'])
 # Set EXHAUSTIVE=1 to run every case of the tests that otherwise take a seeded sample.
 EXHAUSTIVE = os.environ.get('EXHAUSTIVE') == '1'
 HOST = '127.%d.%d.%d' % tuple(random.SystemRandom().randrange(1, 255) for _ in range(3))
-# The log keeps 4,096 entries behind a snapshot, so after this many writes it no longer holds the whole state.
+# The log retains 4,096 entries before a snapshot. After this many writes, its first entries have been discarded.
 BEYOND_THE_LOG = 4500
 
 

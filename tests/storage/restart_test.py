@@ -38,7 +38,7 @@ class RestartTest(MemberTest):
         newcomer.stop()
         for member in members:
             member.kill()
-        # Two of four members cannot elect a leader, so the newcomer asks the other three in turn, one every 2 s.
+        # Two of four members cannot elect a leader, so the new member contacts the other three one by one, every 2 s.
         stale.launch()
         newcomer.engine = 'memory'
         newcomer.launch()

@@ -143,7 +143,7 @@ def test_patroni(cluster):
 
     def step():
         nonlocal primary, replica
-        # The primary keeps its lock through the kill, and then hands it over.
+        # Patroni's primary keeps its leader lock while a member is killed, and then hands the lock to the replica.
         position = next(positions)
         for name, node in nodes.items():
             wait_until(f"{name} has registered", lambda: node.touch_member({"xlog_location": position}))

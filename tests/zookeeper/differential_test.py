@@ -41,7 +41,7 @@ def describe(connection, *known):
             state(connection))
 
 
-# This test must be the first, because it needs two unused trees.
+# This test must run first, because it needs both systems' znode trees in their initial state.
 def test_requests(systems):
     reference, cluster = systems
     seed = random.SystemRandom().randrange(1 << 32)

@@ -14,7 +14,7 @@ from wire import EPHEMERAL, Op
 
 def test_nodes_and_sessions_survive_a_migration():
     with ensemble.lockstep(start=False) as cluster, contextlib.ExitStack() as stack:
-        # The members take over the client addresses of the servers.
+        # The Lockstep members later take over the client addresses of these ZooKeeper servers.
         servers, _ = source.make_ensemble(cluster.directory, cluster.addresses, cluster.next_port)
         for server in servers:
             stack.callback(server.kill)
@@ -37,7 +37,7 @@ def test_nodes_and_sessions_survive_a_migration():
                 connection.call(Op.SYNC, "/")
         served = source.dump(client)
 
-        # Each member imports its own server's files, which have different snapshots.
+        # Each Lockstep member imports the files of the ZooKeeper server that it replaces. Their snapshots differ.
         for server in sorted(servers, key=source.Server.is_leader):
             server.kill()
         for server, member in zip(servers, cluster.members):

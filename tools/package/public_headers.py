@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 """Copies a public header and all of ours that it includes, in a form that stands alone.
 
-    public_headers.py ROOT HEADER FOLDER
+    public_headers.py ROOT HEADER DIR
 
-HEADER is include/lockstep/NAME.h of the tree at ROOT. It becomes FOLDER/lockstep/NAME.h, and each header PATH that is
-included from there FOLDER/lockstep/PATH. A header that has moved since a release also gets a forwarding header at its
+HEADER is include/lockstep/NAME.h of the tree at ROOT. It becomes DIR/lockstep/NAME.h, and each header PATH that is
+included from there DIR/lockstep/PATH. A header that has moved since a release also gets a forwarding header at its
 former path. Exits with 1 if one of them needs a generated header: those are not public.
 """
 
@@ -64,6 +64,6 @@ def copy(root: pathlib.Path, header: str, folder: pathlib.Path) -> None:
 
 if __name__ == "__main__":
     if len(sys.argv) != 4:
-        sys.exit("usage: public_headers.py ROOT HEADER FOLDER")
+        sys.exit("usage: public_headers.py ROOT HEADER DIR")
     top = pathlib.Path(sys.argv[1])
     copy(top, str(pathlib.Path(sys.argv[2]).relative_to(top)), pathlib.Path(sys.argv[3]))

@@ -10,8 +10,8 @@ namespace {
 
 using Kind = Expression::Kind;
 
-// Returns the slot that `variable` denotes. If its indices depend on the state or are unknown, returns a slot
-// without indices, which stands for all of the variable's elements.
+// Returns the Slot (a state variable and its index values) that `variable` denotes. If the indices depend on the
+// state or are unknown, returns a Slot without indices, which stands for all of the variable's elements.
 Slot StaticSlot(const DeclaredModel& model, const Expression& variable, const Fitting& fitting,
                 const StateStore& empty) {
   bool reads_state = false;
@@ -38,7 +38,7 @@ std::vector<std::vector<OperationId>> Components(const DeclaredModel& model, std
     b = root(b);
     parent[std::max(a, b)] = std::min(a, b);
   };
-  // A variable that no rule assigns is a constant, so calls that share it need not be in the same component.
+  // A variable that no rule assigns is a constant, so calls that share only such variables can be checked separately.
   std::vector<bool> is_assigned(model.initial().size());
   for (const Rule& rule : model.rules()) {
     for (const Line& line : rule.lines) {

@@ -1,4 +1,5 @@
-// Splits the calls of a declared model into groups that share no state, so that each group can be checked alone.
+// Splits the calls of a user-defined model (declared_model.h) into groups that share no state, so that each group can
+// be checked alone.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_COMPONENTS_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_COMPONENTS_H_
 

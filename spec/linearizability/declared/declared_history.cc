@@ -108,7 +108,8 @@ Finding CheckComponent(const DeclaredModel& model, Component& component, Meter& 
   return relaxed.decision == Decision::kLinearizable ? guessed : relaxed;
 }
 
-// All components advance together, so that a hard one does not hide a violation in another.
+// Checks all components in alternating slices, so that a slow one cannot use up the budget before a violation in
+// another is found.
 Finding CheckComponents(const DeclaredModel& model, std::vector<Component> open, Meter& meter) {
   Finding overall{Decision::kLinearizable};
   for (uint64_t steps_per_call = 256; !open.empty() && !meter.exhausted(); steps_per_call *= 4) {

@@ -1,4 +1,4 @@
-// Checks a history file against a declared model.
+// Checks a history file against a user-defined model that was parsed from a text file (declared_model.h).
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_DECLARED_HISTORY_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_DECLARED_HISTORY_H_
 
@@ -20,8 +20,8 @@ namespace lockstep::linearizability::declared {
 struct DeclaredVerdict {
   Verdict verdict = Verdict::kUnknown;
   size_t operations = 0;
-  // `words` describes the response that no order explains. For an unknown verdict, it gives the reason instead, unless
-  // the budget simply ran out.
+  // For a violation, `words` describes the response that no linearization explains. For an unknown verdict, it gives
+  // the reason, unless the budget simply ran out.
   std::string words;
   report::Basis basis;
   // These fields have the same meaning as in HistoryFile.

@@ -67,7 +67,7 @@ void ForEachPart(const Line& line, const Visit& visit) {
   ForEachPart(line.value, visit);
 }
 
-// Every rule has the locals with these indices.
+// In every rule, the predefined local variables `process` and `key` have these indices.
 inline constexpr size_t kProcessLocal = 0;
 inline constexpr size_t kKeyLocal = 1;
 

@@ -126,8 +126,8 @@ TEST(DeclaredTest, AnUnansweredOperationHasOneOfItsPossibleAnswers) {
     EXPECT_EQ(tickets(rule, "1", "4"), "not:") << rule;
   }
   EXPECT_EQ(tickets("  n > last\n  last = n\n", "5", "5"), "not:");
-  // No equation determines n, and because of the arithmetic the candidate values may miss it. The verdict must
-  // therefore be "unknown".
+  // The lost response held n, and no equation determines it. The checker guesses values for n, but the rule uses
+  // arithmetic, so the guesses may miss the right one. The verdict must therefore be "unknown".
   EXPECT_EQ(tickets("  n * 2 > last * 2\n  last = n\n", "5", "5"), "unkn");
 
   const std::string weak = "state v = 0\nswap x -> ok false\nswap x -> ok true\n  v = x\nread -> ok x\n  v == x\n";

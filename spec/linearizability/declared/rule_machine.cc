@@ -15,8 +15,8 @@ bool Writes(const Rule& rule) {
   return std::ranges::any_of(rule.lines, [](const Line& line) { return line.target.has_value(); });
 }
 
-// Returns true if the pattern `earlier` matches every response that the pattern `later` describes with `locals`. Stores
-// the values of the names of `earlier` in `bound`.
+// Returns true if the pattern `earlier` matches every response that the pattern `later` matches when its variables have
+// the values in `locals`. Stores the values that the match gives to the variables of `earlier` in `bound`.
 bool Covers(const Pattern& earlier, const Pattern& later, const std::vector<Scalar>& locals,
             std::vector<Scalar>& bound) {
   using P = Pattern::Kind;
@@ -92,8 +92,8 @@ void RuleMachine::ApplyAnswered(const RuleCall& call, StateId state, State& outc
 void RuleMachine::ApplyUnanswered(const RuleCall& call, size_t index, StateId state, State& outcomes) {
   const Rule& rule = model_.rules()[call.fitting[index].rule];
   if (!Writes(rule)) return;  // A rule without assignments is equivalent to no effect.
-  // Each entry is a partly executed rule that is suspended until a value is guessed for one of its names. The entry
-  // also holds that name and the next candidate value to try.
+  // Each Guess is a partly executed rule that needs the value of a variable from the missing response. It also holds
+  // that variable and the next candidate value to try.
   struct Guess {
     Run run;
     size_t name;
@@ -181,7 +181,7 @@ bool RuleMachine::Solve(const Expression& condition, Run& run) {
   return IsUnknown(left) ? Invert(condition.parts[0], right, run) : Invert(condition.parts[1], left, run);
 }
 
-// Binds the one unknown name in `expression` so that the expression equals `value`.
+// Solves `expression` == `value` for the expression's one unknown variable, and binds that variable.
 bool RuleMachine::Invert(const Expression& expression, const Scalar& value, Run& run) {
   if (expression.kind == Kind::kLocal) {
     run.locals[expression.number] = value;
@@ -221,8 +221,8 @@ bool RuleMachine::IsShadowed(const RuleCall& call, size_t index, const std::vect
   return false;
 }
 
-// A model without arithmetic can tell values apart only by comparing them. With k names to guess, the k neighbors on
-// each side of every constant and k new strings then stand for all values.
+// Returns the values to try for a variable of a missing response. A model without arithmetic can only compare values.
+// With k variables to guess, it then suffices to try each constant, its k neighbors on each side, and k new strings.
 const std::vector<Scalar>& RuleMachine::Candidates() {
   if (!candidates_.empty()) return candidates_;
   constexpr int64_t kNeighborsMax = 4;

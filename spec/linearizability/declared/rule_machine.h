@@ -1,8 +1,8 @@
-// Runs the rules of a declared model for the search engines.
+// RuleMachine executes the rules of a user-defined model (declared_model.h) for the search engines.
 //
-// An unanswered operation may have had any answer that some rule allows, so it can have several outcomes. The engines'
-// state is therefore the set of all states that are possible. The names in the missing answer get their values from
-// equations such as `n == last + 1`. A name that no equation determines is handled as `Guessing` says.
+// An operation without a response may have had any response that some rule allows, so it can have several outcomes.
+// The engines' state is therefore the set of all possible model states. The variables of a missing response get their
+// values from equations such as `n == last + 1`. `Guessing` selects what happens if no equation determines a variable.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_RULE_MACHINE_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_RULE_MACHINE_H_
 
@@ -30,7 +30,8 @@ enum class Guessing : uint8_t {
   // Tries the constants of the model and the history, their neighbors, and new strings. A verdict of "linearizable" is
   // then always sound.
   kCandidates,
-  // Lets the name, and everything computed from it, satisfy every condition. A violation is always sound.
+  // Treats the variable, and everything computed from it, as satisfying every condition. A verdict of "not
+  // linearizable" is then always sound.
   kWildcard,
 };
 
@@ -45,7 +46,7 @@ class RuleMachine final : public Model {
   bool ReadOnly(OperationId id) const override;
   size_t bytes() const override { return store_.bytes(); }
 
-  // Returns true if an outcome may have been missed, so that a refutation proves nothing.
+  // Returns true if a possible outcome may have been missed, so that a verdict of "not linearizable" is not reliable.
   bool is_incomplete() const { return is_incomplete_; }
   // Returns the first type error or overflow, with its position in the model. A rule that causes such an error is
   // treated as not holding in that state.
@@ -66,8 +67,8 @@ class RuleMachine final : public Model {
   // Executes one line. Returns false if the rule does not hold.
   bool Step(const Rule& rule, Run& run);
   bool Finish(const Rule& rule, Run& run);
-  // Returns a name from the missing response that `line` needs and that no equation determines, or nullopt if there is
-  // none.
+  // Binds the variables of the missing response that the equation in `line` determines. Returns a variable that `line`
+  // needs and that must be guessed, or nullopt if there is none.
   std::optional<size_t> BindNames(const Line& line, Run& run);
   bool Solve(const Expression& condition, Run& run);
   bool Invert(const Expression& expression, const Scalar& value, Run& run);
@@ -83,7 +84,7 @@ class RuleMachine final : public Model {
   Meter& meter_;
   const bool calls_are_deterministic_;  // Is true if every call has at most one outcome.
   StateStore store_;
-  size_t bytes_held_ = 0;  // The meter has been charged for this many bytes of the state store.
+  size_t bytes_held_ = 0;  // This many bytes of the state store have been charged to the memory budget.
   std::vector<Scalar> candidates_;
   bool is_incomplete_ = false;
   absl::Status error_;

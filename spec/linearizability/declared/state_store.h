@@ -23,7 +23,7 @@ using StateId = uint32_t;
 
 class StateStore {
  public:
-  static constexpr StateId kInitial = 0;  // In this state, every slot has its initial value.
+  static constexpr StateId kInitial = 0;  // In this state, every variable has its initial value.
 
   // Returns null if the slot has its initial value.
   const Scalar* Find(StateId state, const Slot& slot) const;

@@ -104,8 +104,8 @@ class EtcdModel final : public Model {
   bool Apply(OperationId id, State& state) override {
     const EtcdOperation& op = operations_[id];
     if (op.revision != 0 && op.revision != state[0] && op.revision != state[0] + int64_t{1}) return false;
-    // An unanswered transaction matters only if it creates the next revision. If IsFree rules that out, the
-    // transaction is rejected without the cost of decoding the state.
+    // A transaction without a response matters only if it creates the next revision. If IsFree shows that it cannot
+    // have created that revision, it is rejected here, which saves decoding the state.
     const bool is_unanswered = op.response == Response::kUnknown;
     if (is_unanswered && op.kind == EtcdOperation::Kind::kTransaction && !IsFree(state[0] + int64_t{1})) return false;
     store_.Decode(state);
@@ -123,13 +123,14 @@ class EtcdModel final : public Model {
   }
 
  private:
-  // Returns true if an unanswered request can have made this revision and some response can depend on it.
+  // Returns true if a request without a response may have created `revision`: no answered request created it, and
+  // some response may have observed it.
   bool IsFree(int64_t revision) const {
     return !claimed_.contains(revision) && (revision <= last_revision_ || lacks_revision_);
   }
 
-  // Returns false if some response shows a write at the current revision that the store does not have. Without this
-  // test, the search would notice a wrong choice only when it reaches that response.
+  // Returns false if some response shows a write at the current revision that the store does not have. This prunes a
+  // wrong order at once, instead of when the search reaches that response.
   bool FitsObservation() {
     const auto seen = seen_at_.find(store_.revision);
     if (seen == seen_at_.end()) return true;

@@ -53,7 +53,8 @@ absl::Status Assembler::AnswerTransaction(const Data& data, const Event& event, 
       return x.kind == y.kind && x.key == y.key && x.argument == y.argument && x.expected == y.expected;
     });
   };
-  // A completion need not repeat the branch that was not taken, nor the guards.
+  // The completion event may omit the transaction's guards and the branch that was not taken. They are then copied
+  // from the invocation.
   if (event.otherwise == Event::kAbsent) transaction_.otherwise = asked.otherwise;
   if (event.guards == Event::kAbsent) transaction_.guards = asked.guards;
   if (!repeats(asked.then, transaction_.then) || !repeats(asked.otherwise, transaction_.otherwise)) {

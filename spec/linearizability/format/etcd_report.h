@@ -21,7 +21,7 @@ struct EtcdStep {
   Kind kind = Kind::kRange;
   std::string key;
   std::string end;    // A range ends at this key, which is empty for a single key.
-  std::string value;  // A put stores this value or hash. It is meaningful only in comparisons.
+  std::string value;  // A put stores this value, or its hash. The checker only compares it for equality.
   int64_t limit = 0;
   int64_t lease = 0;
   bool keys_only = false;
@@ -30,7 +30,7 @@ struct EtcdStep {
 struct EtcdCondition {
   std::string key;
   int64_t mod_revision = 0;
-  int64_t version = 0;  // A positive version is compared instead of mod_revision.
+  int64_t version = 0;  // If this is positive, the condition tests it instead of mod_revision.
 };
 
 struct EtcdKeyValue {

@@ -18,7 +18,8 @@ Times TimesOf(const HistoryFile& file) {
     return Times::kNone;
   }
   if (std::is_sorted(times.begin(), times.end())) return Times::kForward;
-  // A new client log begins wherever the timestamps go back. Concatenated logs have no process in common.
+  // The file may concatenate the logs of several clients. A new log then begins wherever the timestamps decrease, and
+  // no process appears in two logs. `log_of` maps each process to its log.
   absl::flat_hash_map<uint32_t, size_t> log_of;
   size_t log = 0;
   int64_t last = times.front();

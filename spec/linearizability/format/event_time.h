@@ -31,8 +31,8 @@ struct TimedEvent {
   bool invokes = false;
 };
 
-// Returns the indices of `events` in time order. Events of one process keep their given order. Among events with the
-// same time, invocations precede completions wherever that order allows, so that touching operations overlap.
+// Returns the indices of `events` in time order. Events of one process keep their given order. Otherwise, invocations
+// precede completions with the same time, so that an operation that begins when another ends overlaps it.
 std::vector<uint32_t> TimeOrder(std::span<const TimedEvent> events);
 
 // Requires: TimesOf(*file) is not kNone.

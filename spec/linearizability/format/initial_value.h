@@ -1,8 +1,9 @@
 // Infers the initial value of keys from the responses, if a file does not declare it.
 //
-// A value that is read but never written is either the initial value or a violation. Such an empty string is taken as
-// the initial value, because programs without nil start with it. A read of 0, or of an empty string that is also
-// written, is ambiguous. It adds an alternative reading, and the caller determines whether the verdict depends on it.
+// A value that is read but never written is either the initial value or a violation. If that value is the empty string,
+// it is taken as the initial value, because programs without nil start with it. A read of 0, or of an empty string that
+// is also written, is ambiguous. It adds an alternative interpretation of the file, and the caller determines whether
+// the verdict depends on the interpretation.
 //
 // This applies only to registers and key-value stores, and only if no option or header sets the initial value.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_INITIAL_VALUE_H_

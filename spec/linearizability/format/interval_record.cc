@@ -135,7 +135,7 @@ class RecordParser {
     if (reporter_ != nullptr) reporter_->Ignore(what);
   }
 
-  // Refuses each unknown field for whose value `may_matter` is true, and reports the others.
+  // Rejects each unknown field if `may_matter` is true for its value. Reports the other unknown fields as ignored.
   template <typename Predicate>
   absl::Status AccountFor(const Fields& fields, const char* where, const char* role, Predicate may_matter) const {
     for (const Fields::Field& field : fields.left()) {
@@ -183,7 +183,7 @@ class RecordParser {
     using K = OperationKind;
     has_result_ = !kind_ || has_steps || kind_ == K::kRead || kind_ == K::kRange || kind_ == K::kDequeue;
     if (IsCustom() && event->value == kAbsent && !input_.left().empty()) {
-      event->value = input_index_;  // A declared model names the fields that it wants.
+      event->value = input_index_;  // A user-defined model selects the input's fields itself.
       event->value_is_record = true;
       return absl::OkStatus();
     }

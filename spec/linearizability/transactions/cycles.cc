@@ -12,7 +12,7 @@
 namespace lockstep::linearizability::transactions {
 namespace {
 
-using Cycle = std::vector<Edge>;  // The edges of a Cycle connect transactions only, never junctions.
+using Cycle = std::vector<Edge>;  // A Cycle has only transactions as nodes, and no junctions (graph.h).
 constexpr uint32_t kNone = UINT32_MAX;
 
 // Once a cycle is known, the search for a shorter one of the same kind follows at most this many arcs.
@@ -103,7 +103,8 @@ class ShapeSearch {
                  }),
         visits_(product_.size()) {}
 
-  // Returns an empty cycle if there is none. Sets *is_shortest unless the search was cut short.
+  // Returns the shortest matching cycle found, or an empty one if there is none. Sets *is_shortest unless the search
+  // stopped at kArcsMax.
   Cycle Run(bool* is_shortest) {
     // A search starts only at a node whose goal state has an incoming arc. If the goal is the start state 0, that
     // state must lie on a cycle of the product graph.

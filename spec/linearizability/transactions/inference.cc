@@ -12,11 +12,11 @@
 namespace lockstep::linearizability::transactions {
 namespace {
 
-constexpr OperationId kNobody = UINT32_MAX;  // kNobody also stands for the writer of the initial version.
+constexpr OperationId kNobody = UINT32_MAX;  // This also stands for the writer of a key's initial version.
 
 struct Write {
   OperationId transaction = 0;
-  Value previous = kUnknownValue;  // Holds the value that the same transaction last wrote to the key before.
+  Value previous = kUnknownValue;  // Holds the same transaction's previous write to this key.
   bool is_final = true;
   bool is_observed = false;
 };
@@ -239,7 +239,7 @@ class Inference {
     return *successor;
   }
 
-  // Orders the chain that starts at the initial version before all `others`.
+  // Adds edges that order `first`, the run of versions that starts at the key's initial version, before all `others`.
   void LinkFirstChain(Key key, const Chain& first, std::vector<Chain> others) {
     if (others.empty()) return;
     const Node junction = first.readers.empty() ? kNobody : out_.graph.node_count++;
@@ -313,7 +313,8 @@ class Inference {
   const ValuePool& values_;
   const Semantics& semantics_;
   const bool is_list_;
-  // Is true if the level makes each transaction read from one snapshot, so that anti-dependencies count.
+  // Is true if the consistency level makes each transaction read from one snapshot. Only then can anti-dependencies
+  // cause a violation.
   const bool has_snapshots_;
   Meter& meter_;
   std::vector<Value> initial_;  // Holds the initial value of each key.
@@ -336,7 +337,8 @@ Dependencies InferDependencies(const History& history, const Semantics& semantic
 }
 
 void AddRealTimeEdges(const History& history, Dependencies& dependencies) {
-  // The junctions form a timeline. Completions lead into it, and it leads to later invocations.
+  // To keep the number of edges linear, the edges pass through a time-ordered chain of auxiliary nodes (junctions).
+  // Each transaction has an edge into the chain at its completion, and an edge from the chain at its invocation.
   std::vector<OperationId> at(history.event_count(), kNobody);
   for (OperationId id = 0; id < history.size(); ++id) {
     if (!dependencies.committed[id]) continue;

@@ -30,9 +30,10 @@ struct UnorderedChains {
 };
 
 struct Dependencies {
-  // Explains why nothing can be inferred. The other fields are meaningless unless it is empty.
+  // If this is not empty, it explains why no dependencies can be inferred, and the other fields are meaningless.
   std::string obstacle;
-  // Holds one anomaly of each kind that needs no cycle. The graph is built only if there is no such anomaly.
+  // Holds one anomaly of each kind that shows without a dependency cycle, such as an aborted read. The graph is built
+  // only if there is no such anomaly.
   std::vector<Anomaly> anomalies;
   // Is true for each operation that succeeded, or whose outcome is unknown and one of whose writes was read.
   std::vector<bool> committed;

@@ -152,8 +152,8 @@ absl::StatusOr<TransactionResult> CheckTransactions(const History& history, cons
     for (const OperationId id : ids) result.check.conflict.push_back({id});
   } else if (result.check.verdict == Verdict::kLinearizable && level == Consistency::kStrictSerializable &&
              history.has_log_indices()) {
-    // The result also reports whether the order of the system's log indices explains the history. Check determines
-    // that before it searches, so it needs no search budget here.
+    // Check runs here only to report whether the order of the system's log indices explains the history. It determines
+    // that before it searches, so it needs no search budget.
     rest.budget.steps = 0;
     rest.want_orders = rest.want_minimal_conflict = false;
     const absl::StatusOr<CheckResult> witness = Check(history, rest);

@@ -1,8 +1,8 @@
 // Checks a history of list-append or read-write-register transactions against a consistency level.
 //
-// The dependency graph decides where written values are unique. Otherwise, or if the search for a version order runs
-// out of budget, the general search takes over. That search cannot refute snapshot isolation or read committed, so the
-// verdict at those levels is then "holds" or "unknown".
+// If all written values are unique, the verdict comes from the dependency graph. Otherwise, or if the search for a
+// version order runs out of budget, the general linearizability search takes over. That search cannot show a violation
+// of snapshot isolation or read committed, so the verdict at those levels is then "holds" or "unknown".
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_TRANSACTIONS_TRANSACTION_CHECK_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_TRANSACTIONS_TRANSACTION_CHECK_H_
 

@@ -12,7 +12,7 @@ namespace {
 
 using Result = VersionOrder::Result;
 
-// A Pair holds two chains of one key in a proposed order.
+// A Pair proposes an order for two chains (runs of consecutive versions) of one key.
 struct Pair {
   Key key;
   const Chain* before;
@@ -58,7 +58,8 @@ class Solver {
   uint32_t Start(Node node) const { return node << shift_; }
   uint32_t Commit(Node node) const { return Start(node) + shift_; }
 
-  // Sorts the points topologically, as close to the order of completion as possible. Returns false on a cycle.
+  // Sorts the transactions' start and commit points topologically, as close to the order of completion as possible.
+  // Returns false if the graph has a cycle.
   bool Sort() {
     graph_.reset();
     graph_.emplace(rank_.size(), &meter_, [&](const auto& add) {
@@ -135,8 +136,8 @@ class Solver {
     }
   }
 
-  // Adds the edges that the graph forces until no more follow. If the result is kUndecided, open_ holds the pairs whose
-  // order must be guessed.
+  // Orders each pair of chains for which the opposite order would close a cycle, and repeats until nothing changes. If
+  // the result is kUndecided, open_ holds the pairs whose order must be guessed.
   Result Propagate() {
     while (!meter_.exhausted()) {
       if (!Sort()) return Result::kCycle;

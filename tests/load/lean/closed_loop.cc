@@ -52,14 +52,14 @@ class ClosedLoop {
                   OnDone(slot * channels_ + channel, error, message);
                 });
     }
-    // Values are pieces of a random text, so that they compress no better than real ones.
+    // Values are substrings of a random text, so that they compress no better than real values.
     constexpr std::string_view kLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     if (options.is_put) text_.resize(kValueOffsets + options.bytes);
     for (char& letter : text_) letter = kLetters[random_() % kLetters.size()];
   }
 
   std::string Run() {
-    // Connecting is not measured.
+    // Connections are set up with a read before the measurement begins.
     pool_.SetMethod(kRangeMethod);
     EncodeRange(Key(0).text(), /*is_serializable=*/true, request_);
     for (; in_flight_ < channels_; ++in_flight_) pool_.Start(in_flight_, 0, request_);

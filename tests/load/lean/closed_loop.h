@@ -1,4 +1,4 @@
-// This is the workload of the lean load generator. It equals that of ../load.go.
+// This is the workload of the C++ load generator. It is the same as that of ../load.go.
 #ifndef LOCKSTEP_TESTS_LOAD_LEAN_CLOSED_LOOP_H_
 #define LOCKSTEP_TESTS_LOAD_LEAN_CLOSED_LOOP_H_
 

@@ -305,7 +305,8 @@ void Connection::OnGoAway(std::string_view payload) {
     throw ConnectionError(absl::StrCat("GOAWAY with ", nghttp2_http2_strerror(code), " ", std::string(payload)));
   }
   wire_.is_draining = true;
-  // The server has not processed the later streams, so their calls wait for the next socket.
+  // The server has not processed the streams after the GOAWAY's last stream id, so their calls are queued again for
+  // the next socket.
   for (size_t slot = 0; slot < calls_.size(); ++slot) {
     Call& call = calls_[slot];
     if (call.stream <= last_stream) continue;

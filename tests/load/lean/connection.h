@@ -54,7 +54,7 @@ class Connection {
  private:
   struct Call {
     bool is_active = false;
-    uint32_t stream = 0;  // It is 0 until the headers are written.
+    uint32_t stream = 0;  // The stream id is 0 until the headers are written.
     int64_t send_window = 0;
     std::string request;
     size_t written_bytes = 0;
@@ -63,7 +63,7 @@ class Connection {
     std::string grpc_status;
     std::string grpc_message;
   };
-  // This is the state that lasts as long as one socket. The initial values are those of RFC 9113.
+  // Wire holds the HTTP/2 state that is reset for each new socket. The initial values are those of RFC 9113.
   struct Wire {
     bool has_settings = false;
     bool is_draining = false;
@@ -72,11 +72,11 @@ class Connection {
     size_t frame_bytes_max = 16'384;
     int64_t initial_send_window = 65'535;
     int64_t send_window = 65'535;
-    uint32_t unacknowledged_bytes = 0;  // These DATA bytes have not been returned to the server's window.
+    uint32_t unacknowledged_bytes = 0;  // Counts received DATA bytes that await a WINDOW_UPDATE.
     bool may_index = true;              // The server's HPACK table has room for the request headers.
-    bool is_indexed = false;            // They are the newest entries of that table.
+    bool is_indexed = false;            // The request headers are the newest entries of the server's HPACK table.
     bool must_clear_table = false;
-    uint32_t header_stream = 0;  // It is not 0 while a header block is incomplete.
+    uint32_t header_stream = 0;  // Identifies the stream whose header block is incomplete, or is 0.
     bool header_ends_stream = false;
     std::string partial_frame;
     std::string output;

@@ -45,7 +45,7 @@ check "$all_put" -do put -keys 1000 -clients 100 -connections 3
 # These values exceed a frame and a stream's window. The first round alone exceeds the connection's window.
 check "$all_put" -do put -keys 1 -clients 16 -connections 1 -bytes 1200000 -seconds 0.01
 check "$all_read" -do range -keys 1 -clients 16 -connections 1 -seconds 0.01
-# The server refuses the first size after it has read the request, and the second one before.
+# Both values are too large. The server rejects 1.6 MB after reading the request, and 4 MB before it has read it all.
 check "$all_failed" -do put -clients 2 -bytes 1600000 -seconds 0.01
 check "$all_failed" -do put -clients 20 -connections 1 -bytes 4000000 -seconds 0.01
 

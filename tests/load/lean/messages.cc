@@ -27,7 +27,7 @@ void AppendBytesField(std::string& out, uint64_t tag, std::string_view bytes) {
 }
 
 struct Field {
-  size_t occurrences = 0;  // It is 0 if the field is absent or its message is malformed.
+  size_t occurrences = 0;  // The count is 0 if the field is absent or its message is malformed.
   uint64_t number = 0;
   std::string_view bytes;
 };

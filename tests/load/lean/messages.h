@@ -10,7 +10,7 @@ namespace lockstep::lean_load {
 inline constexpr std::string_view kPutMethod = "/etcdserverpb.KV/Put";
 inline constexpr std::string_view kRangeMethod = "/etcdserverpb.KV/Range";
 
-// These two replace the contents of `out`.
+// EncodePut and EncodeRange replace the contents of `out` with the encoded request.
 void EncodePut(std::string_view key, std::string_view value, std::string& out);
 void EncodeRange(std::string_view key, bool is_serializable, std::string& out);
 

@@ -92,8 +92,8 @@ func discard(all io.ReadCloser, err error) error {
 	return err
 }
 
-// longTurns returns the number of long event loop iterations so far, summed over all members.
-func longTurns() (sum int) {
+// slowIterations returns the number of long event loop iterations so far, summed over all members.
+func slowIterations() (sum int) {
 	for _, endpoint := range where {
 		page := body(http.Get(url(endpoint, "/metrics")))
 		text, err := io.ReadAll(page)
@@ -167,11 +167,11 @@ type puts struct {
 	Unsent int
 }
 
-// putUntilTold is the writing client. It runs in its own process, because the large responses would make it wait for
+// runWriter is the writing client. It runs in its own process, because the large responses would make it wait for
 // Go's garbage collector. It reports when it is connected, puts until its input ends, and prints its measurements.
 //
 // It is open-loop: the due times do not depend on the responses, so a stall counts for every put that it delays.
-func putUntilTold() {
+func runWriter() {
 	putter, out := connect(), json.NewEncoder(os.Stdout)
 	put := func() error {
 		limited, stop := context.WithTimeout(context.Background(), time.Minute)
@@ -181,10 +181,10 @@ func putUntilTold() {
 	}
 	check(put())
 	check(out.Encode(puts{}))
-	told := make(chan time.Time, 1)
+	inputEnded := make(chan time.Time, 1)
 	go func() {
 		io.Copy(io.Discard, os.Stdin)
-		told <- time.Now()
+		inputEnded <- time.Now()
 	}()
 	var seen puts
 	var mutex sync.Mutex
@@ -196,7 +196,7 @@ func putUntilTold() {
 		due := begun.Add(time.Duration(float64(n) / *rate * float64(time.Second)))
 		sleepUntil(due)
 		select {
-		case end = <-told:
+		case end = <-inputEnded:
 		default:
 		}
 		// A client that has fallen behind still sends the puts that were due before the end.
@@ -299,7 +299,7 @@ func main() {
 	}
 	where = strings.Split(*endpoints, ",")
 	if *isPutter {
-		putUntilTold()
+		runWriter()
 		return
 	}
 	other := connect()
@@ -308,7 +308,7 @@ func main() {
 		return func() {
 			for end := time.Now().Add(time.Duration(*seconds * float64(time.Second))); time.Now().Before(end); {
 				if err := ask(); err != nil {
-					fmt.Fprintln(os.Stderr, "long: asked, and told:", err)
+					fmt.Fprintln(os.Stderr, "long: a request failed:", err)
 				}
 			}
 		}
@@ -382,12 +382,12 @@ func main() {
 		{"watches", func() { watchAll(other, *watches) }},
 		{"lease", func() {
 			if _, err := other.Revoke(ctx, lease); err != nil {
-				fmt.Fprintln(os.Stderr, "long: revoked, and told:", err)
+				fmt.Fprintln(os.Stderr, "long: the revoke failed:", err)
 			}
 		}},
 		{"delete", func() {
 			if _, err := other.Delete(ctx, "many", clientv3.WithPrefix()); err != nil {
-				fmt.Fprintln(os.Stderr, "long: deleted, and told:", err)
+				fmt.Fprintln(os.Stderr, "long: the delete failed:", err)
 			}
 		}},
 		{"compact", compact},
@@ -402,7 +402,7 @@ func main() {
 		if w.name != "quiet" && !isWanted(w.name) {
 			continue
 		}
-		before, turns := term(other), longTurns()
+		before, turns := term(other), slowIterations()
 		seen := during(w.work)
 		took := func(part float64) float64 { return at(seen.Took, seen.Failed, part) }
 		if usual == 0 {
@@ -410,6 +410,6 @@ func main() {
 		}
 		fmt.Printf("work=%s puts=%d failed=%d unsent=%d p50_ms=%.2f p99_ms=%.2f p999_ms=%.2f max_ms=%.1f p99_ratio=%.2f late_p99_ms=%.2f elections=%d long_turns=%d\n",
 			w.name, len(seen.Took)+seen.Failed, seen.Failed, seen.Unsent, took(0.5), took(0.99), took(0.999), took(1),
-			took(0.99)/usual, at(seen.Late, 0, 0.99), term(other)-before, longTurns()-turns)
+			took(0.99)/usual, at(seen.Late, 0, 0.99), term(other)-before, slowIterations()-turns)
 	}
 }

@@ -17,7 +17,7 @@ import time
 
 import clusters
 
-# These are the workload, the number of clients, and the operations in flight on each.
+# Each entry gives the workload, the number of clients, and the number of operations in flight on each client.
 RATES = {
     'set-1': ('set', 1, 1),
     'set-64': ('set', 64, 1),

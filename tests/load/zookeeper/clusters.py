@@ -31,7 +31,7 @@ def free_ports(count):
     raise Failure('there are no free ports')
 
 
-# Each run starts somewhere else, so that concurrent runs rarely choose the same port.
+# Each process starts its search at a different port, so that concurrent runs rarely choose the same one.
 free_ports.next = 11000 + os.getpid() % 100 * 50
 
 

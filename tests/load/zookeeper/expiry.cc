@@ -14,11 +14,12 @@ namespace {
 using znodes::OpCode;
 
 constexpr size_t kEphemeralsPerSession = 10;
-// A ping's latency is measured if the ping was in flight while the silent sessions expired. That interval runs from
-// the first to the last observed sign of the expiry, and is extended by this margin.
+// A ping's latency is measured if the ping was in flight while the idle sessions expired. That interval runs from the
+// first to the last observed disconnect or deletion of ephemeral nodes, and is extended by this margin.
 constexpr int64_t kExpiryMarginNanos = 100 * kNanosPerMilli;
 
-// The odd sessions fall silent, and the even ones survive. Session 0 also polls the number of ephemeral nodes.
+// The odd-numbered sessions stop sending pings and expire, and the even-numbered ones survive. Session 0 also polls
+// the number of ephemeral nodes.
 class ExpiryRun {
  public:
   explicit ExpiryRun(const LoadOptions& options)
@@ -76,7 +77,7 @@ class ExpiryRun {
     }
   }
 
-  // Sends the last ping of all silent sessions at once. Their connections stay open until the servers close them.
+  // Sends a last ping on all sessions that are to expire. Their connections stay open until the servers close them.
   void FallSilent() {
     // After this sync, session 0 sees every ephemeral node.
     pool_.Send(0, {{.op = OpCode::kSync, .path = parent_}});
@@ -160,14 +161,14 @@ class ExpiryRun {
   size_t next_ping_ = 0;
   int64_t next_ping_nanos_ = NowNanos();
   size_t created_ = 0;
-  int64_t silent_nanos_ = 0;  // It is 0 until the odd sessions have fallen silent.
+  int64_t silent_nanos_ = 0;  // Holds when the odd-numbered sessions stopped pinging, or 0 before that.
   size_t ephemerals_ = pool_.size() * kEphemeralsPerSession;
   bool is_counting_ = false;
   size_t closed_ = 0;  // This counts the silent sessions that their server has disconnected.
   // A sign of the expiry is a closed connection of a silent session, or a smaller number of ephemeral nodes.
   int64_t first_sign_nanos_ = 0;
   int64_t last_sign_nanos_ = 0;
-  size_t early_ = 0;   // This counts the signs that came before the timeout.
+  size_t early_ = 0;   // Counts the disconnects and deletions that came before the session timeout.
   size_t intact_ = 0;  // This counts the survivors that still have their connection and all their nodes.
   std::vector<Ping> pings_;
 };

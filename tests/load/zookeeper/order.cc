@@ -13,8 +13,8 @@ namespace {
 
 using znodes::OpCode;
 
-// Each session has a node of its own. Its Nth write stores N unconditionally, and must return version N. A read that
-// was sent after it must return that version and N. A lost, repeated or reordered request therefore shows.
+// Each session has its own znode. Its Nth write stores N unconditionally, and must return version N. A read that was
+// sent after that write must return version N and the value N. This detects lost, repeated and reordered requests.
 class OrderRun {
  public:
   explicit OrderRun(const LoadOptions& options)
@@ -38,8 +38,8 @@ class OrderRun {
 
  private:
   struct Client {
-    int64_t retry_nanos = 0;  // It is kNever while there is a connection.
-    std::string path;         // It is empty until the session is open.
+    int64_t retry_nanos = 0;  // Holds when to reconnect, or kNever while connected.
+    std::string path;         // The znode's path is empty until the session is open.
     int32_t sent = 0;
     int32_t written = 0;
   };

@@ -27,7 +27,7 @@ int64_t NowNanos();
 struct Response {
   znodes::OpCode op = znodes::OpCode::kPing;
   znodes::Error error = znodes::Error::kOk;
-  std::string_view body;  // It is valid only within the callback.
+  std::string_view body;  // The body is valid only within the callback.
   int64_t sent_nanos = 0;
   int64_t received_nanos = 0;
 };
@@ -51,7 +51,7 @@ class SessionPool {
   // out of order, or makes no progress for a minute.
   void Poll(int wait_millis);
 
-  // These three poll until they are done. They replace `on_opened` and `on_response`.
+  // OpenAll, Call and CloseAll block until they are done. They overwrite `on_opened` and `on_response`.
   void OpenAll();
   // Returns the error of the response.
   znodes::Error Call(size_t session, const znodes::Request& request);
@@ -65,7 +65,7 @@ class SessionPool {
 
   std::function<void(size_t session)> on_opened;
   std::function<void(size_t session, const Response&)> on_response;
-  // The server has closed the connection. If this is null, Poll throws instead.
+  // This callback runs when the server closes a session's connection. If it is null, Poll throws instead.
   std::function<void(size_t session)> on_closed;
 
  private:
@@ -81,7 +81,7 @@ class SessionPool {
     std::string unsent;
     std::string partial_frame;
     std::deque<Pending> requests;
-    std::deque<Pending> pings;  // Their responses may overtake those of other requests.
+    std::deque<Pending> pings;  // Ping responses may overtake the responses to other requests.
   };
 
   // Starts a frame in the session's output, and returns the offset to pass to EndFrame.

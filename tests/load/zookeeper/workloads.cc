@@ -147,7 +147,7 @@ std::string AwaitServers(const LoadOptions& options) {
     }
     PollFor(pool, 0.02);
   }
-  // The caller started the servers, and knows when that was on the same clock.
+  // Reports an absolute time, because the caller started the servers and subtracts its own reading of the same clock.
   std::string report = absl::StrFormat("ready_at=%.3f server_cpu_s=%.3f", static_cast<double>(NowNanos()) / 1e9,
                                        static_cast<double>(CpuNanos(options.pids)) / 1e9);
   pool.CloseAll();

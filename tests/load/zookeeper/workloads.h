@@ -29,14 +29,14 @@ struct LoadOptions {
 
 // Creates `znodes` nodes of `bytes` bytes, in directories of a thousand.
 std::string Fill(const LoadOptions& options);
-// Waits for at most `seconds` until every server returns the last node of Fill after a sync.
+// Waits for at most `seconds` until every server, after a sync, returns the last znode that Fill created.
 std::string AwaitServers(const LoadOptions& options);
 
 enum class Access : uint8_t { kSet, kGet, kSyncAndGet };
-// Accesses random nodes of Fill in a closed loop for `seconds`, after a tenth of that time as a warm-up.
+// Accesses random znodes that Fill created, in a closed loop for `seconds`, after a warm-up of a tenth of that time.
 std::string MeasureRate(const LoadOptions& options, Access access);
 
-// Opens `clients` sessions with ten ephemeral nodes each. Half of them then fall silent at once, while the others ping.
+// Opens `clients` sessions with ten ephemeral nodes each. Half of them then stop pinging at the same time, and expire.
 std::string MeasureExpiry(const LoadOptions& options);
 
 // Checks that each session's pipelined writes and reads take effect in order, for `seconds` or until `stop` is true.
