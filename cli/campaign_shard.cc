@@ -147,7 +147,7 @@ absl::StatusOr<std::vector<sim::Fault>> ParseFaults(const std::string& text, sim
     const std::optional<sim::Fault> fault = sim::FaultNamed(name);
     if (!fault || !sim::RowOf(*fault).known(stack)) {
       return absl::InvalidArgumentError(absl::StrCat("no fault '", name, "' with --stack=", ToString(stack),
-                                                     "; there are: ", JoinFaults(sim::FaultsOf(stack), ", "),
+                                                     "; valid faults: ", JoinFaults(sim::FaultsOf(stack), ", "),
                                                      "; and: all, none. --list-faults explains them"));
     }
     const auto place = std::ranges::lower_bound(faults, *fault);
@@ -186,7 +186,7 @@ absl::StatusOr<ShardResult> OpenShard(const CampaignPlan& plan, uint32_t index, 
     problem = absl::StrCat("cannot resume from ", path, ": it has ", absl::StrJoin(differences, ", and "));
   }
   return absl::FailedPreconditionError(
-      absl::StrCat(problem, ". To start anew, remove that file, or choose another --output or --result"));
+      absl::StrCat(problem, ". To start over, remove that file, or choose another --output or --result"));
 }
 
 ShardResult RunShard(const Program& program, const ShardResult& start, const ShardOptions& options,

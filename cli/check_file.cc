@@ -162,9 +162,9 @@ class FileCheck {
       // undecided, a pass becomes ambiguous, but a violation stands.
       if (!other.ok() || *other == verdict || (*other == Verdict::kUnknown && !holds)) continue;
       out_.deciding_options = {doubt.other_option, doubt.option};
-      return Withhold("ambiguous", absl::StrCat("this file can be meant in two ways: ", doubt.words, " it is ",
-                                                Words(verdict), ", ", doubt.other_words, " it is ", Words(*other),
-                                                ": say ", doubt.other_option, ", or ", doubt.option));
+      return Withhold("ambiguous", absl::StrCat("this file is ambiguous: ", doubt.words, " it is ", Words(verdict),
+                                                ", ", doubt.other_words, " it is ", Words(*other), ": pass ",
+                                                doubt.other_option, ", or ", doubt.option));
     }
     if (const std::string why = report::WhyVacuous(out_.basis); holds && !why.empty()) {
       Withhold("unknown", why + ", so the history proves nothing");

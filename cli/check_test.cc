@@ -67,7 +67,7 @@ TEST_F(CheckTest, WhereAFileCanBeMeantInTwoWaysBothAreTold) {
   EXPECT_TRUE(Has(run.out, "ambiguous")) << run.out;
   EXPECT_TRUE(Has(run.out,
                   "if keys begin as nil it is not linearizable, if they begin as 0, which is read and never "
-                  "written it is linearizable: say --initial=0, or --initial=nil"))
+                  "written it is linearizable: pass --initial=0, or --initial=nil"))
       << run.out;
   EXPECT_EQ(Check({file, "--initial=0"}).status, 0);
   EXPECT_EQ(Check({file, "--initial=nil"}).status, 1);
@@ -129,7 +129,7 @@ TEST_F(CheckTest, AModelOfYourOwn) {
   EXPECT_TRUE(Has(run.out, "2 files: 1 linearizable, 1 not linearizable")) << run.out;
   run = Check({"--model=" + Save("wrong.model", "bump -> ok m\n  n == m\n"), good});
   EXPECT_EQ(run.status, 2);
-  EXPECT_TRUE(Has(run.error, "wrong.model:2:3: nothing is called n; name it in a line `state n = ...`")) << run.error;
+  EXPECT_TRUE(Has(run.error, "wrong.model:2:3: unknown name n; declare it in a line `state n = ...`")) << run.error;
   run = Check({model, Save("jump.edn", "{:type :invoke :f :jump}")});
   EXPECT_EQ(run.status, 2);
   EXPECT_TRUE(Has(run.error, "jump.edn:1:1: the model has no jump; it has bump")) << run.error;

@@ -66,14 +66,16 @@ absl::Status GroupRecordings::Extract(const std::vector<std::string>& paths, uin
     if (extracted->groups.contains(group)) {
       paths_.push_back(file);
     } else if (group != 0) {
-      std::fprintf(stderr, "Note: %s has nothing of this group.\n", paths[i].c_str());
+      std::fprintf(stderr, "Note: %s has no records of this group.\n", paths[i].c_str());
     }
   }
   if (group == 0) {
-    return absl::InvalidArgumentError(absl::StrCat("choose a group with --group; recorded are: ", GroupRanges(groups)));
+    return absl::InvalidArgumentError(
+        absl::StrCat("choose a group with --group; recorded groups: ", GroupRanges(groups)));
   }
   if (groups.contains(group)) return absl::OkStatus();
-  return absl::NotFoundError(absl::StrCat("group ", group, " was not recorded; recorded are: ", GroupRanges(groups)));
+  return absl::NotFoundError(
+      absl::StrCat("group ", group, " was not recorded; recorded groups: ", GroupRanges(groups)));
 }
 
 }  // namespace lockstep::cli

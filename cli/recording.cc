@@ -58,7 +58,7 @@ Source DirectorySource(const std::string& path) {
 absl::StatusOr<std::string> Get(const std::string& address, const std::string& path) {
   runtime::EventLoop loop;
   runtime::TcpNetwork network(loop, nullptr);
-  absl::StatusOr<std::string> page = absl::UnavailableError("no answer");
+  absl::StatusOr<std::string> page = absl::UnavailableError("no response");
   const runtime::HttpGet get(loop, network, address, path, kHttpTimeoutMicros, [&](absl::StatusOr<std::string> body) {
     page = std::move(body);
     loop.Stop();
@@ -102,7 +102,7 @@ absl::StatusOr<uint64_t> Save(const Source& source, int64_t since, const std::st
   }
   out.close();
   if (!out) return absl::UnavailableError(absl::StrCat("cannot write ", output));
-  if (saved == 0) return absl::NotFoundError("nothing was recorded since then");
+  if (saved == 0) return absl::NotFoundError("nothing was recorded in the requested period");
   return saved;
 }
 

@@ -78,7 +78,7 @@ FileVerdict JudgeRecordings(const std::vector<std::string>& paths, const Recordi
   if (totals.answers == 0) {
     verdict.status = CheckStatus::kUnknown;
     verdict.verdict = "empty";
-    verdict.reason = "no answers are recorded there: members keep them with --record-answers";
+    verdict.reason = "the recordings contain no responses: start the members with --record-answers";
     std::fprintf(stderr, "lockstep check: %s\n", verdict.reason.c_str());
     return verdict;
   }
@@ -86,7 +86,7 @@ FileVerdict JudgeRecordings(const std::vector<std::string>& paths, const Recordi
   verdict.verdict = totals.contradictions == 0 ? "linearizable" : "not linearizable";
   if (report->clusters > 1) {
     verdict.assumed.emplace_back(
-        "--force-new-cluster began a new history, which is checked apart; `replay` tells what it lost");
+        "--force-new-cluster began a new history, which is checked separately; `replay` shows what it lost");
   }
   if (options.quiet) return verdict;
   for (const std::string& assumed : verdict.assumed) std::printf("Note: %s.\n", assumed.c_str());

@@ -59,7 +59,7 @@ std::vector<std::string> CommentOf(const sim::Schedule& schedule, size_t members
     comment.push_back(
         absl::StrCat(sim::TimeText(line.time_micros).substr(11), "  member ", ToString(line.member), " ", line.words));
   }
-  if (shown > kStoryLinesMax) comment.push_back(absl::StrCat("and ", shown - kStoryLinesMax, " lines more"));
+  if (shown > kStoryLinesMax) comment.push_back(absl::StrCat("and ", shown - kStoryLinesMax, " more lines"));
   return comment;
 }
 

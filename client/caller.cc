@@ -181,7 +181,7 @@ void Caller::Pump() {
 // sequence number; the requests behind it in its queue must then wait too.
 bool Caller::Begin(uint64_t id, Open& open, MemberConnection& connection) {
   if (open.kind == CallKind::kPropose && open.session != session_ && open.may_have_happened) {
-    GiveUp(id, absl::NotFoundError("its session has ended"));
+    GiveUp(id, absl::NotFoundError("the request's session has ended"));
     return true;
   }
   if (open.kind == CallKind::kPropose && !Number(open)) return false;
@@ -341,7 +341,7 @@ void Caller::OnDeadline() {
   const int64_t now = host_.clock.ReadMonotonic().micros;
   while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
     const uint64_t id = deadlines_.begin()->second;
-    GiveUp(id, absl::DeadlineExceededError(absl::StrCat("not answered within ", open_.at(id).timeout_micros / 1000,
+    GiveUp(id, absl::DeadlineExceededError(absl::StrCat("no response within ", open_.at(id).timeout_micros / 1000,
                                                         " ms; last error: ", std::string(last_error_.message()))));
   }
   SetDeadlineTimer();

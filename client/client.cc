@@ -112,7 +112,7 @@ class Client::Impl {
     const uint64_t held = open_bytes_ += size;
     if (count > options_.requests_max || (count > 1 && held > options_.bytes_max)) {
       Release(size);
-      return done({Outcome::kRefused, absl::ResourceExhaustedError("too many requests of this client are open"), ""});
+      return done({Outcome::kRefused, absl::ResourceExhaustedError("this client has too many pending requests"), ""});
     }
     loop_.Post([this, group, kind, bytes = std::move(bytes), size, timeout_micros, done = std::move(done)]() mutable {
       auto finish = [this, size, done = std::move(done)](Answer answer) {

@@ -187,7 +187,8 @@ TEST(ClientTest, ServerWithoutAMemberNameIsRejected) {
   options.tls = ClientTls{mine.certificate, mine.key, mine.authority, ""};
   const Answer answer = Client({member.address}, options).Propose("a=1");
   EXPECT_EQ(answer.outcome, Outcome::kRefused);
-  EXPECT_NE(answer.why.message().find("the certificate is of somebody-else"), absl::string_view::npos) << answer.why;
+  EXPECT_NE(answer.why.message().find("the certificate was issued to somebody-else"), absl::string_view::npos)
+      << answer.why;
 }
 
 }  // namespace

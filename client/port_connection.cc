@@ -64,7 +64,7 @@ void PortConnection::Ping() {
   silent_micros_ += options_.ping_micros;
   const int64_t allowed = stage_ == Stage::kUp ? options_.silence_micros : options_.connect_timeout_micros;
   if (silent_micros_ > allowed) {
-    return End(absl::DeadlineExceededError(absl::StrCat("no answer for ", silent_micros_ / 1000, " ms")));
+    return End(absl::DeadlineExceededError(absl::StrCat("no response for ", silent_micros_ / 1000, " ms")));
   }
   if (stage_ == Stage::kUp) connection_->Write({runtime::EncodeFrameHead(FrameKind::kPing, "", 0)});
   timer_.Set(options_.ping_micros, [this] { Ping(); });
@@ -110,12 +110,13 @@ void PortConnection::HandleFrame(const runtime::Frame& frame) {
 absl::Status PortConnection::Check(const ClientWelcome& welcome) const {
   if (welcome.version == 0) return absl::PermissionDeniedError(welcome.reason);
   if (welcome.version < Hello().version_min || welcome.version > Hello().version_max) {
-    return absl::InvalidArgumentError(absl::StrCat("the member chose version ", welcome.version));
+    return absl::InvalidArgumentError(
+        absl::StrCat("the member chose the unsupported protocol version ", welcome.version));
   }
   const std::string name = connection_->peer_name();
   const std::string expected = absl::StrCat("lockstep-node-", welcome.node.number);
   if (options_.checks_names && !name.empty() && name != expected) {
-    return absl::PermissionDeniedError(absl::StrCat("the certificate is of ", name, ", not of ", expected));
+    return absl::PermissionDeniedError(absl::StrCat("the certificate was issued to ", name, ", not to ", expected));
   }
   return absl::OkStatus();
 }

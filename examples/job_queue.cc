@@ -105,7 +105,7 @@ int Fail(const absl::Status& status) {
 
 void Operate(lockstep::NodeThread& node) {
   for (std::string line; std::getline(std::cin, line);) {
-    lockstep::Answer answer{.why = absl::InvalidArgumentError("say: backup DIRECTORY, compare, or metrics")};
+    lockstep::Answer answer{.why = absl::InvalidArgumentError("expected: backup DIRECTORY, compare, or metrics")};
     if (line.starts_with("backup ")) {
       answer = node.Backup(line.substr(7), lockstep::ReadLevel::kLinearizable, kTimeoutMicros);
     } else if (line == "compare") {

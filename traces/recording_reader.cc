@@ -30,7 +30,8 @@ std::vector<std::string> FilesIn(const std::filesystem::path& directory) {
 
 absl::StatusOr<std::vector<std::string>> RecordingFiles(const std::string& path) {
   std::error_code failed;
-  if (!std::filesystem::exists(path, failed)) return absl::NotFoundError(absl::StrCat("there is no ", path));
+  if (!std::filesystem::exists(path, failed))
+    return absl::NotFoundError(absl::StrCat("no such file or directory: ", path));
   if (!std::filesystem::is_directory(path, failed)) return std::vector<std::string>{path};
   std::vector<std::string> files = FilesIn(path);
   for (const char* below : {"recording", "member/recording"}) {
@@ -38,7 +39,7 @@ absl::StatusOr<std::vector<std::string>> RecordingFiles(const std::string& path)
   }
   if (!files.empty()) return files;
   return absl::NotFoundError(absl::StrCat(path, " holds no recording: expected files *", std::string(kRecordingSuffix),
-                                          " in it or in its folder `recording`"));
+                                          " in it or in its subdirectory `recording`"));
 }
 
 bool IsRecording(const std::string& path) {
@@ -74,7 +75,7 @@ absl::StatusOr<bool> RecordingReader::Next(proto::Record* record) {
   const bool more = SkipToNextFile(scan_from_);
   if (absl::IsOutOfRange(read.status())) return read;
   if (more && offset_ < end) {
-    return absl::OutOfRangeError(absl::StrCat(std::string(read.status().message()), ", or cut short"));
+    return absl::OutOfRangeError(absl::StrCat(std::string(read.status().message()), ", or truncated"));
   }
   return read;
 }
@@ -93,11 +94,11 @@ absl::StatusOr<bool> RecordingReader::ReadHere(proto::Record* record) {
     head = Read(kFrameHeaderBytes);
     wants_header_ = true;
   }
-  if (head.size() < kFrameHeaderBytes) return absl::OutOfRangeError(absl::StrCat(Place(), ": the file is cut short"));
+  if (head.size() < kFrameHeaderBytes) return absl::OutOfRangeError(absl::StrCat(Place(), ": the file is truncated"));
   const uint32_t size = runtime::LoadLittle<uint32_t>(&head[0]);
   if (size > kRecordBytesMax) return Damage(absl::StrCat("a record of ", size, " bytes"));
   const std::string body = Read(size);
-  if (body.size() < size) return absl::OutOfRangeError(absl::StrCat(Place(), ": the file is cut short"));
+  if (body.size() < size) return absl::OutOfRangeError(absl::StrCat(Place(), ": the file is truncated"));
   if (runtime::Crc32c(body) != runtime::LoadLittle<uint32_t>(&head[4])) return Damage("the checksum does not match");
   if (!record->ParseFromString(body)) return Damage("expected a Record of trace.proto, found other bytes");
   if (wants_header_ != record->has_header() || (record->has_header() && !record->header().has_recording())) {
@@ -116,11 +117,10 @@ absl::Status RecordingReader::ReadFirstLine() {
   const std::string line = Read(expected.size());
   if (line == expected) return absl::OkStatus();
   if (line.size() < expected.size() && expected.starts_with(line)) {
-    return absl::OutOfRangeError(absl::StrCat(Place(), ": the file is cut short"));
+    return absl::OutOfRangeError(absl::StrCat(Place(), ": the file is truncated"));
   }
   if (line.starts_with(kMagic) && line[kMagic.size()] >= '0' && line[kMagic.size()] <= '9') {
-    return absl::UnimplementedError(absl::StrCat(Place(),
-                                                 ": another version of the format; this program reads version ",
+    return absl::UnimplementedError(absl::StrCat(Place(), ": unsupported format version; this program reads version ",
                                                  kFormatVersion, ". Use the program that wrote it"));
   }
   return Damage(absl::StrCat("expected the line \"", expected.substr(0, expected.size() - 1), "\""));

@@ -123,7 +123,8 @@ RC_GTEST_PROP(RecordingReader, GarbageIsAnErrorAndReadingTerminates, (const std:
 }
 
 TEST(RecordingReader, ReportsMissingFiles) {
-  EXPECT_THAT(std::string(RecordingFiles("no/such").status().message()), HasSubstr("there is no no/such"));
+  EXPECT_THAT(std::string(RecordingFiles("no/such").status().message()),
+              HasSubstr("no such file or directory: no/such"));
   const std::string empty = ::testing::TempDir() + "/empty";
   std::filesystem::create_directories(empty);
   EXPECT_THAT(std::string(RecordingFiles(empty).status().message()), HasSubstr("holds no recording"));

@@ -83,7 +83,7 @@ class Extractor {
         line.starts_with(kSharedRecordingMagic) && line.back() == '\n' && line[line.size() - 2] > '1' &&
         line[line.size() - 2] <= '9') {
       return absl::UnimplementedError(
-          absl::StrCat(path, " has a later version of the format than 1: use the program that wrote it"));
+          absl::StrCat(path, " has a format version above 1: use the program that wrote it"));
     }
     // A crash can leave a file that is shorter than its first line.
     if (!kSharedRecordingLine.starts_with(line)) Damage(path, 0, "this is not the first line of a shared recording");
@@ -116,7 +116,7 @@ class Extractor {
       Damage(path, offset,
              is_intact  ? "a frame has an entry that is not valid"
              : is_whole ? "the checksum does not match"
-                        : "the file is cut short, as after a crash");
+                        : "the file is truncated, as after a crash");
       return FindRingFile(in, offset);
     }
   }

@@ -10,7 +10,7 @@
 namespace lockstep::traces {
 namespace {
 
-absl::Status Cannot(const std::string& what) { return absl::InvalidArgumentError("a state cannot be: " + what); }
+absl::Status Cannot(const std::string& what) { return absl::InvalidArgumentError("invalid recorded state: " + what); }
 
 Snapshot Get(const proto::Snapshot& from) {
   return {FromProto(from.last_included()), FromProto(from.configuration()), from.bytes()};
@@ -20,9 +20,9 @@ absl::StatusOr<Log> Get(const proto::Log& from) {
   if (from.configurations().empty()) return Cannot("a log without a configuration");
   const LogPosition base = FromProto(from.base());
   const auto count = static_cast<uint64_t>(from.bytes_size());
-  if (base.index > UINT64_MAX - count - 1) return Cannot("a log that ends above all numbers");
+  if (base.index > UINT64_MAX - count - 1) return Cannot("the log's last index overflows");
   auto configuration = from.configurations().begin();
-  if (configuration->index() > base.index) return Cannot("a first configuration behind the log's base");
+  if (configuration->index() > base.index) return Cannot("the first configuration is after the log's base");
   Log log(base, FromProto(*configuration++));
   int at = 0;
   for (const proto::EntryRun& run : from.runs()) {
@@ -127,17 +127,17 @@ IncomingSnapshot Get(const proto::IncomingSnapshot& from) {
 absl::Status CheckPlaces(const State& state) {
   const Index last = state.log.last_index();
   if (state.id.number == 0) return Cannot("a node without a number");
-  if (state.commit_index > last) return Cannot("more is committed than the log has");
+  if (state.commit_index > last) return Cannot("the commit index is past the end of the log");
   if (state.apply_index > state.commit_index || state.applied_index > state.apply_index) {
-    return Cannot("more is applied than is committed");
+    return Cannot("the applied, apply and commit indices are out of order");
   }
   if (state.storage.durable_index > last || state.storage.issued_index > last) {
-    return Cannot("more is durable than the log has");
+    return Cannot("the durable or issued index is past the end of the log");
   }
   for (const Peer& peer : state.leading.peers) {
     const Progress& progress = peer.progress;
     if (progress.next_index == 0 || progress.next_index > last + 1 || progress.match_index >= progress.next_index) {
-      return Cannot(absl::StrCat("peer ", ToString(peer.id), " is next sent ", progress.next_index));
+      return Cannot(absl::StrCat("peer ", ToString(peer.id), " has an inconsistent next index ", progress.next_index));
     }
   }
   return ValidateOptions(state.options);

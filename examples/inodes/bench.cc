@@ -239,7 +239,7 @@ class Bench {
         seconds_(std::stod(options.at("seconds"))),
         paths_(std::stoull(options.at("paths"))),
         open_(std::stoull(options.at("open"))) {
-    if (files_ == 0 || paths_ == 0 || open_ == 0) Fail("at least 1000 inodes, a path and an open request are wanted");
+    if (files_ == 0 || paths_ == 0 || open_ == 0) Fail("at least 1000 inodes, a path and an open request are required");
     client_options_.window = std::min<size_t>(open_, 1024);
     client_options_.patience_micros = 600'000'000;
   }
@@ -256,7 +256,7 @@ class Bench {
     if (verb == "lookup") return Lookup(load);
     if (verb == "list") return List(load);
     if (verb == "rename") return Rename(load);
-    Fail("there is no verb " + verb);
+    Fail("unknown verb " + verb);
   }
 
  private:
@@ -409,7 +409,7 @@ int main(int argc, char** argv) {
     if (!word.starts_with("--")) {
       words.push_back(word);
     } else if (is == std::string::npos || !options.contains(word.substr(2, is - 2))) {
-      Fail("there is no option " + word + "; the first lines of bench.cc name them");
+      Fail("unknown option " + word + "; the options are listed at the top of bench.cc");
     } else {
       options[word.substr(2, is - 2)] = word.substr(is + 1);
     }

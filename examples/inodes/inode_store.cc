@@ -27,7 +27,7 @@ void AppendLine(InodeId parent, std::string_view name, const Entry& entry, std::
 
 absl::Status ReadLines(lockstep::runtime::SnapshotSource& source, const std::function<void(InodeId last_id)>& begin,
                        const AddLine& add) {
-  const absl::Status damaged = absl::DataLossError("a snapshot that cannot be read");
+  const absl::Status damaged = absl::DataLossError("the snapshot is malformed");
   std::string bytes;
   InodeId last_id = 0;
   while (true) {

@@ -50,7 +50,7 @@ absl::StatusOr<InodeTree::Edge> InodeTree::FindEdge(std::string_view path) const
   const size_t slash = path.rfind('/');
   const std::string_view name = path.substr(slash + 1);
   if (!path.starts_with('/') || !IsName(name)) {
-    return absl::InvalidArgumentError(absl::StrCat("'", std::string(path), "' is no path"));
+    return absl::InvalidArgumentError(absl::StrCat("'", std::string(path), "' is not a valid path"));
   }
   const auto parent = FindDirectory(slash == 0 ? "/" : path.substr(0, slash));
   if (!parent.ok()) return parent.status();
@@ -85,7 +85,7 @@ absl::Status InodeTree::CreateMany(std::string_view directory, const std::vector
   for (const std::string_view each : names) {
     const bool is_directory = each.ends_with('/');
     const std::string_view name = each.substr(0, each.size() - (is_directory ? 1 : 0));
-    if (!IsName(name)) return absl::InvalidArgumentError(absl::StrCat("'", std::string(each), "' is no name"));
+    if (!IsName(name)) return absl::InvalidArgumentError(absl::StrCat("'", std::string(each), "' is not a valid name"));
     in_order = in_order && (entries.empty() || entries.back().first < name);
     entries.emplace_back(name, Entry{0, is_directory});
   }

@@ -118,13 +118,13 @@ absl::Status DiskEngine::Load() {
   ScanRows(kFormatRow, [&format](std::string_view, std::string_view row) { format = row; });
   if (format != "2" && format != kFormat && format != kFormatWithBulkRows) {
     return absl::FailedPreconditionError(absl::StrCat(
-        folder, ": the keys lie there in format ", format, ", and this program knows formats 2 to ",
+        folder, ": the keys are stored in format ", format, ", but this program supports formats 2 to ",
         kFormatWithBulkRows,
-        ": start the program that wrote them, or remove this member and add it again with an empty folder"));
+        ": start the program that wrote them, or remove this member and add it again with an empty directory"));
   }
   if (!rows_.Undo()) return absl::DataLossError(folder + ": an undo record is damaged");
   Flush();
-  if (!LoadRows()) return absl::DataLossError(folder + ": its numbers are damaged");
+  if (!LoadRows()) return absl::DataLossError(folder + ": the metadata rows are damaged");
   RemoveUnended();
   // The format row is read again, because rolling back an uncommitted batch may have changed it.
   ScanRows(kFormatRow, [this](std::string_view, std::string_view row) { has_bulk_rows_ = row == kFormatWithBulkRows; });

@@ -24,7 +24,7 @@ absl::Status CheckClusterNote(std::span<const Note> notes, uint64_t cluster, uin
     if (note.value == Hexadecimal(cluster) || note.value == Hexadecimal(former_cluster)) continue;
     return absl::FailedPreconditionError(absl::StrCat(
         "the state on disk belongs to cluster ", note.value, ", but the log belongs to cluster ", Hexadecimal(cluster),
-        ". The state has not been changed. Put back the one that belongs to this log, or replace this "
+        ". The state has not been changed. Restore the state that belongs to this log, or replace this "
         "node as if it had lost its disk"));
   }
   return absl::OkStatus();

@@ -18,7 +18,7 @@ uint64_t Carried(const Carriers& carriers) {
 
 absl::Status Refuse(const char* option, uint64_t value, uint64_t most, const char* what) {
   return absl::InvalidArgumentError(
-      absl::StrCat("`", option, "` is ", value, ", but ", what, " at most ", most, ": set no more than that"));
+      absl::StrCat("`", option, "` is ", value, ", but ", what, " at most ", most, ": lower the option"));
 }
 
 }  // namespace
@@ -34,7 +34,7 @@ absl::Status ValidateLimits(const DriverOptions& options, const Carriers& carrie
   const uint64_t entries = carriers.frames.header_bytes_max / kEntryHeadBytesMax;
   if (CommandBytesMax(options, carriers) > Carried(carriers)) {
     return Refuse("requests.command_bytes_max", options.requests.command_bytes_max, Carried(carriers),
-                  "a message to another node and what may wait for it hold");
+                  "a peer message and the send queue hold");
   }
   if (options.apply_timeout_micros < 0) return absl::InvalidArgumentError("`apply_timeout_micros` is negative");
   if (options.backlog_entries_max == 0 || options.backlog_bytes_max == 0) {
@@ -44,18 +44,18 @@ absl::Status ValidateLimits(const DriverOptions& options, const Carriers& carrie
     return Refuse("core.append_bytes_max", core.append_bytes_max, frame, "a message to another node holds");
   }
   if (core.append_entries_max > entries) {
-    return Refuse("core.append_entries_max", core.append_entries_max, entries, "a message to another node describes");
+    return Refuse("core.append_entries_max", core.append_entries_max, entries,
+                  "the number of entries in a peer message is");
   }
   if (core.snapshot_chunk_bytes > frame) {
     return Refuse("core.snapshot_chunk_bytes", core.snapshot_chunk_bytes, frame, "a message to another node holds");
   }
   if (core.uncommitted_bytes_max > kBatchBytesMax) {
-    return Refuse("core.uncommitted_bytes_max", core.uncommitted_bytes_max, kBatchBytesMax,
-                  "what is written to the log at once holds");
+    return Refuse("core.uncommitted_bytes_max", core.uncommitted_bytes_max, kBatchBytesMax, "a single log write holds");
   }
   if (core.inflight_bytes_max > kBatchBytesMax) {
     return Refuse("core.inflight_bytes_max", core.inflight_bytes_max, kBatchBytesMax,
-                  "what a follower writes to its log at once holds");
+                  "a follower's single log write holds");
   }
   return absl::OkStatus();
 }

@@ -14,7 +14,7 @@ absl::StatusOr<bool> GoesOnFrom(LogPosition state, const std::optional<Snapshot>
   const LogPosition taken = has_snapshot ? snapshot->last_included : LogPosition{};
   if (state.index > std::max(log.last_index(), taken.index)) {
     return absl::DataLossError(absl::StrCat(
-        "the state on disk is the one after entry ", ToString(state), " but the log ends at ", log.last_index(), ":",
+        "the state on disk is at entry ", ToString(state), " but the log ends at ", log.last_index(), ":",
         log.last_term(),
         ": either the log has lost entries that this node acknowledged, and it must not vote: rejoin it under a new "
         "incarnation; or the state is another node's or an earlier incarnation's: remove it"));
@@ -26,16 +26,16 @@ absl::StatusOr<bool> GoesOnFrom(LogPosition state, const std::optional<Snapshot>
   }
   if (log.Matches(state)) return true;
   if (state.index == 0) {
-    return absl::DataLossError(absl::StrCat(
-        "the log begins after ", ToString(log.base()),
-        " and there is neither a state on disk nor a snapshot of what was before: restore the state, or rejoin this "
-        "node under a new incarnation"));
+    return absl::DataLossError(absl::StrCat("the log begins after ", ToString(log.base()),
+                                            " and there is neither a state on disk nor a snapshot of the earlier "
+                                            "entries: restore the state, or rejoin this "
+                                            "node under a new incarnation"));
   }
   return absl::DataLossError(absl::StrCat(
-      "the state on disk is the one after entry ", ToString(state), ", which the log does not have: it begins after ",
+      "the state on disk is at entry ", ToString(state), ", which the log does not have: it begins after ",
       ToString(log.base()), " and ends at ", log.last_index(), ":", log.last_term(),
       ", and there is no snapshot: the state is an older copy, another node's or an earlier incarnation's; restore "
-      "the one that belongs here, or remove the state and rejoin this node under a new incarnation"));
+      "this node's own state, or remove the state and rejoin this node under a new incarnation"));
 }
 
 }  // namespace lockstep::runtime

@@ -51,11 +51,11 @@ TEST(StateAtStartTest, AStateThatNothingFitsIsRefused) {
     std::optional<Snapshot> snapshot;
     std::string says;
   } cases[] = {
-      {{8, 3}, kNone, "after entry 8:3 but the log ends at 7:3"},
-      {{8, 3}, At(6, 2), "after entry 8:3 but the log ends at 7:3"},
-      {{3, 1}, kNone, "after entry 3:1, which the log does not have: it begins after 4:1"},
-      {{3, 1}, At(2, 1), "after entry 3:1, which the log does not have: it begins after 4:1"},
-      {{6, 1}, kNone, "after entry 6:1, which the log does not have"},
+      {{8, 3}, kNone, "at entry 8:3 but the log ends at 7:3"},
+      {{8, 3}, At(6, 2), "at entry 8:3 but the log ends at 7:3"},
+      {{3, 1}, kNone, "at entry 3:1, which the log does not have: it begins after 4:1"},
+      {{3, 1}, At(2, 1), "at entry 3:1, which the log does not have: it begins after 4:1"},
+      {{6, 1}, kNone, "at entry 6:1, which the log does not have"},
       {{}, kNone, "neither a state on disk nor a snapshot"},
   };
   for (const auto& wanted : cases) {

@@ -18,7 +18,8 @@ void StateExporter::Add(Export wanted) {
   if (waiting_.has_value() && waiting_->index == 0) {
     return Refuse(wanted, absl::UnavailableError("a backup is about to read this node's state: try again later"));
   }
-  if (waiting_.has_value()) Refuse(*waiting_, absl::AbortedError("a later request reads this node's state instead"));
+  if (waiting_.has_value())
+    Refuse(*waiting_, absl::AbortedError("a later request for this node's state replaced this one"));
   applier_.EndSliceAt(wanted.index);
   waiting_ = std::move(wanted);
   Poll();
@@ -32,7 +33,7 @@ void StateExporter::Poll() {
   if (!waiting_.has_value()) return;
   const Index applied = applier_.applied();
   if (waiting_->index != 0 && applied > waiting_->index) {
-    Refuse(*waiting_, absl::AbortedError("this node's state had moved on before it could be read"));
+    Refuse(*waiting_, absl::AbortedError("this node's state is already past the requested index"));
     return waiting_.reset();
   }
   // `term` is briefly empty right after a snapshot is installed, while the core's log lacks the last applied entry.

@@ -328,13 +328,13 @@ Group::~Group() {
 // ---- Clients -------------------------------------------------------------------------------------------
 
 absl::Status Group::CanServeClients() const {
-  if (client_port_ != nullptr) return absl::FailedPreconditionError("clients are served already");
+  if (client_port_ != nullptr) return absl::FailedPreconditionError("this node already serves clients");
   if (parts_->transport != nullptr) {
     return absl::FailedPreconditionError("this group shares its process's client port: call ServeClients there");
   }
   if (parts_->machine.timed() != nullptr) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      "the state machine does not know clients' sessions: put a SessionMachine around it (machine/sessions.h)");
+      "the state machine does not support client sessions: wrap it in a SessionMachine (machine/sessions.h)");
 }
 
 Consensus& Group::encoded_requests() {

@@ -12,7 +12,7 @@ absl::Status Invalid(const std::string& what) { return absl::InvalidArgumentErro
 absl::Status CheckTimeouts(const GroupOptions& options) {
   if (options.driver.heartbeat_micros <= 0) return Invalid("`driver.heartbeat_micros` is not positive");
   if (options.driver.election_timeout_micros < 2 * options.driver.heartbeat_micros) {
-    return Invalid("`driver.election_timeout_micros` is below two heartbeats: followers would not wait for one");
+    return Invalid("`driver.election_timeout_micros` must be at least two heartbeat intervals");
   }
   if (options.driver.election_spread_percent < 1 || options.driver.election_spread_percent > 1000) {
     return Invalid("`driver.election_spread_percent` is not within 1 to 1000");
@@ -34,7 +34,7 @@ bool IsEncoded(CommandEncoding encoding, std::string_view command) {
 
 absl::Status ValidateGroupOptions(const GroupOptions& options) {
   if (options.cluster == 0) return Invalid("`cluster` is 0: choose a random id, the same on all nodes");
-  if (options.id.number == 0) return Invalid("`id` has no number: nodes are numbered from 1");
+  if (options.id.number == 0) return Invalid("`id` has the number 0: nodes are numbered from 1");
   if (absl::Status status = CheckTimeouts(options); !status.ok()) return status;
   if (options.former.has_value() && (options.former->cluster == 0 || options.former->cluster == options.cluster)) {
     return Invalid("`former.cluster` is 0 or `cluster`: the new cluster needs an id that was never used before");
@@ -44,8 +44,8 @@ absl::Status ValidateGroupOptions(const GroupOptions& options) {
       return Invalid(absl::StrCat("`founding`: ", status.message()));
     }
     if (!options.founding->IsMember(options.id)) {
-      return Invalid(absl::StrCat("`founding` is ", ToString(*options.founding), ", without this node, ",
-                                  ToString(options.id), ": a node that joins later has none"));
+      return Invalid(absl::StrCat("`founding` is ", ToString(*options.founding), ", which does not include this node, ",
+                                  ToString(options.id), ": leave it unset on a node that joins later"));
     }
   }
   if (absl::Status status = ValidateLimits(options.driver, {.send_bytes_max = options.send_bytes_max}); !status.ok()) {

@@ -65,7 +65,7 @@ void Group::HandOver(AnswerDone done) {
   if (state().role != Role::kLeader) return AnswerLater(absl::OkStatus(), std::move(done));
   const NodeId target = driver_ == nullptr ? kNoNode : driver_->peer_activity().FindSuccessor(state(), kNoNode);
   if (target == kNoNode) {
-    return AnswerLater(absl::UnavailableError("leadership stays here: no other voter answers that could take it over"),
+    return AnswerLater(absl::UnavailableError("cannot transfer leadership: no other eligible voter responds"),
                        std::move(done));
   }
   if (const auto id = TransferLeadership(target, done); !id.ok()) AnswerLater(id.status(), std::move(done));
@@ -104,7 +104,7 @@ void Group::AnswerRefused() {
   if (!stopped_.ok()) return refused_.EndAll(stopped_, effect::Reason::kHalted);
   // ready() can be OK here if the node became ready after the requests were refused. They still fail with Unavailable.
   const absl::Status why = ready();
-  refused_.EndAll(absl::UnavailableError(why.ok() ? "this node has only just begun: try again" : why.message()),
+  refused_.EndAll(absl::UnavailableError(why.ok() ? "this node has only just started: try again" : why.message()),
                   effect::Reason::kNone);
 }
 

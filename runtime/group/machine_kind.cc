@@ -98,7 +98,7 @@ absl::Status CheckLogHasSessions(DataDirectory& data) {
   if (malformed == 0) return absl::OkStatus();
   return KindMismatch(MachineKind::kSessions,
                       absl::StrCat("the entry at index ", malformed,
-                                   " is no session command; if it was proposed by mistake, start once with "
+                                   " is not a session command; if it was proposed by mistake, start once with "
                                    "`checks_machine_kind` set to false"));
 }
 
@@ -109,7 +109,7 @@ std::string_view ToString(MachineKind kind) { return kind == MachineKind::kSessi
 absl::Status CheckRecordedKind(Files& files, MachineKind kind) {
   const auto recorded = ReadKind(files);
   if (!recorded.ok()) return recorded.status();
-  return recorded->value_or(kind) == kind ? absl::OkStatus() : KindMismatch(kind, "says the file 'machine'");
+  return recorded->value_or(kind) == kind ? absl::OkStatus() : KindMismatch(kind, "according to the file 'machine'");
 }
 
 absl::Status CheckMachineKind(Files& files, DataDirectory& data, MachineKind kind) {
@@ -121,7 +121,7 @@ absl::Status CheckMachineKind(Files& files, DataDirectory& data, MachineKind kin
     // Ignore a full disk, so that it does not prevent the start, unless the file on disk names the wrong kind.
     return absl::IsResourceExhausted(status) && !recorded->has_value() ? absl::OkStatus() : status;
   }
-  if (recorded->has_value()) return KindMismatch(kind, "says the file 'machine'");
+  if (recorded->has_value()) return KindMismatch(kind, "according to the file 'machine'");
   // Skip the inference for a machine that appears to have no sessions: it may be a custom wrapper of a SessionMachine.
   if (kind == MachineKind::kPlain) return absl::OkStatus();
   if (data.snapshots->current().has_value() && data.snapshots->checkpoint_form().empty()) {

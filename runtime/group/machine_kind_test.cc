@@ -98,7 +98,7 @@ TEST_F(MachineKindTest, AReleasedPlainLogIsRecognized) {
   ASSERT_EQ(Put(1), absl::OkStatus());
   ForgetKind();
   setup_.has_sessions = true;
-  ExpectRefusal("is no session command");
+  ExpectRefusal("is not a session command");
   setup_.has_sessions = false;
   ExpectValueAfterRestart();
 }

@@ -69,11 +69,12 @@ void Members::Change(const ConfigurationChange& change, const AnswerDone& done) 
 
 void Members::Add(NodeId node, const std::string& address, AnswerDone done) {
   if (node.number == 0 || address.empty() || address.size() > kAddressBytesMax) {
-    return Refuse(absl::InvalidArgumentError("a member has a number from 1, and an address: HOST:PORT"),
+    return Refuse(absl::InvalidArgumentError("a member needs a number of at least 1 and an address (HOST:PORT)"),
                   std::move(done));
   }
   if (RefusesHere(done)) return;
-  if (joining_.contains(node)) return Refuse(absl::UnavailableError("it is being added already"), std::move(done));
+  if (joining_.contains(node))
+    return Refuse(absl::UnavailableError("the node is already being added"), std::move(done));
   joining_[node] = {.address = address,
                     .done = std::move(done),
                     .timer = std::make_unique<Timer>(host_.scheduler),
@@ -105,7 +106,7 @@ void Members::AbandonJoin(NodeId node) {
   }
   // Reapply the configuration's addresses, which may have changed while the probe was running.
   UseAddresses(host_.state().configuration().addresses);
-  Refuse(absl::UnavailableError(absl::StrCat("nobody answers as node ", ToString(node), " at ", joining.address,
+  Refuse(absl::UnavailableError(absl::StrCat("no response from node ", ToString(node), " at ", joining.address,
                                              ": start it, then add it",
                                              trouble.ok() ? "" : absl::StrCat(" (", trouble.message(), ")"))),
          std::move(joining.done));
@@ -134,7 +135,7 @@ void Members::Promote(NodeId node, AnswerDone done) {
   if (RefusesHere(done)) return;
   const State& state = host_.state();
   if (!state.configuration().learners.contains(node)) {
-    return Refuse(absl::FailedPreconditionError(absl::StrCat("node ", ToString(node), " is no learner")),
+    return Refuse(absl::FailedPreconditionError(absl::StrCat("node ", ToString(node), " is not a learner")),
                   std::move(done));
   }
   Index has = 0;
@@ -144,7 +145,7 @@ void Members::Promote(NodeId node, AnswerDone done) {
   const Index last = state.log.last_index();
   if (has == 0 || has + kBehindMax < last || !HasCaughtUp(state, node)) {
     return Refuse(absl::UnavailableError(absl::StrCat("node ", ToString(node), " has ", has, " of ", last,
-                                                      " entries: ask again when it has caught up")),
+                                                      " entries: try again when it has caught up")),
                   std::move(done));
   }
   Change({{{ChangeKind::kAddVoter, node}}, Transition::kAuto, {}}, done);
@@ -169,13 +170,13 @@ absl::Status Members::CheckQuorumWithout(NodeId removed) const {
   if (remaining == 0 || responsive > remaining / 2) return absl::OkStatus();
   return absl::UnavailableError(
       absl::StrCat("without node ", ToString(removed), ", only ", responsive, " of ", remaining,
-                   " voters would respond, which is no quorum: first restart or remove ", silent));
+                   " voters would respond, which is not a quorum: first restart or remove ", silent));
 }
 
 void Members::Remove(NodeId node, AnswerDone done) {
   if (RefusesHere(done)) return;
   if (!host_.state().configuration().IsMember(node)) {
-    return Refuse(absl::FailedPreconditionError(absl::StrCat("node ", ToString(node), " is no member")),
+    return Refuse(absl::FailedPreconditionError(absl::StrCat("node ", ToString(node), " is not a member")),
                   std::move(done));
   }
   if (absl::Status status = CheckQuorumWithout(node); !status.ok()) return Refuse(status, std::move(done));
@@ -276,9 +277,9 @@ void Members::Leave(Index index) {
   if (!joined_.has_value() || index <= *joined_ || is_removed()) return;
   left_ = index;
   host_.scheduler.RunAfter(0, lifetime_.Guard([this, index] {
-    host_.removed(absl::CancelledError(absl::StrCat("node ", ToString(host_.state().id),
-                                                    " was removed from the cluster, by the configuration at ", index,
-                                                    ": to join again it takes a new folder and the next incarnation")));
+    host_.removed(absl::CancelledError(absl::StrCat(
+        "node ", ToString(host_.state().id), " was removed from the cluster by the configuration at index ", index,
+        ": to rejoin, it needs a new directory and the next incarnation")));
   }));
 }
 

@@ -58,7 +58,7 @@ absl::Status Move(Files& files, const std::string& from, const std::string& to) 
 }
 
 absl::Status CommitLog(OfflineFiles& files, DataDirectory& data) {
-  absl::Status result = absl::InternalError("the log has not answered");
+  absl::Status result = absl::InternalError("the log write did not finish");
   data.log->Commit([&result](const absl::Status& status) { result = status; });
   files.Settle();
   return result;
@@ -214,7 +214,7 @@ absl::Status Fill(Files& files, Entropy& entropy, const DataDirectoryOptions& op
   if (!state.ok()) return state.status();
   if (state->current_term == 0) {
     return absl::FailedPreconditionError(
-        "this node has never heard of a leader: there is nothing that a new cluster could go on with");
+        "this node has never known a leader, so it has no data to start a new cluster from");
   }
   OfflineFiles beside(files, kStagingDirectory);
   auto to = OpenStaged(beside, entropy, options);

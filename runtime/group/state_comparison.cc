@@ -75,7 +75,7 @@ StateComparison::~StateComparison() {
 void StateComparison::Compare(AnswerDone done) {
   const State& state = host_.driver.state();
   Answer refusal{.status = host_.driver.stopped(), .leader = state.leader};
-  if (done_ != nullptr) refusal.status = absl::UnavailableError("the states are being compared already");
+  if (done_ != nullptr) refusal.status = absl::UnavailableError("a state comparison is already in progress");
   if (state.role != Role::kLeader) {
     refusal.reason = effect::Reason::kNotLeader;
     refusal.status = StatusOf({0, effect::OutcomeKind::kRejected, refusal.reason, state.leader});

@@ -117,11 +117,11 @@ absl::StatusOr<std::string> DecodeSessionReply(std::string_view reply) {
     case Verdict::kDone:
       return std::string(reply.substr(1));
     case Verdict::kNoSession:
-      return absl::NotFoundError("the session has ended: what was open in it may have happened, or not");
+      return absl::NotFoundError("the session has ended: its pending commands may or may not have been applied");
     case Verdict::kForgotten:
-      return absl::AlreadyExistsError("it has happened, and its reply was said to be no longer wanted");
+      return absl::AlreadyExistsError("the command was applied, but its reply was already acknowledged and discarded");
     case Verdict::kTooMany:
-      return absl::ResourceExhaustedError("too many sessions, or commands of this one, are open");
+      return absl::ResourceExhaustedError("too many open sessions, or too many pending commands in this session");
     case Verdict::kMalformed:
       break;
   }

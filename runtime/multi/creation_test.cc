@@ -117,7 +117,7 @@ TEST_F(CreationTest, AFounderOnAnEmptyDiskNeverTakesPartAgain) {
     ASSERT_TRUE(Create(3, group, "map", founders_).ok());
     clock_.Advance(5 * kSecond);
     EXPECT_FALSE(At(3).Find(group)->has_driver());
-    EXPECT_THAT(BootstrapNews(3, group), HasSubstr("remembers another disk"));
+    EXPECT_THAT(BootstrapNews(3, group), HasSubstr("knows this node with a different disk"));
   }
 }
 

@@ -83,7 +83,7 @@ absl::StatusOr<Consensus*> GroupSet::Impl::FindForClients(GroupId group) const {
   if (replica == nullptr) return replicas.CheckRunning(group);
   if (replica->machine().machine().timed() == nullptr) {
     return absl::FailedPreconditionError(absl::StrCat(
-        "the state machine of group ", group, " does not know clients' sessions: put a SessionMachine around it"));
+        "the state machine of group ", group, " does not support client sessions: wrap it in a SessionMachine"));
   }
   return &replica->group()->encoded_requests();
 }
@@ -145,7 +145,7 @@ GroupSet::~GroupSet() {
   impl_->client_port.reset();
   impl_->replicas.Close();
   for (const Completion& done : std::exchange(impl_->awaiting_shutdown, {})) {
-    done(absl::CancelledError("this process stops"));
+    done(absl::CancelledError("this process is stopping"));
   }
 }
 
@@ -189,7 +189,7 @@ std::optional<ReplicaStatus> GroupSet::status(GroupId group) const { return impl
 
 absl::Status GroupSet::ServeClients(Network& network, const std::string& address, const std::string& announced) {
   Impl& impl = *impl_;
-  if (impl.client_port != nullptr) return absl::FailedPreconditionError("clients are served already");
+  if (impl.client_port != nullptr) return absl::FailedPreconditionError("this process already serves clients");
   // Each group's driver enforces its own command size limit. The client port therefore ignores the configured
   // limit, and refuses only commands that are too large for any group to replicate.
   DriverOptions any_group = impl.options.replica.driver;

@@ -69,8 +69,8 @@ absl::StatusOr<bool> CheckProcessIdentity(Files& files, const char* path, const 
 
 absl::Status MissingLogError() {
   return absl::DataLossError(
-      absl::StrCat("this process has run before but its shared log is gone, so it may have voted and acknowledged what "
-                   "it no longer knows: restore the log from the same disk, or ",
+      absl::StrCat("this process has run before but its shared log is gone, so it may have lost votes and entries that "
+                   "it had acknowledged: restore the log from the same disk, or ",
                    kRejoinAdvice));
 }
 

@@ -23,7 +23,7 @@ ReplicaTable::ReplicaTable(const ReplicaHost& host)
 
 void ReplicaTable::Close() {
   lifetime_.End();
-  const absl::Status stopping = absl::UnknownError("it may have happened: this process stops");
+  const absl::Status stopping = absl::UnknownError("the outcome is unknown: this process is stopping");
   for (auto& [group, entry] : std::exchange(entries_, {})) {
     entry->replica.reset();
     for (const ReplicaDone& done : entry->awaiting_start) done(stopping);
@@ -60,7 +60,7 @@ void ReplicaTable::CompleteLater(const absl::Status& status, Completion done) co
 // ---- Requests for new replicas -------------------------------------------------------------------------
 
 absl::Status ReplicaTable::CheckRequest(GroupId group) const {
-  if (lifetime_.has_ended()) return absl::UnavailableError("this process stops");
+  if (lifetime_.has_ended()) return absl::UnavailableError("this process is stopping");
   return group == 0 ? absl::InvalidArgumentError("group ids begin at 1") : absl::OkStatus();
 }
 
@@ -219,8 +219,9 @@ void ReplicaTable::WriteDescriptor(Entry& entry, std::function<void()> next) {
 
 void ReplicaTable::RepeatRestore(Entry& entry, Files& backup, ReplicaDone done) {
   if (entry.phase != ReplicaPhase::kFailed || entry.is_releasing) {
-    return AnswerLater(absl::UnavailableError(absl::StrCat("a restore of group ", entry.group, " has not ended yet")),
-                       std::move(done));
+    return AnswerLater(
+        absl::UnavailableError(absl::StrCat("a restore of group ", entry.group, " is still in progress")),
+        std::move(done));
   }
   entry.phase = ReplicaPhase::kCreating;
   entry.failure = absl::OkStatus();

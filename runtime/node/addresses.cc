@@ -25,7 +25,7 @@ absl::Status CheckClientAddress(const std::string& address, const std::string& a
   if (!listens.ok()) return listens.status();
   if (announced.empty() && (listens->host.empty() || listens->host == "0.0.0.0" || listens->host == "::")) {
     return absl::InvalidArgumentError(
-        absl::StrCat(address, " is every address of this machine: say which of them clients are to use (`announced`)"));
+        absl::StrCat(address, " is a wildcard address: set `announced` to the address that clients should use"));
   }
   return absl::OkStatus();
 }

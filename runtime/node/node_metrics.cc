@@ -64,7 +64,7 @@ void AddStatusMetrics(PrometheusText& page, std::span<const LabelledStatus> memb
       [](S s) { return s.snapshot.last_included.index; });
   add("lockstep_voters", "The number of voters.", [](S s) { return s.configuration.configuration.voters.size(); });
   add("lockstep_cluster_version", "The cluster version of the applied state.", [](S s) { return s.cluster_version; });
-  add("lockstep_open_requests", "The requests that wait for an answer.", [](S s) { return s.requests; });
+  add("lockstep_open_requests", "The requests that await a response.", [](S s) { return s.requests; });
   add("lockstep_open_request_bytes", "The bytes of those requests.", [](S s) { return s.request_bytes; });
   add("lockstep_leader_changes_total", "The leaders seen.", [](S s) { return s.leader_changes; });
   add("lockstep_state_checks_passed_total", "The comparisons that confirmed this node's state.",

@@ -307,7 +307,7 @@ TEST_F(NodeTest, AnEmptyDiskUnderTheOldNameDoesNotVote) {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
     status = nodes_[2]->status();
   }
-  EXPECT_NE(status.founding.message().find("node 3 remembers another disk of this node"), absl::string_view::npos)
+  EXPECT_NE(status.founding.message().find("node 3 knows this node with a different disk"), absl::string_view::npos)
       << status.founding;
   EXPECT_NE(nodes_[3]->status().role, Role::kLeader);
   // The one that has the write decides.

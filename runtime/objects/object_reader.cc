@@ -47,7 +47,7 @@ struct ObjectReader::Read {
 void ObjectReader::Start(ObjectTable::Row object, uint64_t offset, uint64_t length, StateMachine::LookupDone done) {
   if (waiting_.size() >= kWaitingMax) {
     host_.scheduler.RunAfter(0, host_.lifetime.Guard([done = std::move(done)] {
-      done(absl::UnavailableError("too many reads wait for the disk: try again later"));
+      done(absl::UnavailableError("too many reads are waiting for the disk: try again later"));
     }));
     return;
   }

@@ -24,7 +24,8 @@ absl::StatusOr<bool> IsFile(SystemCalls& calls, const std::string& path, unsigne
   if (calls.Stat(path.c_str(), &info) == 0) return S_ISREG(info.st_mode);
   if (errno != ENOENT) return ErrnoStatus(errno, path, "stat");
   if (calls.LStat(path.c_str(), &info) == 0) {
-    return absl::DataLossError(absl::StrCat(path, " is a link to a file that is not there: is a file system missing?"));
+    return absl::DataLossError(
+        absl::StrCat(path, " is a dangling symbolic link: check that its file system is mounted"));
   }
   // The file may have been removed since it was listed.
   return errno == ENOENT ? absl::StatusOr<bool>(false) : ErrnoStatus(errno, path, "stat");
@@ -46,7 +47,7 @@ absl::Status MakeFolders(SystemCalls& calls, const std::string& path) {
   struct stat info {};
   if (calls.Stat(path.c_str(), &info) == 0) {
     if (S_ISDIR(info.st_mode)) return absl::OkStatus();
-    return absl::FailedPreconditionError(absl::StrCat(path, " is a file; a folder is needed there"));
+    return absl::FailedPreconditionError(absl::StrCat(path, " is a file, but must be a directory"));
   }
   if (errno != ENOENT) return ErrnoStatus(errno, path, "stat");
   const size_t slash = path.find_last_of('/');
@@ -55,7 +56,7 @@ absl::Status MakeFolders(SystemCalls& calls, const std::string& path) {
     if (absl::Status status = MakeFolders(calls, above); !status.ok()) return status;
   }
   if (calls.MkDir(path.c_str(), kDirectoryMode) != 0 && errno != EEXIST) {
-    return ErrnoStatus(errno, path, "make the folder");
+    return ErrnoStatus(errno, path, "create the directory");
   }
   // Restore any permissions of the owner that the umask has removed. Errors are ignored, because chmod fails on file
   // systems without permissions.
@@ -93,7 +94,7 @@ absl::Status KeepPrivate(SystemCalls& calls, const std::string& path) {
     return absl::FailedPreconditionError(absl::StrCat(path, " is a shared directory: use a dedicated one"));
   }
   if (calls.ChMod(path.c_str(), (info.st_mode & ~kPermissions) | wanted) == 0) return absl::OkStatus();
-  return ErrnoStatus(errno, path, "keep other users out");
+  return ErrnoStatus(errno, path, "restrict the permissions");
 }
 
 absl::Status ReplaceFile(SystemCalls& calls, const std::string& folder, const std::string& name,
@@ -121,9 +122,10 @@ absl::StatusOr<std::unique_ptr<Descriptor>> LockFolder(const std::string& root, 
   } while (result != 0 && errno == EINTR);
   if (result == 0) return folder;
   if (errno == EWOULDBLOCK) {
-    return absl::UnavailableError(absl::StrCat(root, ": another process uses this folder: end it, or use another one"));
+    return absl::UnavailableError(
+        absl::StrCat(root, ": another process is using this directory: stop it, or use another one"));
   }
-  const absl::Status status = ErrnoStatus(errno, root, "lock the folder");
+  const absl::Status status = ErrnoStatus(errno, root, "lock the directory");
   return absl::Status(status.code(),
                       absl::StrCat(std::string(status.message()),
                                    ". Two processes on the same files would destroy them: use a file system that has "

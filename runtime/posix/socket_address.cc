@@ -27,7 +27,7 @@ absl::StatusOr<HostAndPort> SplitAddress(const std::string& address) {
   const size_t colon = address.rfind(':');
   uint32_t port = 0;
   if (colon == std::string::npos || !absl::SimpleAtoi(address.substr(colon + 1), &port) || port > UINT16_MAX) {
-    return absl::InvalidArgumentError(absl::StrCat(address, ": an address is HOST:PORT"));
+    return absl::InvalidArgumentError(absl::StrCat(address, ": an address must have the form HOST:PORT"));
   }
   std::string host = address.substr(0, colon);
   if (host.size() > 2 && host.front() == '[' && host.back() == ']') host = host.substr(1, host.size() - 2);

@@ -40,7 +40,7 @@ bool IsOfOneConnection(int error) {
 
 std::string Text(const FileReserve& reserve) {
   return absl::StrCat("the last ", reserve.limit - reserve.begin, " of ", reserve.limit,
-                      " file descriptors are in reserve");
+                      " file descriptors are reserved");
 }
 
 }  // namespace

@@ -142,7 +142,7 @@ TEST_F(UnsupportedCallsTest, AFileSystemWithoutLocksIsNamed) {
   for (const int error : {ENOLCK, EOPNOTSUPP, ENOSYS}) {
     FaultyCalls calls(Without("flock", error));
     const absl::Status status = LockFolder(root_, calls).status();
-    EXPECT_NE(status.message().find(root_ + ": cannot lock the folder"), std::string::npos) << status;
+    EXPECT_NE(status.message().find(root_ + ": cannot lock the directory"), std::string::npos) << status;
     EXPECT_NE(status.message().find("NFS"), std::string::npos) << status;
   }
 }

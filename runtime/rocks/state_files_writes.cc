@@ -137,7 +137,8 @@ absl::Status StateFiles::Write(rocksdb::WriteBatch& batch, bool may_refuse) {
   while (IsBehind()) {
     absl::Status full = space();
     if (may_refuse)
-      return full.ok() ? absl::ResourceExhaustedError(options_.folder + ": the disk is far behind") : full;
+      return full.ok() ? absl::ResourceExhaustedError(options_.folder + ": the disk cannot keep up with the writes")
+                       : full;
     if (!full.ok() || disk_->is_held()) break;
     const uint64_t begin = env().NowNanos();
     options_.environment->WaitUntil([] { return false; }, kPollMicros);

@@ -21,7 +21,7 @@ void HandleState::Silence() {
 
 void HandleState::AbortActivity() {
   dispatcher->Post([weak = activity](ClientCore&) {
-    if (const auto alive = weak.lock()) alive->Abort(absl::CancelledError("the client has cancelled it"));
+    if (const auto alive = weak.lock()) alive->Abort(absl::CancelledError("the client has cancelled the operation"));
   });
 }
 
@@ -155,7 +155,7 @@ Future<Empty> LockHandle::UnlockAsync(Timeout timeout) {
       [state = state_](internal::ClientCore&, int64_t deadline, internal::Done<Empty> done) {
         if (const auto contender = state->ownership.contender.lock())
           return contender->Release(deadline, std::move(done));
-        done(Failure{absl::FailedPreconditionError("the lock has been lost or released before")});
+        done(Failure{absl::FailedPreconditionError("the lock has already been lost or released")});
       });
 }
 

@@ -106,7 +106,7 @@ absl::Status ServerLoop::Serve(int stop_fd) {
   core.reset();
   const bool has_started = member->daemon() != nullptr;
   member.reset();
-  if (has_started || failure_.ok()) log_.Info(has_started ? "stopped" : "stopped before it has started");
+  if (has_started || failure_.ok()) log_.Info(has_started ? "stopped" : "stopped during startup");
   return failure_;
 }
 
@@ -158,7 +158,7 @@ void ServerLoop::OnReady() {
 }
 
 void ServerLoop::OnFailure(const absl::Status& why) {
-  log_.Error("this member stops", {{"why", std::string(why.message())}});
+  log_.Error("this member is stopping", {{"why", std::string(why.message())}});
   failure_ = why;
   loop_->Stop();
 }

@@ -76,7 +76,7 @@ absl::Status CheckCluster(const ServerOptions& options) {
   }
   if (options.peer_url.ends_with(":0")) return BadOption("peer_url", "the other members need a fixed port");
   if (!options.listen_peer_url.empty() && IsSecure(options.listen_peer_url) != IsSecure(options.peer_url)) {
-    return BadOption("listen_peer_url", "it must use TLS exactly if peer_url does");
+    return BadOption("listen_peer_url", "it must use TLS if and only if peer_url does");
   }
   if (options.join_existing && options.initial_cluster.size() < 2) {
     return BadOption("initial_cluster", "to join a cluster, list its members and this one");

@@ -131,7 +131,7 @@ void Contender::OnAborted(const absl::Status& why) {
 }
 
 void Contender::Release(int64_t deadline, Done<Empty> done) {
-  if (has_ended()) return done(Failure{absl::FailedPreconditionError("the lock has been lost or released before")});
+  if (has_ended()) return done(Failure{absl::FailedPreconditionError("the lock has already been lost or released")});
   const LeaseId lease = std::exchange(ownership_.lease, 0);
   Abort(absl::CancelledError("the lock has been released"));
   RevokeLease(caller_, lease, deadline, std::move(done));

@@ -52,7 +52,7 @@ void WatchStream::Connect() {
 // instead of from an old one that may have been compacted.
 void WatchStream::RequestProgress() {
   if (created_ != nullptr && caller_.endpoints().can_fail_over() && !rpc_->may_have_run()) {
-    return OnEnded({runtime::RpcCode::kUnavailable, "the server does not answer"});
+    return OnEnded({runtime::RpcCode::kUnavailable, "the server does not respond"});
   }
   progress_timer_.Set(kProgressMicros, [this] { RequestProgress(); });
   if (!caller_.endpoints().reports_progress(attempts_.endpoint) || event_bytes_ >= kQueuedBytesMax) return;
@@ -128,7 +128,8 @@ void WatchStream::Fail(const absl::Status& why) {
 }
 
 void WatchStream::Next(int64_t deadline, Done<WatchResponse> done) {
-  if (consumer_ != nullptr) return done(Failure{absl::FailedPreconditionError("another call waits for this watch")});
+  if (consumer_ != nullptr)
+    return done(Failure{absl::FailedPreconditionError("another call is already waiting on this watch")});
   consumer_ = std::move(done);
   deadline_timer_.Set(deadline - caller_.now(), [this] {
     std::exchange(consumer_, nullptr)(Failure{absl::DeadlineExceededError("no event has arrived in time")});

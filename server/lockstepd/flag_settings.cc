@@ -56,18 +56,18 @@ TlsSettings ReadTls(const FlagValues& flags, const std::string& prefix) {
 
 absl::Status CheckTls(const TlsSettings& tls, const std::string& prefix) {
   if (tls.files.certificate.empty() != tls.files.key.empty()) {
-    return Refuse(prefix + "cert-file", absl::StrCat("a certificate and its --", prefix, "key-file go together"));
+    return Refuse(prefix + "cert-file", absl::StrCat("this flag and --", prefix, "key-file must be set together"));
   }
   if (tls.demands_certificates && tls.files.authority.empty()) {
     return Refuse(prefix + "client-cert-auth",
-                  absl::StrCat("who signs the certificates? Say --", prefix, "trusted-ca-file"));
+                  absl::StrCat("verifying certificates requires --", prefix, "trusted-ca-file"));
   }
   if (tls.files.authority.empty() && !(tls.common_names.empty() && tls.hosts.empty())) {
-    return Refuse(prefix + "trusted-ca-file", "without an authority nobody's certificate proves a name or a host");
+    return Refuse(prefix + "trusted-ca-file", "required to verify the names or hosts in certificates");
   }
   if (tls.automatic && !prefix.empty() && !tls.files.authority.empty()) {
     return Refuse("peer-auto-tls",
-                  "no authority has signed such certificates: say --peer-cert-file, or leave out "
+                  "self-signed certificates cannot be verified by a CA: set --peer-cert-file, or omit "
                   "--peer-trusted-ca-file");
   }
   return absl::OkStatus();
@@ -76,7 +76,7 @@ absl::Status CheckTls(const TlsSettings& tls, const std::string& prefix) {
 absl::Status CheckScheme(const std::vector<Url>& urls, const TlsSettings& tls, const std::string& flag) {
   for (const Url& url : urls) {
     if (url.is_secure && !tls.is_set()) {
-      return Refuse(flag, absl::StrCat(FormatUrl(url), " wants a certificate and a key"));
+      return Refuse(flag, absl::StrCat(FormatUrl(url), " requires a certificate and a key"));
     }
   }
   return absl::OkStatus();
@@ -98,7 +98,7 @@ absl::Status ReadCluster(const FlagValues& flags, Settings& settings) {
   if (parts.empty()) settings.initial_cluster[settings.name] = settings.peer_urls;
   for (auto& [name, urls] : settings.initial_cluster) std::sort(urls.begin(), urls.end());
   const std::string state = flags.Text("initial-cluster-state");
-  if (state != "new" && state != "existing") return Refuse("initial-cluster-state", "'new' or 'existing' is wanted");
+  if (state != "new" && state != "existing") return Refuse("initial-cluster-state", "must be 'new' or 'existing'");
   settings.joins = state == "existing";
   settings.token = flags.Text("initial-cluster-token");
   settings.may_vote_twice = flags.Switch("unsafe-may-vote-twice");
@@ -113,8 +113,7 @@ absl::Status ReadCompaction(const FlagValues& flags, Settings& settings) {
       !kept.empty() && std::all_of(kept.begin(), kept.end(), [](char c) { return c >= '0' && c <= '9'; });
   if (mode == "revision") {
     const auto [end, error] = std::from_chars(kept.data(), kept.data() + kept.size(), settings.compaction_revisions);
-    if (!is_number || error != std::errc())
-      return Refuse("auto-compaction-retention", "a number of revisions is wanted");
+    if (!is_number || error != std::errc()) return Refuse("auto-compaction-retention", "must be a number of revisions");
     return absl::OkStatus();
   }
   if (mode != "periodic") return Refuse("auto-compaction-mode", "must be 'periodic' or 'revision'");
@@ -149,7 +148,7 @@ absl::Status ReadClientUrls(const FlagValues& flags, Settings& settings) {
 absl::Status ReadAddresses(const FlagValues& flags, Settings& settings) {
   auto clients = ReadUrls(flags, "listen-client-urls");
   if (!clients.ok()) return clients.status();
-  if (clients->empty()) return Refuse("listen-client-urls", "a URL is wanted");
+  if (clients->empty()) return Refuse("listen-client-urls", "at least one URL is required");
   settings.listen_clients = *std::move(clients);
   if (absl::Status status = ReadClientUrls(flags, settings); !status.ok()) return status;
   auto more = ReadUrls(flags, "listen-client-http-urls");
@@ -160,16 +159,16 @@ absl::Status ReadAddresses(const FlagValues& flags, Settings& settings) {
   settings.listen_metrics = *std::move(metrics);
   auto peers = ReadUrls(flags, "listen-peer-urls");
   if (!peers.ok()) return peers.status();
-  if (peers->empty()) return Refuse("listen-peer-urls", "a URL is wanted");
+  if (peers->empty()) return Refuse("listen-peer-urls", "at least one URL is required");
   settings.listen_peers = *std::move(peers);
   const bool is_secure = settings.listen_peers.front().is_secure;
   const auto differs = [is_secure](const Url& url) { return url.is_secure != is_secure; };
   if (std::any_of(settings.listen_peers.begin(), settings.listen_peers.end(), differs)) {
-    return Refuse("listen-peer-urls", "members speak over https:// everywhere, or nowhere");
+    return Refuse("listen-peer-urls", "either all URLs or none must use https://");
   }
   settings.peer_urls = flags.List("initial-advertise-peer-urls");
   settings.names_peer_urls = flags.IsSaid("initial-advertise-peer-urls");
-  if (settings.peer_urls.empty()) return Refuse("initial-advertise-peer-urls", "a URL is wanted");
+  if (settings.peer_urls.empty()) return Refuse("initial-advertise-peer-urls", "at least one URL is required");
   std::sort(settings.peer_urls.begin(), settings.peer_urls.end());
   return absl::OkStatus();
 }
@@ -193,7 +192,7 @@ void ReadCorruptionCheck(const FlagValues& flags, Settings& settings) {
 
 absl::Status ReadQuota(const FlagValues& flags, Settings& settings) {
   if (!absl::SimpleAtoi(flags.Text("quota-backend-bytes"), &settings.quota_bytes)) {
-    return Refuse("quota-backend-bytes", "a number is wanted");
+    return Refuse("quota-backend-bytes", "must be a number");
   }
   if (settings.quota_bytes == 0) settings.quota_bytes = kQuotaBytesDefault;
   if (settings.quota_bytes < 0) settings.quota_bytes = kQuotaBytesNone;
@@ -232,11 +231,11 @@ absl::Status ReadBackupFormat(const FlagValues& flags, Settings& settings) {
 
 absl::Status ReadStorage(const FlagValues& flags, Settings& settings) {
   const std::string engine = flags.Text("storage-engine");
-  if (engine != "memory" && engine != "disk") return Refuse("storage-engine", "'memory' or 'disk' is wanted");
+  if (engine != "memory" && engine != "disk") return Refuse("storage-engine", "must be 'memory' or 'disk'");
   settings.keeps_on_disk = engine == "disk";
   settings.cache_bytes = flags.Number("cache-bytes");
   if (settings.keeps_on_disk && settings.cache_bytes < kvsm::DiskOptions::kCacheBytesMin) {
-    return Refuse("cache-bytes", absl::StrCat("at least ", kvsm::DiskOptions::kCacheBytesMin, " is wanted"));
+    return Refuse("cache-bytes", absl::StrCat("must be at least ", kvsm::DiskOptions::kCacheBytesMin, " bytes"));
   }
   if (!settings.keeps_on_disk && flags.IsSaid("cache-bytes")) {
     settings.remarks.emplace_back("--cache-bytes has no effect without --storage-engine=disk");
@@ -246,7 +245,7 @@ absl::Status ReadStorage(const FlagValues& flags, Settings& settings) {
 
 absl::Status ReadTlsVersion(const FlagValues& flags, Settings& settings) {
   const std::string least = flags.Text("tls-min-version");
-  if (least != "TLS1.2" && least != "TLS1.3") return Refuse("tls-min-version", "'TLS1.2' or 'TLS1.3' is wanted");
+  if (least != "TLS1.2" && least != "TLS1.3") return Refuse("tls-min-version", "must be 'TLS1.2' or 'TLS1.3'");
   settings.allows_tls_1_2 = least == "TLS1.2";
   return absl::OkStatus();
 }
@@ -263,7 +262,7 @@ absl::Status ReadLog(const FlagValues& flags, Settings& settings) {
   settings.log_outputs = flags.List("log-outputs");
   if (!flags.Switch("enable-log-rotation")) return absl::OkStatus();
   if (settings.log_outputs.size() != 1 || !IsLogFile(settings.log_outputs.front())) {
-    return Refuse("enable-log-rotation", "one file is wanted in --log-outputs");
+    return Refuse("enable-log-rotation", "requires exactly one file in --log-outputs");
   }
   auto rotation = ParseLogRotation(flags.Text("log-rotation-config-json"));
   if (!rotation.ok()) return Refuse("log-rotation-config-json", std::string(rotation.status().message()));
@@ -293,10 +292,10 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags) {
   settings.records_answers = flags.Switch("record-answers");
   settings.answers_salt = flags.Text("record-answers-salt");
   if (settings.records_answers && settings.recording_bytes == 0) {
-    return Refuse("record-answers", "there is no recording to keep them in: --recording-bytes is 0");
+    return Refuse("record-answers", "requires a recording, but --recording-bytes is 0");
   }
   if (!settings.answers_salt.empty() && !settings.records_answers) {
-    return Refuse("record-answers-salt", "nothing is salted without --record-answers");
+    return Refuse("record-answers-salt", "requires --record-answers");
   }
   settings.request_bytes_max = flags.Number("max-request-bytes");
   settings.has_gateway = flags.Switch("enable-grpc-gateway");
@@ -332,13 +331,13 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags) {
   }
   if (settings.request_bytes_max > kRequestBytesMax) {
     return Refuse("max-request-bytes",
-                  absl::StrCat("at most ", kRequestBytesMax, ": no more fits into a message to another member"));
+                  absl::StrCat("must be at most ", kRequestBytesMax, ", the size limit of a peer message"));
   }
   ScaleLimitsToMemory(settings);
   if (absl::Status status = ReadClientLimits(flags, settings); !status.ok()) return status;
   if (absl::Status status = ReadResponseLimit(flags, settings); !status.ok()) return status;
   if (settings.election_timeout_micros < 5 * settings.heartbeat_micros) {
-    return Refuse("election-timeout", "at least five times --heartbeat-interval is wanted");
+    return Refuse("election-timeout", "must be at least five times --heartbeat-interval");
   }
   if (absl::Status status = ReadZooKeeperFlags(flags, settings); !status.ok()) return status;
   return settings;

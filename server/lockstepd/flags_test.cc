@@ -186,31 +186,31 @@ TEST(FlagsTest, WhatIsWrongIsSaidClearly) {
   EXPECT_EQ(Refusal({"--listen-client-urls=localhost:1"}),
             "--listen-client-urls: 'localhost:1' is no http://, https://, unix:// or unixs:// URL");
   EXPECT_EQ(Refusal({"--listen-client-urls=https://localhost:1"}),
-            "--listen-client-urls: https://localhost:1 wants a certificate and a key");
+            "--listen-client-urls: https://localhost:1 requires a certificate and a key");
   EXPECT_EQ(Refusal({"--record-answers", "--recording-bytes=0"}),
-            "--record-answers: there is no recording to keep them in: --recording-bytes is 0");
-  EXPECT_EQ(Refusal({"--record-answers-salt=a"}), "--record-answers-salt: nothing is salted without --record-answers");
-  EXPECT_EQ(Refusal({"--cert-file=a"}), "--cert-file: a certificate and its --key-file go together");
-  EXPECT_EQ(Refusal({"--client-cert-auth"}), "--client-cert-auth: who signs the certificates? Say --trusted-ca-file");
+            "--record-answers: requires a recording, but --recording-bytes is 0");
+  EXPECT_EQ(Refusal({"--record-answers-salt=a"}), "--record-answers-salt: requires --record-answers");
+  EXPECT_EQ(Refusal({"--cert-file=a"}), "--cert-file: this flag and --key-file must be set together");
+  EXPECT_EQ(Refusal({"--client-cert-auth"}), "--client-cert-auth: verifying certificates requires --trusted-ca-file");
   EXPECT_EQ(Refusal({"--initial-cluster=a=http://localhost:2380"}),
             "--initial-cluster: no member is called 'default', as --name says");
   EXPECT_EQ(Refusal({"--initial-cluster=default=http://localhost:1"}),
             "--initial-cluster: 'default' has the URLs http://localhost:1, but --initial-advertise-peer-urls says "
             "http://localhost:2380");
-  EXPECT_EQ(Refusal({"--listen-client-urls="}), "--listen-client-urls: a URL is wanted");
+  EXPECT_EQ(Refusal({"--listen-client-urls="}), "--listen-client-urls: at least one URL is required");
   EXPECT_EQ(Refusal({"--listen-peer-urls=http://localhost:1,https://localhost:2", "--peer-auto-tls"}),
-            "--listen-peer-urls: members speak over https:// everywhere, or nowhere");
-  EXPECT_EQ(Refusal({"--quota-backend-bytes=much"}), "--quota-backend-bytes: a number is wanted");
+            "--listen-peer-urls: either all URLs or none must use https://");
+  EXPECT_EQ(Refusal({"--quota-backend-bytes=much"}), "--quota-backend-bytes: must be a number");
   EXPECT_EQ(Refusal({"--quota-backend-bytes=-1"}), "");
-  EXPECT_EQ(Refusal({"--tls-min-version=TLS1.1"}), "--tls-min-version: 'TLS1.2' or 'TLS1.3' is wanted");
-  EXPECT_EQ(Refusal({"--enable-log-rotation"}), "--enable-log-rotation: one file is wanted in --log-outputs");
-  EXPECT_EQ(Refusal({"--initial-cluster-state=old"}), "--initial-cluster-state: 'new' or 'existing' is wanted");
+  EXPECT_EQ(Refusal({"--tls-min-version=TLS1.1"}), "--tls-min-version: must be 'TLS1.2' or 'TLS1.3'");
+  EXPECT_EQ(Refusal({"--enable-log-rotation"}), "--enable-log-rotation: requires exactly one file in --log-outputs");
+  EXPECT_EQ(Refusal({"--initial-cluster-state=old"}), "--initial-cluster-state: must be 'new' or 'existing'");
   EXPECT_EQ(Refusal({"--election-timeout=100"}),
-            "--election-timeout: at least five times --heartbeat-interval is wanted");
+            "--election-timeout: must be at least five times --heartbeat-interval");
   EXPECT_EQ(Refusal({"--max-request-bytes=134217728"}),
-            "--max-request-bytes: at most 134217664: no more fits into a message to another member");
+            "--max-request-bytes: must be at most 134217664, the size limit of a peer message");
   EXPECT_EQ(Refusal({"--auto-compaction-mode=revision", "--auto-compaction-retention=1h"}),
-            "--auto-compaction-retention: a number of revisions is wanted");
+            "--auto-compaction-retention: must be a number of revisions");
   EXPECT_EQ(Refusal({}), "");
 }
 
@@ -365,8 +365,9 @@ TEST(SettingsTest, WhoeverIsToBeKnownNeedsAnAuthority) {
   };
   EXPECT_EQ(with({"--peer-trusted-ca-file=c", "--peer-cert-allowed-cn=member"}), "");
   EXPECT_EQ(with({"--peer-cert-allowed-cn=member"}),
-            "--peer-trusted-ca-file: without an authority nobody's certificate proves a name or a host");
-  EXPECT_NE(Refusal({"--peer-auto-tls", "--peer-trusted-ca-file=c"}).find("no authority has signed such certificates"),
+            "--peer-trusted-ca-file: required to verify the names or hosts in certificates");
+  EXPECT_NE(Refusal({"--peer-auto-tls", "--peer-trusted-ca-file=c"})
+                .find("self-signed certificates cannot be verified by a CA"),
             std::string::npos);
   EXPECT_EQ(Refusal({"--auto-tls", "--trusted-ca-file=c"}), "");
 }

@@ -83,7 +83,7 @@ TEST_F(ProcessTest, ReportsADirectoryThatCannotBeListedOrLocked) {
     setenv("LSAN_OPTIONS", "detect_leaks=0", 1);  // LeakSanitizer also lists directories.
     if (!DenyCalls({SYS_getdents64}, ENOMEM)) _exit(126);
   });
-  ExpectRefuses("data: cannot lock the folder: No locks available", [] {
+  ExpectRefuses("data: cannot lock the directory: No locks available", [] {
     if (!DenyCalls({SYS_flock}, ENOLCK)) _exit(126);
   });
   ExpectServes();

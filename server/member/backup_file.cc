@@ -96,9 +96,9 @@ absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadBackup(const std::string& pa
   } else if (!*is_valid) {
     return absl::DataLossError(absl::StrCat(
         path, is_etcds
-                  ? ": this is a database of etcd without the SHA-256 that ends a whole backup. If it was copied out "
+                  ? ": this is an etcd database without the SHA-256 that ends a complete backup. If it was copied out "
                     "of a data directory, restore that directory, or the file with --skip-hash-check"
-                  : ": this is no whole, undamaged backup"));
+                  : ": the backup is incomplete or damaged"));
   }
   if (!skip_hash_check || input.size % kBlockBytes == Sha256::kBytes) input.size -= Sha256::kBytes;
   if (is_etcds) return ReadEtcdDatabase(path, std::move(input), context);

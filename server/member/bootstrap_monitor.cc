@@ -13,7 +13,7 @@ namespace lockstep::runtime {
 void BootstrapMonitor::OnFounding(const absl::Status& status) {
   if (status.ok()) {
     why_unavailable_.clear();
-    return log_.Info("all founders have met: this member takes part");
+    return log_.Info("bootstrap complete: all initial members have made contact");
   }
   env_.scheduler().RunAfter(0, lifetime_.Guard([this, status] { ReportMissingFounders(status); }));
 }
@@ -23,7 +23,7 @@ void BootstrapMonitor::ReportMissingFounders(const absl::Status& why) {
   const bool takes_part = node.founding.ok();
   if (!takes_part) why_unavailable_ = std::string(why.message());
   if (!absl::IsUnavailable(why)) {
-    return log_.Warn("a founder is refused", {{"why", std::string(why.message())}});
+    return log_.Warn("refused an initial member", {{"why", std::string(why.message())}});
   }
   if (takes_part) return;
   std::vector<std::string> names;

@@ -16,7 +16,7 @@ void CertificateMonitor::Begin() {
     if (expiry == nullptr) continue;
     const int64_t left = expiry() - env_.clock().ReadWallMillis() / 1000;
     if (left > kWarnedDays * kDaySeconds) continue;
-    log_.Warn("a certificate ends soon", {{"shown-to", whom}, {"days", absl::StrCat(left / kDaySeconds)}});
+    log_.Warn("a certificate expires soon", {{"shown-to", whom}, {"days", absl::StrCat(left / kDaySeconds)}});
   }
 }
 

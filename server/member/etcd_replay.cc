@@ -23,8 +23,8 @@ absl::StatusOr<std::vector<std::string>> WalFiles(const EtcdReplay& replay, uint
   if (names.empty()) {
     return absl::FailedPreconditionError(absl::StrCat(
         replay.wal_directory,
-        ": the member's log is not there, and the database may lack its last entries. If etcd had --wal-dir, put "
-        "that folder here"));
+        ": the member's WAL is missing, and the database may lack its last entries. If etcd had --wal-dir, put "
+        "that directory here"));
   }
   std::sort(names.begin(), names.end());
   const auto first = std::find_if(names.rbegin(), names.rend(), [index](const std::string& name) {

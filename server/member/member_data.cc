@@ -104,7 +104,7 @@ absl::Status MemberData::LoadIdentity() {
   if (record_.is_founder && !settings_.joins && settings_.names_cluster &&
       record_.cluster_id != FoundedClusterId(settings_)) {
     log_.Info(
-        "--initial-cluster counts at the first start alone: this member keeps the cluster it is in. Members are added "
+        "--initial-cluster applies only to the first start: this member stays in its cluster. Members are added "
         "with 'etcdctl member add'");
   }
   settings_ = WithRecord(settings_, record_);

@@ -43,7 +43,7 @@ void NodeMonitor::OnConfigurationChanged(const ConfigurationEntry& configuration
 
 void NodeMonitor::OnStorage(const absl::Status& status) {
   if (status.ok()) return log_.Info("the disk works again");
-  log_.Error("the disk fails", {{"why", std::string(status.message())}});
+  log_.Error("disk error", {{"why", std::string(status.message())}});
 }
 
 void NodeMonitor::OnStopped(const absl::Status& status) {

@@ -72,7 +72,7 @@ class RestoreWait final : public PendingRestore {
     timer_.Set(kReportMicros, [this] { Report(); });
     const absl::Status status = rendezvous_->status();
     const bool waits = absl::IsUnavailable(status);
-    const char* what = waits ? "waiting for the other restored members" : "a restored member is refused";
+    const char* what = waits ? "waiting for the other restored members" : "refused a restored member";
     const std::string why(status.message());
     if (status.ok() || !limiter_.Admit(what, why, env_.clock().ReadMonotonic().micros).has_value()) return;
     log_.Write(waits ? LogLevel::kInfo : LogLevel::kError, what, {{"why", why}});

@@ -102,8 +102,8 @@ absl::Status ForceNewCluster(MemberEnvironment& env, const Settings& settings, c
   }
   if (record.was_forced) {
     log.Warn(
-        "--force-new-cluster has been carried out by an earlier start, and this one ignores it: take it out of the "
-        "command line. Should a majority be lost again, start once without it, and then with it");
+        "--force-new-cluster was already applied by an earlier start, and is ignored: remove it from the "
+        "command line. If a majority is lost again, start once without it, and then with it");
     return absl::OkStatus();
   }
   NodeDirectory directory(env, settings);
@@ -123,9 +123,9 @@ absl::Status ForceNewCluster(MemberEnvironment& env, const Settings& settings, c
   const auto last = directory.TakeOver(record, {OnlyMemberCommand(settings, record.self)});
   if (!last.ok()) return last.status();
   log.Warn(
-      "--force-new-cluster: this member goes on alone, as a new cluster, with everything that its log holds. What "
-      "the others had acknowledged and this one had not received is missing. Never start them with their old data "
-      "again: empty their folders, and let them join as new members",
+      "--force-new-cluster: this member continues alone as a new cluster, with all entries of its log. Writes that "
+      "the others had acknowledged and this one had not received are lost. Never start them with their old data "
+      "again: empty their data directories, and let them join as new members",
       {{"former-cluster", Hexadecimal(record.cluster_id)},
        {"cluster", Hexadecimal(record.next_cluster_id)},
        {"former-members", others},

@@ -24,7 +24,7 @@ void PeerMonitor::OnDisconnected(NodeId peer, const absl::Status& why, bool was_
   state.reach = was_up ? Reach::kUnknown : Reach::kDown;
   if (was_up) ++state.losses;
   ++state.failures;
-  const bool logged = seldom_.Info(was_up ? "a member is lost" : "a member cannot be reached",
+  const bool logged = seldom_.Info(was_up ? "lost the connection to a member" : "a member cannot be reached",
                                    {{"member", name_of_(peer)}, {"why", std::string(why.message())}});
   if (logged) state.logged_up = false;
 }
@@ -41,7 +41,7 @@ void PeerMonitor::LogUnreachableVoters(const Configuration& configuration, NodeI
   for (const NodeId id : configuration.Members()) {
     if (configuration.IsVoter(id) && is_missing(id)) missing.push_back(name_of_(id));
   }
-  seldom_.Info("this member waits for a quorum", {{"missing", absl::StrJoin(missing, ", ")}});
+  seldom_.Info("waiting for a quorum", {{"missing", absl::StrJoin(missing, ", ")}});
 }
 
 void PeerMonitor::AddMetrics(MetricsText& metrics, NodeId self, const std::map<NodeId, PeerTraffic>& traffic,

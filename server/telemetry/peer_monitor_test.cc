@@ -35,7 +35,8 @@ TEST_F(PeerMonitorTest, LogsDisconnectionWithReasonAndReconnection) {
   };
   watch.OnConnected({2, 0});
   const std::string lines = Lines(lose_and_return);
-  EXPECT_NE(lines.find(R"("msg":"a member is lost","member":"m2","why":"reset")"), std::string::npos) << lines;
+  EXPECT_NE(lines.find(R"("msg":"lost the connection to a member","member":"m2","why":"reset")"), std::string::npos)
+      << lines;
   EXPECT_NE(lines.find(R"("msg":"a member cannot be reached","member":"m2","why":"connection refused")"),
             std::string::npos)
       << lines;
@@ -90,7 +91,7 @@ TEST_F(PeerMonitorTest, LogsTheVotersMissingForAQuorum) {
   EXPECT_EQ(Lines(ask), "") << "two of three are enough";
   watch.OnDisconnected({3, 0}, Refused(), false);
   const std::string line = Lines(ask);
-  EXPECT_NE(line.find(R"("msg":"this member waits for a quorum","missing":"m2, m3")"), std::string::npos) << line;
+  EXPECT_NE(line.find(R"("msg":"waiting for a quorum","missing":"m2, m3")"), std::string::npos) << line;
   EXPECT_EQ(Lines(ask), "") << "not every time";
   watch.OnConnected({3, 0});
   EXPECT_EQ(Lines(ask), "");

@@ -125,10 +125,11 @@ void Server::Parts::Accept(std::unique_ptr<runtime::Connection> connection) {
   const bool is_host_full = host != connections_by_host_.end() && host->second == options.connections_per_address_max;
   if (is_host_full || connections_.size() >= options.connections_max) {
     ++connections_dropped_;
-    return report_(address,
-                   absl::ResourceExhaustedError(
-                       is_host_full ? absl::StrCat("this address has its limit of ", host->second, " connections")
-                                    : absl::StrCat("the port has its limit of ", connections_.size(), " connections")));
+    return report_(
+        address,
+        absl::ResourceExhaustedError(
+            is_host_full ? absl::StrCat("this address has reached its limit of ", host->second, " connections")
+                         : absl::StrCat("the port has reached its limit of ", connections_.size(), " connections")));
   }
   ++connections_by_host_[std::string(HostOf(address))];
   const ConnectionId id = ++last_connection_;

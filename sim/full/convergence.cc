@@ -45,7 +45,8 @@ std::string WrongClientAddresses(StackNode& node, const Nodes& members) {
   for (const std::string& address : told) {
     const auto has_it = [&address](NodeId id) { return address.starts_with(StackWires::ClientAddress(id.number)); };
     if (std::any_of(ids.begin(), ids.end(), has_it)) continue;
-    return absl::StrCat("node ", ToString(node.id()), " tells its clients of ", address, ", where no member is");
+    return absl::StrCat("node ", ToString(node.id()), " tells its clients of ", address,
+                        ", which is not a member's address");
   }
   return "";
 }

@@ -80,7 +80,7 @@ absl::Status StackNode::TryWrongName() {
   }
   runtime::MemoryFiles files(disk_, lanes_[static_cast<size_t>(Lane::kDisk)], faults_);
   if (runtime::OpenDataDirectory(files, entropy_, wrong).ok()) {
-    world_.Fail("ForeignFilesRefusedProp", id_, "started on files of another name");
+    world_.Fail("ForeignFilesRefusedProp", id_, "started on the files of another node or cluster");
   }
   return absl::OkStatus();
 }

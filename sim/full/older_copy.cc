@@ -67,7 +67,7 @@ std::string CheckOlderCopy(const State& leader, const State& copy) {
   Member older(clock, network, copy);
   if (clock.RunUntil([&older] { return older.is_refused; }, kNoticeMicros)) return "";
   return absl::StrCat("a copy of it that ends at entry ", copy.log.last_index(), ", with the members ",
-                      ToString(copy.configuration()), ", goes on although node ", ToString(leader.id),
+                      ToString(copy.configuration()), ", keeps running although node ", ToString(leader.id),
                       " knows that it had entry ", acknowledged);
 }
 

@@ -251,7 +251,7 @@ std::string CheckDurableTakeover(Application& application, const runtime::Memory
   if (absl::IsUnimplemented(expected.status())) return "";
   if (!expected.ok()) return Problem("its snapshot does not become a new cluster", expected.status());
   if (*state == *expected) return "";
-  return "as a new cluster, it has another state than a machine in memory reaches from its snapshot" +
+  return "as a new cluster, its state differs from that of an in-memory machine restored from its snapshot" +
          application.DescribeDifference(*state, *expected);
 }
 

@@ -74,7 +74,7 @@ std::string CheckStoredState(Application& application, const runtime::MemoryDisk
       problem = absl::StrCat("the state after ", ToString(last),
                              " was reported durable, but the disk has the one after ", ToString(*found));
     } else if (const uint64_t hash = application.HashMachineState(*machine); !application.Agrees(found->index, hash)) {
-      problem = absl::StrCat("the disk has another state after ", ToString(*found), " than a node had there",
+      problem = absl::StrCat("the disk has a different state after ", ToString(*found), " than a node had there",
                              application.DescribeDisagreement(found->index, hash));
     }
     return absl::OkStatus();

@@ -42,7 +42,7 @@ struct Strangers::Member final : runtime::MessageReceiver {
   void Receive(runtime::Envelope envelope) override { Hear(envelope.message.source, ToString(envelope.message)); }
   void LoseContact(NodeId) override {}
   void Hear(NodeId source, const std::string& what) const {
-    world.Fail("ClustersApartProp", source, "a node of another cluster took from it " + what);
+    world.Fail("ClustersApartProp", source, "a node of another cluster accepted from it " + what);
   }
 
   World& world;

@@ -99,7 +99,7 @@ absl::StatusOr<Held> Read(runtime::MemoryDisk& disk, const runtime::DataDirector
 }
 
 std::string Compare(const Held& held, const ReplayedMachine& replayed) {
-  if (replayed.restored != held.snapshot) return "it begins with another state than the snapshot's";
+  if (replayed.restored != held.snapshot) return "its initial state differs from the snapshot";
   const size_t count = held.commands.size();
   if (replayed.applied.size() != count + 1) {
     return absl::StrCat("it has applied ", replayed.applied.size(), " commands, and its disk held ", count,
@@ -162,7 +162,7 @@ std::string CheckSurvivor(runtime::MemoryDisk disk, const runtime::LogIdentity& 
   const State& state = (*node)->state();
   const bool is_done =
       clock.RunUntil([&state] { return state.role == Role::kLeader && state.applied_index == state.log.last_index(); });
-  return is_done ? Compare(*held, replayed) : "alone, it does not lead and apply what it has";
+  return is_done ? Compare(*held, replayed) : "as the only member, it does not become leader and apply its log";
 }
 
 }  // namespace lockstep::sim

@@ -63,7 +63,7 @@ std::string ToString(const std::vector<Milestone>& milestones) {
         absl::StrAppend(&text, " leads in term ", milestone.term);
         break;
       case Milestone::Kind::kLeadsNoMore:
-        absl::StrAppend(&text, " leads no more");
+        absl::StrAppend(&text, " steps down");
         break;
       case Milestone::Kind::kStartsAgain:
         absl::StrAppend(&text, " starts again");
@@ -346,9 +346,9 @@ Script Schedule::WithExpectations(const Script& script) const {
 }
 
 absl::StatusOr<Script> Schedule::Write(const ShrinkOptions& options) {
-  if (!has_begun_) return absl::NotFoundError("nothing is recorded of that time");
+  if (!has_begun_) return absl::NotFoundError("nothing was recorded in that period");
   if (milestones_.all().empty() && !finding_.has_value()) {
-    return absl::NotFoundError("nobody leads, starts again or changes the members in that time");
+    return absl::NotFoundError("that period has no election, restart or membership change");
   }
   if (servers_.size() > kServersOfAFile) {
     return absl::FailedPreconditionError(

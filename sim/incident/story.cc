@@ -29,9 +29,9 @@ const char* InWords(effect::Reason reason) {
     case effect::Reason::kLeadershipLost:
       return "it no longer led";
     case effect::Reason::kTimedOut:
-      return "nobody answered in time";
+      return "the request timed out";
     case effect::Reason::kCancelled:
-      return "the client no longer waited";
+      return "the client cancelled";
     case effect::Reason::kStorageFailed:
       return "its disk failed";
     case effect::Reason::kHalted:
@@ -61,7 +61,7 @@ std::string CauseText(const Pause& outage) {
                                    "failed",
                                    "was paused",
                                    "handed leadership over",
-                                   "got no answer from a majority",
+                                   "got no response from a majority",
                                    "learned of a later term"};
   std::string text = absl::StrCat("the leader, ", Name(outage.old_leader), ", ", kWhat[static_cast<int>(outage.cause)]);
   if (outage.absent.empty() || outage.absent == std::vector{outage.old_leader}) return text;
@@ -72,7 +72,7 @@ std::string CauseText(const Pause& outage) {
 
 std::string LossText(const ForcedRestart& restart) {
   const std::string text =
-      absl::StrCat("was forced to go on alone as a new cluster (--force-new-cluster), with its log up to ",
+      absl::StrCat("was forced to continue alone as a new cluster (--force-new-cluster), with its log up to ",
                    restart.last_index, ": ");
   if (restart.lost_entries() == 0) return text + "these recordings show no committed entry that it lacks";
   return absl::StrCat(text, "it LOST ", restart.lost_entries(), " entries that the former cluster had committed (",
@@ -101,7 +101,7 @@ void Story::OnMoment(const Happened& happened) {
       ReportNote(happened.moment.note);
       break;
     case RecordedEventKind::kLost:
-      AddLine("unknown", "something is not known here: " + happened.moment.words);
+      AddLine("unknown", "gap in the recording: " + happened.moment.words);
       break;
     case RecordedEventKind::kEnd:
       break;
@@ -161,10 +161,10 @@ void Story::ReportStart(const Happened& happened) {
       absl::StrCat("starts in term ", state.current_term, " with its log up to ", state.log.last_index());
   if (view_->last_micros != 0) {
     absl::StrAppend(&words, ", ", DurationText(now_ - view_->last_micros), " after it was last recorded",
-                    happened.moment.is_whole ? "" : "; it had not said that it would stop");
+                    happened.moment.is_whole ? "" : "; no clean shutdown was recorded");
     if (view_->open_proposals > 0 && !happened.moment.is_whole) {
       absl::StrAppend(&words, "; ", view_->open_proposals,
-                      " writes were open, whose clients do not know what came of them");
+                      " writes were pending, and their clients do not know the outcome");
       unknown_requests_ += view_->open_proposals;
     }
   }
@@ -213,7 +213,7 @@ void Story::ReportCampaign(const Happened& happened) {
   }
   if (view_->heard_micros == 0)
     return AddLine("campaign", "asks for votes: it has not heard of a leader since it started");
-  AddLine("campaign", absl::StrCat("asks for votes: no word from its leader, ", Name(view_->heard), ", for ",
+  AddLine("campaign", absl::StrCat("asks for votes: no message from its leader, ", Name(view_->heard), ", for ",
                                    DurationText(now_ - view_->heard_micros)));
 }
 
@@ -231,11 +231,10 @@ void Story::ReportDeposed(const Happened& happened) {
                                            receive->message.term));
   }
   if (Is<input::QuorumCheckTimeout>(happened.moment)) {
-    return AddLine(
-        "deposed",
-        happened.state.storage.failing
-            ? "no longer leads: its disk stood still"
-            : "no longer leads: no majority answered it for an election timeout, or none stored its entries");
+    return AddLine("deposed",
+                   happened.state.storage.failing
+                       ? "no longer leads: its disk stalled"
+                       : "no longer leads: no majority responded for an election timeout, or none stored its entries");
   }
   AddLine("deposed", absl::StrCat("no longer leads: ", lockstep::ToString(happened.moment.input.event)));
 }
@@ -248,7 +247,7 @@ void Story::ReportOutcomes(const Happened& happened) {
     } else if (const auto* send = std::get_if<effect::Send>(&effect)) {
       if (!std::holds_alternative<TimeoutNow>(send->message.body)) continue;
       AddLine("handOver", absl::StrCat("hands leadership over to ", Name(send->message.dest),
-                                       happened.state.storage.failing ? ": its disk stands still" : ""));
+                                       happened.state.storage.failing ? ": its disk is stalled" : ""));
     } else if (const auto* changed = std::get_if<effect::ConfigurationChanged>(&effect)) {
       if (happened.state.role == Role::kLeader) {
         AddLine("members", "changes the members to " + ToString(changed->configuration.configuration));
@@ -260,7 +259,7 @@ void Story::ReportOutcomes(const Happened& happened) {
   for (const auto& [reason, count] : unknown) {
     unknown_requests_ += count;
     AddLine("unknownRequests", absl::StrCat("tells ", count, count == 1 ? " client" : " clients",
-                                            " that a request may have happened or not: ", InWords(reason)));
+                                            " that the outcome of a request is unknown: ", InWords(reason)));
   }
 }
 
@@ -275,7 +274,7 @@ void Story::ReportNote(const traces::proto::Note& note) {
     case traces::proto::NOTE_KIND_FAILED:
       return AddLine("failed", "STOPS FOR GOOD" + why);
     case traces::proto::NOTE_KIND_DISK_FAILED:
-      return AddLine("diskFailed", "has trouble with its disk" + why);
+      return AddLine("diskFailed", "has a disk error" + why);
     case traces::proto::NOTE_KIND_DISK_WORKS:
       return AddLine("diskWorks", "can write to its disk again");
     case traces::proto::NOTE_KIND_CONNECTED:

@@ -75,7 +75,7 @@ class Story final : public IncidentObserver {
 
 // Returns text like "member 1, which led, was paused; members 1 and 2 were down or paused".
 std::string CauseText(const Pause& outage);
-// Returns text like "goes on alone ...: 3 committed entries (8 to 10) are lost".
+// Returns text like "was forced to continue alone ...: 3 committed entries (8 to 10) are lost".
 std::string LossText(const ForcedRestart& restart);
 
 // Formats a time in UTC, like "2026-12-19 03:12:04.123456".

@@ -39,7 +39,7 @@ void BatchingReplica::ApplyBatch() {
   if (!expected.has_value()) return;
   const uint64_t state = context.images.Hash(user_);
   if (state == *expected) return;
-  context.Fail("StatesAgreeProp", absl::StrCat("has another state than a node had, ", how,
+  context.Fail("StatesAgreeProp", absl::StrCat("has a different state than a node had, ", how,
                                                context.images.DescribeDifference(state, *expected)));
 }
 

@@ -148,9 +148,10 @@ void ModelJudge::CheckQuestion(uint32_t client, const Exchange& exchange, uint64
   for (const uint64_t number : exchange.possible) {
     absl::StrAppend(&possible, possible.empty() ? "" : " or ", Quoted(answers_[number - 1]));
   }
-  FailHistory(kNoNode, absl::StrCat("client ", client, " asked ", InWords(exchange), " and was told ",
-                                    Quoted(answers_[result - 1]), "; between the two it was ", possible,
-                                    last_ == 0 ? "" : ", at last after " + Where(last_)));
+  FailHistory(kNoNode,
+              absl::StrCat("client ", client, " asked ", InWords(exchange), " and was told ",
+                           Quoted(answers_[result - 1]), "; between request and response, the model's answer was ",
+                           possible, last_ == 0 ? "" : ", most recently after " + Where(last_)));
 }
 
 void ModelJudge::Consider(Exchange& question) {
@@ -266,7 +267,7 @@ void ModelJudge::Compare(NodeId node, const Carried& carried, const Exchange& ex
     return;
   }
   Fail("StatesAgreeProp", node,
-       absl::StrCat("has another state after ", Where(carried.number), " than node ", ToString(exchange.node),
+       absl::StrCat("has a different state after ", Where(carried.number), " than node ", ToString(exchange.node),
                     " had there", last_equal_ == 0 ? "" : "; nodes still agreed after " + Where(last_equal_),
                     images_.DescribeDifference(*carried.state, *exchange.carried.state)));
 }

@@ -59,7 +59,7 @@ void UserCallScope::ReportException() {
     fail("UncaughtException", error.what());
     throw;
   } catch (...) {
-    constexpr const char* kWhat = "an object that is no std::exception";
+    constexpr const char* kWhat = "an object that is not a std::exception";
     fail("UncaughtException", kWhat);
     throw std::runtime_error(kWhat);
   }

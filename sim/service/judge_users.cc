@@ -36,7 +36,7 @@ void Judge::ToldTo(const std::string& user, const std::string& key, int64_t revi
   Reached(ServiceGoal::kGuestWatchTold);
   const std::optional<size_t> first = ledger_.FirstWith(revision);
   if (first.has_value() && ledger_.CouldRead(user, key, "", *first, ledger_.size())) return;
-  Fail("AccessProp", absl::StrCat(Text(user, key, ""), ": a watch tells of its change at revision ", revision,
+  Fail("AccessProp", absl::StrCat(Text(user, key, ""), ": a watch reports its change at revision ", revision,
                                   ", since which it was closed"));
 }
 

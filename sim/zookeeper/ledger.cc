@@ -185,7 +185,7 @@ void Ledger::ExecuteUnrequested(Zxid end) {
     if (change.type != znodes::EventType::kDeleted || !tree().IsRemovable(change.path) ||
         machine_->log_millis() < tree().nodes().at(change.path).due_millis) {
       return Fail("NodesKept", absl::StrCat(change.path, " is changed at zxid ", change.zxid,
-                                            " without a request, and is no container or TTL node that is due"));
+                                            " without a request, and is not a container or TTL node that is due"));
     }
     context_.Reach(Goal::kIdleNodeDeleted);
     AddVersion(change.zxid, [&](Model& model, const Moment& moment) { return model.Remove(change.path, moment); });

@@ -18,7 +18,7 @@ bool IsCheckedAfter(const RevisionedAnswer& a, const RevisionedAnswer& b) {
 }
 
 std::string KeyWords(const KeyFact& fact) {
-  return fact.mod_revision == 0 ? "that the key is not there"
+  return fact.mod_revision == 0 ? "that the key does not exist"
                                 : absl::StrCat("of the key's revision ", fact.mod_revision);
 }
 
@@ -82,9 +82,9 @@ void RevisionCheck::CheckTime(const RevisionedAnswer& answer) {
     return ReportContradiction(before, answer.name, 0,
                                answer.changes
                                    ? absl::StrCat("made revision ", answer.name.revision, ", though revision ",
-                                                  before.revision, " had been told before it was asked")
+                                                  before.revision, " had been returned before the request began")
                                    : absl::StrCat("was told of revision ", answer.name.revision, ", though revision ",
-                                                  before.revision, " had been told before it was asked"));
+                                                  before.revision, " had been returned before the request began"));
   }
 }
 
@@ -141,7 +141,7 @@ std::string RevisionCheck::Conflict(const Known& known, const KeyFact& fact) con
   }
   if (known.exists ? fact.mod_revision < known.revision : fact.mod_revision <= known.revision) {
     return known.exists ? absl::StrCat("though revision ", known.revision, " had written it again")
-                        : absl::StrCat("though it was not there at revision ", known.revision);
+                        : absl::StrCat("though it did not exist at revision ", known.revision);
   }
   const bool differs = fact.mod_revision == known.revision && fact.value != 0 && known.value != 0;
   return differs && fact.value != known.value ? "but with a different value than that revision wrote" : "";

@@ -74,7 +74,7 @@ TEST_F(RevisionsTest, ValidHistoryPasses) {
 
 TEST_F(RevisionsTest, DetectsStaleRead) {
   EXPECT_EQ(Check({Answer(1, 2, 3, {Put(kA, 5)}), Answer(3, 4, 2, {})}),
-            "3 | was told of revision 2, though revision 3 had been told before it was asked\n");
+            "3 | was told of revision 2, though revision 3 had been returned before the request began\n");
   // The two requests were concurrent.
   EXPECT_EQ(Check({Answer(1, 4, 3, {Put(kA, 5)}), Answer(3, 5, 2, {})}), "");
   RevisionedAnswer old = Answer(3, 4, 2, {});
@@ -97,19 +97,19 @@ TEST_F(RevisionsTest, ARevisionIsMadeOnce) {
   // A response that appears in two copies of a recording counts once.
   EXPECT_EQ(Check({Answer(1, 9, 2, {Put(kA, 5)}), Answer(1, 9, 2, {Put(kA, 5)})}), "");
   EXPECT_EQ(Check({Answer(1, 2, 2, {Put(kA, 5)}), Answer(3, 4, 2, {Put(kB, 5)})}),
-            "2 | made revision 2, though revision 2 had been told before it was asked\n"
+            "2 | made revision 2, though revision 2 had been returned before the request began\n"
             "2 | made revision 2, which another request made\n");
 }
 
 TEST_F(RevisionsTest, DetectsLostWrite) {
   EXPECT_EQ(Check({Answer(1, 2, 2, {Put(kA, 5)}), Answer(3, 4, 3, {Put(kB, 5)}), Answer(5, 6, 3, {IsNot(kA)})}),
-            "2 | was told that the key is not there, though revision 2 wrote it and no later revision deleted it\n");
+            "2 | was told that the key does not exist, though revision 2 wrote it and no later revision deleted it\n");
   EXPECT_EQ(Check({Answer(1, 2, 2, {Put(kA, 5)}), Answer(3, 4, 3, {Put(kA, 6)}), Answer(5, 6, 3, {Is(kA, 5, 2)})}),
             "3 | was told of the key's revision 2, though revision 3 had written it again\n");
   EXPECT_EQ(Check({Answer(1, 2, 2, {Put(kA, 5)}), Answer(3, 4, 2, {Is(kA, 6, 2)})}),
             "2 | was told of the key's revision 2, but with a different value than that revision wrote\n");
   EXPECT_EQ(Check({Answer(1, 2, 2, {Put(kA, 5)}), Answer(3, 4, 3, {Gone(kA)}), Answer(5, 6, 3, {Is(kA, 5, 2)})}),
-            "3 | was told of the key's revision 2, though it was not there at revision 3\n");
+            "3 | was told of the key's revision 2, though it did not exist at revision 3\n");
 }
 
 TEST_F(RevisionsTest, OnlyOneOfTwoCompareAndSwapsSucceeds) {

@@ -180,7 +180,7 @@ bool FollowedNode::Check(StepView& view) {
   if (!TakeCompletions(view)) return false;
   view.log = FindLogChange(shadow, state);
   if (!CheckTermAndRole(view) || !CheckVote(view) || !CheckLogChange(view)) return false;
-  if (!FollowLog(view.log, state.log, shadow.log)) return view.Fail(Property::kMonoLogInv, "the log's terms fall");
+  if (!FollowLog(view.log, state.log, shadow.log)) return view.Fail(Property::kMonoLogInv, "the log's terms decrease");
   if (state.role == Role::kLeader) {
     watch_.history.Record(state.current_term).first = state.leading.term_start_index;
   }

@@ -36,7 +36,7 @@ bool CheckLateAnswer(StepView& view) {
   const NodeShadow& before = view.before;
   if (view.message == nullptr || view.message->term > before.term || IsAwaited(before, *view.message)) return true;
   if (AnswersCounted(view.state) == before.answers_counted) return true;
-  return view.Fail(Property::kLateAnswerIgnoredProp, absl::StrCat("counts what came late, in term ", before.term, ": ",
+  return view.Fail(Property::kLateAnswerIgnoredProp, absl::StrCat("counts a late response, in term ", before.term, ": ",
                                                                   lockstep::ToString(*view.message)));
 }
 
@@ -50,8 +50,8 @@ bool CheckCampaignReason(StepView& view) {
   before.campaigns_as_told = is_preferred;
   if (is_preferred && !told && !was_preferred) {
     return view.Fail(Property::kCampaignReasonProp,
-                     absl::StrCat("passes over the protection of a leader in term ", state.current_term,
-                                  ", though none has told it to campaign there"));
+                     absl::StrCat("bypasses the protection of a live leader in term ", state.current_term,
+                                  ", though no leader told it to campaign in that term"));
   }
   if (!Campaigns(state.role) || goes_on || told || view.event<input::ElectionTimeout>() != nullptr) return true;
   if (before.role == Role::kPreCandidate && view.body<RequestVoteReply>() != nullptr) return true;
@@ -59,7 +59,7 @@ bool CheckCampaignReason(StepView& view) {
   return view.Fail(Property::kCampaignReasonProp,
                    absl::StrCat("becomes a ", ToString(state.role), " of term ", state.current_term, " by ",
                                 lockstep::ToString(view.input.event),
-                                ": neither has its election timer ended nor has the leader of its term told it to"));
+                                ": its election timer has not expired, and the leader of its term has not told it to"));
 }
 
 }  // namespace lockstep::spec

@@ -42,8 +42,8 @@ bool CheckElectionTimer(StepView& view) {
   }
   return view.Fail(
       Property::kElectionTimerProp,
-      absl::StrCat("the election timer begins anew for a ", ToString(state.role), " of term ", state.current_term,
-                   " on ", lockstep::ToString(view.input.event), ": ", DescribeTimerReset(view)));
+      absl::StrCat("the election timer restarts for a ", ToString(state.role), " of term ", state.current_term, " on ",
+                   lockstep::ToString(view.input.event), ": ", DescribeTimerReset(view)));
 }
 
 bool CheckStalledDisk(StepView& view) {
@@ -63,7 +63,8 @@ bool CheckStalledDisk(StepView& view) {
   }
   if (view.event<input::QuorumCheckTimeout>() != nullptr && node.role == Role::kLeader) {
     if (node.waiting && state.role == Role::kLeader && node.electorate.IsQuorum(~MaskOf(view.slot))) {
-      return view.Fail(Property::kStalledDiskProp, "leads on though its disk did no write for an election timeout");
+      return view.Fail(Property::kStalledDiskProp,
+                       "keeps leading though its disk did no write for an election timeout");
     }
     if (!node.waiting && hands_over) {
       return view.Fail(Property::kStalledDiskProp, "hands over in a quorum check though its disk works");

@@ -44,7 +44,7 @@ start_member 1 --cert-file="$pki/server.pem" --key-file="$pki/server.key" --trus
   --client-crl-file="$pki/crl.pem"
 await_ready 1
 
-expect 'a certificate of two days' '"msg":"a certificate ends soon","shown-to":"clients","days":"' log
+expect 'a certificate of two days' '"msg":"a certificate expires soon","shown-to":"clients","days":"' log
 
 # ---- Only clients with a certificate from the CA are served.
 expect 'a client with a certificate' OK as friend put a 1
@@ -103,7 +103,7 @@ serial() { openssl s_client -connect "${url#https://}" -cert "$pki/friend.pem" -
 before="$(serial)"
 cp "$pki/server.pem" "$folder/server.old"
 head -c 100 "$folder/server.old" >"$pki/server.pem"
-await 'half a certificate is told of' 'changed certificates are of no use' log
+await 'half a certificate is told of' 'cannot load the changed certificates' log
 expect 'and not used' "$before" serial
 expect 'clients are served on' OK as friend put a 8
 make_certificate "$pki" server DNS:localhost,IP:127.0.0.1 serverAuth

@@ -136,7 +136,7 @@ stop_member 1
 # ---- Unusable input is reported.
 rm -rf "$folder/m1"
 head -c 50000 "$folder/etcds" >"$folder/half"
-expect 'half a backup is refused' 'without the SHA-256 that ends a whole backup' restore "$folder/half"
+expect 'half a backup is refused' 'without the SHA-256 that ends a complete backup' restore "$folder/half"
 mkdir -p "$folder/nothing"
 expect 'so is a folder of something else' 'this is not a data directory of etcd' restore "$folder/nothing"
 [[ ! -e $folder/m1/member.json ]] || fail 'and yet there is a member'

@@ -60,7 +60,7 @@ stop_member 2 KILL
 rm -rf "$cluster_folder/m2"
 start_member 3
 start_member 2
-await_word 'an empty disk is refused' 2 'remembers another disk of this node'
+await_word 'an empty disk is refused' 2 'knows this node with a different disk'
 takes_no_writes 3 || fail 'the two without the write decide'
 start_member 1
 await_ready 1
@@ -81,7 +81,7 @@ cluster_initial="m1=${peer_url[1]},m2=${peer_url[2]},m3=${peer_url[3]}"
 for number in 1 2 3; do start_member "$number"; done
 await_ready 1
 await_word 'the new members wait for the old one' 2 'waiting for founders.*m1.*belongs to cluster'
-await_word 'the old member says that its list no longer counts' 1 'initial-cluster counts at the first start alone'
+await_word 'the old member says that its list no longer counts' 1 'initial-cluster applies only to the first start'
 takes_no_writes 2 || fail 'the new members form a cluster of their own'
 [[ $(value 1 key) == alone ]] || fail 'the cluster of one has lost its key'
 echo 'ok there is one cluster'

@@ -54,6 +54,6 @@ for ((i = 0; i < 300; i++)); do put || fail "put $i beside idle clients"; done
 echo 'ok puts beside them'
 # The idle connections are closed after ten seconds.
 etcdctl --endpoints="$ENDPOINTS" --dial-timeout=60s --command-timeout=60s put c d || fail 'a new client is not served'
-grep -q 'new clients wait' "$folder/m1.log" || fail 'the log does not say that clients wait'
-if grep -h 'the disk fails' "$folder"/m*.log; then fail 'idle clients have taken the files of the log'; fi
+grep -q 'not accepting new clients' "$folder/m1.log" || fail 'the log does not say that clients wait'
+if grep -h 'disk error' "$folder"/m*.log; then fail 'idle clients have taken the files of the log'; fi
 echo 'ok a new client'

@@ -53,7 +53,7 @@ expect 'another server too' "the certificate of 'm9' (for 127.0.0.9) is not vali
 
 # ---- An added member joins with its own certificate, and can become the leader.
 stop_member 3
-await 'a member is lost, and that is told' '"msg":"a member is lost","member":"m3 (127.0.0.3' logs
+await 'a member is lost, and that is told' '"msg":"lost the connection to a member","member":"m3 (127.0.0.3' logs
 await 'there is a leader' OK ctl put a 1
 expect 'a member is added' 'added to cluster' ctl member add m4 --learner --peer-urls="${peer_url[4]}"
 founders="$cluster_initial"
@@ -99,7 +99,7 @@ await 'and the others go on without it' $'OK\nalone' write_without_it
 # ---- Without a quorum, the remaining members log which peers are missing.
 stop_member 2
 stop_member 3
-await 'who is waited for' '"msg":"this member waits for a quorum","missing":"m2 (127.0.0.2:' cat "$folder/m1.log"
+await 'who is waited for' '"msg":"waiting for a quorum","missing":"m2 (127.0.0.2:' cat "$folder/m1.log"
 status_of() { curl -s -o "$folder/page" -w '%{http_code} ' "${client_url[1]}$1" && cat "$folder/page"; }
 expect 'that is no reason to restart it' '200 ok' status_of /livez
 expect 'nor for older probes' '200 {"health":"true"' status_of '/health?serializable=true'

@@ -195,11 +195,11 @@ interrupted() {
   "$lockstepd" restore "$top/pipe" "${arguments[@]}" 2>"$cluster_folder/mrestore.log" &
   member_pid[restore]=$!
   await 'the restore reports progress' 'restore progress' log_of restore
-  expect_refusal 1 'another process uses'
+  expect_refusal 1 'another process is using'
   stop_member restore KILL
   exec 4>&-
   expect_refusal 1 'did not finish'
-  expect 'a failed second attempt' 'no whole, undamaged backup' "$lockstepd" restore "$0" "${arguments[@]}"
+  expect 'a failed second attempt' 'the backup is incomplete or damaged' "$lockstepd" restore "$0" "${arguments[@]}"
   expect_refusal 1 'did not finish'
   expect 'the third attempt works' '"msg":"restored"' "$lockstepd" restore "$top/whole" "${arguments[@]}"
   start 1

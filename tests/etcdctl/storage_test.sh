@@ -87,5 +87,5 @@ restart 1 KILL memory
 expect 'and has it in memory' 'value-99' at 1 get c/99
 expect 'with what was written since' 'alone' at 1 get alone
 
-expect 'an unknown engine is refused' "'memory' or 'disk' is wanted" "$lockstepd" --storage-engine=paper
-expect 'too small a cache is refused' 'at least 16777216 is wanted' "$lockstepd" --storage-engine=disk --cache-bytes=1000
+expect 'an unknown engine is refused' "must be 'memory' or 'disk'" "$lockstepd" --storage-engine=paper
+expect 'too small a cache is refused' 'must be at least 16777216 bytes' "$lockstepd" --storage-engine=disk --cache-bytes=1000

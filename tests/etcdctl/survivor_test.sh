@@ -49,7 +49,7 @@ expect 'a backup without a quorum fails, and says what to do' '--force-new-clust
 stop_member "$left" KILL
 start_member "$left" --force-new-cluster
 await_ready "$left"
-expect 'it warns of what may be missing' 'had acknowledged and this one had not received is missing' \
+expect 'it warns of what may be missing' 'had acknowledged and this one had not received are lost' \
   "$(cat "$folder/m$left.log")"
 [[ $(keys alone) == 200 ]] || fail "of 200 keys $(keys alone) are there"
 expect 'it is the only member' 'started, m3' "$(alone member list)"
@@ -88,7 +88,7 @@ before="$(cluster_id)"
 stop_member "$left" KILL
 start_member "$left" --force-new-cluster
 await_ready "$left"
-expect 'it is done once' 'has been carried out by an earlier start' "$(cat "$folder/m$left.log")"
+expect 'it is done once' 'was already applied by an earlier start' "$(cat "$folder/m$left.log")"
 expect 'and stays the same cluster' "$before" "$(cluster_id)"
 expect 'what was written since is there' 1 "$(alone get after --print-value-only)"
 

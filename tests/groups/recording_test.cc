@@ -89,7 +89,7 @@ TEST_F(SharedRecording, EveryGroupOfEveryProcessReplays) {
     }
   }
   EXPECT_THAT(std::string(cli::GroupRecordings().Extract({options(1).directory}, 0).message()),
-              testing::EndsWith("--group; recorded are: 1-3"));
+              testing::EndsWith("--group; recorded groups: 1-3"));
   EXPECT_TRUE(absl::IsNotFound(cli::GroupRecordings().Extract({options(1).directory}, 4)));
 }
 

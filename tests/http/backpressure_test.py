@@ -251,7 +251,7 @@ class DescriptorTest(unittest.TestCase):
         member = Server(self, LOCKSTEPD, flags, {resource.RLIMIT_NOFILE: 1024}).start()
         writer = member.connect()
         idle = [member.connect() for _ in range(1100)]
-        wait_for(lambda: 'new clients wait' in member.log(), 'the member stops accepting clients')
+        wait_for(lambda: 'not accepting new clients' in member.log(), 'the member stops accepting clients')
         for port in member.peer_port, member.metrics_port:
             for _ in range(200):
                 idle.append(member.connect(port))

@@ -68,6 +68,6 @@ stop_member 1 KILL
 echo secret >keys
 if lockstep check --keys=keys "$folder/one/before" "$folder/one/m1" >verdict; then fail "nothing is found: $(cat verdict)"; fi
 cat verdict
-grep -A1 'WRONG: a get of .secret. at member 1' verdict | grep -q 'told of revision 2, though revision 3 had been told' || fail 'the stale read is not found'
+grep -A1 'WRONG: a get of .secret. at member 1' verdict | grep -q 'told of revision 2, though revision 3 had been returned' || fail 'the stale read is not found'
 grep -A1 'WRONG: a put of key [0-9a-f]* at member 1' verdict | grep -q 'made revision 3' || fail 'the lost write is not found'
 echo PASS

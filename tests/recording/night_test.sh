@@ -66,7 +66,7 @@ for file in night.html night.scenario; do
   [[ -s $file ]] || fail "the page's commands write no $file"
 done
 grep -q '^expect leader' night.scenario || fail "the scenario does not say who leads: $(cat night.scenario)"
-for words in "member $old leads from now on" "no word from its leader, member $old, for" 'starts in term' \
+for words in "member $old leads from now on" "no message from its leader, member $old, for" 'starts in term' \
   'The longest time without a leader' 'every property holds'; do
   grep -q "$words" story || fail "the story does not say: $words"
 done
@@ -77,5 +77,5 @@ if grep -q morning ./*.recording; then fail 'a value is in a recording'; fi
 lockstep replay --json m1.recording | tail -n 1 | grep -q '"differences":0,"violations":0' || fail 'no summary for machines'
 printf x | dd of=m1.recording bs=1 seek=2000 conv=notrunc status=none
 lockstep replay m1.recording m3.recording >damaged || fail "a damaged byte is more than damage: $(cat damaged)"
-grep -q 'something is not known here: m1.recording: byte' damaged || fail 'the damage is not said'
+grep -q 'gap in the recording: m1.recording: byte' damaged || fail 'the damage is not said'
 echo PASS

@@ -154,7 +154,7 @@ class FailedStartTest(StartTest):
         intruder = self.member('memory', number=2)
         intruder.directory = member.directory
         self.assertFalse(intruder.try_start())
-        self.assertIn('another process uses this folder', intruder.log())
+        self.assertIn('another process is using this directory', intruder.log())
         self.assertEqual(member.count(), 10)
 
     def test_a_failed_switch_keeps_the_files_of_the_disk_engine(self):

@@ -38,8 +38,8 @@ absl::Status Examine(const State& state, NodeId peer, const AcknowledgedPosition
                                           " and end at entry ", last, ", but node ", ToString(peer),
                                           " knows that they had entry ", std::max(position.index, position.committed),
                                           " in term ", position.term,
-                                          ". Put the newest files back; or remove this member from the cluster and add "
-                                          "it anew, as after the loss of a disk"));
+                                          ". Restore the newest files, or remove this member from the cluster and add "
+                                          "it again, as after the loss of a disk"));
 }
 
 std::string ToText(const AcknowledgedPositions& positions) {

@@ -38,7 +38,7 @@ absl::Status Founder::status() const {
     if (!why.ok()) return why;
   }
   std::string text =
-      "this cluster has not formed yet: before the first of its founders takes part, all must have met. "
+      "this cluster has not formed yet: all initial members must contact each other first. "
       "This node waits for";
   const char* before = " ";
   for (NodeId id : Awaited(founding_)) {

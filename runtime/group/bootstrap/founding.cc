@@ -9,8 +9,8 @@ namespace {
 // votes and acknowledgements.
 std::string Replace(const std::string& whom) {
   return absl::StrCat(". Remove ", whom,
-                      " from the cluster and add it anew, as after the loss of a disk: it may have "
-                      "voted for, or acknowledged, what it no longer knows");
+                      " from the cluster and add it again, as after the loss of a disk: it may have "
+                      "lost votes or entries that it had acknowledged");
 }
 
 size_t OthersOf(const Founding& founding) { return founding.record.founders.Members().size() - 1; }
@@ -29,33 +29,33 @@ absl::Status Compare(const Founding& founding, NodeId source, const FoundingReco
   if (mine.formed && told.formed) return absl::OkStatus();
   if (told.formed && told.disks.empty()) {
     return refuse(
-        absl::StrCat(other, " takes part already and cannot say whether this node ever did", Replace("this member")));
+        absl::StrCat(other, " is already active and cannot tell whether this node ever was", Replace("this member")));
   }
   if (mine.formed && mine.disks.empty()) {
-    return refuse(absl::StrCat(other, " has an empty disk, and this node cannot say whether it ever took part",
+    return refuse(absl::StrCat(other, " has an empty disk, and this node cannot tell whether it was ever active",
                                Replace("that member")));
   }
   if (!mine.founders.IsMember(source)) {
-    return refuse(absl::StrCat(other, " is none of the founders ", ToString(mine.founders)));
+    return refuse(absl::StrCat(other, " is not one of the initial members ", ToString(mine.founders)));
   }
   if (told.founders != mine.founders) {
     return refuse(absl::StrCat(other, " was founded as one of ", ToString(told.founders), ", this node as one of ",
                                ToString(mine.founders),
-                               ": founders must be started with the same members. To enlarge a cluster that runs, add "
-                               "the new member to it, and start it as one that joins"));
+                               ": founders must be started with the same members. To enlarge a running cluster, add "
+                               "the new member to it, and start it as a joining member"));
   }
   if (IsAnother(told.disks, founding.self, mine.disk)) {
     return refuse(
-        absl::StrCat(other, " remembers another disk of this node: what was on it is lost", Replace("this member")));
+        absl::StrCat(other, " knows this node with a different disk, whose data is lost", Replace("this member")));
   }
   if (IsAnother(mine.disks, source, told.disk)) {
     return refuse(absl::StrCat(other, " has lost its disk", Replace("that member")));
   }
   if (!mine.disks.empty() && !told.disks.empty() && mine.disks != told.disks) {
     return refuse(absl::StrCat(other,
-                               " remembers other disks of the founders than this node: one of them has lost its "
+                               " and this node disagree about the founders' disks: one founder has lost its "
                                "disk before the cluster was formed. Nothing can have been written: empty the "
-                               "folders of all founders and start them again"));
+                               "directories of all founders and start them again"));
   }
   return absl::OkStatus();
 }

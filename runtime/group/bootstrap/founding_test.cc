@@ -60,20 +60,21 @@ TEST(FoundingTest, EachRefusalSaysWhatIsWrong) {
     return std::string(Hear(node, source, received).message());
   };
   const FoundingRecord old{.formed = true};  // The files predate bootstrap records.
-  EXPECT_NE(refusal(Begin(1, 11), {2, 0}, old).find("cannot say whether this node ever did"), std::string::npos);
+  EXPECT_NE(refusal(Begin(1, 11), {2, 0}, old).find("cannot tell whether this node ever was"), std::string::npos);
   EXPECT_NE(refusal({{2, 0}, old, {}, {}}, {1, 0}, Begin(1, 11).record).find("node 1 has an empty disk"),
             std::string::npos);
   EXPECT_NE(refusal(Begin(2, 21), {1, 0}, Begin(1, 11, 1).record).find("was founded as one of (1), this node as one"),
             std::string::npos);
   const std::map<NodeId, DiskId> disks = {{{1, 0}, 11}, {{2, 0}, 21}, {{3, 0}, 31}};
   const FoundingRecord two{21, Founders(3), disks, true};
-  EXPECT_NE(refusal(Begin(1, 12), {2, 0}, two).find("remembers another disk of this node"), std::string::npos);
+  EXPECT_NE(refusal(Begin(1, 12), {2, 0}, two).find("knows this node with a different disk"), std::string::npos);
   EXPECT_NE(refusal({{2, 0}, two, {}, {}}, {1, 0}, Begin(1, 12).record).find("node 1 has lost its disk"),
             std::string::npos);
   FoundingRecord other{31, Founders(3), disks, false};
   other.disks[{1, 0}] = 12;
-  EXPECT_NE(refusal({{2, 0}, {21, Founders(3), disks, false}, {}, {}}, {3, 0}, other).find("empty the folders of all"),
-            std::string::npos);
+  EXPECT_NE(
+      refusal({{2, 0}, {21, Founders(3), disks, false}, {}, {}}, {3, 0}, other).find("empty the directories of all"),
+      std::string::npos);
 }
 
 TEST(FoundingTest, ARecordIsReadAsItWasWritten) {

@@ -79,7 +79,7 @@ void RollbackDetector::Receive(NodeId source, std::string_view bytes) {
   if (bytes.empty()) return;
   if (bytes[0] == kRefused) {
     return callbacks_.news(absl::DataLossError(
-        absl::StrCat("node ", ToString(source), " was started with an older copy of its files, and has ended")));
+        absl::StrCat("node ", ToString(source), " was started with an older copy of its files, and has stopped")));
   }
   answered_.insert(source);
   if (bytes[0] == kPositionsRequest) SendPositions(source, kPositionsResponse);

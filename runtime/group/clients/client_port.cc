@@ -280,7 +280,7 @@ ClientMemberStatus ClientPort::CurrentStatus() const {
 }
 
 ClientGroupStatus ClientPort::CurrentStatus(uint64_t group) const {
-  if (group == 0) return {.group = group, .serving = absl::InvalidArgumentError("the ids of groups start at 1")};
+  if (group == 0) return {.group = group, .serving = absl::InvalidArgumentError("group ids start at 1")};
   const absl::StatusOr<Consensus*> replica = find_group_(group);
   if (!replica.ok()) return {.group = group, .serving = replica.status()};
   const State& state = (*replica)->state();

@@ -79,7 +79,8 @@ void ReplicaMover::Advance(uint64_t id, Group& group) {
   }
   if (!members.IsMember(to)) {
     if (move.catch_up_index == 0) return Take(id, group, Step::kAdd);
-    const std::string why = absl::StrCat(DescribeMove(move.request), " has ended, because the latter was removed");
+    const std::string why =
+        absl::StrCat(DescribeMove(move.request), " was aborted because the new replica was removed");
     return Finish(id, {.status = absl::AbortedError(why), .leader = state.leader});
   }
 
@@ -107,7 +108,7 @@ void ReplicaMover::Advance(uint64_t id, Group& group) {
 void ReplicaMover::Take(uint64_t id, Group& group, Step step) {
   Move& move = moves_.at(id);
   move.is_changing = true;
-  if (move.stalled_micros <= options_.move_poll_micros) move.obstacle = "a change of members is pending";
+  if (move.stalled_micros <= options_.move_poll_micros) move.obstacle = "a membership change is pending";
   const AnswerDone done = lifetime_.Guard([this, id, step](const Answer& answer) { OnAnswer(id, step, answer); });
   switch (step) {
     case Step::kAdd:

@@ -25,8 +25,8 @@ absl::Status ValidateMultiTransportOptions(const MultiTransportOptions& options)
   const NodeId self = options.peers.self;
   if (self.number == 0 || self.incarnation > kProcessIncarnationMax) {
     return absl::InvalidArgumentError(
-        absl::StrCat("the id of a process needs a number from 1 and an incarnation up to ", kProcessIncarnationMax,
-                     ", but is ", ToString(self)));
+        absl::StrCat("the id of a process needs a number of at least 1 and an incarnation up to ",
+                     kProcessIncarnationMax, ", but is ", ToString(self)));
   }
   if (options.bulk_bytes_max == 0 || options.control_bytes_max == 0) {
     return absl::InvalidArgumentError("`bulk_bytes_max` and `control_bytes_max` must be positive");

@@ -106,7 +106,7 @@ absl::Status LinuxProcess::ServeMetrics() {
 }
 
 absl::Status LinuxProcess::ServeClients(const std::string& address, const std::string& announced) {
-  if (client_network_ != nullptr) return absl::FailedPreconditionError("clients are served already");
+  if (client_network_ != nullptr) return absl::FailedPreconditionError("this process already serves clients");
   absl::Status status = CheckClientAddress(address, announced);
   if (status.ok() && !announced.empty()) status = CheckAddress("announced", announced, true);
   if (!status.ok()) return status;
@@ -165,7 +165,7 @@ absl::StatusOr<std::vector<std::string>> LinuxProcess::ListDirectories(DiskRole 
 }
 
 absl::Status LinuxProcess::RemoveTree(DiskRole disk, const std::string& directory) {
-  if (directory.empty()) return absl::InvalidArgumentError("the directory to remove has no name");
+  if (directory.empty()) return absl::InvalidArgumentError("the path of the directory to remove is empty");
   const std::filesystem::path path = CacheOf(disk).files().PlaceOf(directory);
   std::error_code error;
   std::filesystem::remove_all(path, error);

@@ -24,7 +24,7 @@ using Started = absl::StatusOr<RequestId>;
 constexpr RequestId kNotCancellable = 0;
 
 absl::Status WaitsOnLoop() {
-  return absl::FailedPreconditionError("a callback or an observer must not make a call of the MultiNode that waits");
+  return absl::FailedPreconditionError("a callback or an observer must not call a blocking method of the MultiNode");
 }
 
 // Selects one of a process's two members in a group. It has two while a replica on its new disk replaces the replica on
@@ -84,7 +84,7 @@ struct BackupDirectory {
 };
 
 absl::StatusOr<std::shared_ptr<BackupDirectory>> CreateBackupDirectory(EventLoop& loop, const std::string& directory) {
-  if (directory.empty()) return absl::InvalidArgumentError("the backup's directory has no name");
+  if (directory.empty()) return absl::InvalidArgumentError("the path of the backup directory is empty");
   auto lock = LockFolder(directory, loop.calls());
   if (!lock.ok()) return lock.status();
   if (std::error_code error; !std::filesystem::is_empty(directory, error)) {

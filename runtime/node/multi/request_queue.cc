@@ -6,7 +6,7 @@
 namespace lockstep::runtime {
 
 Answer TimeoutAnswer() {
-  return {.status = absl::UnknownError("it may have happened, or may yet: not answered within the time allowed"),
+  return {.status = absl::UnknownError("the outcome is unknown: the request timed out, and may still take effect"),
           .reason = effect::Reason::kTimedOut};
 }
 
@@ -20,7 +20,7 @@ absl::Status RequestQueue::Submit(GroupId group, SharedBytes payload, int64_t ti
   const std::lock_guard lock(mutex_);
   if (is_closed_) return absl::FailedPreconditionError("this node is shutting down");
   if (!queued_.empty() && (queued_.size() >= limits_.requests_max || queued_bytes_ + bytes > limits_.bytes_max)) {
-    return absl::ResourceExhaustedError("too many requests wait for this node: try again later");
+    return absl::ResourceExhaustedError("this node has too many pending requests: try again later");
   }
   queued_.push_back({group, deadline, std::move(payload), std::move(start), std::move(done)});
   queued_bytes_ += bytes;
@@ -103,7 +103,7 @@ void RequestQueue::AbandonAll() {
   for (uint32_t index = 0; index < slots_.size(); ++index) {
     if (slots_[index].done == nullptr) continue;
     Finish(index, slots_[index].generation,
-           {.status = absl::UnknownError("it may have happened: this node has stopped"),
+           {.status = absl::UnknownError("the outcome is unknown: this node has stopped"),
             .reason = effect::Reason::kHalted});
   }
 }

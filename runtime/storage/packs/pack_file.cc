@@ -176,7 +176,7 @@ absl::StatusOr<SharedBytes> ReadRecord(const File& file, const std::string& path
   }
   return absl::DataLossError(absl::StrCat(path, ": the data of log entry ", reference.position.index, " (term ",
                                           reference.position.term, ") at offset ", record.data_offset(),
-                                          *read == reference.bytes ? " has a wrong checksum" : " is cut short",
+                                          *read == reference.bytes ? " has a wrong checksum" : " is truncated",
                                           "; it must be fetched from another replica, and the disk should be checked"));
 }
 

@@ -91,7 +91,7 @@ void Committer::StartFrame() {
     queue_.pop_front();
     const uint64_t bytes = first.front().bytes;
     const absl::Status too_large =
-        absl::ResourceExhaustedError(absl::StrCat("a commit of ", bytes, " bytes is larger than a segment can be"));
+        absl::ResourceExhaustedError(absl::StrCat("a commit of ", bytes, " bytes exceeds the maximum segment size"));
     return Answer(std::move(first), bytes == 0 ? absl::OkStatus() : too_large);
   }
   const bool may_maintain = !retry_timer_.is_set();

@@ -15,7 +15,7 @@ namespace {
 constexpr uint64_t kOpeningBytes = kFileHeaderBytes + kFrameHeaderBytes;
 constexpr uint64_t kComparedBytes = 256 << 10;
 constexpr char kAdvice[] =
-    "; this process may have acknowledged what is lost, so it must not take part as it is: put the intact file back, "
+    "; this process may have acknowledged the lost data, so it must not start without it: restore the intact file, "
     "or remove its data and start it with the next incarnation";
 
 LogAddress AddressOf(uint32_t segment, uint64_t offset) { return {segment, static_cast<uint32_t>(offset)}; }
@@ -83,7 +83,7 @@ class Recovery {
       if (const auto reread = (*file)->Read(at, again); !reread.ok()) return reread.status();
       if (again == content.view().substr(at, again.size())) continue;
       return absl::DataLossError(
-          absl::StrCat(PathOf(segment), ", offset ", at, ": a second read gives other bytes ",
+          absl::StrCat(PathOf(segment), ", offset ", at, ": a second read returned different bytes ",
                        "than the first: start again, and replace the device if that does not help"));
     }
     return content;
@@ -167,7 +167,7 @@ class Recovery {
           const bool is_earlier = frame->synced.segment == end.segment;
           return Damaged(is_earlier ? end : LogAddress{frame->synced.segment, 0},
                          absl::StrCat("there is no valid frame, but the one at offset ", offset, " of ",
-                                      PathOf(segment), " says that there was"));
+                                      PathOf(segment), " shows that one was written"));
         }
         is_used = true;
         result_.torn_bytes += frame->bytes;

@@ -44,7 +44,7 @@ absl::StatusOr<std::optional<CheckpointHead>> DecodeCheckpointHead(std::string_v
   const auto damaged = [&path](const char* what) { return absl::DataLossError(absl::StrCat(path, ": ", what)); };
   if (image.size() < kImageFixedHeaderBytes) return std::nullopt;
   const size_t header_bytes = ImageHeaderBytes(image);
-  if (header_bytes == 0) return damaged("no header of a snapshot");
+  if (header_bytes == 0) return damaged("the snapshot header is missing or invalid");
   if (image.size() < header_bytes + 8) return std::nullopt;
   const auto list_bytes = LoadLittle<uint32_t>(&image[header_bytes]);
   if (list_bytes > kListBytesMax) return damaged("the list of its files is too long");
@@ -56,11 +56,11 @@ absl::StatusOr<std::optional<CheckpointHead>> DecodeCheckpointHead(std::string_v
   proto::Checkpoint list;
   if (Crc32c(text) != LoadLittle<uint32_t>(&image[header_bytes + 4]) ||
       !list.ParseFromArray(text.data(), static_cast<int>(text.size()))) {
-    return damaged("the list of its files does not have the checksum it says");
+    return damaged("the list of its files does not match its checksum");
   }
   CheckpointHead head{*std::move(header), list.form(), {}, std::string(image.substr(0, all))};
   for (const proto::Checkpoint::Part& part : list.parts()) {
-    if (!IsFileName(part.name())) return damaged("it lists a file without a proper name");
+    if (!IsFileName(part.name())) return damaged("it lists a file with an invalid name");
     head.parts.push_back({part.name(), part.bytes(), part.crc32c()});
   }
   return head;
@@ -87,7 +87,7 @@ absl::Status Verify(const Checkpoint& checkpoint) {
       offset += *read;
     }
     if (offset == part.bytes && crc == part.crc32c) continue;
-    return absl::DataLossError(absl::StrCat("the file ", part.name, " of a checkpoint is not as it was sent"));
+    return absl::DataLossError(absl::StrCat("the file ", part.name, " of a checkpoint differs from what was sent"));
   }
   return absl::OkStatus();
 }

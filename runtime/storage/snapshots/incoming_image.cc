@@ -76,7 +76,7 @@ absl::Status IncomingImage::AppendParts(std::string_view bytes) {
     ++part_;
   }
   return bytes.empty() ? absl::OkStatus()
-                       : absl::DataLossError(absl::StrCat(path_, ": more bytes arrived than its head lists"));
+                       : absl::DataLossError(absl::StrCat(path_, ": more bytes arrived than its header lists"));
 }
 
 absl::Status IncomingImage::SyncPart(std::unique_ptr<File> next) {
@@ -95,7 +95,7 @@ absl::StatusOr<std::shared_ptr<const StoredCheckpoint>> IncomingImage::Keep(cons
     return nullptr;
   }
   if (head_->header != expected) {
-    return absl::DataLossError(absl::StrCat(path_, " is of another snapshot than was announced"));
+    return absl::DataLossError(absl::StrCat(path_, " does not belong to the snapshot that was announced"));
   }
   if (part_ != head_->parts.size()) return absl::DataLossError(absl::StrCat(path_, " arrived incomplete"));
   if (absl::Status status = SyncPart(nullptr); !status.ok()) return status;
@@ -125,7 +125,7 @@ absl::Status IncomingImage::KeepImage(const ImageHeader& expected, const std::st
   const auto reader = ImageReader::Open(files_, from);
   if (!reader.ok()) return reader.status();
   if ((*reader)->header() != expected) {
-    return absl::DataLossError(absl::StrCat(from, " is of another snapshot than was announced"));
+    return absl::DataLossError(absl::StrCat(from, " does not belong to the snapshot that was announced"));
   }
   if (absl::Status status = (*reader)->Verify(); !status.ok()) return status;
   if (absl::Status status = file_->Sync(); !status.ok()) return status;

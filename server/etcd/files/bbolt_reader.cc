@@ -145,7 +145,7 @@ void BboltReader::Cursor::EnterBytes(uint64_t page, std::string bytes) {
   const size_t entries = At<uint16_t>(bytes, 10);
   if (kind != bbolt::kLeaf && kind != bbolt::kBranch) return Fail(page, "neither a leaf nor a branch");
   if (entries > (bytes.size() - bbolt::kPageHeadBytes) / bbolt::kEntryBytes) {
-    return Fail(page, "more entries than there is room for");
+    return Fail(page, "the entry count exceeds the size of the page");
   }
   path_.push_back({page, std::move(bytes), kind == bbolt::kLeaf, entries, 0});
 }

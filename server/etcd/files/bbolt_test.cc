@@ -128,7 +128,7 @@ TEST(BboltTest, EachKindOfDamageIsReported) {
   EXPECT_EQ(DamageOf(file), "page 4: neither a leaf nor a branch");
   file = whole;
   StoreLittle<uint16_t>(&file[page(leaf) + 10], 9999);
-  EXPECT_EQ(DamageOf(file), "page 4: more entries than there is room for");
+  EXPECT_EQ(DamageOf(file), "page 4: the entry count exceeds the size of the page");
   file = whole;
   StoreLittle<uint32_t>(&file[page(leaf) + 12], 9999);
   EXPECT_EQ(DamageOf(file), "page 4: the node extends past the end of the file");

@@ -24,7 +24,7 @@ absl::StatusOr<std::string> OpenSslCiphers(const std::string& names) {
     // Go's older names for some cipher suites lack the "_SHA256" suffix.
     if (ours == "(NONE)") ours = OPENSSL_cipher_name((name + "_SHA256").c_str());
     if (ours == "(NONE)") {
-      return absl::InvalidArgumentError(absl::StrCat("--cipher-suites: there is no cipher '", name, "'"));
+      return absl::InvalidArgumentError(absl::StrCat("--cipher-suites: unknown cipher '", name, "'"));
     }
     if (!ours.starts_with("TLS_")) absl::StrAppend(&ciphers, ciphers.empty() ? "" : ":", ours);
   }
@@ -51,9 +51,9 @@ TlsFiles FilesOf(const TlsSettings& tls) {
 TlsTold LogTlsEvents(const LogLines& log, SeldomLines& seldom, std::string role, std::function<void()> refused) {
   return [&log, &seldom, role = std::move(role), refused = std::move(refused)](TlsEvent event, const std::string& whom,
                                                                                const absl::Status& why) {
-    if (event == TlsEvent::kReloaded) return log.Info("certificates are read again", {{"for", role}, {"file", whom}});
+    if (event == TlsEvent::kReloaded) return log.Info("reloaded the certificates", {{"for", role}, {"file", whom}});
     if (event == TlsEvent::kKeptOld) {
-      seldom.Warn("changed certificates are of no use: the old ones still count",
+      seldom.Warn("cannot load the changed certificates; keeping the old ones",
                   {{"for", role}, {"file", whom}, {"why", std::string(why.message())}});
       return;
     }

@@ -64,7 +64,7 @@ class SnapshotParser {
     const std::string_view bytes = stream_.Take(count);
     checksum_ = ExtendAdler32(checksum_, bytes);
     if (bytes.size() == count) return bytes;
-    Fail("the file ends too early");
+    Fail("the file is truncated");
     return {};
   }
 

@@ -90,13 +90,12 @@ TEST(DeclaredTest, ModelErrorsReportTheirPosition) {
             "model:1:8: expected '=' and the initial value of x, found the end of the line");
   EXPECT_EQ(CheckText("read x\n", history),
             "model:1:7: expected `-> ok` or `-> fail` after the request, found the end of the line");
-  EXPECT_EQ(
-      CheckText("read -> ok x\n  x == y\n", history),
-      "model:2:8: nothing is called y; name it in a line `state y = ...` above, or in the operation's first line");
+  EXPECT_EQ(CheckText("read -> ok x\n  x == y\n", history),
+            "model:2:8: unknown name y; declare it in a line `state y = ...` above, or in the operation's first line");
   EXPECT_EQ(CheckText("read -> ok x\n  x = 1\n", history),
             "model:2:3: only `state` variables can be assigned; to compare, use == instead of =");
   EXPECT_EQ(CheckText("state b[a] = 0\nread -> ok x\n  b == x\n", history),
-            "model:3:3: b has 1 values in brackets where `state` names it, and 0 here");
+            "model:3:3: b has 1 indices in its `state` declaration, but 0 here");
   EXPECT_EQ(CheckText("state x = 1, x = 2\n", history), "model:1:14: x is taken; choose another name");
   EXPECT_EQ(CheckText("  x == 1\n", history), "model:1:3: this line is indented, but no operation is above it");
   EXPECT_EQ(CheckText("read -> ok x y\n", history).substr(0, 40), "model:1:14: expected the end of the line");

@@ -328,7 +328,7 @@ Expression Parser::ParseNamed(const std::string& name, size_t offset) {
   }
   const auto at = std::find(model_.names_.begin(), model_.names_.end(), name);
   if (at == model_.names_.end()) {
-    FailWith(offset, "nothing is called " + name + "; name it in a line `state " + name +
+    FailWith(offset, "unknown name " + name + "; declare it in a line `state " + name +
                          " = ...` above, or in the operation's first line");
     return expression;
   }
@@ -342,7 +342,7 @@ Expression Parser::ParseNamed(const std::string& name, size_t offset) {
   }
   const size_t wanted = model_.indices_[expression.number];
   if (expression.parts.size() != wanted) {
-    FailWith(offset, name + " has " + std::to_string(wanted) + " values in brackets where `state` names it, and " +
+    FailWith(offset, name + " has " + std::to_string(wanted) + " indices in its `state` declaration, but " +
                          std::to_string(expression.parts.size()) + " here");
   }
   return expression;
@@ -358,7 +358,7 @@ std::optional<Scalar> Parser::TakeConstant() {
   if (first == '\'' || first == '"') {
     const size_t end = text_.find_first_of(std::string{first, '\n'}, at_ + 1);
     if (end == std::string_view::npos || text_[end] != first) {
-      FailWith(at_, std::string("this text does not end; expected another ") + first);
+      FailWith(at_, std::string("unterminated string; expected another ") + first);
       return Nil();
     }
     const std::string text(text_.substr(at_ + 1, end - at_ - 1));

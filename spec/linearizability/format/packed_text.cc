@@ -60,13 +60,13 @@ absl::StatusOr<std::string> Inflate(std::string_view bytes) {
       if (stream.avail_in == 0 && next == bytes.size()) return text;
       if (inflateReset(&stream) != Z_OK) return absl::InternalError("cannot reset zlib");
     } else if (result != Z_OK || (stream.avail_in == 0 && next == bytes.size() && stream.avail_out != 0)) {
-      return absl::InvalidArgumentError("this gzip file is cut or broken");
+      return absl::InvalidArgumentError("this gzip file is truncated or corrupt");
     }
   }
 }
 
 absl::StatusOr<std::string> FromUtf16(std::string_view bytes, Utf16 order) {
-  if (bytes.size() % 2 != 0) return absl::InvalidArgumentError("this text in UTF-16 is cut within a character");
+  if (bytes.size() % 2 != 0) return absl::InvalidArgumentError("this UTF-16 text is truncated within a character");
   const size_t low = order == Utf16::kLittle ? 0 : 1;
   std::string text;
   for (size_t i = 0; i < bytes.size(); i += 2) {

@@ -71,7 +71,7 @@ TEST(SourceTest, UnpacksGzipAndUtf16) {
   EXPECT_EQ(open("\xFF\xFE" + little), text);
   EXPECT_EQ(open("\xFE\xFF" + big), text);
   EXPECT_EQ(open(little), text);
-  EXPECT_EQ(open(little + "x"), testing::TempDir() + "/packed: this text in UTF-16 is cut within a character");
+  EXPECT_EQ(open(little + "x"), testing::TempDir() + "/packed: this UTF-16 text is truncated within a character");
 
   std::string packed(1000, '\0');
   z_stream stream = {};
@@ -85,7 +85,8 @@ TEST(SourceTest, UnpacksGzipAndUtf16) {
   deflateEnd(&stream);
   EXPECT_EQ(open(packed), text);
   EXPECT_EQ(open(packed + packed), text + text);
-  EXPECT_EQ(open(packed.substr(0, packed.size() - 9)), testing::TempDir() + "/packed: this gzip file is cut or broken");
+  EXPECT_EQ(open(packed.substr(0, packed.size() - 9)),
+            testing::TempDir() + "/packed: this gzip file is truncated or corrupt");
 }
 
 TEST(LineCounterTest, AgreesWithPlaces) {

@@ -68,7 +68,7 @@ void CheckByGraph(const History& history, const CheckOptions& options, Consisten
   if (is_strict) AddRealTimeEdges(history, dependencies);
   VersionOrder order = FindVersionOrder(history, dependencies, {.snapshots = snapshots}, meter);
   if (order.result == Result::kUndecided) {
-    result.fallback = "the budget ended before an order of the writes was found";
+    result.fallback = "the budget ran out before an order of the writes was found";
   } else if (order.result == Result::kFound) {
     result.check.verdict = Verdict::kLinearizable;
     if (is_strict && options.want_orders) result.check.orders.push_back(std::move(order.commits));
