@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <utility>
@@ -43,6 +44,14 @@ int ListenForNotices(const std::string& path) {
   const timeval timeout{60, 0};
   setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
   return fd;
+}
+
+bool HasSignalDescriptor(pid_t pid) {
+  std::error_code ignored;  // The process may close a descriptor at any time.
+  for (const auto& entry : std::filesystem::directory_iterator(absl::StrCat("/proc/", pid, "/fd"), ignored)) {
+    if (std::filesystem::read_symlink(entry, ignored) == "anon_inode:[signalfd]") return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -90,14 +99,11 @@ std::string StartedDaemon::NextNotice() {
 void StartedDaemon::Signal(int signal) const { kill(pid_, signal); }
 
 void StartedDaemon::AwaitCatchesSignals() const {
-  // The daemon blocks SIGTERM when it starts to read signals from a descriptor, so poll its mask of blocked
-  // signals in /proc/PID/status (see proc(5)).
-  constexpr std::string_view kBlocked = "SigBlk:";
-  for (uint64_t blocked = 0; (blocked & (uint64_t{1} << (SIGTERM - 1))) == 0; usleep(10'000)) {
-    std::ifstream status(absl::StrCat("/proc/", pid_, "/status"));
-    for (std::string word; status >> word;) {
-      if (word == kBlocked) status >> std::hex >> blocked;
-    }
+  // The daemon opens a signalfd after it has blocked SIGTERM. Its signal mask would be no evidence, because glibc
+  // briefly blocks all signals in some calls, such as fork.
+  for (int attempt = 0; !HasSignalDescriptor(pid_); ++attempt) {
+    LOCKSTEP_CHECK(attempt < 6'000);
+    usleep(10'000);
   }
 }
 

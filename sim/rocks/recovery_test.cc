@@ -335,6 +335,8 @@ TEST(RecoveryTest, AMisreadCheckpointDoesNotReplaceTheState) {
   ASSERT_TRUE(copied.ok()) << copied.status();
   for (size_t part = 0; part < copied->files->parts().size(); ++part) {
     SCOPED_TRACE(copied->files->parts()[part].name);
+    // RocksDB 9 includes an empty write-ahead log, which has no bit to flip.
+    if (copied->files->parts()[part].bytes == 0) continue;
     Host host(1);
     ASSERT_EQ(host.Start(), absl::OkStatus());
     ASSERT_EQ(host.Restore(5), absl::OkStatus());

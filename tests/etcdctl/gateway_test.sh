@@ -14,7 +14,7 @@ patience=(--heartbeat-interval=100 --election-timeout=1000)
 
 # What differs from run to run, replaced by a word.
 plain() {
-  sed -E -e 's/"(cluster_id|member_id|raft_term|leader|raftIndex|raftTerm|raftAppliedIndex|dbSize|dbSizeInUse|lease)":"[0-9]+"/"\1":"N"/g' \
+  sed -E -e 's/, (["{])/,\1/g' -e 's/"(cluster_id|member_id|raft_term|leader|raftIndex|raftTerm|raftAppliedIndex|dbSize|dbSizeInUse|lease)":"[0-9]+"/"\1":"N"/g' \
     -e 's/"version":"3\.[0-9.]+"/"version":"V"/g' -e 's/"hash":[0-9]+/"hash":H/g' -e 's/"blob":"[^"]*"/"blob":"B"/g' \
     -e 's/"ID":"[0-9]{3,}"/"ID":"N"/g' -e 's/http:\/\/127\.0\.0\.1:[0-9]+/URL/g' \
     -e 's/"key":"bG9jay[^"]*"/"key":"LOCK"/g' -e 's/"TTL":"[0-9]+","grantedTTL"/"TTL":"T","grantedTTL"/'
@@ -107,4 +107,11 @@ start_cluster "$(command -v etcd)" "$folder/etcds" 3 "${patience[@]}"
 series >"$folder/etcds.out" 2>&1
 stop_cluster
 
+# Debian 13 builds etcd 3.5 with grpc-gateway 2, which has another error format than the releases of etcd 3.4 and 3.5.
+# Against such an etcd, lockstepd's errors are converted to that format. Their codes and messages must still be equal.
+if grep -q '^{"code":' "$folder/etcds.out"; then
+  sed -zEi -e 's/\{"error":("[^"]*"),"message":\1,("code":[0-9]+)\}/{\2,"message":\1}/g' -e 's/\[412 /[400 /g' \
+    -e 's/(Not Found)\n \[404 [^]]*/{"code":5,"message":"\1"} [404 application\/json/g' \
+    -e 's/(Method Not Allowed)\n \[405 [^]]*/{"code":12,"message":"\1"} [501 application\/json/g' "$folder/ours.out"
+fi
 expect_equal_outputs "$folder" '\[200 application/json\]' 20 requests
