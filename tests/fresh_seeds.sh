@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs new random seeds of each stack for some seconds. Each campaign prints the command that repeats its seeds. The trace
-# of a failure is among the test's undeclared outputs.
+# Runs the simulator on new random seeds, for a few seconds with each --stack setting. Each campaign prints the command
+# that repeats its seeds. The trace of a failure is saved in Bazel's directory for undeclared test outputs.
 # Usage: fresh_seeds.sh LOCKSTEP
 set -euo pipefail
 export LOCKSTEP_RUN=./run

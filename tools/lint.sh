@@ -63,7 +63,7 @@ check() {
   fi
 }
 
-# Checks the sources, and the new headers that they include.
+# Runs clang-tidy on the given sources, and on those of their headers that were added after the first release.
 # shellcheck disable=SC2317  # check calls it by its name
 tidy() {
   local headers

@@ -15,7 +15,7 @@ cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.."
 
 base="$HOME/.cache/lockstep-bazel-optimized"
 hot='^//(client|core|kvsm|runtime|server|sim|spec)[/:]'
-# The profile is valid only for the code that was measured, so both builds use the same options otherwise.
+# Apart from the profile options, both builds use the same options, because a profile fits only identical code.
 common=-fomit-frame-pointer
 declare -A training_seeds=([core]=400 [full]=400 [service]=300)
 if [[ $simulator == //cli:lockstep-fuzz ]]; then training_seeds+=([member]=150 [multi]=150); fi

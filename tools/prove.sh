@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# ./run prove: checks the Coq proof in spec/proof, and runs its extracted checker on runs of the core.
+# ./run prove: checks the Coq proof in spec/proof, and checks traces of the Raft core with a checker extracted from it.
 #
 # ./run installs Coq first. The tests in tests/proof set the two variables below to check a modified copy of the proof.
 set -euo pipefail
@@ -48,7 +48,8 @@ build_proof() {
   cp -r "$sources"/*.v "$sources/lemmas" "$sources"/checker/*.ml* "$work"
   cd "$work"
 
-  # Print Assumptions below covers what the theorems use. This search also covers lemmas that nothing uses.
+  # Coq's `Print Assumptions`, used below, finds only the assumptions that the theorems depend on. This grep also
+  # finds those in unused lemmas.
   if grep -nE '\b(Admitted|admit|give_up|Axioms?|Parameters?|Conjectures?|Abort)\b' ./*.v lemmas/*.v >&2; then
     die 1 'the proof must not assume or skip anything; see the lines of spec/proof above'
   fi

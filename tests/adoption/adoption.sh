@@ -108,7 +108,8 @@ commands() {
       END { exit !found }' examples/README.md || { echo "no commands under '$title'" >&2; return 1; }
   done
 }
-# Follows the quick start with the build section $1, and kills the leader, on an overlay of the root file system.
+# Follows the quick start on an overlay of the root file system, up to and including its "Kill the leader" section.
+# $1 is the heading of the build instructions to use.
 with_packages() {
   local home
   home="$(mktemp -d "$folder/home-XXX")"
@@ -122,7 +123,8 @@ with_packages() {
   } >"$folder/page.sh"
   unshare --mount --pid --fork --kill-child "$here/throwaway.sh" "$folder" bash "$folder/page.sh"
 }
-# This build shares the project's disk cache, because the object files of @lockstep do not depend on its location.
+# Builds the example with Bazel. The build shares the project's disk cache, because the object files of the external
+# repository @lockstep do not depend on where it is checked out.
 with_bazel() {
   local title="$1" lockstep="$2"
   mkdir -p "$folder/bazel"

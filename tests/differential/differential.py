@@ -180,7 +180,7 @@ class Run:
 
     def switch_engine(self) -> None:
         engines = [member.flags["storage-engine"] for member in self._cluster.members]
-        # Changes the storage engine only of a member that shares its engine with another, so both engines stay in use.
+        # Pick a member whose storage engine another member also uses, so that both engines stay in use.
         member = self._pick([m for m, engine in zip(self._cluster.members, engines) if engines.count(engine) > 1])
         self._during_write(member.kill)
         self.requests(self._random.choice((0, 30)))

@@ -102,7 +102,7 @@ class MemoryCapTest(unittest.TestCase):
                 time.sleep(0.5)
             return 0
 
-        # Together, the responses are larger than the cap.
+        # Together, the 36 responses are larger than the member's memory cap.
         with concurrent.futures.ThreadPoolExecutor(36) as pool:
             self.assertGreater(min(pool.map(read_all, range(36))), KEYS * VALUE_BYTES)
 

@@ -167,7 +167,8 @@ class Workload:
     def watch(self) -> tuple[Json, Json]:
         """Returns a watch that starts in the past, and a put within its range that marks the end of its events."""
         request = self._span(self._random.choice((0, 100, 1000)))
-        # etcd 3.4 loses deletions and previous values at the compacted revision itself.
+        # Start the watch after the compacted revision, because etcd 3.4 omits the deletions and previous values of
+        # that revision.
         first = self._random.randint(self.compacted + 1, self.revision + 1)
         put = {"key": request["key"], "value": self._value()}
         return {**request, "start_revision": first, "prev_kv": self._chance(0.5)}, put

@@ -73,7 +73,7 @@ class ExamplesTest(unittest.TestCase):
             parsed = read_page(name)
             text = "\n".join(item.text for item in parsed.spans + parsed.blocks)
             for verb, rest in re.findall(r"\./run (recording save|explore --model|[\w-]+)([^#\n]*)", text):
-                # `./run` handles --guided itself, with another program.
+                # Skip commands with --guided, because `./run` passes those to a different program.
                 if verb.split()[0] in verbs and "--guided" not in rest:
                     known = re.findall(r"--[\w-]+", lockstep(*verb.split(), "--help").stdout)
                     if verb == "fuzz":

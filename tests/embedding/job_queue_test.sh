@@ -45,7 +45,7 @@ if "$program" restore saved first 8 2>refusal; then exit 1; fi
 grep -q "holds a node's data" refusal
 CLUSTER=7 start second
 expect 2 "$(ask count)"
-# The first job is still invisible to `take`, because the backup preserves the log's clock.
+# The first job was taken before the backup. `take` still skips it, because the backup preserves the log timestamps.
 expect $'a job\nof two lines' "$(ask take | sed '1s/^[0-9]* //')"
 expect 'no job' "$(ask take)"
 expect 'done' "$(ask "done $job")"

@@ -38,7 +38,7 @@ bool Eventually(const std::function<bool()>& condition) {
   return false;
 }
 
-// This machine counts its commands in DiskTables. The command "wait" blocks while `gate` is locked.
+// This state machine counts its commands in DiskTables. The command "wait" blocks while `gate` is locked.
 class DiskCounter final : public StateMachine {
  public:
   explicit DiskCounter(const std::string& directory) {
@@ -233,7 +233,8 @@ TEST_F(NodeApiTest, EventsAreLoggedAndMetricsAreServed) {
   EXPECT_THAT(lines, testing::Contains(HasSubstr("node 1 is the leader")));
 }
 
-// Node 1 has compacted its log without any snapshot. Node 2 has received its state as a checkpoint.
+// Node 1 compacts its log without taking a snapshot, and node 2 receives node 1's state as a checkpoint of the disk
+// tables. Each of them must then be able to start a new cluster alone.
 TEST_F(NodeApiTest, EitherMemberWithTablesCanTakeOverAfterCompaction) {
   options_.driver.core.snapshot_trailing_entries = 0;
   NodeThread& first = StartReady(1);

@@ -180,7 +180,7 @@ expect 'users outlive a crash' 'user name is empty' ctl get k/1
 expect 'and tokens do' '"value":"aGlkZGVu"' post kv/range '{"key":"ay8x"}' -H "Authorization: $token"
 stop_cluster
 
-# ---- Signed tokens: members need only the key to verify them.
+# ---- Signed tokens (JWT): any member that has the key can verify a token that another member issued.
 openssl ecparam -name prime256v1 -genkey -noout -out "$folder/token.key"
 expect 'a key that does not fit' 'holds no key for RS256' \
   timeout 5 "$lockstepd" --data-dir="$folder/none" --auth-token="jwt,sign-method=RS256,priv-key=$folder/token.key"

@@ -92,7 +92,7 @@ expect 'a revoked client is refused' Error as guest put a 6
 expect 'and the reason told' 'certificate revoked' log
 visit tls1_3 "$folder/tls1_3.session" -sess_in >"$folder/third" 2>&1 || true
 expect 'a session from before does not help it' 'not etcdserver' cat "$folder/third"
-sleep 2 # By then its open connection has ended.
+sleep 2 # Wait for the member to close the connection that uses the revoked certificate.
 expect 'others are served' OK as friend put a 7
 sleep 1
 expect 'its watch sees no more' 'not 7' cat "$folder/watched"

@@ -64,7 +64,7 @@ seconds() { echo "$(($1 / 1000)).$(($1 % 1000 / 100)) s"; }
 took="$(written_after "$(date +%s%3N)")"
 [[ -n $took ]] || fail 'no write before the cut'
 echo "the first write after $(seconds "$took")"
-# Each member has been the leader, so every pair of members has a connection to lose.
+# Make each member the leader once, so that every pair of members has an open connection when the partition begins.
 for ((i = 0; i < 300; i++)); do
   [[ $(ip netns exec m1 etcdctl member list | grep -c started) -eq 3 ]] && break
   sleep 0.1

@@ -52,7 +52,7 @@ done
 echo "${#idle[@]} idle clients at three members of $files files each"
 for ((i = 0; i < 300; i++)); do put || fail "put $i beside idle clients"; done
 echo 'ok puts beside them'
-# The idle connections are closed after ten seconds.
+# The members close the idle connections after ten seconds, and can then accept this new client.
 etcdctl --endpoints="$ENDPOINTS" --dial-timeout=60s --command-timeout=60s put c d || fail 'a new client is not served'
 grep -q 'not accepting new clients' "$folder/m1.log" || fail 'the log does not say that clients wait'
 if grep -h 'disk error' "$folder"/m*.log; then fail 'idle clients have taken the files of the log'; fi

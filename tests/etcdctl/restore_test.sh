@@ -39,7 +39,8 @@ expect_refusal() {
   if wait "${member_pid[$1]}"; then fail 'the refused start exits with status 0'; fi
   unset "member_pid[$1]"
 }
-# Fails unless the three members have the same cluster id, and exactly one of them grants the same compare-and-swap.
+# Fails unless the three members have the same cluster id, and a compare-and-swap that is sent to each of them succeeds
+# exactly once.
 expect_one_cluster() {
   local number granted=0
   for number in 1 2 3; do
@@ -189,7 +190,7 @@ interrupted() {
   stop_member 1
   local arguments=(--name=m1 --data-dir="$cluster_folder/m1" --initial-advertise-peer-urls="${peer_url[1]}")
   rm -rf "$cluster_folder/m1"
-  # The restore blocks on a pipe that stays open.
+  # The restore reads its backup from a pipe that stays open, so it blocks and can be interrupted.
   mkfifo "$top/pipe"
   exec 4<>"$top/pipe"
   "$lockstepd" restore "$top/pipe" "${arguments[@]}" 2>"$cluster_folder/mrestore.log" &

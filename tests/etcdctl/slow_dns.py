@@ -19,7 +19,7 @@ def answer(query: bytes) -> bytes:
     kind = struct.unpack("!H", question[-4:-2])[0]
     records = b""
     if kind == A_RECORD:
-        # The record has the question's name, the type, class, TTL in seconds, length and address.
+        # The fields are a pointer to the queried name, and the type, class, TTL in seconds, length and address.
         records = struct.pack("!HHHIH4B", 0xC00C, A_RECORD, 1, 1, 4, 127, 0, 0, 1)
     head = query[:2] + struct.pack("!HHHHH", 0x8180, 1, 1 if records else 0, 0, 0)
     return head + question + records

@@ -35,7 +35,7 @@ write() { # NAME COUNT: puts keys, 40 per transaction, and deletes those that st
   ctl del "$1/1" --prefix >/dev/null
 }
 
-# Snapshots are taken often, so that members restore them.
+# Snapshots are taken often, so that restarted members recover from a snapshot.
 start_cluster "$lockstepd" "$folder" 3 --heartbeat-interval=100 --election-timeout=1000 --snapshot-count=5
 restart 1 TERM disk
 restart 2 TERM disk

@@ -92,10 +92,10 @@ expect 'it is done once' 'was already applied by an earlier start' "$(cat "$fold
 expect 'and stays the same cluster' "$before" "$(cluster_id)"
 expect 'what was written since is there' 1 "$(alone get after --print-value-only)"
 
-# ---- After an interruption at any point, the member restarts with or without --force-new-cluster.
+# ---- If a start with --force-new-cluster is killed at any point, the next start succeeds with or without the flag.
 for ((round = 0; round < 4; round++)); do
   stop_member "$left" KILL
-  start_member "$left" # After a start without the flag, it takes effect again.
+  start_member "$left" # After this start without --force-new-cluster, the flag can take effect again.
   await_ready "$left"
   stop_member "$left" KILL
   start_member "$left" --force-new-cluster

@@ -38,7 +38,7 @@ class CommandsTest(ClusterTest):
         self.assert_fails(1, b'offset', 'get', name, '-', f'--offset={len(data) + 1}')
         self.assertRegex(cluster.call('get', '--progress', name, '-').stderr, rb'12\.6 MB .* 100%\n$')
 
-        # Each replica has the data in its bulk directory, and not next to its log.
+        # Each replica must store the file's contents in its directory for bulk data, and not in its log directory.
         piece = data[5 * MIB:5 * MIB + 4096]
         for number in cluster.numbers:
             wait_for(lambda: size_of(cluster.bulk(number)) > len(data), 'the replica to store the data')
@@ -102,7 +102,8 @@ class CommandsTest(ClusterTest):
     def test_an_interrupted_get_leaves_nothing(self):
         cluster = self.start_cluster(5)
         cluster.must('put', 'file', '-', data=b'data')
-        # The first file's data is in group 3, on servers 3 to 5. The file names remain available on servers 1 to 3.
+        # The file's contents are in Raft group 3, on servers 3 to 5. Stopping two of them blocks reads of the contents,
+        # but not lookups of the name, which is stored on servers 1 to 3.
         cluster.stop(4, 5)
         directory = self.scratch / 'local'
         directory.mkdir()

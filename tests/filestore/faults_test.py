@@ -90,7 +90,8 @@ class FaultsTest(ClusterTest):
     def test_a_crash_between_the_data_and_the_name_leaks_nothing(self):
         cluster = self.start_cluster(5)
         client = cluster.begin_put('file', contents(1, PREFIX_BYTES), '--lease=2')
-        # The file names are on servers 1 to 3. The first file's data is in group 3, which still has servers 4 and 5.
+        # Stop the servers that store the file names. The file's contents go to Raft group 3, which keeps a majority on
+        # servers 4 and 5.
         cluster.stop(1, 2, 3)
         client.stdin.close()
         wait_for(lambda: b'group 3: 1 objects' in cluster.call('status', '3').stdout, 'the data to commit')

@@ -24,7 +24,7 @@ class Writer:
         self.cluster, self.prefix = cluster, prefix
         self.random = random.Random(f'{SEED} {prefix}')
         self.acknowledged = {}
-        self.uncertain = {}  # A change that failed may still take effect.
+        self.uncertain = {}  # Holds the changes that failed but may still take effect.
         self.succeeded = 0
 
     def new_version(self, size):

@@ -122,7 +122,7 @@ class ScratchDirectory {
     }
     if (mkdtemp(path_.data()) == nullptr) throw std::system_error(errno, std::generic_category(), parent);
   }
-  // The sync keeps the deletion from disturbing the next measurement.
+  // Deletes the directory and syncs the file system, so that the deletion's I/O does not disturb the next measurement.
   ~ScratchDirectory() {
     std::error_code ignored;
     const int fd = open(path_.c_str(), O_RDONLY | O_CLOEXEC);
@@ -147,8 +147,8 @@ double MeasurePlainWriters(const Settings& settings, uint64_t sync_bytes) {
       if (write(fd, Contents(writer, written, kMiB).data(), kMiB) != kMiB || (syncs && fdatasync(fd) != 0)) {
         throw std::system_error(errno, std::generic_category(), directory.path());
       }
-      // The servers also evict synced data from the page cache. Without the eviction, the writers would pay for a
-      // growing cache.
+      // Evict synced data from the page cache, as the servers do. Otherwise these baseline writers would be slowed
+      // down by a growing page cache.
       if (syncs) posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
     }
     close(fd);

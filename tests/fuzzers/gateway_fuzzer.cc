@@ -83,7 +83,7 @@ Outcome Serve(std::string_view bytes, size_t piece_bytes) {
     clock.Advance(0);
   }
   outcome.output = pipe.Read();
-  // Nothing may outlive the connection.
+  // Closing the connection must free all of its buffers and calls.
   pipe.Close();
   clock.Advance(200'000);
   LOCKSTEP_CHECK(server.connections() == 0 && server.buffer_statistics().bytes == 0);
@@ -100,7 +100,8 @@ std::string Http2Frame(char type, char flags, char stream, const std::string& pa
   return std::string{0, 0, static_cast<char>(payload.size()), type, flags, 0, 0, 0, stream} + payload;
 }
 
-// Returns a connection with one POST. Its headers are HPACK literals with names from the static table.
+// Returns the bytes that a client sends on an HTTP/2 connection with one POST. The headers are HPACK literals with
+// names from the static table.
 std::string Http2Post(const std::string& path, const std::string& type, const std::string& body) {
   const std::string headers =
       "\x83\x86\x44" + (static_cast<char>(path.size()) + path) + '\x5f' + static_cast<char>(type.size()) + type;
@@ -144,8 +145,9 @@ bool FuzzOne(std::string_view input) {
   if (choice % kModes == kWebSocket) bytes = kHandshake + bytes;
   const Outcome whole = Serve(bytes, bytes.size() + 1);
   const Outcome in_pieces = Serve(bytes, 1 + choice / kModes);
-  // HTTP/1 responses must not depend on how the input is split into chunks. The exceptions are the order of multiplexed
-  // frames, and the size limit on chunk headers, which applies only to incomplete headers.
+  // The output must not depend on how the input is split across reads. The check skips HTTP/2 and WebSocket, whose
+  // frame order may vary. It also skips long inputs, because the size limit on HTTP chunk headers applies only to
+  // headers that have arrived in part.
   const bool is_multiplexed =
       bytes.starts_with("PRI") || absl::AsciiStrToLower(bytes).find("websocket") != std::string::npos;
   if (!is_multiplexed && bytes.size() < 4096) LOCKSTEP_CHECK(whole.output == in_pieces.output);

@@ -58,8 +58,8 @@ void AppendCommand(runtime::LogStore& store, Index index, const std::string& com
                {runtime::MakePayload(runtime::SharedBytes(command))});
 }
 
-// Recomputes the checksums and the chain field of each frame, as long as the size fields are usable, so that
-// mutated input gets past the checksum verification.
+// Recomputes each frame's checksums and the field that chains it to the previous frame, so that mutated input passes
+// checksum verification. It stops at the first frame with an invalid size field.
 void CorrectChecksums(std::string& segment, uint32_t number, uint32_t& chain) {
   const std::string_view bytes = segment;
   StoreLittle(&segment[60], Crc32c(bytes.substr(0, 60)));

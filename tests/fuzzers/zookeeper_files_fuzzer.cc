@@ -88,7 +88,7 @@ bool FuzzOne(std::string_view input) {
   LOCKSTEP_CHECK(converted.ok() || absl::IsDataLoss(converted.status()));
   if (!converted.ok()) return false;
 
-  // A restore refuses rows that the loader rejects, so such input counts as not accepted.
+  // If the znode loader rejects a converted row, a real restore would fail too, so the input counts as rejected.
   kvsm::Work work;
   znodes::State::Loader loader(work);
   for (const auto& [name, value] : converted->rows) {

@@ -66,8 +66,8 @@ TEST_F(ManyGroups, WritesOfOneLoopIterationShareASync) {
   };
   ASSERT_TRUE(node(1).Run(propose_all).ok());
   answered.wait();
-  // There may be several syncs: an overloaded loop may split the proposals over iterations, and the log also syncs a
-  // marker when it becomes idle.
+  // The check allows several syncs: an overloaded event loop may spread the proposals over several iterations, and the
+  // log also syncs a marker record when it becomes idle.
   EXPECT_THAT(Metric(1, "lockstep_log_syncs_total") - before, testing::AllOf(testing::Ge(1), testing::Le(kGroups / 5)));
 }
 
@@ -86,7 +86,8 @@ TEST_F(ManyGroups, ThreadsAndDescriptorsDoNotGrowWithGroups) {
   Create(2, kGroups, {1, 2, 3});
   for (GroupId group = 1; group <= kGroups; ++group)
     ASSERT_EQ(node(3).WaitUntilReady(group, kTimeoutMicros), absl::OkStatus());
-  // Process 3 is stopped and falls behind, so every group must send it a snapshot. That leaves each snapshot file open.
+  // Stop process 3 so that it falls behind and every group must send it a snapshot. Each transfer leaves a snapshot
+  // file open, which tests the limit on idle open files.
   Stop(3);
   for (GroupId group = 1; group <= kGroups; ++group) Put(group, "a", "c");
   for (GroupId group = 1; group <= kGroups; ++group) {
@@ -101,7 +102,7 @@ TEST_F(ManyGroups, ThreadsAndDescriptorsDoNotGrowWithGroups) {
     EXPECT_LE(Metric(3, "lockstep_catching_up"), options(3).catch_up.groups_max);
     EXPECT_GT(node(3).status(group)->node.snapshot.last_included.index, 0);
   }
-  // Some threads and connections are created on first use.
+  // The limits have some slack, because some threads and connections are created only on first use.
   EXPECT_LT(CountEntries("/proc/self/task"), threads + 20);
   EXPECT_LT(CountEntries("/proc/self/fd"), descriptors + 40);
 }

@@ -25,7 +25,7 @@ bool Eventually(const std::function<bool()>& condition);
 // Returns the value of the sample `name`, which includes its labels, or -1 if `metrics` has none.
 double SampleOf(const std::string& metrics, const std::string& name);
 
-// A replica's kind selects its machine. All machines are MapMachines with sessions, and these kinds are special:
+// A replica's kind selects its state machine. Each is a MapMachine with client sessions, and these kinds are special:
 //
 //     "hangs"       Apply blocks while `is_hanging_` is true.
 //     "throws"      Apply throws an exception.

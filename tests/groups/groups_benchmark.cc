@@ -140,7 +140,8 @@ void WarmUp(HostProcesses& hosts, uint64_t groups) {
   for (int i = 0; i < kLoadsMax && done < kCommands; ++i) done += RunLoad(hosts, groups).per_second * kLoadSeconds;
 }
 
-// The loads alternate, so that a change in the machine's speed affects all of them.
+// Measures the write rate of a single-group node, and of a multi-group node with one and with many busy groups. The
+// three measurements alternate, so that a change in the computer's speed affects all of them.
 void MeasureBusy(HostProcesses& hosts, const HostPlan& plan) {
   HostProcesses single({.directory = plan.directory + "/single", .is_single_node = true, .records = plan.records});
   std::vector<double> rates;

@@ -100,7 +100,8 @@ void ServeCommands(const Operations& operations) {
   }
 }
 
-// The arguments are: "host", "single" or "multi", "record" or "plain", the directory, the index, and the six ports.
+// A child process has these arguments, in order: the word "host"; "single" or "multi"; "record" or "plain"; the
+// directory; the child's index; and the six ports of the three processes.
 struct ChildArguments {
   explicit ChildArguments(char** argv)
       : is_single_node(std::string_view(argv[2]) == "single"),

@@ -234,8 +234,8 @@ class FloodTest(unittest.TestCase):
             client.send(**lock)
             return client
 
-        # A Lock call that is cancelled by a disconnect deletes its key. In the second case, the client has sent so much
-        # that the member has stopped reading from its connection.
+        # A Lock call that is cancelled by a disconnect must delete its key. With http1(1500), the client has sent so
+        # much that the member has stopped reading from its connection.
         for connect in lambda: http1(0), lambda: http1(1500), http2, websocket:
             client = connect()
             wait_for(lambda: waiters() == 1, 'the call waits for the lock')

@@ -116,7 +116,7 @@ class LogCampaign {
     bool told = false;
     log_->Commit([&](const absl::Status& status) {
       told = true;
-      // After an error, none of the batch has taken effect, but a restart may find any prefix of it.
+      // If the commit fails, the running log applies none of the batch, but a restart may recover any prefix of it.
       if (status.ok()) possible_states_ = {possible_states_.back()};
       found_after_failure_.insert(found_after_failure_.end(), possible_states_.begin(), possible_states_.end());
       possible_states_ = {status.ok() ? possible_states_.back() : possible_states_.front()};

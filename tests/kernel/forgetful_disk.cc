@@ -43,7 +43,7 @@ ssize_t ForgetfulDisk::PWriteV(int fd, const iovec* pieces, int count, off_t off
   return written;
 }
 
-// This write includes a sync, so its data reaches the device.
+// Treats the write as synchronous (RWF_DSYNC), so the written bytes survive a simulated power loss.
 ssize_t ForgetfulDisk::PWriteV2(int fd, const iovec* pieces, int count, off_t offset, int flags) {
   const ssize_t written = FaultyCalls::PWriteV2(fd, pieces, count, offset, flags & ~RWF_DSYNC);
   const int error = errno;

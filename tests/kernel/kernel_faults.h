@@ -29,7 +29,7 @@ struct CallFault {
 
 class KernelFaults {
  public:
-  // Enables a random subset of `known`, each at its full probability.
+  // Enables one to three faults, chosen at random from `known`. Each occurs with the probability in its `ppm` field.
   KernelFaults(uint64_t seed, const std::vector<CallFault>& known);
 
   runtime::Fault operator()(std::string_view call, const std::string& path);

@@ -14,13 +14,13 @@
 namespace lockstep::tests {
 namespace {
 
-// SuspendingMachine simulates a machine that is suspended at random times without notice.
+// SuspendingMachine simulates a computer that is suspended at random times without notice.
 class SuspendingMachine final : public runtime::FaultyCalls {
  public:
   SuspendingMachine(sim::Choices& choices, Decide decide) : FaultyCalls(std::move(decide)), choices_(choices) {}
 
   int ClockGetTime(clockid_t clock, timespec* time) override {
-    // Consecutive readings may be equal, or may have a suspend between them.
+    // Two consecutive clock readings may be equal, or up to 5 s apart as if the computer had been suspended.
     if (choices_.Below(4) == 0) micros_ += static_cast<int64_t>(choices_.Below(30));
     if (choices_.Below(200) == 0) micros_ += static_cast<int64_t>(choices_.Below(5'000'000));
     *time = {static_cast<time_t>(micros_ / 1'000'000), (micros_ % 1'000'000) * 1000};
@@ -52,7 +52,7 @@ TEST(TimeCampaignTest, TimersNeverEndEarlyNorOutOfOrderNorTwice) {
     SuspendingMachine machine(choices,
                               [&faults](std::string_view call, const std::string& path) { return faults(call, path); });
     runtime::EventLoop loop(machine);
-    std::vector<int64_t> ended;  // Lists the earliest due time of each timer, in firing order.
+    std::vector<int64_t> ended;  // Lists when each timer was due, in the order in which the timers fired.
     std::map<int, int> runs;
     int64_t last_seen = 0;
     constexpr int kTimers = 60;

@@ -51,7 +51,7 @@ TEST_P(ApiTest, ReadsAndWritesKeys) {
   EXPECT_EQ(ValueOf(store(), binary), binary);
   EXPECT_EQ(ValueOf(store(), "missing"), "(none)");
 
-  // The in-process client serves concurrent reads by a different code path.
+  // Test concurrent reads too, because the in-process client uses a different code path for them than for single reads.
   Future<GetResponse> reads[] = {store().GetAsync("a"), store().GetAsync("missing"), store().GetAsync("a")};
   EXPECT_EQ(Must(reads[2].Get()).record, (Record{"a", "2", 2, 5, 2, 0}));
   EXPECT_EQ(Must(reads[1].Get()).record, std::nullopt);

@@ -32,7 +32,7 @@ std::vector<std::string> TakeEvents(Watcher& watcher, size_t count);
 std::string NewDirectory();
 // Returns `count` URLs with unused ports on the loopback interface.
 std::vector<std::string> FreeUrls(size_t count);
-// Returns options with a new directory, long timeouts and no log.
+// Returns server options with a new data directory, long timeouts and logging turned off.
 ServerOptions QuietOptions();
 // Returns options like those of QuietOptions for each member of a new cluster.
 std::vector<ServerOptions> ClusterOptions(size_t members);

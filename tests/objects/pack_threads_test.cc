@@ -42,7 +42,7 @@ TEST(PackThreadsTest, PinnedEntriesStayReadableWhileTheyMove) {
       }
     }
   });
-  // Each round surrounds the kept entries with garbage, so that garbage collection moves them again.
+  // Each round writes unpinned entries next to the pinned ones, so that garbage collection must move the pinned ones.
   for (Index round = 1; round <= 100; ++round) {
     std::vector<Datum> garbage;
     for (Index i = 0; i < 8; ++i) garbage.push_back(MakeDatum(round * 8 + i));

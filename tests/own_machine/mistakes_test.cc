@@ -172,8 +172,8 @@ TEST(MistakesTest, AHalfAppliedCommandThatIsVisible) {
 
 // ---- States on disk ------------------------------------------------------------------------------------
 
-// This machine keeps the last id in a field and writes it to the table. It loads the id from snapshots, but forgets
-// to load it from the table at startup.
+// This state machine keeps the last id in a field and writes it to a disk table. It loads the id from snapshots, but
+// forgets to load it from the table at startup.
 class ForgetsToReload final : public lockstep::StateMachine {
  public:
   absl::Status Open(lockstep::runtime::DiskTablesOptions options) {

@@ -33,8 +33,8 @@ int HangingDisk::FSync(int fd) {
   return SystemCalls::FSync(fd);
 }
 
-// Hides completions while the disk hangs. The ring stays readable, so the event loop polls again immediately; the sleep
-// keeps it from starving other threads.
+// Reports no io_uring completions while the disk hangs. The ring stays readable, so the event loop polls again
+// immediately. The sleep keeps that busy loop from starving other threads.
 int HangingDisk::UringPeek(io_uring* ring, io_uring_cqe** completion) {
   if (!hangs()) return SystemCalls::UringPeek(ring, completion);
   std::this_thread::sleep_for(kLook);

@@ -49,7 +49,7 @@ class InodesTest : public testing::Test {
     const std::string number = std::to_string(i + 1);
     std::vector<std::string> arguments = {BuiltProgram("examples/inodes/master"), number, root_ + "/" + number};
     arguments.insert(arguments.end(), masters_.begin(), masters_.end());
-    if (i > 0) arguments.emplace_back("--storage=disk");  // Masters may use different storage.
+    if (i > 0) arguments.emplace_back("--storage=disk");  // One cluster may mix in-memory and disk storage.
     processes_[i] = std::make_unique<Process>(arguments);
   }
 
@@ -190,7 +190,7 @@ TEST_F(InodesTest, NothingIsLostOrDoneTwiceWhenPrimariesAreKilled) {
   }
   std::cout << done << " files" << std::endl;
   EXPECT_GT(done, 100u);
-  // On an idle machine, clients wait at most 0.6 s.
+  // The limit of 10 s allows for an overloaded computer. On an idle one, clients wait at most 0.6 s.
   EXPECT_LT(pauses.back(), 10);
 }
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs real processes with a planted bug in the core. The replay of their recordings must report the violated property.
+# Runs real processes with a planted bug in the Raft core. Replaying their recordings must report the violated property.
 #
 #   planted_chaos_test.sh CHAOS PROPERTY...      CHAOS is linked with the patched file
 set -euo pipefail

@@ -19,7 +19,8 @@ sockaddr_in Loopback(int port) {
   return address;
 }
 
-// A node closes its connections just as the run ends. The proxy's pending work for them must not outlive the proxy.
+// A node may close its connections just as the proxy is destroyed. The proxy's pending work for those connections must
+// not run after the destruction.
 TEST(ProxyTest, EndsWhileItsConnectionsEnd) {
   const int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   sockaddr_in at = Loopback(0);
@@ -33,7 +34,7 @@ TEST(ProxyTest, EndsWhileItsConnectionsEnd) {
     const sockaddr_in target = Loopback(std::stoi(line.substr(line.find(':') + 1)));
     const int caller = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     ASSERT_EQ(connect(caller, reinterpret_cast<const sockaddr*>(&target), sizeof target), 0);
-    // Each call takes one iteration of the proxy's loop, so the proxy has accepted the connection afterwards.
+    // These calls only wait until the proxy has accepted the connection. Each takes one iteration of its event loop.
     for (int turn = 0; turn < 3; ++turn) proxy.SetCut(1, 2, false);
     close(caller);
   }

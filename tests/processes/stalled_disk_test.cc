@@ -95,7 +95,8 @@ class StalledDiskTest : public testing::Test {
     return 0;
   }
 
-  // This deadline precedes the test runner's, because a frozen file system would block its processes forever.
+  // This deadline expires before the test runner's timeout. If the runner killed the test while a file system was
+  // frozen, the node processes would stay blocked forever.
   const std::chrono::steady_clock::time_point end_ = std::chrono::steady_clock::now() + std::chrono::minutes(2);
   std::string directory_;
   std::unique_ptr<Replicas> replicas_;
@@ -107,7 +108,7 @@ TEST_F(StalledDiskTest, ItHandsOverAndFollowsOnceItsDiskWorksAgain) {
   ASSERT_NE(first, 0u);
   Volume& stalled = *volumes_[first - 1];
   ASSERT_TRUE(stalled.Freeze());
-  // While the disk is frozen, the other nodes serve, and its node is no longer the leader.
+  // While the old leader's disk is frozen, another node must lead and serve writes.
   for (int i = 1; i <= 20; ++i) {
     const uint32_t leader = Write("meanwhile" + std::to_string(i));
     ASSERT_NE(leader, 0u) << "no write is answered while the leader's disk stands still";

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Checks the proof, runs its checker on the core, and tests that both can fail. The last line is `N passed, N failed`.
+# Checks the Coq proof, checks traces of the Raft core with the proof's checker, and tests that both checks can fail.
+# The last line of output is `N passed, N failed`.
 # shellcheck disable=SC2317  # `check` calls functions by their names.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.."
@@ -30,7 +31,7 @@ expect() {
   [[ $status -eq $wanted ]] && grep -qE "$pattern" <<<"$output"
 }
 
-# Checks a tiny stand-in for the proof whose theorem file ends with the text $1.
+# Runs tools/prove.sh on a tiny stand-in for the proof, whose Theorems.v contains only the text $1.
 prove_text() {
   mkdir -p "$directory/sources"/{lemmas,checker}
   touch "$directory/sources"/{Counterexamples.v,lemmas/Empty.v,checker/empty.ml}

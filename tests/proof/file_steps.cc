@@ -3,7 +3,8 @@
 //
 //     file_steps FILE...
 //
-// Each trace and each scenario file is one run. All recordings together are one run: those of one cluster's members.
+// The checker treats each trace and each scenario file as a separate execution. The recordings must come from the
+// members of one cluster, and together form one execution.
 #include <algorithm>
 #include <cstdio>
 #include <string>

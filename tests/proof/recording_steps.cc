@@ -49,8 +49,9 @@ absl::StatusOr<std::vector<sim::Member>> OpenMembers(const std::vector<std::stri
   return members;
 }
 
-// Replays `members` to their end, or to the first point from which the run cannot be followed, and ends the run.
-// `starts` holds, for each member, the initial states of its remaining restarts.
+// Replays the recordings of `members` and writes their steps to `writer`, followed by an end record. It stops early if
+// a step cannot be reproduced, or if a recording lacks the member's earlier steps. `starts` holds, for each member, the
+// initial states of its remaining restarts.
 void Replay(std::vector<sim::Member>& members, std::vector<std::deque<State>> starts, StepWriter& writer) {
   sim::Order order(members);
   std::vector<bool> is_running(members.size());

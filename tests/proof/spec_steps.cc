@@ -3,7 +3,8 @@
 //
 //     spec_steps FIRST_SEED COUNT
 //
-// The specification allows more than the core does, and short walks crash and truncate far more often than seeds do.
+// The specification allows more behaviours than the Raft core shows, and short walks crash nodes and truncate logs far
+// more often than simulator runs do.
 #include <cstdint>
 #include <cstdio>
 #include <map>
@@ -39,7 +40,8 @@ model::Bounds DrawBounds(sim::Choices& choices) {
   return bounds;
 }
 
-// Completions are likelier than faults, so that a walk makes progress.
+// Returns the relative probability of `action`. Actions that complete work are likelier than faults, so that a random
+// walk makes progress.
 uint32_t WeightOf(std::string_view action) {
   if (action == "WriteDone" || action == "Restart") return 24;
   if (action == "Applied" || action == "SnapshotChunkStored" || action == "HeartbeatTimeout") return 12;
@@ -48,8 +50,8 @@ uint32_t WeightOf(std::string_view action) {
   return 1;
 }
 
-// The specification renumbers a node's writes after every step. A walk gives each write a stable id, and stores it in
-// the write's snapshot field, which only installations use.
+// The specification renumbers a node's pending writes after every step. The random walk therefore gives each write a
+// stable id, and stores it in the write's `snapshot` field, which otherwise only snapshot installations use.
 WriteId& StableId(model::Pending& write) { return write.snapshot.position.index; }
 
 class Walk {
@@ -102,7 +104,7 @@ class Walk {
     }
   }
 
-  // Returns the input of the core that corresponds to `step`. The checker ignores all kinds of input not handled here.
+  // Returns the Raft core's input event for `step`. The checker ignores all kinds of input not handled here.
   Event EventOf(model::Local& local, model::LocalStep& step) {
     const std::string_view action = step.action;
     if (step.reads) return input::Read{next_read_++};
@@ -127,8 +129,8 @@ class Walk {
     while (network_.size() > kMessagesMax) network_.erase(network_.begin() + choices_.Below(network_.size()));
   }
 
-  // Returns the core's effects that correspond to `step`. It omits the first `released` messages that the step sends,
-  // because they were already printed when they began to wait for a write.
+  // Returns the Raft core's effects for `step`. It omits the first `released` messages that the step sends. Those were
+  // held back until a disk write completed, and were already printed by the step that created them.
   EffectSink EffectsOf(const model::Local& before, model::LocalStep& step, size_t released, const State& state) {
     EffectSink effects;
     for (model::Pending& write : step.after.writes) {
@@ -155,8 +157,8 @@ class Walk {
   StepWriter writer_;
   std::vector<model::Local> locals_;
   std::vector<model::Message> network_;
-  std::map<WriteId, size_t> held_printed_;  // Counts, for each write, the waiting messages that have been printed.
-  size_t released_ = 0;                     // Counts the waiting messages that the current step releases.
+  std::map<WriteId, size_t> held_printed_;  // Counts, per disk write, the printed messages that wait for it.
+  size_t released_ = 0;                     // Counts the messages whose disk write the current step completes.
   uint64_t steps_ = 0;
   WriteId writes_ = 0;
   uint32_t next_read_ = 1;

@@ -1,4 +1,4 @@
-// These functions convert values of the specification (spec/model) to those of the core, so StepWriter can print them.
+// These functions convert values of the specification (spec/model) to the Raft core's types, which StepWriter prints.
 #ifndef LOCKSTEP_TESTS_PROOF_SPEC_VALUES_H_
 #define LOCKSTEP_TESTS_PROOF_SPEC_VALUES_H_
 

@@ -25,7 +25,7 @@ enum Kind : uint64_t {
   kReadReply,
 };
 
-// Shortens an identifier that a host may draw at random to a number that the checker's integers can hold.
+// Shortens an identifier, which may be a random 64-bit number, to 59 bits so that it fits in the checker's integers.
 uint64_t Shorten(uint64_t id) { return (id ^ id >> 59) & ((uint64_t{1} << 59) - 1); }
 
 }  // namespace
@@ -149,7 +149,7 @@ void StepWriter::PutEntry(Index index, const EntryMeta& entry, const std::vector
   const bool changes = entry.kind == EntryKind::kConfiguration && configuration != configurations.end();
   Put(index);
   Put(entry.term);
-  // A command is identified by its size, because the core never sees its bytes.
+  // A command is identified by its size, because the Raft core never sees its bytes.
   Put(entry.kind == EntryKind::kCommand ? uint64_t{entry.bytes} + 1 : 0);
   Put(changes);
   if (changes) Put(configuration->configuration);

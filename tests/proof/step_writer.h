@@ -1,4 +1,4 @@
-// StepWriter prints what the cores of a cluster did, in the format that the proof's checker reads.
+// StepWriter prints the steps of each node's Raft core, in the format that the proof's checker reads.
 //
 // The writer only copies values out of inputs, effects and states; it takes no decisions. The format is described in
 // spec/proof/checker/README.md.
@@ -19,7 +19,7 @@
 
 namespace lockstep::proof {
 
-// Each run needs its own StepWriter.
+// A run is one execution of a cluster, simulated or real. Each run needs its own StepWriter.
 class StepWriter final : public sim::Observer {
  public:
   // Begins a run called `name` on `out`. If `may_have_gaps` is true, Gap() may be called.

@@ -13,12 +13,13 @@
 namespace lockstep::sim {
 
 struct AnsweredRun {
-  std::string wrong;      // Describes the first contradiction, and is empty if there is none.
-  std::string violation;  // Describes a violation in the run itself, or why the recordings are unusable.
+  std::string wrong;      // Describes the first non-linearizable response, and is empty if there is none.
+  std::string violation;  // Describes a violation that the simulator found, or why the recordings are unusable.
   linearizability::RevisionTotals totals;
 };
 
-// Writes the recordings to `directory`. `checks` selects the run's own checks. For `plant`, see RecordedRun.
+// Simulates `seed` and writes the recordings to `directory`. `checks` selects which of the simulator's own checks are
+// on. If `plant` is set, it corrupts responses before they are recorded.
 AnsweredRun RunWithAnswers(uint64_t seed, const std::string& directory, const Checks& checks,
                            std::function<void(traces::proto::Told& told)> plant = nullptr);
 

@@ -49,7 +49,8 @@ class Lost final : public IncidentObserver {
   std::string words;
 };
 
-// A later core may take different steps. The replay then reports a difference, but no data is lost.
+// A newer Raft core may behave differently from the one that was recorded. The replay may then report a difference, but
+// it must not report any part of a recording as lost.
 TEST(KeptRecordings, CanBeReplayed) {
   for (const std::vector<std::string>& members :
        {std::vector<std::string>{kDirectory + "night1.recording", kDirectory + "night2.recording",

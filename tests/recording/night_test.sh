@@ -47,7 +47,7 @@ leader() {
 start_cluster "$lockstepd" "$folder" 3
 put evening
 old="$(leader)"
-sleep 1 # A crash may take the last second of a recording.
+sleep 1 # A crash may lose the last second of a recording.
 stop_member "$old" KILL
 put night
 start_member "$old"

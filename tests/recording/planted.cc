@@ -1,4 +1,4 @@
-// Simulates a cluster with a planted bug in its core, and detects the bug from the recordings alone.
+// Simulates a cluster with a planted bug in the Raft core, and detects the bug from the recordings alone.
 //
 // Usage: planted PROPERTY...
 //

@@ -46,8 +46,8 @@ absl::StatusOr<Script> ScheduleOf(uint64_t seed) {
   return ParseScript(ToString(written->script), "schedule");
 }
 
-// In these runs, members crash several times per second, and each crash loses their last steps. About one
-// schedule in nine therefore has a different outcome, and is not exported.
+// In these simulations, members crash several times per second, and each crash loses the end of a recording. About one
+// scenario in nine therefore fails to reproduce the recorded outcome, and is not exported.
 TEST(ScheduleTest, WhatHappenedPlaysInTheSimulator) {
   constexpr int kSeeds = 40;
   int written = 0;

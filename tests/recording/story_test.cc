@@ -18,8 +18,8 @@
 namespace lockstep::sim {
 namespace {
 
-// The tolerance is the 250 ms that a crash can cut off a recording, plus one heartbeat interval, after which the
-// followers have received all earlier events.
+// A crash can lose the last 250 ms of a recording. The tolerance is that time plus one heartbeat interval, within which
+// the followers learn of all earlier events.
 constexpr int64_t kSlackMicros = 350'000;
 
 // Truth records a run as real members do, and also collects the ground truth that only the simulator knows.
@@ -36,7 +36,8 @@ class Truth final : public Observer {
     recording.OnCrash(event);
     crashes.push_back({event.node, event.time_micros, event.time_micros});
     for (Span& pause : pauses) {
-      if (pause.node == event.node && pause.until > event.time_micros) pause.until = pause.from;  // It never resumes.
+      // A member that crashes while paused never resumes, so the pause is given a length of zero.
+      if (pause.node == event.node && pause.until > event.time_micros) pause.until = pause.from;
     }
   }
   void OnFault(const FaultEvent& event) override {
@@ -111,8 +112,8 @@ void ExpectOutages(const Truth& truth, const Story& story) {
 
 void ExpectCauses(const Truth& truth, const Story& story, std::map<OutageCause, int>& seen) {
   for (const Pause& outage : story.outages()) {
-    // When the simulator heals a majority at the end of the faults, it does not report its actions on the members.
-    // Outages from then on cannot be compared with the reported faults, and are skipped.
+    // When fault injection ends, the simulator restores a healthy majority without reporting what it does to the
+    // members. Later outages cannot be compared with the reported faults, and are skipped.
     if (outage.heard_micros > truth.healed - kSlackMicros) continue;
     SCOPED_TRACE(std::to_string(outage.heard_micros) + ": " + CauseText(outage));
     ++seen[outage.cause];
@@ -148,7 +149,7 @@ TEST(StoryTest, LeadersOutagesAndCausesMatchTheSimulator) {
     scenario.seed = seed;
     scenario.servers = scenario.founders = seed % 3 == 0 ? 5 : 3;
     scenario.options.check_quorum = true;
-    scenario.options.lease_micros = 100'000;  // Without leases, a bare core has no clock for its recording.
+    scenario.options.lease_micros = 100'000;  // The Raft core needs leases on to record timestamps.
     scenario.safety_micros = 20'000'000;
     scenario.clients = 10;  // With many clients, they do not all wait for the same paused member.
     scenario.think_time_max_micros = 300'000;
@@ -223,7 +224,7 @@ TEST(StoryTest, ThePageShowsAKilledLeaderAsDownBeforeItsSuccessorLeads) {
     const std::string prefix = std::string("tests/recording/kept/") + run;
     auto incident = Incident::Open({prefix + "1.recording", prefix + "2.recording", prefix + "3.recording"});
     ASSERT_TRUE(incident.ok()) << incident.status();
-    // Tracks which members the page draws as leaders. A paused leader is drawn as paused.
+    // Tracks which members the HTML trace viewer would draw as leaders. It draws a paused leader as paused.
     std::map<uint32_t, bool> leads;
     int elections = 0;
     Window window(0, INT64_MAX, [&](const traces::proto::Record& record) {

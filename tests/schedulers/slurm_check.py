@@ -11,7 +11,8 @@ from harness import (JOB_FILES, LOCKSTEP, attempt, passed, require, require_equa
 SHARDS = 4
 OPTIONS = ["--stack=full", "--start-seed=1", "--seeds=600", "--keep-going"]
 
-# A requeued task waits until its credential has expired, which takes two minutes by default.
+# This slurm.conf shortens cred_expire, because a requeued task waits until its credential has expired, which takes two
+# minutes by default.
 CONFIGURATION = """\
 ClusterName=lockstep
 SlurmctldHost=localhost(127.0.0.1)

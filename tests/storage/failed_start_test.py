@@ -66,7 +66,7 @@ class DamagedFilesTest(StartTest):
                               if re.search(quick_pattern, str(path))}.values())
         for name, new_size in DAMAGES.items():
             for original in originals:
-                # A start that succeeds may replace a file by one with a higher number.
+                # A successful start may have replaced `original` with a higher-numbered file. If so, damage that file.
                 same_kind = [path for path in files_below(member.directory) if kind_of(path) == kind_of(original)]
                 for path in [original] if original in same_kind else same_kind[-1:]:
                     if new_size is None:

@@ -31,7 +31,8 @@ class RestartTest(MemberTest):
         members = [self.member('memory', number, [1, 2, 3]) for number in (1, 2, 3)]
         leader = self.start_all(members)
         stale, other = (member for member in members if member is not leader)
-        # A restarted member knows only the members of its snapshot until it hears from a leader.
+        # Force a snapshot before member 4 is added. After a restart, `stale` knows only the members in that snapshot
+        # until a leader contacts it.
         leader.fill(600)
         wait_for(lambda: list(stale.directory.glob('member/snapshots/snapshot-*')), 'a snapshot')
         newcomer = self.add_member(leader, 'disk', 4, [1, 2, 3, 4])

@@ -13,7 +13,7 @@ source "$here/../etcdctl/cluster.sh"
 # shellcheck source=/dev/null
 source "$here/../etcdctl/checks.sh"
 trap 'stop_cluster; rm -rf "$folder"' EXIT
-# The first release refuses this setting as a flag, but ignores it in the environment.
+# The corruption check interval is set in the environment, which the first release ignores. It would refuse the flag.
 export ETCDCTL_API=3 ETCD_CORRUPT_CHECK_TIME=2s
 user=()
 written=0
@@ -127,7 +127,7 @@ connect_zookeeper() { # PORT
   head -c 40 <&"$socket" | wc -c
 }
 
-# The released daemons would skip the commands of ZooKeeper's clients.
+# A cluster with ZooKeeper data must refuse a downgrade, because the released daemons would skip ZooKeeper commands.
 begin with-znodes "$current"
 zookeeper_port="$(free_port)"
 stop_member 1

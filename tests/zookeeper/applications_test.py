@@ -189,7 +189,7 @@ def test_clickhouse(cluster, tmp_path):
     def step():
         for table in ("one", "two"):
             rows.append(len(rows))
-            # The table ignores a repeated block, so the row is inserted once.
+            # Send the INSERT twice. ClickHouse deduplicates identical inserts, so the row must appear only once.
             for _ in range(2):
                 wait_until("an insert succeeds", lambda: query(f"INSERT INTO {table} VALUES ({rows[-1]})") is not None)
         for table in ("one", "two"):

@@ -172,5 +172,6 @@ def frames() -> Iterator[list[Request]]:
         yield [read, Request(Op.MULTI_READ, steps=[read] * 3), write]
 
 
-# Each group starts with `fixture` and a new session. It yields lists of requests, which are sent together.
+# Each function is a group of test cases that runs on a new session, after `fixture` has created its znodes. It yields
+# lists of requests, and the requests of one list are sent together.
 GROUPS = [paths, null_paths, creates, acls, permissions, logins, frames]

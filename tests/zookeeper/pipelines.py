@@ -29,7 +29,7 @@ class Pipeline:
             if reply is None:
                 self._resume(sent)
             else:
-                # A read sees the write before it, and not the one after it.
+                # A pipelined read must see the write that was sent before it, and not the write that was sent after it.
                 self.version += reply.request.op == Op.SET_DATA
                 assert not reply.error and reply.value.version == self.version, f"expected {self.version}: {reply}"
 

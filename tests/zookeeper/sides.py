@@ -142,7 +142,7 @@ class Side:
         if request.op != Op.AUTH and reply.error != UNIMPLEMENTED:
             assert reply.zxid >= self._zxid or request.op == Op.PING, f"the zxid of {reply} is below {self._zxid}"
             zxid = f"at write {bisect.bisect_right(self._commits, reply.zxid) - 1}"
-            # ZooKeeper logs a malformed write, and Lockstep does not.
+            # Malformed writes are excluded, because ZooKeeper assigns them a zxid and Lockstep does not.
             if request.op in WRITES and reply.error != MARSHALLING_ERROR and reply.zxid > self._zxid:
                 zxid += ", new"
             self._zxid = max(self._zxid, reply.zxid)
@@ -169,7 +169,7 @@ class Reference(Side):
         connection = self.connections[slot]
         replies: list[Optional[Reply]] = []
         for request in map(self._localize, requests):
-            # exists needs the READ permission (ZOOKEEPER-2590).
+            # Emulate later ZooKeeper releases, in which `exists` needs the READ permission (ZOOKEEPER-2590).
             if request.op == Op.EXISTS and not request.cut:
                 probe = connection.exchange(Request(Op.GET_DATA, request.path))[-1]
                 if probe is not None and probe.error == NO_AUTH:
@@ -179,9 +179,10 @@ class Reference(Side):
             if replies[-1] is None:
                 break
             if request.op == Op.CLOSE or replies[-1].error in (UNIMPLEMENTED, AUTH_FAILED):
-                # ZooKeeper closes the connection shortly afterwards, and may answer another request until then.
+                # Wait for ZooKeeper to close the connection, because it might answer another request until then.
                 connection.socket.recv(1, socket.MSG_PEEK)
-            # Since ZOOKEEPER-4472, checkWatches ignores other connections' watches, so it agrees with removeWatches.
+            # Emulate the fix for ZOOKEEPER-4472: checkWatches ignores the watches of other connections, so it returns
+            # the same error as removeWatches.
             if request.op == Op.REMOVE_WATCHES and len(replies) > 1:
                 if replies[-2].request == dataclasses.replace(request, op=Op.CHECK_WATCHES):
                     replies[-2].error = replies[-1].error

@@ -184,7 +184,7 @@ class Reader:
         if op == Op.SASL:
             return self.buffer()
         if op in (Op.MULTI, Op.MULTI_READ):
-            # Each step has an opcode, an error and a result. The last header only marks the end.
+            # Each operation of a multi has an opcode, an error and a result. The last header only marks the end.
             steps = []
             while (header := self.unpack(">i?i")) != (-1, True, -1):
                 steps.append((header[0], header[2], self.result(header[0])))

@@ -16,7 +16,8 @@ PRINCIPALS = [("world", "anyone"), ("auth", ""), ("digest", digest("ann:1")), ("
 # result depends on its internals, and the configuration node, which a standalone ZooKeeper never writes.
 RANDOM_PATHS = [path for path in ODD_PATHS if not GARBLED.search(path) and path != "/zookeeper/config"]
 RANDOM_ACLS = [acl for acl in ODD_ACLS if all(name is not None or scheme == "auth" for _, scheme, name in acl or ())]
-# The two servers would remove an emptied container at different times, so a container has this name and no children.
+# ZooKeeper and Lockstep would delete an emptied container znode at different times. The workload therefore gives all
+# containers this name, and creates no children under it.
 CONTAINER_NAME = "box"
 
 
@@ -101,7 +102,7 @@ class Workload:
     def _multi(self) -> Request:
         steps = [self._write(Op.CREATE, Op.SET_DATA, Op.DELETE, Op.CHECK) for _ in range(self._random.randrange(4))]
         if self._chance(0.6):
-            # These steps depend on each other, and succeed more often than unrelated ones.
+            # Use a chain of related operations, because a multi of unrelated random ones succeeds less often.
             path = self._pick(["", "/a", "/b"]) + self._pick(["/m", "/ab"])
             chain = [Request(Op.CREATE, path), Request(Op.CREATE2, f"{path}/a", mode=self._pick([0, 1])),
                      Request(Op.SET_DATA, path, self._data(), version=0), Request(Op.CHECK, path, version=1),

@@ -8,7 +8,7 @@ def _with_headers(name, arguments):
     if not arguments.get("srcs"):
         return arguments
 
-    # As an external repository, Lockstep uses the main repository's compiler options, and sets only the standard.
+    # When Lockstep is an external repository, it uses the main repository's compiler options, and sets only -std.
     if native.repository_name() != "@":
         return dict(arguments, copts = ["-std=c++20"] + arguments.get("copts", []))
     header = ["-Winvalid-pch", "-include", "tools/cc/%s.precompiled.h" % name]

@@ -23,7 +23,8 @@ def _precompiled_header_impl(ctx):
             source_file = header.path,
             output_file = compiled.path,
             quote_include_directories = depset(["."]),
-            # The header works only with the options that it was compiled with, and -Wpedantic changes predefined macros.
+            # A precompiled header must be built with the same options as the sources that use it. That includes
+            # -Wpedantic, which changes predefined macros.
             user_compile_flags = ctx.fragments.cpp.copts + ctx.fragments.cpp.cxxopts + ["-Wpedantic"] + ctx.attr.copts,
         ),
     )

@@ -23,7 +23,7 @@ def local_code(text: str) -> str:
 @functools.cache
 def local_names(text: str) -> set[str]:
     """Returns the names that a source declares in its anonymous namespaces."""
-    # Template arguments may contain parentheses, which would end a declaration early.
+    # Remove template arguments that contain parentheses, because the patterns would take those for a parameter list.
     blocks = re.sub(r"<[^<>\n]*\([^<>\n]*>", "<>", local_code(text))
     return set(TYPE.findall(blocks)) | set(FUNCTION_OR_VARIABLE.findall(blocks))
 

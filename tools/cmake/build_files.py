@@ -12,7 +12,7 @@ RULES = ("alias", "cc_binary", "cc_library", "cc_proto_library", "component", "f
 # These functions declare nothing that CMake needs. Any unlisted function is an error, so none is skipped by mistake.
 IGNORED = ("cc_test", "config_setting", "exports_files", "load", "package", "package_group", "precompiled_header",
            "sh_binary", "sh_test", "test_suite", "unity_test")
-# The select() conditions with these names choose a processor. Every other condition is false.
+# The select() conditions with these names depend on the CPU architecture. Every other condition is treated as false.
 PROCESSORS = ("x86_64", "aarch64")
 
 

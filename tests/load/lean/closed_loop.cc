@@ -139,7 +139,7 @@ class ClosedLoop {
     }
   }
 
-  // Rounds the rank down, as load.go does.
+  // Returns the `fraction` quantile of the latencies. It rounds the rank down, as load.go does.
   double PercentileMillis(double fraction) {
     if (latencies_.empty()) return 0;
     const auto at = latencies_.begin() + static_cast<ptrdiff_t>(fraction * static_cast<double>(latencies_.size() - 1));

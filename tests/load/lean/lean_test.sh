@@ -18,7 +18,8 @@ export ETCDCTL_API=3
 ctl() { etcdctl --endpoints="$ENDPOINTS" --dial-timeout=30s --command-timeout=30s "$@"; }
 revision() { ctl get key -w json | sed -E 's/.*"revision":([0-9]+).*/\1/'; }
 
-# CONDITION FLAGS...: runs the generator, and checks an arithmetic condition on its counts and the new revisions.
+# `check CONDITION FLAGS...` runs the load generator with FLAGS. It fails unless the arithmetic CONDITION is true, which
+# may use `operations`, `failed` and `revisions` (the number of revisions that the load created).
 check() {
   local before line operations failed revisions
   before="$(revision)"
@@ -42,7 +43,8 @@ value="$(ctl get key0000000000000 --print-value-only)"
 check "$all_read" -do range -keys 1
 check "$all_put" -do put -keys 1000 -clients 100 -connections 3
 
-# These values exceed a frame and a stream's window. The first round alone exceeds the connection's window.
+# Each value exceeds an HTTP/2 frame and a stream's flow-control window. Together, the first puts of the 16 clients
+# exceed the connection's window.
 check "$all_put" -do put -keys 1 -clients 16 -connections 1 -bytes 1200000 -seconds 0.01
 check "$all_read" -do range -keys 1 -clients 16 -connections 1 -seconds 0.01
 # Both values are too large. The server rejects 1.6 MB after reading the request, and 4 MB before it has read it all.

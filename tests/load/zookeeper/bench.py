@@ -157,7 +157,7 @@ def measure_memory(cluster, znodes):
     nodes = {'znodes': znodes, 'bytes': 32}
     result = load(cluster, 'fill', clients=6, depth=100, **nodes)
     load(cluster, 'await', seconds=clusters.START_SECONDS, **nodes)
-    time.sleep(min(3, znodes / 100_000))  # A snapshot may be in progress.
+    time.sleep(min(3, znodes / 100_000))  # Let a snapshot in progress finish before measuring memory.
     result['filled_mb'] = cluster.resident_megabytes()
     cluster.kill()
     start = time.monotonic()

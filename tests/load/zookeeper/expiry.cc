@@ -165,7 +165,8 @@ class ExpiryRun {
   size_t ephemerals_ = pool_.size() * kEphemeralsPerSession;
   bool is_counting_ = false;
   size_t closed_ = 0;  // This counts the silent sessions that their server has disconnected.
-  // A sign of the expiry is a closed connection of a silent session, or a smaller number of ephemeral nodes.
+  // These are the times of the first and last sign that the silent sessions are expiring. A sign is the disconnect of
+  // such a session, or a drop in the number of ephemeral nodes.
   int64_t first_sign_nanos_ = 0;
   int64_t last_sign_nanos_ = 0;
   size_t early_ = 0;   // Counts the disconnects and deletions that came before the session timeout.

@@ -66,7 +66,7 @@ class OrderRun {
     Client& client = clients_[session];
     const std::string data = absl::StrCat(++client.sent);
     pool_.Send(session, {{.op = OpCode::kSetData, .path = client.path, .data = data}});
-    // Reads are sparse, because a server may wait for a read before it proposes the next write.
+    // Only some writes are followed by a read, because a server may finish the read before it proposes the next write.
     if (client.sent % kWritesPerRead == 0) pool_.Send(session, {{.op = OpCode::kGetData, .path = client.path}});
   }
 

@@ -121,7 +121,7 @@ void SessionPool::Flush() {
     if (unsent.empty()) return true;
     const ssize_t sent = send(sessions_[session].fd, unsent.data(), unsent.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
     if (sent < 0 && (errno == EAGAIN || errno == EINTR)) return false;
-    // After any other error, the next read reports that the connection is closed.
+    // On any other error, drop the unsent bytes. The next read then reports that the connection is closed.
     unsent.erase(0, sent < 0 ? unsent.size() : static_cast<size_t>(sent));
     return unsent.empty();
   });
@@ -130,7 +130,7 @@ void SessionPool::Flush() {
 void SessionPool::Poll(int wait_millis) {
   Flush();
   std::array<epoll_event, 256> events;
-  // A full socket is rare, so it is retried after a millisecond instead of being watched.
+  // A full send buffer is rare, so the send is retried after a millisecond instead of waiting for EPOLLOUT.
   const int count = epoll_wait(epoll_, events.data(), events.size(), unflushed_.empty() ? wait_millis : 1);
   if (count < 0 && errno != EINTR) ThrowErrno("epoll_wait");
   for (int i = 0; i < count; ++i) {
