@@ -39,14 +39,14 @@ struct Disk {
 class Host {
  public:
   Host(NodeId id, Disk& disk) : disk_(disk), random_(id.number) {
-    std::random_device entropy;  // Each start of a node needs a unique random number.
+    std::random_device entropy;  // The Raft core needs a unique random number each time a node starts.
     auto state = lockstep::Start(id, lockstep::Options(), uint64_t{entropy()} << 32 | entropy(), disk.core, effects_);
     if (!state.ok()) std::cerr << state.status() << "\n", std::exit(1);
     state_ = *std::move(state);
     CarryOut();
   }
 
-  // Passes an event to the core. `commands` are the payloads of the log entries from index `first` on.
+  // Passes an event to the Raft core. `commands` are the payloads of the log entries from index `first` on.
   void Take(Event event, Index first = 0, Commands commands = {}) {
     first_ = first;
     commands_ = std::move(commands);

@@ -78,7 +78,7 @@ class JobQueue final : public lockstep::StateMachine {
     }
     if (bytes == "take") return Take(command.log_millis);
     if (bytes.starts_with("done ")) return jobs_.erase(Number(bytes.substr(5))) != 0 ? "done" : "no such job";
-    // Until all members support version 2, this member must behave like those that do not.
+    // "clear" is new in version 2. Until all members support that version, every member treats it as unknown.
     if (bytes == "clear" && command.cluster_version >= 2) {
       jobs_.clear();
       return "cleared";

@@ -47,7 +47,8 @@ class Scheduler {
 
   kv::Future<kv::LockHandle> Campaign() { return store_.CampaignAsync("scheduler", name_); }
 
-  // A leader may have been replaced without knowing it yet, so both of its writes are fenced.
+  // A leader may have been replaced without knowing it yet, so its writes to the store and to the printer are
+  // both fenced.
   void RunJob(const kv::LockHandle& leadership, Printer& printer, const std::string& job) {
     const kv::TxnResponse recorded =
         store_.Txn({.when = {leadership.Guard()}, .then = {kv::PutOp{"last-job", job}}}).value();

@@ -32,7 +32,7 @@ class Renewer {
   Renewer(lockstep::GroupClient names, uint64_t object, int64_t lease_millis)
       : thread_([=, stopped = stop_.get_future()] {
           while (stopped.wait_for(std::chrono::milliseconds(lease_millis / 4)) == std::future_status::timeout) {
-            // Errors are ignored here, because publishing the name fails if the reservation has expired.
+            // Renewal errors are ignored. If the reservation expires, the put fails later, when it publishes the name.
             names.Propose(absl::StrCat("renew ", object, " ", lease_millis), [](const lockstep::Answer&) {});
           }
         }) {}

@@ -1,7 +1,7 @@
-// FileStore is the client of the file store. It combines the group that holds the names with those that hold the data.
+// FileStore is the client of the file store. One Raft group holds the file names, and others hold the data.
 //
-// A put reserves an object id, uploads the object, and then publishes the name, so a name never lacks its data. Only
-// CollectGarbage deletes objects, so a client may crash at any point without leaking space.
+// A put reserves an object id, uploads the object, and then publishes the name, so a name never lacks its data.
+// Only CollectGarbage deletes objects, so a client may crash at any point without leaking space.
 #ifndef LOCKSTEP_EXAMPLES_FILESTORE_FILE_STORE_H_
 #define LOCKSTEP_EXAMPLES_FILESTORE_FILE_STORE_H_
 
@@ -22,7 +22,8 @@ class FileStore {
   // `client` must outlive this object.
   explicit FileStore(lockstep::Client& client) : names_(client.group(kNamesGroup)), objects_(client) {}
 
-  // Creates or replaces a file. The put fails if this process cannot renew its reservation for `lease_millis`.
+  // Creates or replaces a file. The put reserves an object id for the upload, and fails if it cannot renew that
+  // reservation for `lease_millis`.
   absl::Status Put(const std::string& name, const lockstep::ObjectSource& source,
                    const lockstep::ObjectProgress& progress, int64_t lease_millis);
   // Returns the entry of the file `name`, or NotFound if there is no such file.
@@ -36,7 +37,7 @@ class FileStore {
   // Deletes the file `name`. Returns NotFound if there is no such file.
   absl::Status Delete(const std::string& name);
 
-  // Visits the objects of a data group a page at a time, including those that have no name.
+  // Visits the objects of a data group a page at a time, including those that no file name refers to.
   absl::Status ListObjects(uint64_t group, const std::function<absl::Status(const lockstep::ObjectPage&)>& visit);
   // Deletes the objects of a data group that no name refers to or ever will, and ends early once `cancelled` returns
   // true. It is safe to run at any time and in any number of processes.

@@ -19,7 +19,7 @@
 
 namespace filestore {
 
-// The machine must be wrapped in a SessionMachine, which gives each command a replicated timestamp (log time).
+// This state machine must be wrapped in a SessionMachine, which gives each command a replicated log timestamp.
 class NameMachine final : public lockstep::StateMachine {
  public:
   void Apply(std::span<const lockstep::Command> commands, std::vector<std::string>& replies) override;
@@ -34,7 +34,7 @@ class NameMachine final : public lockstep::StateMachine {
   std::string SelectDead(const std::vector<uint64_t>& objects, int64_t now_millis);
 
   uint64_t last_object_ = 0;
-  // Maps each reserved object id to the log time at which its reservation may be cancelled.
+  // Maps each reserved object id to the log timestamp from which its reservation may be cancelled.
   std::map<uint64_t, int64_t> reserved_;
   std::map<std::string, File> files_;
   std::set<uint64_t> named_;  // Holds the ids of the objects that `files_` refers to.

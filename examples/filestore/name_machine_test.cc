@@ -79,7 +79,8 @@ TEST(NameMachineTest, ListsInPages) {
   EXPECT_GT(pages, 1);
 }
 
-// An object that was reported dead never has a name afterwards, and in the end every object without a name is dead.
+// An object that was reported as garbage ("dead") is never used by a file afterwards. Every object that no file
+// uses is eventually reported as garbage.
 TEST(NameMachineTest, CollectsAllGarbageAndNothingElse) {
   for (uint64_t seed = 0; seed < 50; ++seed) {
     std::mt19937_64 random(seed);

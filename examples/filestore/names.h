@@ -3,7 +3,7 @@
 // A request is one line: a verb and its arguments. Names are C-escaped, so they may contain any bytes.
 //
 //     command               response
-//     reserve MILLIS        a new object id, reserved for MILLIS of log time
+//     reserve MILLIS        a new object id, reserved for MILLIS as measured by the log timestamps
 //     renew OBJECT MILLIS   "ok", or "expired"
 //     publish FILE          "ok", or "expired"; replaces a file of the same name
 //     delete NAME           "ok", or "none"
@@ -40,7 +40,8 @@ struct File {
 };
 
 std::string FormatFile(const File& file);
-// Returns nullopt unless `line` is a FILE whose name has 1 to kNameBytesMax bytes.
+// Parses "OBJECT GROUP SIZE NAME". Returns nullopt unless `line` has that form and the name has 1 to
+// kNameBytesMax bytes.
 std::optional<File> ParseFile(std::string_view line);
 
 }  // namespace filestore

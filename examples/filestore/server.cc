@@ -120,7 +120,7 @@ int Main(Arguments arguments) {
   if (!status.ok()) return Fail(status);
   std::cout << "listening for clients at " << (*node)->client_address() << std::endl;
   CollectGarbageUntil(signals, **node, gc_micros / kSecond);
-  // The handover fails if the other servers are stopping too, which is harmless.
+  // The leadership transfer fails if the other servers are stopping too, which is harmless.
   (*node)->HandOver(kSecond).IgnoreError();
   return 0;
 }

@@ -311,7 +311,7 @@ class Bench {
   }
 
   void Create(Load& load) {
-    // The suffix makes the names unique, even across runs.
+    // The suffix makes the file names unique, even across several runs of the benchmark.
     const std::string run = "-" + std::to_string(std::chrono::system_clock::now().time_since_epoch().count() / 1000000);
     uint64_t number = 0;
     const auto next = [&](Request& request) {

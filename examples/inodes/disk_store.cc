@@ -14,7 +14,8 @@ using lockstep::runtime::SnapshotSource;
 // Numbers are big-endian, so that keys sort in numeric order. An id and its directory flag are packed into one number.
 constexpr size_t kInodes = 0;  // id -> parent and kind, name
 constexpr size_t kEdges = 1;   // parent, name -> id and kind
-// Counters have their own table, so that the SST files of new inodes do not overlap older ones and need no compaction.
+// Counters have their own table. As a result, the SST files of new inodes do not overlap older SST files, and
+// RocksDB does not need to compact them.
 constexpr size_t kNumbers = 2;
 constexpr std::string_view kLastId = "last id";
 constexpr size_t kNumberBytes = 8;
@@ -147,7 +148,7 @@ absl::Status DiskStore::Load(SnapshotSource& source) {
     has_taken_ids_ = true;
     EndBatch();
   };
-  // The keys must ascend, which rules out duplicates.
+  // A snapshot whose keys are not strictly ascending is rejected, which also rules out duplicates.
   std::string last_key;
   return ReadLines(source, begin, [&](InodeId parent, std::string_view name, const Entry& entry) {
     std::string key = KeyOfEdge(parent, name);

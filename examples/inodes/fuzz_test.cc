@@ -1,4 +1,5 @@
-// Tests that the inode machine passes in the simulator, and that the simulator finds typical mistakes in such machines.
+// Tests that the inode state machine passes in the simulator, and that the simulator finds typical bugs in
+// variants of it.
 #include <string>
 
 #include "examples/inodes/inode_application.h"
@@ -16,7 +17,7 @@ using ::testing::AllOf;
 using ::testing::AnyOf;
 using ::testing::HasSubstr;
 
-// Returns the failure of the first failing seed among 2,000.
+// Simulates the state machine with up to 2,000 seeds, and returns the description of the first failure.
 template <typename Machine>
 std::string FailureOf() {
   return Fuzz(With<Machine>(), {.seeds = 2000}).failure;

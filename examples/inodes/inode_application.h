@@ -1,4 +1,5 @@
-// InodeApplication runs the inode machine in the simulator. It provides the model and the clients' operations.
+// InodeApplication runs the inode state machine in the simulator. It provides the reference model and generates
+// the clients' operations.
 #ifndef LOCKSTEP_EXAMPLES_INODES_INODE_APPLICATION_H_
 #define LOCKSTEP_EXAMPLES_INODES_INODE_APPLICATION_H_
 
@@ -170,7 +171,7 @@ class InodeApplication : public lockstep::sim::ModelledApplication {
   }
 
  protected:
-  // Draws a path from only a few names, so that the clients' operations conflict.
+  // Returns a random path. It is built from only a few names, so that the clients' operations conflict.
   static std::string DrawPath(lockstep::sim::Choices& choices) {
     std::string path;
     do {

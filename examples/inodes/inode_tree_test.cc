@@ -100,7 +100,7 @@ TEST_P(InodeTreeTest, ASnapshotIsTheSameTreeInMemoryAndOnDisk) {
   ASSERT_TRUE(tree_.Create("/a directory/a file").ok());
   ASSERT_TRUE(tree_.Create("/gone").ok());
   ASSERT_TRUE(tree_.Delete("/gone").ok());
-  // The first release wrote this snapshot.
+  // This snapshot is in the format that the first release wrote, which must stay readable.
   const std::string text = "4\n1 2 1 a directory\n2 3 0 a file\n";
   EXPECT_EQ(Save(*store_), text);
   for (const Kind kind : {Kind::kMemory, Kind::kDisk}) {
@@ -120,8 +120,8 @@ TEST_P(InodeTreeTest, WhatIsNoSnapshotIsRefused) {
   }
 }
 
-// ---- An in-memory machine and an on-disk machine get the same commands. Each is sometimes restarted from a snapshot,
-// and the on-disk machine is also restarted from its own files.
+// ---- An in-memory and an on-disk state machine get the same commands. Each is sometimes restarted from a
+// snapshot, and the on-disk one is also restarted from its own files.
 
 class Drawn {
  public:

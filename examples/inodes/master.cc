@@ -56,7 +56,7 @@ int main(int argc, char** argv) {
   options.directory = arguments[1];
   options.driver.election_timeout_micros = 200'000;
   options.driver.election_spread_percent = 50;
-  options.driver.core.lease_micros = 150'000;  // The lease ensures that there is one primary at a time.
+  options.driver.core.lease_micros = 150'000;  // The leader lease ensures one primary at a time.
   // A restart replays the log after the last snapshot, which takes about half a second with this interval. With
   // the memory storage, each snapshot writes all inodes, so use --storage=disk for many millions of inodes.
   options.driver.core.snapshot_interval_entries = 50'000;

@@ -1,4 +1,4 @@
-// This file has ten variants of the inode machine, each with one typical mistake.
+// This file has ten variants of the inode state machine, each with one typical mistake.
 #ifndef LOCKSTEP_EXAMPLES_INODES_MISTAKES_H_
 #define LOCKSTEP_EXAMPLES_INODES_MISTAKES_H_
 
@@ -23,7 +23,7 @@ namespace inodes {
 
 namespace runtime = lockstep::runtime;
 
-// Mistaken forwards to the inode machine. Each derived class overrides a part of it with a mistake.
+// Mistaken forwards every call to the inode state machine. Each derived class overrides a part with a mistake.
 class Mistaken : public runtime::StateMachine {
  public:
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
@@ -50,7 +50,7 @@ class With : public InodeApplication {
   std::unique_ptr<runtime::StateMachine> MakeMachine() override { return std::make_unique<Machine>(); }
 };
 
-// This machine assumes that the last allocated id is the largest one in use.
+// This state machine's snapshot stores the largest id in use instead of the last allocated id.
 class ForgetsAField final : public Mistaken {
   std::unique_ptr<runtime::SnapshotSource> Freeze() override {
     std::vector<std::string> lines = absl::StrSplit(Save(), '\n');
@@ -65,7 +65,7 @@ class ForgetsAField final : public Mistaken {
   }
 };
 
-// This machine writes its snapshot in the order of a hash table, which depends on the table's history.
+// This state machine writes its snapshot in the order of a hash table, which depends on the table's history.
 class WritesInHashOrder final : public Mistaken {
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     Mistaken::Apply(commands, replies);
@@ -91,7 +91,7 @@ class WritesInHashOrder final : public Mistaken {
   std::unordered_set<std::string> lines_;
 };
 
-// This machine reads the clock: it refuses deletions in odd microseconds.
+// This state machine reads the clock: it refuses deletions in odd microseconds.
 class ReadsTheClock final : public Mistaken {
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     for (const runtime::Command& command : commands) {
@@ -102,7 +102,7 @@ class ReadsTheClock final : public Mistaken {
   }
 };
 
-// This machine renames by deleting and creating, so the source is lost if the second step fails.
+// This state machine renames by deleting and creating, so the source is lost if the second step fails.
 class RenamesInTwoSteps final : public Mistaken {
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     for (const runtime::Command& command : commands) {
@@ -118,7 +118,7 @@ class RenamesInTwoSteps final : public Mistaken {
   }
 };
 
-// This machine caches query results until the next command, even when a snapshot replaces the state.
+// This state machine caches query results until the next command, even when a snapshot replaces the state.
 class AnswersFromBeforeTheSnapshot final : public Mistaken {
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     known_.clear();
@@ -132,7 +132,7 @@ class AnswersFromBeforeTheSnapshot final : public Mistaken {
   std::map<std::string, absl::StatusOr<std::string>> known_;
 };
 
-// This machine's snapshots include commands that were applied after Freeze.
+// This state machine's snapshots include commands that were applied after Freeze.
 class FreezesNothing final : public Mistaken {
   class Live final : public runtime::SnapshotSource {
    public:
@@ -146,7 +146,7 @@ class FreezesNothing final : public Mistaken {
   std::unique_ptr<runtime::SnapshotSource> Freeze() override { return std::make_unique<Live>(*this); }
 };
 
-// This machine adds a snapshot's inodes to its old state instead of replacing it.
+// This state machine adds a snapshot's inodes to its old state instead of replacing it.
 class KeepsTheOldState final : public Mistaken {
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     count_ += commands.size();

@@ -22,7 +22,7 @@ class MixedApplication final : public InodeApplication {
     return std::make_unique<InodeMachine>(*std::move(store));
   }
 
-  // Draws from all kinds of commands and queries.
+  // Returns a random client operation, which may be any kind of command or query.
   lockstep::sim::Operation Draw(lockstep::sim::Choices& choices) override {
     using lockstep::sim::Operation;
     switch (choices.Below(8)) {

@@ -141,7 +141,7 @@ TEST(FailingKernelTest, ALoopThatCannotBeMadeSaysSo) {
   }
 }
 
-// If epoll is out of watches or memory, the descriptor is registered later.
+// If epoll_ctl fails for lack of watches or memory, the event loop retries the registration later.
 TEST(FailingKernelTest, FailedEpollRegistrationIsRetried) {
   int refusals = 0;
   FaultyCalls calls([&refusals](std::string_view call, const std::string&) -> Fault {
@@ -222,7 +222,7 @@ TEST_F(PrivateFilesTest, NewFilesArePrivateWhateverTheUmask) {
   }
 }
 
-// Earlier versions created world-readable files.
+// Earlier releases created world-readable files. Opening them must make them private.
 TEST_F(PrivateFilesTest, OldFilesAndFoldersAreCorrected) {
   std::filesystem::create_directories(root_ + "/log");
   std::ofstream(root_ + "/log/a") << "content";

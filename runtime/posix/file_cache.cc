@@ -104,10 +104,11 @@ absl::StatusOr<File*> FileCache::Acquire(Entry& entry) {
   if (entry.file != nullptr) return entry.file.get();
   const std::string path = entry.path;
   lock.unlock();
-  // A closed entry has an empty path only if its File has just been destroyed.
+  // If an entry has neither an open file nor a path, the caller has just destroyed the File that it belongs to.
   auto file = path.empty() ? absl::NotFoundError("the file has been closed") : files_.Open(path, entry.mode);
   lock.lock();
-  // If another thread has renamed or removed the file meanwhile, it has set `entry.file` first. Keep that descriptor.
+  // If another thread has renamed or removed the file meanwhile, it opened the file first and stored it in
+  // `entry.file`. Keep that descriptor, because the path may now name a different file.
   if (entry.file == nullptr && file.ok()) entry.file.swap(*file);
   File* const opened = entry.file.get();
   if (opened == nullptr) --entry.users;

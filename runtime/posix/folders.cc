@@ -104,7 +104,7 @@ absl::Status ReplaceFile(SystemCalls& calls, const std::string& folder, const st
   const std::string beside = absl::StrCat(path, ".new");
   const auto file = OpenDescriptor(calls, beside, O_RDWR | O_CREAT | O_TRUNC);
   if (!file.ok()) return file.status();
-  KeepPrivate(calls, beside).IgnoreError();  // The directory's permissions protect the file anyway.
+  KeepPrivate(calls, beside).IgnoreError();  // A failure is harmless: the directory itself is private.
   absl::Status status = WriteAll(**file, beside, 0, content);
   if (status.ok()) status = SyncData(**file, beside);
   if (!status.ok()) return status;

@@ -28,8 +28,8 @@ uint64_t RaiseFileLimit() {
 FileReserve ReserveOf(uint32_t reserved) {
   constexpr uint64_t kRoomy = 600;
   const uint64_t limit = FileLimit();
-  // The storage engine keeps up to an eighth of the limit open, and at most 1,000 files. It needs twice that while a
-  // checkpoint replaces its database.
+  // The storage engine's open files take up to an eighth of the descriptor limit, and number at most 1,000. The
+  // engine needs twice as many while it replaces its database with a checkpoint.
   constexpr uint64_t kStorageFilesMax = 2000;
   const uint64_t storage = std::min(limit / 4, kStorageFilesMax);
   const uint64_t others = reserved * std::min(limit, kRoomy) / kRoomy;

@@ -73,7 +73,8 @@ uint64_t PooledFiles::FreeBytes() {
 }
 
 void PooledFiles::RunInBackground(std::function<absl::Status()> work, Completion done) {
-  // The job does not refer to this object, and it leaves the destruction of `done` to the loop's thread.
+  // The job does not refer to this object, which may be destroyed first. It passes `done` back to the event loop,
+  // so that `done` is destroyed on the loop's thread.
   pool_.Add(queue_,
             [&loop = loop_, alive = lifetime_.alive(), work = std::move(work), done = std::move(done)]() mutable {
               absl::Status status = work();

@@ -9,11 +9,12 @@ namespace {
 constexpr int kFamilies[] = {AF_INET6, AF_INET};
 // A result is reused without a new lookup for this long.
 constexpr int64_t kFreshMicros = 1'000'000;
-// A result serves as a fallback for this long if no newer one arrives.
+// A cached result is kept for this long, as a fallback for lookups that are slow or fail.
 constexpr int64_t kKeptMicros = 24 * 3'600'000'000;
 // If an old result is cached, a caller waits this long for the new lookup before it gets the cached result.
 constexpr int64_t kNewerMicros = 100'000;
-// A caller waits this long for the other address family's result. [RFC 8305, 3: Resolution Delay]
+// Once the IPv4 or the IPv6 lookup has returned addresses, a caller waits this long for the other lookup.
+// [RFC 8305, 3: Resolution Delay]
 constexpr int64_t kOtherFamilyMicros = 50'000;
 
 }  // namespace

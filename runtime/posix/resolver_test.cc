@@ -92,8 +92,8 @@ TEST_F(ResolverTest, AFamilyThatIsNeverAnsweredIsNotWaitedFor) {
   EXPECT_EQ(Resolve("b"), "[::1] 127.0.0.1");
 }
 
-// The first caller times out after two seconds, as a connection attempt does. The late result is cached for the next
-// one.
+// The first caller times out after two seconds, as a connection attempt does. The late result is cached for the
+// next caller.
 TEST_F(ResolverTest, ALateAnswerServesTheNextOne) {
   Set("slow", {{}, 5'000'000}, {{"127.0.0.1"}, 5'000'000});
   EXPECT_EQ(Resolve("slow", 2'000'000), "nothing yet");

@@ -101,7 +101,7 @@ void TcpListener::OnHandshakeDone(uint64_t number, const absl::Status& status) {
   auto node = handshaking_.extract(number);
   if (node.empty()) return;
   if (status.ok()) return accept_(std::move(node.mapped()));
-  // This runs within a callback of the connection, so destroy the connection later.
+  // This code runs inside one of the connection's own callbacks, so the connection is destroyed in a later task.
   loop_.RunAfter(0, [ended = std::shared_ptr<TcpConnection>(std::move(node.mapped()))] {});
 }
 

@@ -130,7 +130,7 @@ TEST_F(TcpReachTest, ErrorListsEveryAddress) {
   EXPECT_EQ(Reach(network, "nobody"), "no such name");
 }
 
-// An unrelated server accepts connections at the first address.
+// The host name's first address belongs to an unrelated server that accepts connections.
 TEST_F(TcpReachTest, TheNextConnectionGoesToTheNextAddress) {
   TcpNetwork other(loop, nullptr);
   int strangers = 0;

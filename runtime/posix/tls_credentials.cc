@@ -37,8 +37,8 @@ bool IsAboutTheList(int error) {
          error == X509_V_ERR_UNABLE_TO_GET_CRL || error == X509_V_ERR_KEYUSAGE_NO_CRL_SIGN;
 }
 
-// Stores a verification error in the session, which reports it later. OpenSSL calls this for each certificate of a
-// chain.
+// Stores a certificate verification error in the TLS session, which reports it later. OpenSSL calls this for each
+// certificate of a chain.
 int OnVerified(int ok, X509_STORE_CTX* context) {
   if (ok == 1) return 1;
   const int error = X509_STORE_CTX_get_error(context);

@@ -213,7 +213,7 @@ TEST_F(TlsTest, CleanShutdownIsReported) {
   EXPECT_TRUE(events.empty());
 }
 
-// A server cannot prompt for a password.
+// A password-protected private key is refused, because a server cannot prompt for the password.
 TEST_F(TlsTest, AKeyWithAPasswordIsRefused) {
   const TlsFiles files = certificates.Make("server");
   certificates.Run("openssl ec -in server.key -aes256 -passout pass:secret -out locked && mv locked server.key");

@@ -148,7 +148,7 @@ TEST_F(UnsupportedCallsTest, AFileSystemWithoutLocksIsNamed) {
 }
 
 TEST_F(UnsupportedCallsTest, WithoutThreadsTheCallerWorks) {
-  // The kernel refuses to create threads once a process has reached its limit.
+  // Emulate a process that has reached its thread limit, by making the clone calls fail in a child process.
   const auto in_a_child = [] {
     if (!DenyCalls({SYS_clone, SYS_clone3}, EAGAIN)) _exit(2);
     int done = 0;

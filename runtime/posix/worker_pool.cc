@@ -84,7 +84,8 @@ bool WorkerPool::AddThread() {
   return true;
 }
 
-// Threads are woken one at a time, each by the one before it, so that a burst of short jobs does not wake all of them.
+// Wakes at most one idle thread. That thread wakes the next if work remains, so a burst of short jobs does not
+// wake all threads.
 void WorkerPool::WakeThread() {
   if (idle_ == 0 || std::exchange(is_waking_, true)) return;
   has_work_.notify_one();

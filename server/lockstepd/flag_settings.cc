@@ -15,7 +15,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// A command adds a header of a few bytes to the request (kvsm/command.h).
+// The largest request leaves room for the small header that the log command adds to it (kvsm/command.h).
 constexpr uint64_t kRequestBytesMax = FrameLimits{}.payload_bytes_max - 64;
 constexpr int64_t kQuotaBytesDefault = int64_t{2} << 30;  // This is etcd's default.
 constexpr int64_t kQuotaBytesNone = int64_t{1} << 62;     // A quota of this size is effectively unlimited.

@@ -98,7 +98,7 @@ absl::StatusOr<LogOutput> OpenLogOutputs(const std::vector<std::string>& outputs
   }
   return [streams, files](std::string_view line) {
     for (const int stream : streams) {
-      // A failed write cannot be reported anywhere.
+      // A write error is ignored, because there is nowhere left to report it.
       [[maybe_unused]] const ssize_t written = write(stream, line.data(), line.size());
     }
     for (const auto& file : files) file->Write(line);

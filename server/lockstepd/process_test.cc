@@ -114,7 +114,7 @@ TEST_F(ProcessTest, FilesAreAccessibleOnlyToTheirOwner) {
   ExpectServes([] { umask(0); });
   expect_private();
   for (const auto& entry : std::filesystem::recursive_directory_iterator(directory_ + "/data")) {
-    if (entry.path().filename() == "member.json") continue;  // This file was always private.
+    if (entry.path().filename() == "member.json") continue;  // Earlier releases kept this file private too.
     chmod(entry.path().c_str(), entry.is_directory() ? 0755 : 0644);
   }
   chmod((directory_ + "/data").c_str(), 0755);

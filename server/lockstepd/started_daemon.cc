@@ -47,7 +47,7 @@ int ListenForNotices(const std::string& path) {
 }
 
 bool HasSignalDescriptor(pid_t pid) {
-  std::error_code ignored;  // The process may close a descriptor at any time.
+  std::error_code ignored;  // Errors are ignored, because the process may close a descriptor at any time.
   for (const auto& entry : std::filesystem::directory_iterator(absl::StrCat("/proc/", pid, "/fd"), ignored)) {
     if (std::filesystem::read_symlink(entry, ignored) == "anon_inode:[signalfd]") return true;
   }
@@ -99,8 +99,8 @@ std::string StartedDaemon::NextNotice() {
 void StartedDaemon::Signal(int signal) const { kill(pid_, signal); }
 
 void StartedDaemon::AwaitCatchesSignals() const {
-  // The daemon opens a signalfd after it has blocked SIGTERM. Its signal mask would be no evidence, because glibc
-  // briefly blocks all signals in some calls, such as fork.
+  // Wait for the daemon's signalfd, which it opens after it has blocked SIGTERM. Checking its signal mask instead
+  // would be unreliable, because glibc briefly blocks all signals in some calls, such as fork.
   for (int attempt = 0; !HasSignalDescriptor(pid_); ++attempt) {
     LOCKSTEP_CHECK(attempt < 6'000);
     usleep(10'000);

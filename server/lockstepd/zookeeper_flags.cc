@@ -78,7 +78,8 @@ absl::Status ReadSessionTimeouts(const FlagValues& flags, zookeeper::Options& op
 
 absl::Status ReadZooKeeperRequestLimit(const FlagValues& flags, Settings& settings) {
   constexpr uint64_t kLeast = 1024;
-  // A request shares its log entry with others, and that entry must fit into a message to another member.
+  // The upper limit is half of a peer message. A request shares its log entry with other requests, and the whole
+  // entry must fit into one message.
   constexpr uint64_t kMost = FrameLimits{}.payload_bytes_max / 2;
   const uint64_t bytes = flags.Number("zookeeper-max-request-bytes");
   if (bytes < kLeast || bytes > kMost) {

@@ -34,8 +34,8 @@ void AutoCompaction::LimitRevisions() {
   const kvsm::Machine& keys = *machine_.state();
   int64_t limit = settings_.compaction_revisions;
   if (keys.bytes() > settings_.quota_bytes / 2) limit = std::min(limit, settings_.compaction_revisions_near_quota);
-  // A compaction is itself a write. If checks are frequent, it is therefore postponed until it would free at least
-  // a tenth as many revisions as are retained.
+  // Each compaction is itself a write. So if the revision count is checked often, postpone the compaction until it
+  // would free at least a tenth of `limit` revisions.
   const bool checks_often = settings_.compaction_check_micros < kSampleMicrosMax;
   if (checks_often && keys.revision() - limit - keys.compact_revision() < limit / 10) return;
   CompactTo(keys.revision() - limit);

@@ -28,11 +28,11 @@ struct RestoreContext {
   std::string zookeeper_data_log_dir;
 };
 
-// Verifies and opens the backup in `input`. `path` names it in errors. Errors: DataLoss; those of the files.
+// Verifies and opens the backup in `input`. `path` names it in errors. Errors: DataLoss; file I/O errors.
 absl::StatusOr<std::unique_ptr<SnapshotSource>> ReadBackup(const std::string& path, BboltInput input,
                                                            bool skip_hash_check, const RestoreContext& context);
 
-// Opens an etcd database that has no SHA-256 at its end. Errors: DataLoss; those of the files.
+// Opens an etcd database that has no SHA-256 at its end. Errors: DataLoss; file I/O errors.
 absl::StatusOr<std::unique_ptr<EtcdState>> ReadEtcdDatabase(const std::string& path, BboltInput input,
                                                             const RestoreContext& context);
 

@@ -30,10 +30,11 @@ class ClientServers {
   ClientServers(MemberEnvironment& env, const Settings& settings, const LogLines& log, SeldomLines& seldom,
                 const RpcMethods& methods, HttpPages pages, HttpService& page_service);
 
-  // Errors: those of the certificates and of the addresses.
+  // Listens on the client and metrics addresses. Fails if a certificate cannot be loaded or an address cannot be
+  // bound.
   absl::Status Listen();
   // Listens on the addresses of Settings::zookeeper until Close, and passes their connections to `accept`.
-  // Requires: Listen has succeeded. Errors: those of the addresses.
+  // Requires: Listen has succeeded. Fails if an address cannot be bound.
   absl::Status ListenForZooKeeper(const Network::Accept& accept);
   // Stops accepting connections and calls, and notifies the connected clients.
   void Shutdown() { client_server_->Shutdown(); }

@@ -1,4 +1,4 @@
-// MemberEnvironment is everything that a member of the key-value store needs from its process and its machine.
+// MemberEnvironment is everything that a member of the key-value store needs from the operating system.
 //
 // The code in this directory makes no system call of its own. posix/posix_environment.h implements the interface with
 // Linux and OpenSSL, and sim/member implements it with simulated disks, networks and time. All methods and callbacks
@@ -82,7 +82,7 @@ struct ClientPortEvents {
   std::function<void(const absl::Status& why, int64_t micros)> paused;
 };
 
-// NodeParts holds the objects that a member's node uses. All of them must outlive the node.
+// NodeParts holds the objects that a member's Raft node uses. All of them must outlive the node.
 struct NodeParts {
   StateMachine& machine;
   NodeObserver& observer;
@@ -96,9 +96,9 @@ class RunningNode {
  public:
   virtual ~RunningNode() = default;
   virtual Group& group() = 0;
-  // Returns the recorder that captures the node's run for replay, or null if recording is off.
+  // Returns the recorder that captures the Raft node's execution for replay, or null if recording is off.
   virtual Recorder* recorder() = 0;
-  // Returns an error for each of the node's directories that other users can enter.
+  // Returns an error for each of the Raft node's directories that other OS users can access.
   virtual std::vector<absl::Status> exposed_directories() const = 0;
 };
 
@@ -148,7 +148,8 @@ class MemberEnvironment {
   // Removes the database in `directory`, if there is one.
   virtual absl::Status RemoveEngine(const std::string& directory) = 0;
 
-  // ---- Networks, with TLS if the settings ask for it. `log` outlives them. Errors: those of the certificates.
+  // ---- Networks, with TLS if the settings ask for it. `log` must outlive them. Opening a network fails if its
+  // certificates cannot be loaded.
 
   virtual absl::StatusOr<PeerNetwork> OpenPeerNetwork(const Settings& settings, SeldomLines& log) = 0;
   virtual absl::StatusOr<ClientNetworks> OpenClientNetworks(const Settings& settings, SeldomLines& log,
@@ -156,8 +157,9 @@ class MemberEnvironment {
 
   // ---- The node.
 
-  // Locks `options.directory` and starts a Group on it. `settings` say how its connections are secured and whether it
-  // keeps a recording. Errors: those of the directory, of Group::Open and of Group::Start.
+  // Locks `options.directory` and starts a Raft node (a Group) on it. `settings` say how its connections are
+  // secured and whether it records its execution for replay. Errors: those of opening and locking the directory, of
+  // Group::Open and of Group::Start.
   virtual absl::StatusOr<std::unique_ptr<RunningNode>> StartNode(const Settings& settings, const GroupOptions& options,
                                                                  const NodeParts& parts) = 0;
 };

@@ -1,8 +1,8 @@
 // Introduction determines the cluster id and member id of a member that has no member.json yet, by fetching
 // /members from the other members.
 //
-// A member that bootstraps a cluster asks once, to find out whether it has already run in that cluster. A member
-// that joins an existing cluster retries until a response lists it.
+// A member that bootstraps a cluster sends the requests once, to find out whether that cluster already knows it
+// from an earlier start. A member that joins an existing cluster retries until a response lists it.
 #ifndef LOCKSTEP_SERVER_MEMBER_INTRODUCTION_H_
 #define LOCKSTEP_SERVER_MEMBER_INTRODUCTION_H_
 

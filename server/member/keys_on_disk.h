@@ -1,7 +1,7 @@
-// Manages `keys/` in the data directory, where --storage-engine=disk persists the state.
+// Manages `keys/` in the data directory, where --storage-engine=disk persists the state machine.
 //
-// That state is the member's only snapshot. So before a switch to the memory engine or to a new cluster, the state is
-// written as an ordinary snapshot, and only then removed.
+// With that engine, `keys/` also serves as the member's only Raft snapshot. So before a switch to the memory
+// engine or to a new cluster, its content is written as an ordinary snapshot, and only then is it removed.
 #ifndef LOCKSTEP_SERVER_MEMBER_KEYS_ON_DISK_H_
 #define LOCKSTEP_SERVER_MEMBER_KEYS_ON_DISK_H_
 

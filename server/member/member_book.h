@@ -32,13 +32,13 @@ class MemberBook {
 
   // Returns the content of the member file.
   const MemberRecord& record() const { return record_; }
-  // Replaces the addresses in the member file. Errors: those of the disk.
+  // Replaces the addresses in the member file. Fails on a disk error.
   absl::Status KeepAddresses(std::map<NodeId, std::string> addresses);
-  // Records durably that the cluster has users. Errors: those of the disk.
+  // Records durably that the cluster has authentication users or roles. Fails on a disk error.
   absl::Status KeepHasUsers();
-  // Records durably that the state has znodes. It may be called again after an error.
+  // Records durably that the state machine holds znodes. It may be called again after an error.
   absl::Status KeepHasZnodes();
-  // Records durably that the node participates in the cluster. Errors: those of the disk.
+  // Records durably that this member's Raft node participates in the cluster. Fails on a disk error.
   absl::Status KeepHasLog();
 
   // Returns the member table, keyed by member id.
@@ -47,8 +47,8 @@ class MemberBook {
   bool IsListed() const { return table().contains(MemberOf(record_.self)); }
   // Returns true if the table lists this member with the name and client URLs of its settings.
   bool IsPublished() const;
-  // Returns true if the member table may be sent to clients. While the table lacks this member's URLs, a client
-  // would conclude from it that this member is unreachable.
+  // Returns true if the member table may be sent to clients. A table that still lacks this member's URLs would make
+  // a client conclude that this member is unreachable.
   bool CanBeShown() const;
   MembersPage ListMembers() const;
 

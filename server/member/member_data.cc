@@ -84,8 +84,8 @@ absl::StatusOr<std::unique_ptr<MemberData>> MemberData::Open(MemberEnvironment& 
 
 MemberData::~MemberData() {
   storage_.reset();
-  // Removing the new `keys/` loses nothing: the event loop has not run, so the log and the snapshot still hold all its
-  // data.
+  // If the startup failed, remove the `keys/` that it created. This loses nothing: the event loop has not run, so
+  // the Raft log and the snapshot still hold all the data.
   if (has_created_keys_) RemoveKeys(env_, settings_).IgnoreError();
 }
 
@@ -113,8 +113,8 @@ absl::Status MemberData::LoadIdentity() {
   const auto has_keys = env_.Exists(KeysDirectory(settings_));
   if (!has_keys.ok()) return has_keys.status();
   if (*has_keys && (changes_cluster || !settings_.keeps_on_disk)) {
-    // A node that has never voted or stored entries needs no snapshot. CheckComplete has then found `keys/` empty,
-    // and `member/` may not exist yet.
+    // Save a snapshot only if the Raft node has ever voted or stored entries. If it has not, CheckComplete has
+    // verified that `keys/` is empty, and `member/` may not exist yet.
     const auto node = FindUsedNode(env_, settings_);
     absl::Status status =
         node.ok() && node->has_value() ? SaveKeysAsSnapshot(env_, settings_, record_, log_) : node.status();
@@ -131,8 +131,8 @@ absl::Status MemberData::OpenEngine() {
   if (!existed.ok()) return existed.status();
   auto disk = OpenKeys(env_, settings_, log_);
   if (!disk.ok()) return disk.status();
-  // The destructor deletes a newly created `keys/`. The database itself must therefore also report that it is new,
-  // so that one wrong result from Exists cannot cause data to be deleted.
+  // `keys/` counts as newly created only if both Exists and the database say so. After a failed startup the
+  // destructor deletes a newly created `keys/`, so one wrong result from Exists must not be enough.
   has_created_keys_ = !*existed && (*disk)->is_new();
   storage_ = *std::move(disk);
   return absl::OkStatus();

@@ -4,8 +4,8 @@
 //     member/        the Raft log and snapshots (runtime/group/data_directory.h)
 //     keys/          the state of the disk engine (keys_on_disk.h)
 //
-// A start that fails deletes no data. A directory that has lost one of these parts is refused, and the disk engine's
-// files outlive an engine switch until the memory engine has loaded the snapshot that replaces them.
+// A start that fails deletes no data. A directory that has lost one of these parts is refused. After a switch to
+// the memory engine, `keys/` is kept until that engine has loaded the snapshot that replaces it.
 #ifndef LOCKSTEP_SERVER_MEMBER_MEMBER_DATA_H_
 #define LOCKSTEP_SERVER_MEMBER_MEMBER_DATA_H_
 

@@ -35,11 +35,11 @@ class MemberMonitor {
                 std::function<void(const absl::Status&)> removed);
 
   // Starts a periodic check: while no leader is known, this member asks the others whether it has been removed. The
-  // check also brings the member file up to date.
+  // check also updates the addresses in member.json if they may be out of date.
   void Begin();
   void Stop() { ask_timer_.Stop(); }
   void OnMembersChanged();
-  // Gives the addresses of the current member table to the node, and makes them durable. Errors: those of the disk.
+  // Gives the addresses in the member table to the Raft node, and makes them durable. Fails on a disk error.
   absl::Status StoreAddresses();
 
  private:

@@ -1,5 +1,5 @@
-// NodeMonitor observes the node. It logs the node's events, collects metrics from them, and forwards them to the
-// components that must react.
+// NodeMonitor observes the member's Raft node. It logs the node's events, collects metrics from them, and forwards
+// them to the components that must react.
 #ifndef LOCKSTEP_SERVER_MEMBER_NODE_MONITOR_H_
 #define LOCKSTEP_SERVER_MEMBER_NODE_MONITOR_H_
 

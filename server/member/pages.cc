@@ -32,9 +32,9 @@ void KeepRequesterIfNeeded(const State& state, const std::string& query, Members
     page.members.emplace_back().id = requester;
 }
 
-// Clears the peer URLs of the members that the Raft log has removed, so that no joining member can take their ids.
-// This matters while a restarted node replays its log: its member table can then still list a removed member as
-// one that has yet to start.
+// Clears the peer URLs of the members that have been removed from the Raft configuration, so that no joining
+// member can take their ids. This matters while a restarted node replays its log: its member table can then still
+// list a removed member as newly added and not yet started.
 void HideUrlsOfRemovedMembers(const Log& log, MembersPage& page) {
   for (ListedMember& member : page.members) {
     const auto has_it = [&member](const ConfigurationEntry& entry) {
@@ -64,7 +64,7 @@ MembersPage Pages::ListMembers() const {
   // They are omitted from the response, so that no joining member takes one of their ids.
   if (members == NodeSet{record.self} && !HasReplayedAsLeader(node_.state())) {
     std::erase_if(page.members, [&record](const ListedMember& member) { return member.id != MemberOf(record.self); });
-    page.last_number = 0;  // The change may be uncommitted; 0 keeps readers from inferring a removal.
+    page.last_number = 0;  // The removals may be uncommitted. A nonzero value would report them as final.
     return page;
   }
   const bool is_pair = members.size() == 2 && entry.configuration.voters == members && members.contains(record.self);

@@ -1,4 +1,4 @@
-// Publication waits until the services have written this member and its URLs to the member table.
+// Publication waits until the etcd services have written this member and its URLs to the replicated member table.
 //
 // The member reports that it is ready once it is in the table and has caught up with the leader. Requests for the
 // member list wait until it is in the table.

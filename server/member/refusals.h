@@ -15,12 +15,12 @@
 namespace lockstep::runtime {
 
 struct Refusals {
-  // The callbacks are evaluated for each call.
+  // The callbacks of this struct are evaluated anew for each client RPC.
   std::function<bool()> is_learner;
   // Returns why this member does not participate in a cluster yet, or an empty string if it does.
   std::function<std::string()> apart;
-  // Returns false if the member table exists. Otherwise returns true, and calls `again` once it exists, unless the call
-  // has ended.
+  // Returns false if the member table exists. Otherwise returns true, and calls `again` once the table exists,
+  // unless the RPC `call` has ended by then.
   std::function<bool(const std::shared_ptr<RpcCall>& call, std::function<void()> again)> awaits_members;
 };
 

@@ -175,7 +175,8 @@ absl::StatusOr<std::unique_ptr<PendingRestore>> FinishRestore(MemberEnvironment&
   }
 
   if (!plan->founding.formed && settings.forces_new_cluster) {
-    // This member continues alone. The cluster id is provisional, because --force-new-cluster draws another one.
+    // With --force-new-cluster, this member does not wait for the other restored members. The resulting cluster id
+    // is temporary, because --force-new-cluster then generates a new one.
     plan->founding.disks = {{plan->self, plan->founding.disk}};
     plan->founding.formed = true;
     if (absl::Status status = SavePlan(files, *plan); !status.ok()) return status;

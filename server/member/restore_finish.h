@@ -25,8 +25,9 @@ class PendingRestore {
 
 // Must be called before a member starts. It returns null if the data directory holds no restore, or if the restore
 // could be finished at once. Otherwise the result waits until all restored members have agreed on a cluster id,
-// installs the member, and calls `done`, which may destroy it. The other arguments must outlive the result.
-// Errors: FailedPrecondition, with what to do, if the restore was interrupted; those of the disk and the peer URLs.
+// writes the member's files, and calls `done`, which may destroy it. The other arguments must outlive the result.
+// Errors: FailedPrecondition, with advice for the operator, if the restore was interrupted; disk errors; a failure
+// to listen on the peer URLs.
 absl::StatusOr<std::unique_ptr<PendingRestore>> FinishRestore(MemberEnvironment& env, const Settings& settings,
                                                               const LogLines& log, Completion done);
 

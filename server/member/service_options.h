@@ -1,4 +1,4 @@
-// Derives the options of the etcd services from the daemon's settings and the member's record.
+// Derives the options of the etcd services from the daemon's settings and the content of member.json.
 #ifndef LOCKSTEP_SERVER_MEMBER_SERVICE_OPTIONS_H_
 #define LOCKSTEP_SERVER_MEMBER_SERVICE_OPTIONS_H_
 

@@ -100,7 +100,8 @@ void SpaceGuard::MaybeHandOver() {
     if (keeps_up && state().configuration().voters.contains(peer.id)) candidates.push_back(peer.id);
   }
   if (candidates.empty()) return;
-  // The targets rotate, so that leadership reaches a member with space even if some others are full too.
+  // Each transfer picks the next candidate in turn, so that leadership reaches a member with free disk space even
+  // if some other members' disks are full too.
   const NodeId target = candidates[hand_overs_++ % candidates.size()];
   is_handing_over_ = node_
                          .TransferLeadership(target, lifetime_.Guard([this](const Answer&) {

@@ -41,8 +41,9 @@ class SpaceGuard final : public Consensus {
   absl::StatusOr<RequestId> Read(std::string query, ReadLevel level, AnswerDone done) override {
     return node_.Read(std::move(query), level, std::move(done));
   }
-  // Refuses to add a voter whose address cannot be stored; the services retry. After a restart, this member might need
-  // that voter for a quorum before it can read the address from its log.
+  // Refuses to add a voter if its address cannot be written to disk; the etcd services then retry. The address must
+  // be durable first, because after a restart this member might need that voter for a quorum before it can replay
+  // the log entry that holds the address.
   absl::StatusOr<RequestId> ChangeConfiguration(const ConfigurationChange& change, AnswerDone done) override;
   absl::StatusOr<RequestId> TransferLeadership(NodeId target, AnswerDone done) override {
     return node_.TransferLeadership(target, std::move(done));

@@ -19,7 +19,7 @@ namespace lockstep::runtime {
 // Carries out --force-new-cluster, or finishes what an earlier start began. Call it before the node is opened.
 // Afterwards, `record` and the member file name the cluster to which the node's files belong. `has_started` is true if
 // the member file existed. Errors: FailedPrecondition if there is no data to continue with; those of opening the node's
-// files; those of the disk.
+// files; disk errors.
 absl::Status ForceNewCluster(MemberEnvironment& env, const Settings& settings, const LogLines& log, bool has_started,
                              MemberRecord& record);
 

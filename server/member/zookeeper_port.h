@@ -1,6 +1,8 @@
-// ZooKeeperPort runs a member's ZooKeeper server (server/zookeeper), and connects it to the member's log and state.
+// ZooKeeperPort runs a member's ZooKeeper server (server/zookeeper), and connects it to the member's Raft log and
+// state machine.
 //
-// Every member applies the commands of ZooKeeper's clients. Only a member with a ZooKeeper address has this object.
+// Only a member with a ZooKeeper address has this object, but every member applies the commands of ZooKeeper's
+// clients.
 #ifndef LOCKSTEP_SERVER_MEMBER_ZOOKEEPER_PORT_H_
 #define LOCKSTEP_SERVER_MEMBER_ZOOKEEPER_PORT_H_
 
@@ -25,7 +27,7 @@ namespace lockstep::runtime {
 
 class ZooKeeperPort final : public zookeeper::Replica {
  public:
-  // These parts of the member must outlive the port.
+  // Member holds the components that a ZooKeeperPort uses. They must outlive it.
   struct Member {
     MemberEnvironment& env;
     const Settings& settings;
@@ -36,8 +38,8 @@ class ZooKeeperPort final : public zookeeper::Replica {
     const Publication& publication;
   };
 
-  // Listens on the ZooKeeper addresses of the settings. `clients` keeps the sockets, and must be closed before the port
-  // is destroyed. Errors: InvalidArgument for the options; those of the addresses.
+  // Listens on the ZooKeeper addresses of the settings. `clients` keeps the sockets, and must be closed before this
+  // object is destroyed. Errors: InvalidArgument for the options; a failure to bind an address.
   static absl::StatusOr<std::unique_ptr<ZooKeeperPort>> Open(const Member& member, ClientServers& clients);
   // Closes all connections. Their sessions stay alive.
   ~ZooKeeperPort() override;

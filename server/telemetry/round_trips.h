@@ -1,4 +1,4 @@
-// RoundTrips measures the round-trip times of a leader's heartbeats, from the core's inputs and effects.
+// RoundTrips measures the round-trip times of a leader's heartbeats, from the Raft core's inputs and effects.
 #ifndef LOCKSTEP_SERVER_TELEMETRY_ROUND_TRIPS_H_
 #define LOCKSTEP_SERVER_TELEMETRY_ROUND_TRIPS_H_
 

@@ -1,5 +1,6 @@
-// Batcher collects the records of one event loop iteration into a batch (kvsm/znodes/batch.h) and submits it. From the
-// batches that this member applies, it learns which earlier ones were lost, and how long the server's lease lasts.
+// Batcher collects the records (session opens, writes and expiries) of one event loop iteration into a batch
+// (kvsm/znodes/batch.h), and proposes it to the Raft log. When this member applies one of these batches, the
+// batcher learns which earlier batches were lost, and extends the lease that keeps the server's sessions alive.
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_BATCHER_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_BATCHER_H_
 
@@ -22,7 +23,7 @@ class Batcher {
   // yet may never be applied, and must be added again or abandoned.
   using OnLost = std::function<void(int64_t sequence)>;
 
-  // The references must outlive the batcher. `owner` identifies this run of the server; it is random and not 0.
+  // The references must outlive the batcher. `owner` is a random, nonzero id that is new at each server start.
   Batcher(runtime::Clock& clock, runtime::Scheduler& scheduler, Replica& replica, znodes::OwnerId owner,
           int32_t lease_millis, OnLost on_lost);
 

@@ -26,9 +26,9 @@ class Channel final : private runtime::ConnectionHandler {
     // Called with the connection's first four bytes. Returns true if they are a four-letter word, such as "ruok";
     // no frames follow in that case.
     virtual bool OnFirstBytes(std::string_view bytes) = 0;
-    // `frame` excludes the length, and is valid only during the call.
+    // `frame` excludes the length prefix, and is valid only during the call.
     virtual void OnFrame(std::string_view frame) = 0;
-    // Called after the frames of one read, and when output has been sent.
+    // Called after all frames of one socket read have been passed to OnFrame, and when output has been sent.
     virtual void OnTransfer() = 0;
     // Called when the connection must be closed. `why` is OK if the client has closed it.
     virtual void OnBroken(const absl::Status& why) = 0;

@@ -166,7 +166,8 @@ void ClientConnection::OnFresh(bool is_fresh) {
 void ClientConnection::Advance() {
   while (stage_ == Stage::kServing && !queue_.empty() && !queue_.front().is_write()) {
     const QueuedRequest& queued = queue_.front();
-    // If a later write has been submitted, it may be applied next. This read must not see it, so it runs now.
+    // A read that cannot run yet waits, unless a later write has already been submitted. That write may be applied
+    // next, and the read must not see it, so the read then runs at once.
     if (!queue_.has_submitted() && !CanExecute(queued)) break;
     znodes::Request request;
     if (queued.refusal == Error::kOk) znodes::DecodeRequest(queued.op, queued.body, request);
@@ -281,7 +282,7 @@ void ClientConnection::CountResponse(const QueuedRequest& request) {
   CountLatency(request.received_micros);
 }
 
-// `received_micros` is 0 for a request that did not wait.
+// Records the latency of one request. `received_micros` is 0 for a request that was answered without queuing.
 void ClientConnection::CountLatency(int64_t received_micros) {
   const int64_t millis = received_micros == 0 ? 0 : (context_.clock.ReadMonotonic().micros - received_micros) / 1000;
   traffic_.CountResponse(millis);
@@ -300,7 +301,7 @@ void ClientConnection::Resume() {
     channel_.output() = context_.owner.RunCommand(command_);
     Drain(absl::OkStatus());
   }
-  // Charging the channel tells the buffer budget how much has been sent, which may end the backpressure.
+  // Update the buffer budget with the current buffer sizes. If output has been sent, this may end the backpressure.
   if (stage_ == Stage::kClosed || !channel_.Charge(queue_.bytes())) return;
   Advance();
   if (is_shutting_down_ && stage_ < Stage::kDraining && queue_.empty()) Drain(absl::OkStatus());

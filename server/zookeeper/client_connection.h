@@ -3,8 +3,8 @@
 //     kAccepted --> [kCatchingUp] --> kOpening --> kServing --> kDraining --> kClosed
 //         `--> kCommand ------------------------------------------^
 //
-// If the outcome of a write cannot be learned, the connection is closed. It never reports a timeout and then keeps
-// serving.
+// If the outcome of a write cannot be determined, the connection is closed. It never answers a request with a
+// timeout error and then continues to serve later requests.
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_CLIENT_CONNECTION_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_CLIENT_CONNECTION_H_
 
@@ -46,7 +46,7 @@ class ClientConnection final : private Channel::Handler {
 
   // ---- Calls from the server.
 
-  // Answers the requests that can be answered now, and sends the output if the server has its lease.
+  // Answers the requests that can be answered now. Sends the output only if the server holds its lease (batcher.h).
   void Resume();
   void OnFresh(bool is_fresh);
   // Submits the unanswered writes again if they may have been lost (Batcher::OnLost).
@@ -88,7 +88,7 @@ class ClientConnection final : private Channel::Handler {
   // Answers requests from the front of the queue until one has to wait, and then submits the queued writes that are
   // allowed to go to the log.
   void Advance();
-  // Returns false if `request`, which is not a write, has to wait. It then arranges for a later Resume.
+  // Returns false if `request`, which is not a write, has to wait. Resume is then called when it may be able to run.
   bool CanExecute(const QueuedRequest& request);
   void Execute(const QueuedRequest& queued, const znodes::Request& request);
   void Login(int32_t xid, const znodes::Request& request);
@@ -124,7 +124,7 @@ class ClientConnection final : private Channel::Handler {
   int64_t open_batch_ = 0;
   int64_t epoch_ = 0;  // The epoch is 0 until the session has been opened, and again after the client has closed it.
 
-  // Sync requests are numbered as they arrive. One call of AwaitFresh covers all syncs that have arrived before it.
+  // Sync requests are numbered as they arrive. One read barrier (AwaitFresh) covers all syncs that arrived earlier.
   int64_t last_sync_ = 0;
   int64_t last_awaited_sync_ = 0;
   int64_t last_fresh_sync_ = 0;

@@ -42,7 +42,7 @@ absl::Status Credentials::Login(std::string_view scheme, std::string_view secret
     if (digest == super_digest) Add({"super", ""});
     return absl::OkStatus();
   }
-  // An ip or x509 login adds nothing, because the connection got those identities when it was accepted.
+  // An ip or x509 login adds no identity, because the connection got those identities when it was accepted.
   const bool has_certificate = std::ranges::any_of(identities_, [](const auto& id) { return id.scheme == "x509"; });
   if (scheme == "ip" || (scheme == "x509" && has_certificate)) return absl::OkStatus();
   return absl::UnauthenticatedError(

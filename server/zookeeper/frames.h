@@ -30,14 +30,14 @@ struct ConnectRequest {
   bool has_read_only_flag = false;  // Old clients omit the flag, and expect a response without it.
 };
 
-// The default values tell a client that its session has expired.
+// A response with the default field values means that the client's session has expired.
 struct ConnectResponse {
   int32_t timeout_millis = 0;
   znodes::SessionId session = 0;
   znodes::Password password{};
 };
 
-// Returns nothing if `frame`, which excludes its length, is malformed.
+// Returns nullopt if `frame`, which excludes the length prefix, is malformed.
 std::optional<ConnectRequest> DecodeConnectRequest(std::string_view frame);
 
 void AppendConnectResponse(const ConnectResponse& response, bool has_read_only_flag, std::string& out);

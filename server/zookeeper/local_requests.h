@@ -22,7 +22,8 @@ struct Requester {
 };
 
 // Appends the response to `request`, preceded by the events that a setWatches fires at once. Returns false if a
-// watch would exceed the table's limits; the connection must then be closed, because the client would miss events.
+// watch would exceed the limits of `watches`; the connection must then be closed, because the client would miss
+// events.
 // Requires: the request is a read, a watch request, a whoAmI, or a sync for which this member has already caught
 // up; and `state` is readable.
 bool ExecuteLocally(int32_t xid, const znodes::Request& request, const Requester& requester, const znodes::State& state,

@@ -14,9 +14,10 @@ struct Options {
   int32_t session_timeout_millis_min = 4'000;
   int32_t session_timeout_millis_max = 40'000;
 
-  // The server responds only if it has committed a batch within the last `lease_millis`, so the log proves that its
-  // sessions are alive. If the server crashes, its sessions expire up to this much later than their timeout. A shorter
-  // lease costs more log entries on an idle server (four for each lease period), and delays responses during elections.
+  // The server responds to clients only while it holds a lease, that is, if it has committed a batch within the
+  // last `lease_millis`. That log entry proves that its sessions are alive. If the server crashes, its sessions
+  // expire up to this much later than their timeout. A shorter lease costs more log entries on an idle server (four
+  // for each lease period), and delays responses during elections.
   int32_t lease_millis = 2'000;
   // The server closes its connections once its lease has lapsed for this long. Use a few election timeouts, so that
   // connections survive an election.

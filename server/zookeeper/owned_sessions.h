@@ -1,5 +1,6 @@
-// OwnedSessions tracks the sessions that this server owns (kvsm/znodes/batch.h), and finds those whose clients have
-// been silent for their timeout. A session stays here after its connection has closed, until it ends or moves.
+// OwnedSessions tracks the sessions that this server owns, which are those whose latest connection it accepted
+// (kvsm/znodes/batch.h). It finds the sessions whose clients have been silent for their timeout. A session stays
+// here after its connection has closed, until it ends or its client resumes it on another server.
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_OWNED_SESSIONS_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_OWNED_SESSIONS_H_
 

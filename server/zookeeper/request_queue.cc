@@ -11,8 +11,9 @@ using znodes::OpCode;
 
 size_t BytesOf(const QueuedRequest& request) { return sizeof(request) + request.body.size(); }
 
-// Returns true if later writes must wait for `request`. A login changes the identities of later writes. A sync must
-// complete before the reads after it can run. SASL and unimplemented requests close the connection.
+// Returns true if later writes must not be submitted ahead of `request`. That applies to a login, which changes
+// the identities that later writes carry; to an incomplete sync, which delays the reads after it; and to SASL and
+// unimplemented requests, which close the connection.
 bool BlocksLaterWrites(const QueuedRequest& request, int64_t last_fresh_sync) {
   return request.op == OpCode::kAuth || (request.op == OpCode::kSync && request.number > last_fresh_sync) ||
          request.op == OpCode::kSasl || request.refusal == znodes::Error::kUnimplemented;

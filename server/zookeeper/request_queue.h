@@ -1,9 +1,9 @@
 // RequestQueue holds a connection's unanswered requests, and decides when each write may go to the log.
 //
 // Responses are sent in the order of the requests. A read sees the session's earlier writes and none of its later
-// ones, so it runs when the write before it has been applied. A later write may be submitted before that, but the
-// read then cannot be delayed, even under backpressure. Its response costs memory, so a write may be submitted
-// ahead of only a few reads.
+// ones, so it runs when the write before it has been applied. A later write may be submitted while the read is
+// still queued. The read must then run before that write is applied, even under backpressure. Such responses use
+// memory, so a write may be submitted ahead of only a few reads.
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_REQUEST_QUEUE_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_REQUEST_QUEUE_H_
 
@@ -49,7 +49,7 @@ class RequestQueue {
   using Submit = absl::FunctionRef<int64_t(const QueuedRequest& write)>;
   // Numbers and submits the writes that may go to the log now. The syncs numbered up to `last_fresh_sync` are complete.
   void SubmitWrites(int64_t last_fresh_sync, Submit submit);
-  // Submits all unanswered writes again if the first of them was in a batch up to `last_lost_batch`.
+  // Resubmits all unanswered writes if the oldest of them was in a batch numbered `last_lost_batch` or lower.
   void Resubmit(int64_t last_lost_batch, Submit submit);
 
  private:

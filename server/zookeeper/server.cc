@@ -101,7 +101,8 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   std::set<ConnectionId> awaiting_transaction_;
   std::vector<ConnectionId> removed_;
 
-  // While the server needs its lease but lacks it, this field holds the time at which it closes its connections.
+  // This is set while the server needs its lease but lacks it. It holds the time at which the server gives up and
+  // closes its clients' connections.
   std::optional<int64_t> cut_off_micros_;
   bool needed_lease_ = false;  // If true, the server needed its lease at the previous tick.
   bool is_shut_down_ = false;
@@ -311,7 +312,8 @@ void Server::Parts::Tick() {
     cut_off_micros_.reset();
   }
   needed_lease_ = needs_lease;
-  // Without the lease, a client's silence may be this member's fault, so expiring sessions is left to the leader.
+  // Expire silent sessions only while this server holds its lease. Without the lease, a client may be silent because
+  // this member is cut off, so the leader expires the sessions instead.
   if (needs_lease && !cut_off_micros_.has_value()) ExpireSilentSessions(now);
   if (needs_lease || !connections_.empty()) StartTicking();
 }
@@ -320,7 +322,8 @@ void Server::Parts::CheckLease(int64_t now) {
   if (context_.batcher.has_lease()) return;
   const Options& options = context_.options;
   if (!cut_off_micros_.has_value()) {
-    // A server that was idle has only just asked for its lease, so it gets one extra lease period to obtain it.
+    // Set the deadline for closing the connections. A server that was idle has only just requested its lease, so
+    // it gets one extra lease period to obtain it.
     cut_off_micros_ = now + ToMicros(options.cut_off_millis) + (needed_lease_ ? 0 : ToMicros(options.lease_millis));
   } else if (now >= *cut_off_micros_) {
     CloseSessionConnections(absl::UnavailableError(WhyUnavailable()));

@@ -139,7 +139,7 @@ TEST(ZooKeeperServerTest, PipelinedRequestsKeepTheirOrderOnAnUnreliableLog) {
 
     test.is_cut_off = true;
     int writes = 0;
-    std::vector<std::optional<int>> expected;  // A read expects the number of writes before it.
+    std::vector<std::optional<int>> expected;  // Each read must see this many earlier writes.
     for (int step = 0; step < 400; ++step) {
       const uint32_t choice = random() % 10;
       if (choice < 3) {

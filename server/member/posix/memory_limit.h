@@ -17,7 +17,8 @@ uint64_t MemoryLimit(const std::string& root = "");
 inline constexpr uint64_t kResponseBytesLimit = (uint64_t{2} << 30) - 1024;
 inline constexpr uint64_t kClientBufferBytesMin = 16 << 20;
 
-// Sets the limits of responses, client buffers, client connections and watches to their defaults for MemoryLimit().
+// Sets the limits of responses, client buffers, client connections and watches to defaults that scale with
+// MemoryLimit().
 // Requires: `settings.request_bytes_max` has its final value.
 void ScaleLimitsToMemory(Settings& settings);
 

@@ -1,6 +1,6 @@
-// This file implements the HTTP endpoints for downloading the recording of a running member. /recording lists the
-// files, one per line, with name, size and modification time. /recording/NAME?from=N returns one piece of a file,
-// starting at offset N.
+// This file implements the HTTP endpoints for downloading the execution that a running member records for replay.
+// /recording lists the files, one per line, with name, size and modification time. /recording/NAME?from=N returns
+// one chunk of a file, starting at offset N.
 #ifndef LOCKSTEP_SERVER_MEMBER_POSIX_RECORDING_PAGE_H_
 #define LOCKSTEP_SERVER_MEMBER_POSIX_RECORDING_PAGE_H_
 

@@ -31,8 +31,8 @@ absl::StatusOr<std::string> OpenSslCiphers(const std::string& names) {
   return ciphers;
 }
 
-// Client connections leave this many file descriptors free for the log, for peers and for the metrics port, in addition
-// to those of the storage engine.
+// Client connections leave this many file descriptors free for the Raft log, for peers and for the metrics port,
+// in addition to those reserved for the storage engine.
 constexpr uint32_t kFilesReservedFromClients = 150;
 
 std::string HostOf(const std::string& address) {

@@ -24,14 +24,14 @@ struct Converted {
   uint64_t nodes = 0;
   uint64_t ephemerals = 0;
   uint64_t sessions = 0;
-  // The list includes the warnings of the recovery.
+  // Holds the warnings of the conversion, and those from reading ZooKeeper's files (Recovered::warnings).
   std::vector<std::string> warnings;
 };
 
 // Returns the password of a ZooKeeper session. ZooKeeper does not store it, but derives it from the id.
 znodes::Password PasswordOf(znodes::SessionId session);
 
-// Errors: DataLoss if the ACL of a node is unknown, or if no epoch is left.
+// Errors: DataLoss if the ACL of a node is unknown, or if the epoch number of the zxids would overflow.
 absl::StatusOr<Converted> Convert(Recovered recovered);
 
 }  // namespace lockstep::zookeeper::files

@@ -1,8 +1,9 @@
 // DataTree holds the nodes and sessions of a ZooKeeper server while its files are read.
 //
 // ZooKeeper applies transactions while it writes a snapshot, so the snapshot is fuzzy: it may contain any of the
-// changes that followed its zxid. Every transaction states the resulting versions, so replaying all of them in order
-// leads to the server's state, whichever of them the snapshot had.
+// changes that followed its zxid. Every transaction states the resulting versions, so it can safely be applied
+// twice. Replaying all later transactions in order therefore yields the server's state, whichever of their changes
+// the snapshot already had.
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_FILES_DATA_TREE_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_FILES_DATA_TREE_H_
 

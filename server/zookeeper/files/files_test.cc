@@ -122,7 +122,7 @@ std::string Served(const Ensemble& ensemble) {
   return absl::StrJoin(lines, "");
 }
 
-// Returns true if `converted` contains each row that encodes `row` exactly once.
+// Encodes `row` as key-value pairs, and returns true if `converted` contains each of them exactly once.
 template <typename Row>
 bool HasRows(const Converted& converted, const Row& row) {
   bool has_all = true;

@@ -2,8 +2,9 @@
 //
 //     "ZKLG" version dbid | (Adler-32 as a long, length, transaction, 'B') ... | preallocated zeros
 //
-// A server that is killed may leave its last record incomplete. Such a torn record was never acknowledged. ZooKeeper
-// stops at any record that it cannot frame. This reader does so only if nothing follows, and otherwise reports damage.
+// A server that is killed may leave its last record incomplete. Such a torn record was never acknowledged.
+// ZooKeeper treats any record with invalid framing as the end of the log. This reader does so only if no data
+// follows the record, and otherwise reports damage.
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_FILES_LOG_READER_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_FILES_LOG_READER_H_
 

@@ -167,8 +167,8 @@ class Recovery {
   absl::StatusOr<Recovered> Finish() && {
     const Zxid last = result_.last_zxid;
     for (const DamagedSnapshot& snapshot : damaged_) {
-      // A damaged snapshot can be ignored if the log covers its zxid. A zxid with a counter of 0 marks the start of an
-      // epoch and belongs to no transaction, so any later transaction covers it.
+      // A damaged snapshot can be ignored if the replayed log includes its zxid. A zxid with a counter of 0 marks the
+      // start of an epoch and belongs to no transaction. For such a zxid, it is enough that a later one was recovered.
       const bool is_covered = snapshot.zxid == snapshot_zxid_ ||
                               (CounterOf(snapshot.zxid) == 0 ? last > snapshot.zxid : WasReplayed(snapshot.zxid));
       if (!is_covered) {
@@ -240,7 +240,7 @@ class Recovery {
     last_logged_zxid_ = std::max(last_logged_zxid_, zxid);
     if (zxid <= snapshot_zxid_) return absl::OkStatus();
     if (zxid <= previous) {
-      // Some versions of ZooKeeper log transactions again when a follower synchronizes with a new leader.
+      // Some versions of ZooKeeper log the same transactions twice when a follower synchronizes with a new leader.
       ++repeated_;
       if (WasReplayed(zxid)) return absl::OkStatus();
       return absl::DataLossError(absl::StrCat("transaction ", Hex(zxid), " is out of order after ", Hex(previous)));

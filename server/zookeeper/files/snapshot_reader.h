@@ -21,7 +21,7 @@ struct Snapshot {
   DataTree tree;
   // Holds the newest zxid that the snapshot mentions. In a fuzzy snapshot, it is above the one in the file's name.
   znodes::Zxid newest_zxid = 0;
-  // If true, the snapshot has a digest that matches its nodes, which proves that they are not fuzzy.
+  // If true, the snapshot's digest matches its znodes, which proves that none changed while it was being written.
   bool matches_digest = false;
 };
 

@@ -39,8 +39,8 @@ struct Change {
   std::optional<std::string_view> data;
   std::vector<znodes::Acl> acl;
   int64_t owner = 0;
-  // Holds the node's new version or aversion. For kCreate, it holds the number of children that have been created below
-  // the parent, or -1 in the logs of ZooKeeper 3.3.
+  // Holds the node's new data version or ACL version. For kCreate, it holds the number of children that have been
+  // created below the parent, or -1 in the logs of ZooKeeper 3.3.
   int32_t version = 0;
 };
 
@@ -50,7 +50,7 @@ struct Transaction {
   int64_t time = 0;
   std::optional<int32_t> new_session_timeout;
   bool closes_session = false;
-  // A failed request, even a multi, has no changes.
+  // The list is empty for a failed request, including a multi of which only one step failed.
   std::vector<Change> changes;
   // ZooKeeper 3.6 and later record the digest of the tree after the transaction.
   std::optional<uint64_t> digest;

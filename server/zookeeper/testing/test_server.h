@@ -40,7 +40,7 @@ struct TestClient {
   std::optional<std::string> TakeFrame();
   std::optional<ConnectResponse> TakeConnectResponse();
   std::vector<TestResponse> TakeResponses();
-  // Receives what the server has written while `reads` was false, and sets `reads`.
+  // Makes the client read again: sets `reads`, and receives what the server wrote while `reads` was false.
   void StartReading();
 
   runtime::ConnectionHandler* handler = nullptr;  // The handler is null once the server has closed the connection.
@@ -65,7 +65,7 @@ class TestServer final : private Replica {
 
   // Accepts a connection from `client`, or from a new client if it is null.
   std::shared_ptr<TestClient> Connect(std::shared_ptr<TestClient> client = nullptr);
-  // Connects, asks for `session`, and runs until the server has responded.
+  // Connects, requests `session` to be opened or resumed, and advances time until the server has responded.
   std::shared_ptr<TestClient> Open(const ConnectResponse& session = {.timeout_millis = 4000});
 
   // Lets time pass. Unless `is_cut_off` is set, it commits the submitted batches and answers AwaitFresh.
