@@ -278,7 +278,7 @@ void Caller::OnReply(const ClientReply& reply) {
 void Caller::OnSession(const ClientReply& reply) {
   session_attempt_ = 0;
   if (reply.verdict != ClientVerdict::kDone) return BackOff(reply.why);
-  // If a session was open, this reply answers the command that ends it, so there is no new session id to read.
+  // If a session was open, this is the reply to the end-session command, and it carries no new session id.
   if (std::exchange(session_, 0) != 0) return;
   const auto session = runtime::DecodeSessionReply(reply.bytes.view());
   if (!session.ok()) return BackOff(session.status());
@@ -321,7 +321,7 @@ void Caller::Requeue(uint64_t id, Open& open, bool may_have_happened) {
   waiting_[QueueOf(open.kind)].insert(id);
 }
 
-// Suspends sending for a short, random time.
+// Suspends the sending of requests for a short, random time.
 void Caller::BackOff(const absl::Status& why) {
   last_error_ = why;
   const int64_t delay = host_.entropy.DrawBetween(options_.retry_micros / 2, options_.retry_micros);

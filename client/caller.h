@@ -78,7 +78,7 @@ class Caller {
   void FailPending(const absl::Status& why);
 
  private:
-  // Each class of requests has its own queue, which is sent in submission order.
+  // Each kind of request has its own queue. The requests in a queue are sent in submission order.
   enum Queue : uint8_t { kCommands, kFreshReads, kStaleReads, kQueues };
 
   struct Open {
@@ -141,7 +141,7 @@ class Caller {
   std::map<uint64_t, Attempt> attempts_;
 
   runtime::SessionId session_ = 0;  // The id is 0 while there is no session.
-  uint64_t session_attempt_ = 0;    // Identifies the attempt that opens or ends the session, or is 0.
+  uint64_t session_attempt_ = 0;    // Identifies the in-flight command that opens or ends the session, or is 0.
   uint64_t last_sequence_ = 0;      // Holds the last sequence number assigned in the session.
   std::set<uint64_t> sequences_;    // Holds the sequence numbers of the commands that still await a reply.
 

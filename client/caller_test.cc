@@ -181,7 +181,7 @@ class Members {
   std::map<uint32_t, Up> up_;
 };
 
-// A Process models a client process, with its own host and Caller.
+// A Process models a client process, with its own in-memory network endpoint and Caller.
 struct Process {
   Process(Members& members, uint64_t number, const std::vector<std::string>& addresses, const CallerOptions& options)
       : entropy(number),
@@ -271,7 +271,8 @@ TEST(CallerTest, ASessionThatEndedIsReplacedByAnother) {
 
 // ---- Under faults --------------------------------------------------------------------------------------
 
-// Appends words and reads the length, several at a time, and checks each answer against those before it.
+// Load appends words and reads the list's length, with several requests in flight. It checks that no answer reflects
+// an older state than an answer that arrived before the request was sent.
 class Load {
  public:
   Load(Members& members, uint64_t client, const CallerOptions& options)

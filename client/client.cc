@@ -84,7 +84,7 @@ class Client::Impl {
 
   ~Impl() {
     if (!thread_.joinable()) return;
-    // The posted shutdown task runs after all requests that were posted before it.
+    // The event loop runs tasks in order, so this shutdown task runs after all requests that were submitted earlier.
     loop_.Post([this] {
       closing_callers_ = (caller_ != nullptr ? 1 : 0) + (multi_caller_ != nullptr ? 1 : 0);
       const auto closed = [this] {

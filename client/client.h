@@ -43,7 +43,8 @@ struct ClientTls {
 };
 
 struct ClientOptions {
-  // The cluster id must equal the members' `NodeOptions::cluster`. If it is 0, the first member reached determines it.
+  // The cluster id must equal the members' `NodeOptions::cluster`. If it is 0, the client adopts the cluster id of the
+  // first member that it reaches.
   uint64_t cluster = 0;
   int64_t patience_micros = 10'000'000;
   // Requests beyond `requests_max` pending requests or `bytes_max` pending bytes are refused. At most `window`

@@ -38,7 +38,8 @@ class MemberConnection {
 
   virtual bool is_up() const = 0;
   virtual const std::string& address() const = 0;
-  // The results of welcome(), the member's handshake reply, and of member_status() are valid only while is_up().
+  // welcome() returns the member's handshake reply. Its result and that of member_status() are valid only while
+  // is_up().
   virtual const runtime::ClientWelcome& welcome() const = 0;
   virtual const runtime::ClientMemberStatus& member_status() const = 0;
   // Sends `call` with `prefix` in front of its bytes. Requires: is_up().

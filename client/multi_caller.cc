@@ -21,8 +21,8 @@ constexpr int kReasonsMax = 5;
 
 struct MultiCaller::Process {
   std::unique_ptr<PortConnection> connection;
-  // A process is usable if it is connected and belongs to this cluster. The client has then subscribed to its
-  // status updates for all groups in use.
+  // This flag is true if the server process is connected and belongs to this cluster. The client has then
+  // subscribed to the process's status updates for all groups in use.
   bool is_usable = false;
   absl::Status last_error = absl::UnavailableError("not connected yet");
   int failures = 0;
@@ -176,8 +176,8 @@ void MultiCaller::OnProcessLost(Process& process, const absl::Status& why) {
   }
 }
 
-// Schedules the removal of departed processes and idle groups. They are destroyed in a separate task, because
-// their callbacks may be running now.
+// Schedules the removal of idle groups, and of server processes that have left the cluster. They are destroyed in a
+// separate task, because their callbacks may be running now.
 void MultiCaller::ScheduleForgetting() {
   if (forget_timer_.is_set()) return;
   forget_timer_.Set(0, [this] {

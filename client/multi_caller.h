@@ -3,9 +3,9 @@
 //     Call(7, ...) --> Caller of group 7 --.--> one connection to each process
 //     Call(9, ...) --> Caller of group 9 --'
 //
-// It connects to the given processes and to all that they know, and asks each to announce the status of the groups in
-// use. It therefore follows changes of leader and replicas that move. Each group has its own Caller, and with it its
-// own session, window and backoff.
+// It connects to the given server processes and to every process that they list, and subscribes at each one to the
+// status of the groups in use. It therefore follows leader changes and replica moves. Each group has its own Caller,
+// and with it its own session, limit on requests in flight, and backoff.
 //
 // MultiCaller accesses the system only through abstract interfaces (clock, entropy, network), so the simulator runs it
 // unchanged. It is not thread-safe.

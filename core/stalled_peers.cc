@@ -7,7 +7,8 @@
 namespace lockstep {
 namespace {
 
-// These factors multiply Options::stalled_checks_max in the two cases that get more time (see stalled_peers.h).
+// These factors multiply Options::stalled_checks_max for a peer that is installing a snapshot, and for stalled peers
+// without which no quorum is possible (see stalled_peers.h).
 constexpr uint64_t kInstallationFactor = 10;
 constexpr uint64_t kIndispensableFactor = 4;
 
@@ -19,9 +20,9 @@ bool HasLastChunk(const Progress& progress, const Options& options) {
          outgoing.snapshot.bytes - outgoing.offset <= options.snapshot_chunk_bytes;
 }
 
-// Returns true if the peer responds but has made no progress for too long. Its first counted quorum check may come
-// right after its last progress, so N checks prove only N - 1 whole intervals. The count must therefore exceed the
-// limit.
+// Returns true if the peer responds but has made no progress for too long. `stalled_checks` counts the quorum checks
+// since the peer's last progress. The first check may come right after that progress, so N checks prove only N - 1
+// whole intervals. The count must therefore exceed the limit, not just reach it.
 bool IsStalled(const Progress& progress, const Options& options, uint64_t factor) {
   if (HasLastChunk(progress, options)) factor = kInstallationFactor;
   return progress.recently_active && progress.stalled_checks > factor * options.stalled_checks_max;

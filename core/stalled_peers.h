@@ -1,7 +1,7 @@
 // Detects peers that respond to a leader but do not store its entries, so that CheckQuorum does not count them.
 //
 // A follower with a stalled or full disk still responds to heartbeats. If the leader needs that follower for its
-// quorum, it commits nothing, and its other followers keep refusing candidates on its behalf.
+// quorum, it commits nothing. Its other followers still receive its heartbeats, so they refuse to elect a new leader.
 //
 // A peer makes progress when it acknowledges a new entry, narrows the search for the matching index, or acknowledges a
 // new part of a snapshot. It is stalled once it has made none for Options::stalled_checks_max quorum check intervals

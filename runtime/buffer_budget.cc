@@ -51,8 +51,8 @@ bool BufferBudget::MakeRoom(Pool pool, const BufferAccount& requester, size_t wa
   if (wanted_bytes >= hopeless_bytes_[pool]) return false;
   Evict(pool, limit, [&](const BufferAccount& account) {
     if (&account == &requester) return false;
-    // A connection that holds more than twice what the requester wants is evicted even if it has not stalled.
-    // Otherwise a few busy connections could keep all others out of the shared pool.
+    // Evict a connection that has more than twice `wanted_bytes` in the shared pool, even if it has not stalled.
+    // Otherwise a few busy connections could keep all others out of that pool.
     if (pool == kShared && account.pooled_[kShared] > 2 * wanted_bytes) return true;
     return ticks_ - account.stalled_since_tick_ >= kStallTicksWhenFull;
   });
@@ -91,8 +91,8 @@ void BufferBudget::Tick() {
       return ticks_ - account.stalled_since_tick_ >= kStallTicksUnderPressure;
     });
   }
-  // A connection can keep transferring data and still never free its memory, for example that of open calls. So if the
-  // pool stays nearly full, connections are evicted even if they have not stalled.
+  // A connection can keep transferring data and still never free its memory, such as the memory of unfinished RPCs. So
+  // if the shared pool stays nearly full, connections are evicted even if they have not stalled.
   nearly_full_ticks_ = is_nearly_full() ? nearly_full_ticks_ + 1 : 0;
   if (nearly_full_ticks_ > kStallTicksUnderPressure) {
     nearly_full_ticks_ = 0;
@@ -213,7 +213,8 @@ bool BufferCharge::MayStart() {
     Wait();
     return false;
   }
-  // A buffer with unsent bytes has lower limits, so that stalled streams leave room for the connection's other calls.
+  // A buffer that already has unsent bytes must pause well before the connection's memory share is full. Streams that
+  // the client does not read then leave room for the connection's other RPCs.
   const size_t share = account_->share_bytes();
   if (unsent_ < share / 4 && account_->unsent_ < share / 2 && !account_->is_congested()) return true;
   waits_for_drain_ = true;

@@ -14,7 +14,8 @@
 //    until the client reads. Once the shared pool is half full, this applies to every connection with 32 KiB unsent.
 // 2. Eviction. While the shared pool is half full, connections that have stalled for two seconds are closed, the
 //    largest first. A connection is stalled until it transfers 1/32 of what it holds, or 1 MiB.
-//    While the pool is three quarters full all streams pause, so after two seconds the largest are closed in any case.
+//    While that pool is three quarters full, all streaming responses pause. If this lasts two seconds, the largest
+//    connections are closed even if they have not stalled.
 // 3. Admission. If a buffer needs a pool that is full, and no eviction makes room, the buffer may not grow.
 //
 // A connection that holds at most 32 KiB is never refused or evicted. All calls must come from the event loop thread.
@@ -88,7 +89,8 @@ class BufferBudget {
   const size_t share_bytes_;
   const Pools limits_;
   Pools used_{};
-  // Holds, for each pool, the smallest size for which eviction has failed to make room in this tick.
+  // Holds, for each pool, the smallest requested size for which eviction has failed to make room since the last timer
+  // tick. Until the next tick, MakeRoom does not attempt eviction for a request of at least that size.
   Pools hopeless_bytes_{SIZE_MAX, SIZE_MAX, SIZE_MAX};
   BufferStatistics statistics_;
   uint64_t ticks_ = 0;
@@ -112,7 +114,7 @@ class BufferAccount : public std::enable_shared_from_this<BufferAccount> {
   // Returns true if the connection must not start requests until its client has read more.
   bool is_congested() const;
   size_t share_bytes() const { return budget_.share_bytes_; }
-  // Must be called when the connection is destroyed. Charges that remain still count against the pools.
+  // Must be called when the connection is destroyed. Its unreleased BufferCharges still count against the pools.
   void Close();
 
  private:
@@ -169,14 +171,14 @@ class BufferCharge {
  private:
   friend class BufferBudget;
 
-  // Returns the largest part of a charge that counts against its connection's share.
+  // Returns how many of a buffer's bytes may count against its connection's share. The rest go to the oversize pool.
   size_t regular_bytes_max() const { return account_->share_bytes() / 2; }
 
   std::shared_ptr<BufferAccount> account_;
   std::function<void()> on_room_;
   size_t held_ = 0;
   size_t unsent_ = 0;
-  bool waits_for_drain_ = false;  // If true, Set calls Wait once `unsent_` is 0.
+  bool waits_for_drain_ = false;  // If true, Set schedules `on_room_` once all unsent bytes are sent.
   // Points to this charge in the account's `waiting_` list, if the charge is waiting.
   std::optional<std::list<BufferCharge*>::iterator> position_;
 };

@@ -28,7 +28,7 @@ class Checkpoint {
 
   virtual ~Checkpoint() = default;
 
-  // Returns the name of the storage format. A machine with another format cannot use the files.
+  // Returns the name of the storage format. A state machine with another format cannot use the files.
   virtual const std::string& form() const = 0;
   virtual const std::vector<Part>& parts() const = 0;
   // Fills `out` from file `part`, starting at `offset`, like File::Read. Thread-safe.

@@ -1,7 +1,7 @@
 // These hints ask the processor to load memory into its cache. They have no other effect, and accept any pointer.
 //
-// A process with many idle groups finds each group's state cold at every heartbeat. Loading it in parallel takes a
-// fraction of the time that one cache miss after the other takes.
+// In a process with many idle groups, each group's state has left the cache by its next heartbeat. Prefetching loads
+// the cache lines in parallel, which is much faster than taking one cache miss after another.
 #ifndef LOCKSTEP_RUNTIME_PREFETCH_H_
 #define LOCKSTEP_RUNTIME_PREFETCH_H_
 

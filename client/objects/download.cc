@@ -77,8 +77,8 @@ class Download : public std::enable_shared_from_this<Download> {
     const bool is_final =
         answer.done() ? IsGone(answer, status) || absl::IsOutOfRange(status) : !absl::IsDataLoss(status);
     if (is_final || target_.options.read_attempts == 1) return done_(status);
-    // The leader knows the object but cannot read its data. A Stat still yields the version to request from the other
-    // replicas.
+    // The leader knows the object but cannot read its data. Get the object's version from the leader with a Stat
+    // request, and then read that version from the other replicas.
     route_ = Route::kReplicaRead;
     failures_ = 1;
     target_.Call(Route::kLeaderRead, format::EncodeStat(target_.key), [self = shared_from_this()](const Answer& stat) {
@@ -123,7 +123,8 @@ class Download : public std::enable_shared_from_this<Download> {
       failure_ = absl::AbortedError("the object was replaced or deleted while it was being read");
       return;
     }
-    // Requests that fail together cause only one switch of replica, and count as one failure.
+    // Only the first failed read since the last switch of replica causes another switch and counts as a failure.
+    // Other reads that were already in flight do not.
     if (attempt.switches == switches_) {
       ++switches_;
       if (attempt.route == Route::kReplicaRead) target_.channel->SwitchReplica(target_.group);
@@ -197,7 +198,7 @@ class Download : public std::enable_shared_from_this<Download> {
   uint64_t end_ = 0;
   uint64_t requested_;
   uint64_t delivered_;
-  std::map<uint64_t, Piece> pieces_;  // Buffers the pieces that arrived out of order, by offset.
+  std::map<uint64_t, Piece> pieces_;  // Buffers the read replies that arrived out of order, by offset.
   uint32_t crc32c_ = 0;               // The checksum covers the bytes that the sink has received.
   Route route_ = Route::kLeaderRead;
   uint64_t switches_ = 0;  // Counts the switches to another replica.

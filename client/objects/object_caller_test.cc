@@ -125,7 +125,7 @@ class ObjectCallerTest : public testing::Test {
     return bytes;
   }
 
-  // Runs `task` now or later, as sources and sinks may.
+  // Runs `task` either at once or later, because a source or sink may complete synchronously or asynchronously.
   void NowOrLater(const std::function<void()>& task) {
     if (completes_at_once_ || entropy_.Draw() % 2 == 0) return task();
     clock_.RunAfter(entropy_.DrawBetween(1, 2000), task);

@@ -154,7 +154,10 @@ class ObjectClient::Impl : public std::enable_shared_from_this<Impl> {
 ObjectClient::ObjectClient(Client& client, const ObjectClientOptions& options)
     : impl_(std::make_shared<Impl>(client, options)) {}
 
-// ---- Blocking methods. References to the arguments are used only by tasks that run on the calling thread. ----
+// ---- Blocking methods ----
+//
+// The closures below capture some arguments by reference. Only tasks that run on the blocked calling thread
+// dereference them.
 
 ObjectWriteResult ObjectClient::Put(uint64_t group, std::string key, std::string bytes) const {
   return impl_->Await<ObjectWriteResult>(

@@ -50,7 +50,8 @@ class ObjectClient final {
 
   // ---- Blocking methods ----
 
-  // These methods create or replace an object. The length of a source need not be known, and may exceed the memory.
+  // These methods create or replace an object. A source's length need not be known in advance, and its data need not
+  // fit in memory.
   ObjectWriteResult Put(uint64_t group, std::string key, std::string bytes) const;
   ObjectWriteResult Put(uint64_t group, std::string key, const ObjectSource& source,
                         const ObjectProgress& progress = nullptr) const;

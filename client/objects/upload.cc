@@ -45,7 +45,7 @@ class Upload : public std::enable_shared_from_this<Upload> {
     is_pumping_ = false;
     if (is_reading_ || in_flight_ > 0) return;
     if (!failure_.ok()) return Fail({Outcome::kRefused, failure_, {}});
-    if (sent_bytes_ > 0) Commit();  // If no chunk was sent, PutSmall is storing the object.
+    if (sent_bytes_ > 0) Commit();  // If no chunk was sent, the object is small and PutSmall is storing it.
   }
 
  private:
@@ -89,8 +89,8 @@ class Upload : public std::enable_shared_from_this<Upload> {
                  [self = shared_from_this(), count](const Answer& answer) { self->OnChunk(answer, count); });
   }
 
-  // Handles the answer to a chunk. If the chunk's outcome is unknown, the put still definitely has no effect,
-  // because the upload is then never committed.
+  // Handles the answer to a chunk's write. If that write's outcome is unknown, the put is still reported as having no
+  // effect, because the client then never commits the upload.
   void OnChunk(const Answer& answer, size_t count) {
     --in_flight_;
     is_closed_ = is_closed_ || absl::IsCancelled(answer.why);

@@ -1,4 +1,4 @@
-// Lockstep::node replicates your state machine, using this machine's disk and network. It needs Abseil, OpenSSL and the
+// Lockstep::node replicates your state machine, using the local disk and the network. It needs Abseil, OpenSSL and the
 // protobuf library.
 //
 //     lockstep::NodeOptions options;                                      // who this node is, and where the others are
@@ -15,7 +15,7 @@ static_assert(__cplusplus >= 202002L, "Lockstep needs C++20: compile with -std=c
 
 namespace lockstep {
 
-// These aliases let a program use the `lockstep` namespace alone. Answer, Outcome and ReadLevel are already in it.
+// These aliases let a program use only the `lockstep` namespace. Answer, Outcome and ReadLevel are already in it.
 using runtime::Command;
 using runtime::CommandEncoding;
 using runtime::FormerCluster;
@@ -36,8 +36,8 @@ using runtime::TextSource;
 using runtime::TlsFiles;
 
 // With these options the state machine runs on its own thread, so that it never delays votes and heartbeats. Callbacks,
-// observers and `NodeThread::Run` must therefore not access the machine directly; use Read instead. If they need to,
-// set `driver.machine_thread` to false, as runtime::NodeOptions does. Everything then runs on the node's thread.
+// observers and `NodeThread::Run` must therefore not access the state machine directly; use Read instead. If they need
+// to, set `driver.machine_thread` to false, as runtime::NodeOptions does. Everything then runs on the node's thread.
 struct NodeOptions : runtime::NodeOptions {
   NodeOptions() {
     driver.machine_thread = true;

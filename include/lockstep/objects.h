@@ -1,6 +1,6 @@
 // Lockstep::objects stores objects of any size in replicated groups. It has the dependencies of Lockstep::node.
 //
-// A process hosts object groups through the machine factory of its MultiNode:
+// A process hosts object groups through the state machine factory of its MultiNode:
 //
 //     auto node = lockstep::MultiNode::Start(options, [](const lockstep::ReplicaContext& context) {
 //       return lockstep::MakeObjectReplica(context);

@@ -1,8 +1,8 @@
 // Lockstep::sim runs your state machine on simulated clusters with faults, and checks every step. It needs
 // Lockstep::kv.
 //
-// Implement a `ModelledApplication`. `Main` turns it into a program, and `Fuzz` into a test. `RunCampaign` runs many
-// seeds, and `Run` runs one.
+// Implement a `ModelledApplication`. `Main` turns it into a program, and `Fuzz` into a test. `Run` simulates one
+// random seed, and `RunCampaign` simulates many.
 #ifndef LOCKSTEP_INCLUDE_LOCKSTEP_SIM_H_
 #define LOCKSTEP_INCLUDE_LOCKSTEP_SIM_H_
 

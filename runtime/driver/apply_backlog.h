@@ -22,7 +22,7 @@ class ApplyBacklog {
     bytes_ = 0;
   }
 
-  // Adds newly committed entries and removes applied ones. The driver calls this after each step of the core.
+  // Adds newly committed entries and removes applied ones. The driver calls this after each step of the Raft core.
   void Update(const State& state) {
     if (before_ < state.log.base_index()) Reset(state.log.base_index());
     while (last_ < state.commit_index) bytes_ += state.log.At(++last_).bytes;

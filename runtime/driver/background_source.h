@@ -46,7 +46,7 @@ class BackgroundSource final : public SnapshotSource {
     return true;
   }
 
-  // Requires: Seek has returned false.
+  // Returns the chunk that was read in the background. Requires: Seek has returned false, so that a chunk is ready.
   absl::StatusOr<std::string> Read(size_t /*bytes_wanted*/) override {
     next_->is_ready = false;
     return std::exchange(next_->piece, std::string());

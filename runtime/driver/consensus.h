@@ -31,7 +31,7 @@ class Consensus {
   virtual absl::StatusOr<RequestId> TransferLeadership(NodeId target, AnswerDone done) = 0;
   // Starts to free the disk space of log entries that a snapshot can replace. Only this node is affected.
   virtual void ReclaimLogSpace() {}
-  // Returns the core's state, which may change in every event loop iteration.
+  // Returns the Raft core's state, which may change in every event loop iteration.
   virtual const State& state() const = 0;
 };
 

@@ -226,7 +226,8 @@ TEST_F(DurableTest, MembersInMemoryAndOnDiskGiveEachOtherTheirStates) {
   }
 }
 
-// The leader has no state newer than the one that it started with, and needs the follower for a majority.
+// The restarted leader needs a lagging follower for a majority, and has no newer state than the on-disk state that it
+// started with. It must send that state to the follower.
 TEST_F(DurableTest, RestartedLeaderSendsItsState) {
   Make(3);
   const uint32_t leader = Put(1);
@@ -348,7 +349,8 @@ TEST_F(DurableTest, AFullDiskMakesTheStateOfASnapshotWait) {
   EXPECT_TRUE(cluster->driver(3).storage().ok());
 }
 
-// A finished checkpoint waits until the state machine is idle. By then its node may be installing a newer snapshot.
+// A finished checkpoint becomes the node's snapshot only once the state machine is idle. By then the node may be
+// installing a newer snapshot, which the checkpoint must not replace.
 TEST_F(DurableTest, AFormerLeadersCheckpointDoesNotReplaceTheSnapshotThatItInstalls) {
   may_stall_ = true;
   Make(3);

@@ -1,4 +1,4 @@
-// FrozenState freezes a state machine without letting the machine's exceptions escape.
+// FrozenState freezes a state machine without letting its exceptions escape.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_FROZEN_STATE_H_
 #define LOCKSTEP_RUNTIME_DRIVER_FROZEN_STATE_H_
 

@@ -1,4 +1,4 @@
-// Leadership tells a program when it may act as the leader, so that it can fence side effects outside the log.
+// Leadership tells a program when it may act as the leader, so that it can fence its writes to external systems.
 //
 //     elected ... earlier entries applied, confirmed by a quorum          the lease expires or is revoked
 //                 OnLeading(term)  ====================================  OnSteppingDown(term)  ... the next OnLeading
@@ -27,8 +27,9 @@ class Leadership {
   Leadership(const Clock& clock, Scheduler& scheduler, Callbacks callbacks)
       : clock_(clock), callbacks_(std::move(callbacks)), timer_(scheduler) {}
 
-  // Notifies the program if this node has gained or lost leadership. Call it after each step of the core and before
-  // performing the step's effects, so that the program is notified before any message that ends the lease is sent.
+  // Notifies the program if this node has gained or lost leadership. Call it after each step of the Raft core and
+  // before performing the step's effects, so that the program is notified before any message that ends the lease is
+  // sent.
   void Look(const State& state) {
     const LeaderState& leading = state.leading;
     const bool leads = state.role == Role::kLeader && state.options.lease_micros > 0 && !leading.lease_revoked &&

@@ -1,4 +1,4 @@
-// Tests leadership notifications and log time.
+// Tests leadership notifications, and the timestamps that a leader writes into commands.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -76,7 +76,8 @@ TEST_F(LeadershipTest, ALeaderThatHandsOverEndsFirst) {
   EXPECT_EQ(AwaitActing(), next.number);
 }
 
-// The transfer target may win before the lease expires, so a lease read in the same loop iteration needs a quorum.
+// The target of a leadership transfer may be elected before the old leader's lease expires. A lease read therefore
+// needs a quorum as soon as the transfer starts, even in the same event loop iteration.
 TEST_F(LeadershipTest, LeaseReadNeedsAQuorumAfterATransferStarts) {
   cluster_.StartAll();
   const uint32_t leader = AwaitActing();
@@ -136,7 +137,7 @@ TEST(LogTimeTest, WrongWallClockDoesNotAffectSessionExpiry) {
   ASSERT_TRUE(propose(EncodePlainCommand(now + kDayMillis, "a=1")).ok());
   EXPECT_EQ(sessions(), 1u) << "a clock that is a day ahead has ended it";
 
-  // Log time continues across a leader change, and the session expires on time.
+  // The commands' timestamps keep advancing after a leader change, so the session expires on time.
   cluster.clock().Advance(40'000'000);
   ASSERT_TRUE(propose(EncodePlainCommand(now, "a=2")).ok());
   EXPECT_EQ(sessions(), 1u);

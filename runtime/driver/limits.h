@@ -27,8 +27,8 @@ uint64_t CommandBytesMax(const DriverOptions& options, const Carriers& carriers)
 // Returns InvalidArgument if the options conflict. The message names the option and its maximum value.
 absl::Status ValidateLimits(const DriverOptions& options, const Carriers& carriers);
 
-// A group has at most this many members, because a configuration must fit several times into a message header and a
-// snapshot header.
+// A group has at most this many members, because a message header or a snapshot header must have room for several
+// member lists.
 inline constexpr size_t kMembersMax = 1000;
 
 }  // namespace lockstep::runtime

@@ -27,13 +27,13 @@ class LogClock {
   // Starts the clock at `log_millis`, the log's last timestamp. Requires: this node leads in `term`, and has applied
   // all entries of earlier terms.
   void Begin(Term term, int64_t log_millis);
-  // Returns true if this node is the source of log time, which means that it still leads in the term passed to Begin.
+  // Returns true if this node assigns the commands' timestamps, that is, it still leads in the term passed to Begin.
   bool is_running(const State& state) const { return state.role == Role::kLeader && term_ == state.current_term; }
   // Returns the timestamp for a command that is proposed now, or 0 if the clock is not running.
   int64_t Millis(const State& state) const;
 
   // Calls Begin if this node is a new leader that has caught up. Call it when all entries up to `applied` are applied
-  // and the machine may be queried.
+  // and the state machine may be queried.
   void OnApplied(const State& state, Index applied);
   // Returns `command` with its timestamp, ready to be proposed.
   SharedBytes Time(const State& state, SharedBytes command) const;
@@ -41,7 +41,7 @@ class LogClock {
  private:
   const Clock& clock_;
   TimedCommands* const machine_;
-  Term term_ = 0;  // The base times below are valid only in this term.
+  Term term_ = 0;  // The clock's starting point, stored below, is valid only in this term.
   int64_t base_millis_ = 0;
   int64_t base_micros_ = 0;
 };

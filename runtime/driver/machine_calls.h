@@ -35,7 +35,7 @@ class MachineCalls {
   void RunInBackground(const std::function<absl::Status()>& call, const Completion& done) const {
     background_.RunInBackground(call, done);
   }
-  // Returns the object whose background thread runs the calls.
+  // Returns the Files object whose background thread runs the state machine's calls.
   Files& background() const { return background_; }
 
  private:

@@ -1,6 +1,6 @@
 // PeerActivity records which peers respond to this node as their leader.
 //
-// The core's flag Progress::recently_active cannot show whether a peer is alive right now: it is cleared at every
+// The Raft core's flag Progress::recently_active cannot show whether a peer is alive right now: it is cleared at every
 // quorum check, and it stays set after a connection closes.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_PEER_ACTIVITY_H_
 #define LOCKSTEP_RUNTIME_DRIVER_PEER_ACTIVITY_H_

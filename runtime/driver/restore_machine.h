@@ -9,7 +9,7 @@
 
 namespace lockstep::runtime {
 
-// `last` is the last entry that the snapshot includes. Errors of the snapshot and of the state machine are passed on.
+// `last` is the last entry that the snapshot includes. Returns any error from the snapshot or the state machine.
 // An on-disk state is marked as belonging to `cluster`, unless `cluster` is zero (cluster_note.h).
 absl::Status RestoreMachine(StateMachine& machine, LogPosition last, SnapshotSource& source, uint64_t cluster = 0);
 

@@ -57,7 +57,7 @@ class StallDetector {
   const int64_t tick_micros_;
   const std::function<void()> changed_;
   int open_calls_ = 0;
-  int ticks_ = 0;  // Counts the timer ticks spent in calls since the last call returned.
+  int ticks_ = 0;  // Counts the timer ticks for which the current state machine call has been running.
   Timer timer_;
   Lifetime lifetime_;
 };

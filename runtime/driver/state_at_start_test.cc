@@ -34,7 +34,7 @@ TEST(StateAtStartTest, AnOlderStateThanTheSnapshotIsRestored) {
   EXPECT_EQ(*GoesOnFrom({5, 2}, At(6, 2), LogOf({4, 1}, {2, 2, 3})), false);
   EXPECT_EQ(*GoesOnFrom({2, 1}, At(6, 2), LogOf({4, 1}, {2, 2, 3})), false);
   EXPECT_EQ(*GoesOnFrom({}, At(6, 2), LogOf({4, 1}, {2, 2, 3})), false);
-  // The snapshot replaces the log.
+  // The snapshot lies beyond the end of the log, so the node discards the log and restores the snapshot.
   EXPECT_EQ(*GoesOnFrom({5, 2}, At(20, 5), LogOf({4, 1}, {2, 2, 3})), false);
   EXPECT_EQ(*GoesOnFrom({20, 5}, At(20, 5), LogOf({4, 1}, {2, 2, 3})), true);
 }

@@ -36,7 +36,7 @@ void StateExporter::Poll() {
     Refuse(*waiting_, absl::AbortedError("this node's state is already past the requested index"));
     return waiting_.reset();
   }
-  // `term` is briefly empty right after a snapshot is installed, while the core's log lacks the last applied entry.
+  // `term` is briefly empty right after a snapshot is installed, while the Raft log lacks the last applied entry.
   const std::optional<Term> term = state_.log.TermAt(applied);
   const bool can_freeze = !running_.has_value() && applier_.is_whole() && !snapshotter_.taking() &&
                           !snapshotter_.restoring() && term.has_value();
@@ -67,7 +67,8 @@ void StateExporter::Freeze(LogPosition position) {
                       configuration = state_.log.ConfigurationAt(position.index)](const absl::Status& status) {
     source_ = std::move(*frozen_);
     if (!status.ok()) return ContinueAfter([status] { return status; });
-    // The frozen state is read on the thread that would read it for a snapshot.
+    // Read the frozen state on the same thread as when a snapshot is written: the file I/O thread for an on-disk state,
+    // and otherwise the state machine's thread, if it has one.
     if (host_.machine.durable() != nullptr) {
       source_ = std::make_unique<BackgroundSource>(host_.files, std::move(source_));
     } else if (calls_.has_thread()) {

@@ -52,8 +52,8 @@ class StateExporter {
         snapshotter_(snapshotter),
         timer_(host.scheduler) {}
 
-  // Adds an export. An earlier export that still waits for its index is aborted, because the index may never be
-  // reached.
+  // Adds an export. If an earlier export is still waiting for its log index to be applied, it is aborted, because that
+  // index may never be reached.
   void Add(Export wanted);
   // Begins the waiting export if that is possible. The driver calls this after each batch of commands.
   void Poll();

@@ -53,7 +53,8 @@ class BackupSink final : public StateSink {
   std::optional<ImageWriter> writer_;
 };
 
-// Replaces the first line of a backup with the prefix that a machine of `kind` expects in a snapshot.
+// Replaces a backup's header line with the prefix that a state machine of `kind` (with or without sessions) expects at
+// the start of a snapshot.
 absl::Status ConvertFirstPiece(std::string& piece, MachineKind kind) {
   if (const std::string line = BackupLine(MachineKind::kPlain); piece.starts_with(line)) {
     piece.replace(0, line.size(), kind == MachineKind::kSessions ? EmptySessionTable() : "");

@@ -31,15 +31,15 @@ struct OpenedBackup {
 };
 
 // Opens the backup in the root of `backup` for a state machine of `kind`. Errors: FailedPrecondition if the backup has
-// sessions and `kind` is plain; NotFound and DataLoss for the backup.
+// sessions and `kind` is plain; NotFound if the backup is missing; DataLoss if it is damaged.
 absl::StatusOr<OpenedBackup> OpenBackup(Files& backup, MachineKind kind);
 
 // Creates, in the root of `directory`, the data of a new cluster whose only member is `options.id` and whose state is
-// the backup's. A backup of a plain machine may be restored for a SessionMachine around it. An interrupted restore can
-// be repeated. No node may use the directory meanwhile.
+// the backup's. A backup of a state machine without sessions may be restored into a SessionMachine that wraps it. An
+// interrupted restore can be repeated. No node may use the directory meanwhile.
 //
 // Errors: FailedPrecondition if the directory holds a node's data, if `options.cluster` is the backup's cluster, or if
-// the backup has sessions and `kind` is plain; NotFound and DataLoss for the backup; those of the disk.
+// the backup has sessions and `kind` is plain; NotFound or DataLoss if the backup is missing or damaged; I/O errors.
 absl::Status RestoreBackup(Files& backup, Files& directory, Entropy& entropy, const GroupOptions& options,
                            MachineKind kind);
 

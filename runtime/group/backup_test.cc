@@ -133,7 +133,8 @@ TEST_F(BackupTest, AStateOnDiskSurvivesALostMajorityAfterCompaction) {
   processes_.clear();
   options_.former = {options_.cluster++, {"told=yes"}};
   Start(1);
-  // The operator restarts without `former` at once, before the node has applied anything in the new cluster.
+  // The operator restarts the node at once without the recovery option `former`, before it has applied anything in the
+  // new cluster.
   options_.former.reset();
   Start(1);
   ExpectNewCluster(1);

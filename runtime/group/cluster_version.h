@@ -1,8 +1,9 @@
 // ClusterVersionKeeper maintains the cluster version of a SessionMachine on one member.
 //
-// Each member states its supported version when it connects. Once all members are connected and support a higher
-// version than the cluster's, the leader proposes it. From then on, members that support less are refused, because a
-// release that does not know the version command would skip it. The version never falls.
+// The cluster version is the replicated application version that all members use. Each member reports the version that
+// it supports when it connects. Once all members are connected and support a higher version, the leader proposes it.
+// From then on, members that support only a lower version are refused, because a release that does not know the
+// command that raises the version would skip that command. The cluster version never decreases.
 #ifndef LOCKSTEP_RUNTIME_GROUP_CLUSTER_VERSION_H_
 #define LOCKSTEP_RUNTIME_GROUP_CLUSTER_VERSION_H_
 

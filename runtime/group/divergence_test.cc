@@ -17,7 +17,7 @@ class ReplicaDivergenceTest : public GroupFixture {
   absl::Status Compare(uint32_t at) {
     return Await([&](const AnswerDone& done) { At(at).CompareStates(done); });
   }
-  // Changes one replica outside the log, as a nondeterministic Apply would.
+  // Changes one replica's state directly, bypassing replication, as a nondeterministic Apply would.
   void Corrupt(uint32_t at, const std::string& command = "k=corrupt") {
     std::vector<std::string> replies;
     const Command direct{1, 1, command};

@@ -34,8 +34,8 @@ absl::Status NamingDirectory(const GroupOptions& options, const absl::Status& er
   return {error.code(), absl::StrCat(options.directory, ": ", error.message())};
 }
 
-// Validates the recovery of a single survivor (GroupOptions::former) against the state machine, and encodes the
-// commands that the recovery appends to the log as Propose would.
+// Prepares the recovery of a single surviving node (GroupOptions::former). It checks that the state machine's kind
+// matches the data directory, and encodes the commands that the recovery appends to the log, as Propose would.
 absl::Status PrepareTakeover(const GroupHost& host, const GroupOptions& options, FormerCluster& former) {
   if (host.machine == nullptr) return absl::OkStatus();
   const MachineKind kind = MachineKindOf(*host.machine);
@@ -239,8 +239,8 @@ absl::Status Group::StartDriver() {
                                parts_->machine, sender, parts_->machine_files, host_.shared},
                               options, data_.stored, relay_.get());
   if (!driver.ok()) return NamingDirectory(options_, driver.status());
-  // Record whether the state machine has sessions. This waits until the driver has accepted the on-disk state, which
-  // confirms an inferred kind. If the write fails, the next start infers the kind again.
+  // Record on disk whether the state machine has sessions. This is done only after the driver has accepted the on-disk
+  // state, because until then the kind may be just an inference. If the write fails, the next start infers it again.
   if (records_ == nullptr) RecordMachineKind(host_.files, MachineKindOf(parts_->machine)).IgnoreError();
   driver_ = *std::move(driver);
   data_.stored = {};

@@ -1,4 +1,4 @@
-// Group is this process's member of one replicated group, assembled on the abstract interfaces.
+// Group is this process's member of one replicated group. It uses only abstract clock, disk and network interfaces.
 //
 //     requests --> Group --> Driver --> log and snapshots (Files)
 //                    |         `-----> Peers (Network)
@@ -66,15 +66,16 @@ struct GroupHost {
 // GroupHooks lets a test harness insert checks. Each hook is optional. A wrapper that a hook returns forwards to the
 // hook's argument, and outlives the group.
 struct GroupHooks {
-  // Returns the snapshot store that the driver uses.
+  // Wraps the snapshot store that the driver uses.
   std::function<SnapshotStore&(SnapshotStore&)> wrap_snapshots;
-  // Returns the sender of the driver's messages.
+  // Wraps the object that sends the driver's Raft messages.
   std::function<MessageSender&(MessageSender&)> wrap_sender;
-  // Returns the receiver of the requests that arrive at the client port.
+  // Wraps the object that receives the requests from the client port.
   std::function<Consensus&(Consensus&)> wrap_client_requests;
   // Reports that the driver has started: within Start, or later when the cluster's bootstrap completes.
   std::function<void(Driver&)> driver_started;
-  // Reports that a peer has shown the data directory to be an older copy. The driver is destroyed right afterwards.
+  // Reports that a peer has shown that the data directory was rolled back to an older copy. The driver is destroyed
+  // right afterwards.
   std::function<void(const absl::Status&)> older_copy_found;
 };
 
@@ -84,7 +85,7 @@ struct GroupParts {
   StateMachine& machine;
   NodeObserver* observer = nullptr;
   // A state machine that needs its own thread (NeedsMachineFiles) runs on the background thread of `machine_files`. If
-  // this is null, the machine shares the background thread of GroupHost::files.
+  // this is null, the state machine shares the background thread of GroupHost::files.
   Files* machine_files = nullptr;
   GroupHooks hooks;
   // If `transport` is not null, the group reaches its members through it, and neither listens nor uses `network`.
@@ -139,9 +140,9 @@ class Group final : public Consensus {
 
   // ---- Backups and state comparisons.
 
-  // Writes a backup of this node's state to the root of `destination` (backup.h), which outlives the group. At kStale
-  // it needs no quorum and takes whatever the node has applied. Otherwise it includes all that was committed before the
-  // call. The answer has the state's index.
+  // Writes a backup of this node's state to the root of `destination` (backup.h), which outlives the group. If `level`
+  // is kStale, the backup needs no quorum and holds whatever the node has applied. Otherwise it includes everything
+  // committed before the call. The answer has the log index of the saved state.
   void Backup(Files& destination, ReadLevel level, AnswerDone done);
   // Makes all members compare their states (state_comparison.h). Only the leader accepts the request. The answer is OK
   // if all agree, DataLoss if two differ, and Unavailable if a member did not report.
@@ -164,8 +165,8 @@ class Group final : public Consensus {
 
   // ---- Membership. Only the leader accepts these requests (members.h).
 
-  // Adds a running node as a learner and replicates its address. For a member, it changes the address. The answer is
-  // Unavailable if the node does not respond there.
+  // Adds a running node as a learner and replicates its address. If the node is already a member, only its address
+  // changes. The answer is Unavailable if the node does not respond at `address`.
   void AddMember(NodeId node, const std::string& address, AnswerDone done);
   // Makes a learner a voter. The answer is Unavailable until it has caught up.
   void Promote(NodeId node, AnswerDone done);
@@ -175,7 +176,7 @@ class Group final : public Consensus {
 
   // ---- Peers.
 
-  // Sets a peer's address on this node until it stops. It overrides the replicated address.
+  // Sets the address at which this node reaches `peer`, until this node stops. It overrides the replicated address.
   void SetAddress(NodeId peer, const std::string& address) { transport_->SetAddress(peer, address); }
   // Stops connecting to a peer that has left.
   void Forget(NodeId peer) { transport_->Forget(peer); }
@@ -204,7 +205,7 @@ class Group final : public Consensus {
   const State& state() const override;
   // Returns the driver, or null unless has_driver().
   const Driver* driver() const { return driver_.get(); }
-  // Returns true once the driver has started, unless the data directory has turned out to be an older copy.
+  // Returns true once the driver has started, unless the data directory has turned out to be rolled back.
   bool has_driver() const { return driver_ != nullptr; }
   const GroupOptions& options() const { return options_; }
   // Returns the report of the log's recovery at startup.
@@ -246,7 +247,7 @@ class Group final : public Consensus {
   std::unique_ptr<Founder> founder_;
   std::unique_ptr<Driver> driver_;
   State idle_state_;      // state() returns this value while there is no driver.
-  absl::Status stopped_;  // Holds an error if there will never be a driver.
+  absl::Status stopped_;  // Holds the error if the group has stopped permanently and has no driver.
   Requests refused_;
   Timer refuse_timer_;
   absl::Status removed_;

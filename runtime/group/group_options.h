@@ -19,9 +19,9 @@ namespace lockstep::runtime {
 // Determines how Group::Propose treats a command if the state machine is a SessionMachine.
 enum class CommandEncoding : uint8_t {
   // A command produced by an Encode function of sessions.h is passed on unchanged, and its reply is returned encoded.
-  // Any other command goes to the wrapped machine, and the caller gets the wrapped machine's reply.
+  // Any other command goes to the wrapped state machine, and the caller gets the wrapped state machine's reply.
   kDetect,
-  // Every command goes to the wrapped machine. Choose this if commands can begin with bytes from untrusted users.
+  // Every command goes to the wrapped state machine. Choose this if commands can begin with bytes from untrusted users.
   kPlain,
   // Every command is already encoded. Choose this to relay commands that an earlier release encoded in another process.
   kSession,
@@ -59,7 +59,7 @@ struct GroupOptions {
   std::optional<FormerCluster> former;
   // Set this to the newest version of the replicated application that the program supports. Peers learn it when they
   // connect (ApplicationVersionOf). Start numbering at 3, because a peer that announces no version counts as version 1
-  // or 2. With a SessionMachine, that machine's supported version is used instead of this option.
+  // or 2. With a SessionMachine, that state machine's supported version is used instead of this option.
   uint32_t application_version = 0;
 
   // ---- The state machine.
@@ -73,8 +73,8 @@ struct GroupOptions {
   int64_t state_check_micros = 0;
   // If true, a node stops when a majority of the voters agree on a state that differs from its own.
   bool stops_if_diverged = false;
-  // If true and `driver.core.lease_micros` is 0, a leader holds a lease of 4/5 of the election timeout, so that
-  // OnLeading is called. Reads do not rely on that lease.
+  // If true and `driver.core.lease_micros` is 0, the leader lease lasts 4/5 of the election timeout. The observer's
+  // OnLeading is called only if there is a lease. Reads do not rely on this derived lease.
   bool derives_lease = false;
 
   // ---- Locations.
@@ -95,8 +95,8 @@ struct GroupOptions {
 
   DriverOptions driver;               // Group fills in its `id`, `group` and cluster ids.
   uint64_t segment_bytes = 64 << 20;  // Each log segment file has this size.
-  // At most this many bytes wait for one peer and channel. Further messages are dropped and resent later. No command
-  // may be larger.
+  // At most this many bytes are queued for sending on each channel to a peer. Further messages are dropped and resent
+  // later. No command may be larger than this limit.
   uint64_t send_bytes_max = 128 << 20;
   // The delay before a reconnection backs off between these two bounds.
   int64_t reconnect_min_micros = 20'000;

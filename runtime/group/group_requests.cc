@@ -126,7 +126,7 @@ void Group::Remove(NodeId node, AnswerDone done) {
   if (!RefusesWithoutDriver(done)) members_->Remove(node, std::move(done));
 }
 
-// Returns true if the request cannot be served without a driver. `done` is then called later.
+// Returns true, and refuses the request, if the group has no running driver. `done` is then called later.
 bool Group::RefusesWithoutDriver(const AnswerDone& done) {
   if (driver_ != nullptr && members_ != nullptr && comparison_ != nullptr) return false;
   if (const auto id = Refuse(0, done); !id.ok()) AnswerLater(id.status(), done);

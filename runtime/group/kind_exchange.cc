@@ -7,7 +7,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// Peer messages can be lost, so a node sends its state machine's kind this many times after each cluster change.
+// Peer messages can be lost, so after each change of leader or membership a node reports this many times whether its
+// state machine has sessions.
 constexpr int kAnnouncements = 3;
 
 }  // namespace

@@ -14,7 +14,8 @@ using testing::HasSubstr;
 
 class MachineFaultsTest : public GroupFixture {
  protected:
-  // Starts a new cluster for each combination of sessions and a machine thread, and runs `test` on it.
+  // Runs `test` on a new cluster for each setup: with and without sessions, and with and without a state machine
+  // thread.
   void ForEachSetup(const std::function<void()>& test) {
     for (int variant = 0; variant < 4; ++variant) {
       SCOPED_TRACE(variant);

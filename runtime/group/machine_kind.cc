@@ -15,7 +15,7 @@ namespace {
 
 constexpr const char* kKindFileName = "machine";
 constexpr uint64_t kKindFileBytesMax = 4096;
-// At most this much of the log is read to infer the kind of the state machine.
+// At most this much of the log is read to infer whether a SessionMachine wrote it.
 constexpr size_t kInspectedCommandsMax = 4096;
 constexpr uint64_t kInspectedBytesMax = 64 << 20;
 
@@ -54,7 +54,7 @@ bool HasCommands(const DataDirectory& data) {
   return false;
 }
 
-// This machine accepts any snapshot without reading it.
+// This state machine accepts any snapshot without reading it.
 class AnyState final : public StateMachine {
  public:
   void Apply(std::span<const Command> /*commands*/, std::vector<std::string>& /*replies*/) override {}
@@ -75,7 +75,7 @@ absl::Status CheckSnapshotHasSessions(SnapshotStore& snapshots) {
 
 // Infers from the log whether a SessionMachine wrote it, and returns an error if not. A command that refers to a
 // session registered earlier in the log proves that one did. If there is no such command, a single command that is not
-// in the session format counts as proof that a plain machine wrote the log.
+// in the session format counts as proof that a state machine without sessions wrote the log.
 absl::Status CheckLogHasSessions(DataDirectory& data) {
   const Log& log = data.stored.log;
   std::set<SessionId> registered;
@@ -118,16 +118,19 @@ absl::Status CheckMachineKind(Files& files, DataDirectory& data, MachineKind kin
   if (*recorded == kind) return absl::OkStatus();
   if (!HasCommands(data)) {
     const absl::Status status = RecordMachineKind(files, kind);
-    // Ignore a full disk, so that it does not prevent the start, unless the file on disk names the wrong kind.
+    // Ignore a failure to record the state machine's kind on a full disk, so that the node can still start. The
+    // exception is a directory that already records the wrong kind.
     return absl::IsResourceExhausted(status) && !recorded->has_value() ? absl::OkStatus() : status;
   }
   if (recorded->has_value()) return KindMismatch(kind, "according to the file 'machine'");
-  // Skip the inference for a machine that appears to have no sessions: it may be a custom wrapper of a SessionMachine.
+  // If the state machine appears to have no sessions, do not check it against the log or the snapshot: it may be a
+  // custom wrapper around a SessionMachine.
   if (kind == MachineKind::kPlain) return absl::OkStatus();
   if (data.snapshots->current().has_value() && data.snapshots->checkpoint_form().empty()) {
     return CheckSnapshotHasSessions(*data.snapshots);
   }
-  // A log that was compacted without a snapshot image belongs to an on-disk state, which SessionMachine checks itself.
+  // If the log was compacted but there is no snapshot image, the state machine keeps its state on disk. SessionMachine
+  // checks such a state itself, so only an uncompacted log is inspected here.
   return data.stored.log.base_index() == 0 ? CheckLogHasSessions(data) : absl::OkStatus();
 }
 

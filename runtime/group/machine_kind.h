@@ -1,8 +1,8 @@
 // These functions record in a data directory whether its commands and snapshots are those of a SessionMachine.
 //
-// A SessionMachine drops the commands of a plain machine as malformed, and a plain machine would take the session
-// headers for commands. The file `machine` holds one line that names the kind. Earlier releases did not write it, so
-// for their directories the kind is inferred from the snapshot or the log.
+// A SessionMachine drops the commands of a plain (sessionless) state machine as malformed, and a plain one would take
+// the session headers for commands. The file `machine` holds one line that names the kind. Earlier releases did not
+// write it, so for their directories the kind is inferred from the snapshot or the log.
 #ifndef LOCKSTEP_RUNTIME_GROUP_MACHINE_KIND_H_
 #define LOCKSTEP_RUNTIME_GROUP_MACHINE_KIND_H_
 
@@ -26,12 +26,13 @@ inline MachineKind MachineKindOf(StateMachine& machine) {
   return machine.session_machine() != nullptr ? MachineKind::kSessions : MachineKind::kPlain;
 }
 
-// Returns FailedPrecondition if the directory records another kind. Errors: also DataLoss, and those of the disk.
+// Returns FailedPrecondition if the directory records a state machine kind other than `kind`. Other errors: DataLoss;
+// I/O errors.
 absl::Status CheckRecordedKind(Files& files, MachineKind kind);
 // Works like CheckRecordedKind, but on an open directory, and infers the kind if none is recorded. A directory without
 // commands is accepted for both kinds, and `kind` is recorded in it.
 absl::Status CheckMachineKind(Files& files, DataDirectory& data, MachineKind kind);
-// Records `kind` durably, unless it is recorded already. Errors: those of the disk.
+// Records the state machine's `kind` durably, unless it is recorded already. Returns any I/O error.
 absl::Status RecordMachineKind(Files& files, MachineKind kind);
 
 }  // namespace lockstep::runtime

@@ -14,7 +14,8 @@ using testing::HasSubstr;
 
 class MachineKindTest : public GroupFixture {
  protected:
-  // Stops all nodes. Node 1's directory then looks like one of a release that did not record the kind.
+  // Stops all nodes, and makes node 1's directory look as if an earlier release had written it, with no record of
+  // whether the state machine has sessions.
   void ForgetKind() {
     ASSERT_TRUE(ProcessOf(1).files.Remove("machine").ok());
     processes_.clear();
@@ -139,7 +140,7 @@ TEST_F(MachineKindTest, AReleasedDirectoryWithSessionsOpens) {
 }
 
 // Earlier releases logged unencoded commands for a SessionMachine, which dropped them when applying. This test builds
-// such a log with a machine that has no sessions.
+// such a log with a state machine that has no sessions.
 TEST_F(MachineKindTest, AReleasedLogWithAStrayCommandOpensIfItShowsASession) {
   Bootstrap();
   ASSERT_EQ(Propose(1, "stray").status, absl::OkStatus());

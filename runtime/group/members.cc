@@ -166,7 +166,7 @@ absl::Status Members::CheckQuorumWithout(NodeId removed) const {
       absl::StrAppend(&silent, silent.empty() ? "" : ", ", ToString(voter));
     }
   }
-  // A request that would leave no voter passes this check, because the core refuses it.
+  // A removal that would leave no voter passes this check, because the Raft core refuses it later.
   if (remaining == 0 || responsive > remaining / 2) return absl::OkStatus();
   return absl::UnavailableError(
       absl::StrCat("without node ", ToString(removed), ", only ", responsive, " of ", remaining,
@@ -217,7 +217,8 @@ void Members::UseAddresses(const std::vector<MemberAddress>& addresses) {
 // the node; earlier ones omit it because it had not joined yet.
 void Members::TrackMembership() {
   const State& state = host_.state();
-  // An entry after the log's base may have been truncated, so `joined_` is kept only if the scan below finds it again.
+  // The configuration entry at `joined_` may have been truncated, unless it is already compacted. So reset `joined_`,
+  // and let the scan below find the entry again.
   if (joined_.has_value() && *joined_ > state.log.base_index()) joined_.reset();
   bool was_member = false;
   for (const ConfigurationEntry& entry : state.log.configurations()) {

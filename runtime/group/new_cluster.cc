@@ -182,7 +182,7 @@ class Copy {
     const auto at =
         std::lower_bound(outside.begin(), outside.end(), index,
                          [](const DataReference& reference, Index i) { return reference.position.index < i; });
-    // A command stored in the DataStore is not copied. Its log entry holds only its checksum, as before.
+    // A command stored in the DataStore is not copied. The new log entry, like the old one, holds only its checksum.
     if (at != outside.end() && at->position.index == index) return Payload{{}, at->crc32c};
     auto payloads = from_.log->Read(index, index);
     if (!payloads.ok()) return payloads.status();

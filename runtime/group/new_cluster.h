@@ -28,7 +28,7 @@ absl::Status MakeNewCluster(Files& files, Entropy& entropy, const DataDirectoryO
 
 // Creates the files of a new cluster whose only member is `options.identity`. Its state is the snapshot `source`, which
 // ends at the entry `last`. `add_files` may write further files, which appear atomically with the rest.
-// Errors: FailedPrecondition if the directory holds a node's files; those of `source` and of the disk.
+// Errors: FailedPrecondition if the directory holds a node's files; errors from reading `source`; I/O errors.
 absl::Status MakeClusterFromSnapshot(Files& files, Entropy& entropy, const DataDirectoryOptions& options,
                                      LogPosition last, std::unique_ptr<SnapshotSource> source,
                                      const std::function<absl::Status(Files&)>& add_files);

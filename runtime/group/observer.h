@@ -13,8 +13,8 @@
 
 namespace lockstep::runtime {
 
-// Receives the events of the driver (driver/host.h), of the connections (peers/peers.h) and those below. A callback
-// must not call the node or the group: schedule such work with RunAfter.
+// Receives the events of the driver (driver/host.h) and of the peer connections (peers/peers.h), and the events
+// declared below. A callback must not call the node or the group: schedule such work with RunAfter.
 class NodeObserver : public DriverObserver, public PeersObserver {
  public:
   // Reports that the bootstrap status (NodeStatus::founding) has changed, or why this node has rejected another

@@ -11,7 +11,7 @@
 
 namespace lockstep::runtime {
 
-// Returns the options of a recording of at most `bytes_max` bytes for a member with these options.
+// Returns the Recorder options for a member with these `options`. Its trace is limited to `bytes_max` bytes.
 inline RecorderOptions RecorderOptionsOf(const GroupOptions& options, uint64_t bytes_max) {
   return {.bytes_max = bytes_max,
           .cluster = options.cluster,

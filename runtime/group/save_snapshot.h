@@ -1,8 +1,8 @@
 // SaveSnapshot writes an on-disk state as the node's snapshot, so that an in-memory state machine can start from it.
 //
-// A node whose machine keeps its state on disk has no other snapshot (snapshotter.h). The state must therefore be
-// written as a snapshot image before the node's files are used without that machine: either by an in-memory machine, or
-// for a new cluster (new_cluster.h).
+// A node whose state machine keeps its state on disk has no other snapshot (snapshotter.h). The state must therefore be
+// written as a snapshot image before the node's files are used without that state machine: either by an in-memory state
+// machine, or for a new cluster (new_cluster.h).
 #ifndef LOCKSTEP_RUNTIME_GROUP_SAVE_SNAPSHOT_H_
 #define LOCKSTEP_RUNTIME_GROUP_SAVE_SNAPSHOT_H_
 
@@ -15,7 +15,7 @@ namespace lockstep::runtime {
 // Opens the state of `machine`, which must be freshly constructed, and saves it as the snapshot in `files`, unless that
 // snapshot is already up to date. No other process may use either. After an interruption the call can be repeated, and
 // a start with `machine` works as before.
-// Errors: those of OpenDataDirectory and of the machine; an error if the state does not match the log.
+// Errors: those of OpenDataDirectory and of the state machine; an error if the state does not match the log.
 absl::Status SaveSnapshot(Files& files, Entropy& entropy, const DataDirectoryOptions& options, StateMachine& machine);
 
 }  // namespace lockstep::runtime

@@ -13,7 +13,7 @@ namespace {
 
 // A message consists of one of these bytes, followed by 64-bit numbers.
 constexpr char kRoundRequested = 'q';  // No number follows.
-constexpr char kRoundBegins = 'b';     // The index follows.
+constexpr char kRoundBegins = 'b';     // The log index at which to compare the states follows.
 constexpr char kStateReport = 'r';     // The fields of a Report follow.
 
 constexpr int kFirstRoundRequests = 3;

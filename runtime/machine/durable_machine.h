@@ -9,10 +9,10 @@
 // entry's position.
 //
 // The on-disk state serves as its own snapshot, so log compaction does not copy it. Freeze is called only when another
-// node needs the state, for a backup and for a state comparison. It must yield the same bytes as an in-memory machine
-// would, so that members can use different storage. Its result is read in the background while commands are applied,
-// and possibly while another state is restored. Machines with the same storage format can exchange their files instead,
-// which is much cheaper.
+// node needs the state, for a backup and for a state comparison. It must yield the same bytes as an in-memory state
+// machine would, so that members can use different storage. Its result is read in the background while commands are
+// applied, and possibly while another state is restored. State machines with the same storage format can exchange their
+// files instead, which is much cheaper.
 #ifndef LOCKSTEP_RUNTIME_MACHINE_DURABLE_MACHINE_H_
 #define LOCKSTEP_RUNTIME_MACHINE_DURABLE_MACHINE_H_
 
@@ -30,8 +30,8 @@
 
 namespace lockstep::runtime {
 
-// A Note is a metadata row that a wrapping machine (such as sessions.h) stores with the state. An empty value deletes
-// the row.
+// A Note is a metadata row that a wrapping state machine (such as sessions.h) stores with the state. An empty value
+// deletes the row.
 struct Note {
   std::string key;
   std::string value;
@@ -67,7 +67,7 @@ class DurableMachine {
   // the node.
   virtual absl::Status Restore(LogPosition last, std::span<const Note> notes, SnapshotSource& source) = 0;
 
-  // ---- Checkpoints (checkpoint.h). By default a machine neither produces nor accepts them.
+  // ---- Checkpoints (checkpoint.h). By default a state machine neither produces nor accepts them.
 
   // Returns the name of the storage format, or an empty string if checkpoints are unsupported. It must never change.
   virtual std::string checkpoint_form() const { return {}; }
@@ -75,9 +75,9 @@ class DurableMachine {
     LogPosition last;
     std::shared_ptr<const Checkpoint> files;
   };
-  // Returns a task that copies or hard-links the files in a crash-consistent way, with the state of the last Commit or
-  // a later one. The task runs once, in the background, while commands are applied, and must make that state durable.
-  // Copy is called only when all applied commands have been committed.
+  // Returns a task that creates a checkpoint: it copies or hard-links the state's files in a crash-consistent way, as
+  // of the last Commit or a later one. The task runs once, in the background, while commands are applied, and must make
+  // that state durable. Copy is called only when all applied commands have been committed.
   virtual std::function<absl::StatusOr<Copied>()> Copy() {
     return [] { return absl::UnimplementedError("this state machine cannot create checkpoints"); };
   }

@@ -9,8 +9,8 @@
 
 namespace lockstep::runtime {
 
-// HostException is the base class of exceptions that the environment, not the state machine, throws while the machine
-// runs. The simulator uses one to crash a simulated process. These exceptions are never converted to errors.
+// HostException is the base class of exceptions that the environment, not the state machine, throws while the state
+// machine runs. The simulator uses one to crash a simulated process. These exceptions are never converted to errors.
 struct HostException {};
 
 // Returns the result of `call`, which is a Status or a StatusOr. If `call` throws, returns an Internal error that names

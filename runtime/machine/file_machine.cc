@@ -148,7 +148,7 @@ absl::StatusOr<LogPosition> FileMachine::Find(Files& files, const std::string& d
   return saved->last;
 }
 
-// Returns a copy, because the result is read while commands are applied.
+// Returns a copy of the serialized state, because the caller reads it while later commands are applied.
 std::unique_ptr<SnapshotSource> FileMachine::Freeze() {
   auto state = ReadToEnd(*inner_.Freeze());
   if (!state.ok()) return std::make_unique<UnreadableSource>(state.status());

@@ -1,7 +1,7 @@
 // ForwardingMachine is the base class of every state machine that wraps another one.
 //
 // Most methods of StateMachine are optional, so a wrapper that forgets one still compiles, and silently turns off the
-// inner machine's log clock, disk state or thread. This class forwards all of them. A method that is added to
+// inner state machine's log clock, disk state or thread. This class forwards all of them. A method that is added to
 // StateMachine must be added here.
 #ifndef LOCKSTEP_RUNTIME_MACHINE_FORWARDING_MACHINE_H_
 #define LOCKSTEP_RUNTIME_MACHINE_FORWARDING_MACHINE_H_

@@ -14,9 +14,9 @@ using session_format::Kind;
 using session_format::KindOf;
 using session_format::Verdict;
 
-// A command's 64-bit time field holds a timestamp in its low bits, and the Encode functions put kMark above them. The
-// mark makes the field negative, so a release that does not know it ignores the timestamp. The leader overwrites the
-// whole field with its own time.
+// A command's 64-bit time field holds a timestamp in its low bits, and the Encode functions put the constant kMark in
+// its high bits. kMark makes the field negative, so an earlier release, which does not know kMark, ignores the
+// timestamp. The leader overwrites the whole field with its own time.
 constexpr int kTimeBits = 44;
 constexpr int64_t kMillisMax = (int64_t{1} << kTimeBits) - 1;
 constexpr uint64_t kMark = 0xC5E55;

@@ -1,8 +1,8 @@
 // This internal header describes the encoding of SessionMachine's commands and replies.
 //
-// A command is a header (its kind and a time), a fixed body that depends on the kind, and the inner machine's command
-// if there is one. A reply is a result code (Verdict) followed by the inner machine's reply. sessions.h declares the
-// public encoders.
+// A command is a header (its kind and a time), a fixed body that depends on the kind, and the inner state machine's
+// command if there is one. A reply is a result code (Verdict) followed by the inner state machine's reply. sessions.h
+// declares the public encoders.
 #ifndef LOCKSTEP_RUNTIME_MACHINE_SESSION_FORMAT_H_
 #define LOCKSTEP_RUNTIME_MACHINE_SESSION_FORMAT_H_
 

@@ -17,7 +17,7 @@ namespace {
 
 constexpr int64_t kLong = 60'000'000;
 
-// One of this machine's methods blocks until the test releases it.
+// One of this state machine's methods blocks until the test releases it.
 class SlowMachine final : public StateMachine {
  public:
   SlowMachine(std::string slow, bool takes_long) : slow_(std::move(slow)), takes_long_(takes_long) {}
@@ -77,7 +77,7 @@ class SlowMachine final : public StateMachine {
 
 struct Case {
   std::string slow;
-  bool takes_long = false;  // If true the machine asks for a thread; otherwise the options give it one.
+  bool takes_long = false;  // If true, the state machine requests its own thread; otherwise the options do.
 };
 
 NodeOptions OptionsFor(const std::string& directory) {
@@ -122,7 +122,7 @@ TEST_P(LongCallTest, TheNodeGoesOnWhileItsMachineWorks) {
   ASSERT_TRUE(read(answer).ok());
   if (now.slow == "Lookup") machine.AwaitCall();
   ASSERT_TRUE(propose("b=2", second).ok());
-  // The node's thread keeps responding and writing the log while the machine is blocked.
+  // The node's thread keeps responding and writing the log while the state machine is blocked.
   const Index last = (*node)->status().commit_index + (now.slow == "Apply" ? 0 : 1);
   while ((*node)->status().commit_index < last) {
   }

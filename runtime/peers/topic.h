@@ -1,4 +1,4 @@
-// This header defines the topics and the wire format of notes, the messages that peers exchange outside the log.
+// This header defines the topics and the wire format of notes, the non-Raft messages that peers exchange.
 //
 //     frame header    key (8 bytes), then the note
 //     frame payload   group (8 bytes) and topic (1 byte); empty for group 0

@@ -65,7 +65,7 @@ class TopicTest : public testing::Test, public PeersObserver {
   }
   void OnTrouble(const std::string&, const absl::Status& why) override { troubles_.emplace_back(why.message()); }
 
-  // Node 2 records each note of this group and topic as "receiver:note".
+  // Makes node 2 record each non-Raft message of this group and topic as the subscription's name, ":" and the text.
   void Subscribe(uint64_t group, Topic topic) {
     two_.SetNoteReceiver(group, topic, [this, name = Name(group, topic)](NodeId, std::string_view note) {
       received_.push_back(name + ":" + std::string(note));
@@ -139,7 +139,8 @@ TEST_F(TopicTest, ReleasedNodesFindTheHeaderThatTheyExpect) {
   }
 }
 
-// A node of an earlier release has one group, and so does an upgraded peer during a rolling upgrade.
+// A node of an earlier release hosts one group, and so does its upgraded peer during a rolling upgrade. The test
+// therefore subscribes to one group at a time.
 TEST_F(TopicTest, NotesOfReleasedNodesArrive) {
   for (const uint64_t group : kGroups) {
     for (const Topic topic : kTopics) Subscribe(group, topic);

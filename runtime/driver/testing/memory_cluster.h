@@ -46,7 +46,7 @@ class MemoryCluster {
   explicit MemoryCluster(uint32_t founders);
   ~MemoryCluster();
 
-  // Starts node `number` on its disk. Errors: those of opening its files and of starting the driver.
+  // Starts node `number` on its disk. Returns any error from opening its files or starting its Driver.
   absl::Status Start(uint32_t number);
   // Stops the node's process. Its disk keeps all data, including unsynced writes.
   void Stop(uint32_t number);
@@ -79,7 +79,7 @@ class MemoryCluster {
   std::optional<FormerCluster> former;
   // Creates the state machine of a node started later, on that node's files. The default is a MapMachine.
   std::function<std::unique_ptr<StateMachine>(Files&)> make_machine;
-  std::map<uint32_t, DriverObserver*> observers;  // A node that starts later reports to its observer in this map.
+  std::map<uint32_t, DriverObserver*> observers;  // Maps a node to the observer that it gets when it starts.
   std::set<uint32_t> cut_off;                     // The messages of these nodes are lost.
   std::map<std::string, int> messages;            // Counts the messages sent, by kind.
 

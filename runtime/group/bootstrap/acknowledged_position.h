@@ -31,7 +31,7 @@ struct AcknowledgedPosition {
 };
 using AcknowledgedPositions = std::map<NodeId, AcknowledgedPosition>;
 
-// Updates `positions` from a leader's `state`. Returns true if anything changed.
+// Updates `positions` with what each peer has acknowledged, if `state` is a leader's. Returns true if anything changed.
 bool Learn(const State& state, AcknowledgedPositions& positions);
 
 // Checks the local `state` against the position that `peer` knows this node to have acknowledged. Errors: DataLoss,

@@ -30,8 +30,8 @@ class Founder final {
     // This callback runs once, when the cluster has formed and this node may participate. It is never called from
     // within a method of this object or of Peers.
     std::function<void()> formed;
-    // This callback runs when status() changes, or when this node already participates and has rejected another
-    // founder.
+    // This callback runs when status() changes. It also runs when this node, having completed the bootstrap, rejects
+    // another initial member.
     std::function<void(const absl::Status&)> news;
     // If set, this is used instead of `save`. The completion runs later, once the record is durable or the write fails.
     std::function<void(const FoundingRecord&, Completion)> save_async;
@@ -48,7 +48,7 @@ class Founder final {
   // waits for and why, or FailedPrecondition, with advice for the operator, if another founder has rejected it.
   absl::Status status() const;
   std::vector<NodeId> awaited() const { return Awaited(founding_); }
-  // Makes the interval between requests double until it reaches `micros`, instead of staying at 100 ms.
+  // Makes the interval between bootstrap requests double until it reaches `micros`, instead of staying at 100 ms.
   void BackOffTo(int64_t micros) { ask_micros_max_ = micros; }
 
  private:

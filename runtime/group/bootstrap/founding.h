@@ -48,14 +48,14 @@ struct FoundingRecord {
   friend bool operator==(const FoundingRecord&, const FoundingRecord&) = default;
 };
 
-// Returns the initial record of a node with the empty disk `disk`. A sole founder or a joining node participates
-// immediately.
+// Returns the initial bootstrap record of a node with the empty disk `disk`. The only initial member of a cluster, or a
+// node that joins an existing cluster, may participate in Raft immediately.
 FoundingRecord FirstRecord(NodeId self, DiskId disk, const Configuration& founders);
 
 struct Founding {
   NodeId self;
   FoundingRecord record;
-  // The following members are not persistent.
+  // The following fields are not stored on disk.
   std::map<NodeId, DiskId> heard;  // Maps each founder that has sent a record to its disk id.
   std::set<NodeId> agreed;         // These founders have recorded the same disk ids as this node.
 };

@@ -101,7 +101,7 @@ struct Cluster {
   Founding nodes[kNodes];
   std::set<std::pair<uint32_t, std::string>> sent;  // Holds the sender and the encoded record of each message.
   uint32_t emptied = 0;                             // This node's disk was wiped; 0 means none.
-  DiskId first_disk[kNodes] = {0, 0, 0};            // Holds the disk with which each node first participated.
+  DiskId first_disk[kNodes] = {0, 0, 0};            // Holds each node's disk id when it first participated in Raft.
   bool broken = false;                              // If true, a node participated again after losing its disk.
 
   std::string Key() const {
@@ -125,7 +125,7 @@ const FoundingRecord& RecordOf(const std::string& text) {
 
 using Rule = std::function<bool(const Founding&)>;  // Decides whether a node may participate.
 
-// Sends each node's record, and lets each node participate if `rule` allows it.
+// Sends each node's bootstrap record, and lets each node participate in Raft if `rule` allows it.
 void Settle(const Rule& rule, Cluster& cluster) {
   for (uint32_t n = 0; n < kNodes; ++n) {
     const Founding& node = cluster.nodes[n];
@@ -164,7 +164,7 @@ std::vector<Cluster> After(const Cluster& cluster, const Rule& rule) {
   return all;
 }
 
-// Returns true if all nodes with intact disks eventually participate, provided that messages now arrive.
+// Returns true if all nodes with intact disks eventually participate in Raft, provided that no more messages are lost.
 bool Forms(Cluster cluster) {
   for (int round = 0; round < 4; ++round) {
     for (uint32_t to = 1; to <= kNodes; ++to) {

@@ -17,9 +17,9 @@ constexpr int64_t kFirstPollMicros = 50'000;
 constexpr int kFirstPolls = 40;
 
 // The first byte of a message is its kind.
-constexpr char kPositionsRequest = '?';   // Carries the sender's known positions, and requests the receiver's.
-constexpr char kPositionsResponse = '!';  // Carries the sender's known positions.
-constexpr char kRefused = '-';  // The sender is stopping: the receiver's positions prove its disk was rolled back.
+constexpr char kPositionsRequest = '?';   // Carries the acknowledged log positions; requests the receiver's.
+constexpr char kPositionsResponse = '!';  // Carries the acknowledged log positions that the sender knows.
+constexpr char kRefused = '-';  // The sender is stopping: the receiver proved that the sender's disk was rolled back.
 
 }  // namespace
 
@@ -85,8 +85,8 @@ void RollbackDetector::Receive(NodeId source, std::string_view bytes) {
   if (bytes[0] == kPositionsRequest) SendPositions(source, kPositionsResponse);
   const auto received = ParseAcknowledgedPositions(bytes.substr(1));
   const State& state = host_.state();
-  // Accept positions even from a sender outside this node's configuration: a rolled-back node does not know the
-  // members that joined after its copy was made.
+  // Accept acknowledged positions even from a sender outside this node's configuration. If this node's disk was rolled
+  // back to an older copy, the node does not know the members that joined after that copy was made.
   if (!received.ok() || !received->contains(state.id) || refused_) return;
   const absl::Status examined = Examine(state, source, received->at(state.id));
   if (examined.ok()) return;

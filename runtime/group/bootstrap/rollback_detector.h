@@ -30,13 +30,13 @@ class RollbackDetector final {
     Files& files;
     GroupTransport& peers;
     uint64_t group = 0;
-    // Returns the core's current state.
+    // Returns the Raft core's current state.
     std::function<const State&()> state;
     // If `store` is not null, the positions are saved there, and `files` is not used.
     PositionStore* store = nullptr;
   };
-  // `refused` is called if this node's disk is an older copy; the node must then stop. It is called at most once, and
-  // never from within a method of Peers. `news` is called if another node's disk is an older copy.
+  // `refused` is called if this node's disk was rolled back to an older copy; the node must then stop. It is called at
+  // most once, and never from within a method of Peers. `news` is called if another node's disk was rolled back.
   struct Callbacks {
     std::function<void(const absl::Status&)> refused;
     std::function<void(const absl::Status&)> news;

@@ -40,7 +40,7 @@ void ClientAddresses::Poll() {
   for (NodeId member : host_.state().configuration().Members()) {
     if (member != host_.state().id && (refreshes || !known_.contains(member))) Tell(member, kAsks);
   }
-  SayChanged();  // The configuration may have changed.
+  SayChanged();  // The address list also changes when the membership does.
 }
 
 void ClientAddresses::Tell(NodeId dest, char kind) {

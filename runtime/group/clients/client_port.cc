@@ -38,8 +38,8 @@ ClientVerdict VerdictOn(const absl::Status& status) {
   }
 }
 
-// Classifies an answer for the client. A failed read that has an index but no Raft `reason` was refused by the state
-// machine, so a retry would fail too. All other answers are classified by their status code.
+// Classifies an answer for the client. If a failed read has a log index but no Raft `reason`, the state machine itself
+// rejected the query, so a retry would fail too. All other answers are classified by their status code.
 ClientVerdict VerdictOn(const Answer& answer, bool is_read) {
   const bool is_machines = is_read && answer.reason == effect::Reason::kNone && answer.index != 0;
   return is_machines && !answer.status.ok() ? ClientVerdict::kRefused : VerdictOn(answer.status);
@@ -80,7 +80,7 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
   }
   void Write(const ClientMessage& message) { Send(EncodeClientMessage(message)); }
   bool watches(uint64_t group) const { return watched_.contains(group); }
-  // Returns false if the budget has no room for the watch.
+  // Starts or ends the client's subscription to a group's status. Returns false if the memory budget has no room.
   bool Watch(const ClientWatch& watch) {
     if (watch.watches) {
       watched_.insert(watch.group);
@@ -89,7 +89,7 @@ class ClientPort::ClientConnection final : public ConnectionHandler {
     }
     return watch_charge_.TrySet(watched_.size() * kWatchBytes);
   }
-  // Stops reading, and closes the connection after `delay_micros`, in which queued messages can still leave.
+  // Stops reading, and closes the connection after `delay_micros`. Queued messages can still be sent until then.
   void Retire(int64_t delay_micros = kLingerMicros) {
     if (std::exchange(is_retired_, true) && delay_micros > 0) return;
     timer_.Set(delay_micros, [this] { port_.clients_.erase(number_); });

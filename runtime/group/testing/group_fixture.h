@@ -63,7 +63,7 @@ class HangingScheduler final : public Scheduler {
   std::vector<Task> held_;
 };
 
-// This machine wraps another one. It records the commands, and throws for the command or query "throw".
+// This state machine wraps another one. It records the commands, and throws for the command or query "throw".
 class ThrowingMachine final : public ForwardingMachine {
  public:
   struct Applied {

@@ -49,7 +49,8 @@ absl::Status LinuxProcess::OpenDirectories() {
   if (status.ok() && !options_.data_directory.empty())
     status = OpenDisk(options_.data_directory, bulk_disk_, bulk_cache_);
   if (!status.ok()) return status;
-  // The log and the recording each have their own PosixFiles, so that their writes never queue behind other work.
+  // The Raft log and the trace recording each have their own PosixFiles, so that their writes never queue behind other
+  // work.
   auto files = PosixFiles::Make(loop_, options_.directory, SyncMethod::kBest);
   if (!files.ok()) return files.status();
   log_files_ = *std::move(files);

@@ -34,9 +34,10 @@ class LinuxProcess final : private ReplicaDisks {
   // Opens the directories and the GroupSet. Call it once, before the loop runs. After an error the object can only be
   // destroyed. MultiNode::Start lists the errors.
   absl::Status Open(MachineFactory make_machine);
-  // Waits for the background work that is running, and lets no more start. Any thread but the workers may call it.
+  // Waits for running background tasks to finish, and prevents new ones from starting. Any thread except a worker
+  // thread may call it.
   void StopWorkers();
-  // Stops all replicas, writes the rest of the recording, and then calls `done`. Requires: StopWorkers has returned.
+  // Stops all replicas, flushes the trace recording, and then calls `done`. Requires: StopWorkers has returned.
   void Close(const std::function<void()>& done);
 
   absl::Status ServeClients(const std::string& address, const std::string& announced);

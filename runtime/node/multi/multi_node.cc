@@ -195,7 +195,8 @@ class MultiNode::Impl {
     };
   }
 
-  // Waits for `start(Group&, NodeId member, AnswerDone)`, where `member` is the group's member on the process `number`.
+  // Calls `start(Group&, NodeId member, AnswerDone)` on the event loop and waits for its answer. `member` is the
+  // group's member on the process `number`.
   template <typename Call>
   Answer AwaitOnMember(GroupId id, uint32_t number, Pick pick, int64_t timeout_micros, Call start) {
     return Await(
@@ -210,7 +211,7 @@ class MultiNode::Impl {
         }));
   }
 
-  // Waits for `start(GroupSet&, AnswerDone)`.
+  // Calls `start(GroupSet&, AnswerDone)` on the event loop and waits for its answer.
   template <typename Call>
   absl::Status AwaitOnSet(int64_t timeout_micros, Call start) {
     return Await(0, {}, timeout_micros,

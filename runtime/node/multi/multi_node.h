@@ -54,7 +54,7 @@ class MultiNode final {
   MultiNode& operator=(const MultiNode&) = delete;
 
   // ---- Creating and removing replicas. These calls concern only this process, and are durable when they return. The
-  // `kind` is stored, and passed to the machine factory at every start. GroupSet lists the errors.
+  // `kind` is stored, and passed to the state machine factory at every start. GroupSet lists the errors.
 
   // Creates this process's replica of a new group whose voters are the processes `founders`, which include this one.
   // Each of them must make the same call, and the group serves requests once all have been up at the same time.
@@ -72,8 +72,8 @@ class MultiNode final {
   // replica.
   absl::Status DestroyGroup(GroupId group, int64_t timeout_micros = kDefaultTimeoutMicros);
 
-  // ---- Commands and queries. Only a group's leader accepts commands; Answer::leader names it. A Client finds it by
-  // itself. The answer is NotFound if this process has no replica of the group.
+  // ---- Commands and queries. Only a group's leader accepts commands; Answer::leader names it. A Client finds the
+  // leader automatically. The answer is NotFound if this process has no replica of the group.
 
   Answer Propose(GroupId group, std::string command, int64_t timeout_micros = kDefaultTimeoutMicros);
   Answer Read(GroupId group, std::string query, ReadLevel level = ReadLevel::kLinearizable,
@@ -111,8 +111,8 @@ class MultiNode final {
 
   // ---- Backups.
 
-  // Creates `directory`, which must be missing or empty, and writes the state of this process's replica into it. At
-  // kStale it needs no quorum. Otherwise the backup includes everything committed before the call.
+  // Creates `directory`, which must be missing or empty, and writes the state of this process's replica into it. If
+  // `level` is kStale, the backup needs no quorum. Otherwise it includes everything committed before the call.
   Answer Backup(GroupId group, const std::string& directory, ReadLevel level, int64_t timeout_micros);
   // Creates a new group whose only member is on this process, and whose state is that of the backup in `directory`.
   // `group` must be an id that was never used. Add the other members afterwards.

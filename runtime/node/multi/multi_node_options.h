@@ -33,8 +33,8 @@ struct MultiNodeOptions : GroupSetOptions {
   // move the subdirectory `data` while the process is stopped.
   std::string data_directory;
 
-  // The worker pool runs state machines, snapshots and bulk data I/O. The log and the recording have threads of their
-  // own.
+  // The worker pool runs state machines, snapshots and bulk data I/O. The Raft log and the trace recording have threads
+  // of their own.
   WorkerPoolOptions workers;
   // At most this many replica files that are not in use stay open on each disk. Each takes up to two descriptors.
   size_t idle_files_max = 128;
@@ -47,8 +47,8 @@ struct MultiNodeOptions : GroupSetOptions {
   std::optional<TlsFiles> tls;
   TlsPolicy tls_policy;
 
-  // Limits the size of the recording that all groups share in `directory`/recording, for `lockstep replay --group`. The
-  // recording holds sizes, terms and indexes, but no commands. Zero disables it.
+  // Limits the size of the trace that all groups record in `directory`/recording, for `lockstep replay --group`. The
+  // trace holds sizes, terms and indexes, but no commands. Zero disables recording.
   uint64_t recording_bytes = 256 << 20;
   // This function receives one line for each event that concerns an operator, on a thread of its own. Lines are dropped
   // if 1,024 are waiting. If the function is null, nothing is logged.

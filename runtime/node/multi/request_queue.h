@@ -27,8 +27,8 @@ Answer TimeoutAnswer();
 
 class RequestQueue {
  public:
-  // Starts a request on the loop. It returns an error, or arranges that its last argument is called once. If it returns
-  // an id other than 0, the request can be cancelled with that id.
+  // Starts a request on the event loop. It either returns an error, or ensures that the AnswerDone callback is called
+  // once. If it returns an id other than 0, the request can be cancelled with that id.
   using Start = std::function<absl::StatusOr<RequestId>(SharedBytes payload, AnswerDone)>;
   using Cancel = std::function<void(GroupId, RequestId)>;
 
@@ -40,7 +40,8 @@ class RequestQueue {
   // timeout expires first. This method is thread-safe. Errors, after which `done` does not run: ResourceExhausted;
   // FailedPrecondition after Close.
   absl::Status Submit(GroupId group, SharedBytes payload, int64_t timeout_micros, Start start, AnswerDone done);
-  // Refuses later requests. Those that are queued start before any task that is posted afterwards. It is thread-safe.
+  // Refuses later requests. Requests that are already queued start before any task that is posted to the event loop
+  // afterwards. This method is thread-safe.
   void Close();
   // Answers all requests that have started, without cancelling them. Call it on the loop.
   void AbandonAll();

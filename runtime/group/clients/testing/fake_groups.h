@@ -67,7 +67,7 @@ class FakeGroups {
   size_t session_count(uint64_t group) { return groups_[group].sessions.session_count(); }
 
   std::map<uint64_t, absl::Status> errors;  // Every process reports the given error for each group listed here.
-  uint32_t last_process = 0;                // This process was the last to look up a group.
+  uint32_t last_process = 0;                // Holds the number of the server process that last looked up a group.
 
  private:
   struct List final : StateMachine {
