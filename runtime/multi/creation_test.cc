@@ -149,7 +149,8 @@ TEST_F(CreationTest, AnOlderCopyIsRefusedInTheGroupsThatHaveMovedOn) {
   clock_.Advance(kSecond / 2);
   EXPECT_THAT(std::string(At(3).status(1)->node.stopped.message()), HasSubstr("older copy"));
   EXPECT_EQ(At(3).status(2)->node.stopped, absl::OkStatus());
-  // The rolled-back replica still refuses to start when no peer is up to detect the rollback again.
+  // After another restart, the rolled-back replica still refuses to start, even though no peer is up to detect
+  // the rollback.
   for (uint32_t number = 1; number <= 3; ++number) LosePower(number);
   Start(3);
   EXPECT_EQ(At(3).status(1)->phase, ReplicaPhase::kFailed);

@@ -30,8 +30,9 @@ class ReplicaDisks {
  public:
   virtual ~ReplicaDisks() = default;
 
-  // Returns a view whose root is `directory`, which need not exist and is not created by this call. MakeDirectory("")
-  // creates it. Each view has its own serial queue of background work, which runs on a pool that all views share.
+  // Returns a view of the disk: a Files object whose root is `directory`. The directory need not exist, and is
+  // created only by MakeDirectory(""). Each view has its own serial queue of background work, which runs on a
+  // worker pool that all views share.
   virtual std::unique_ptr<Files> OpenView(DiskRole disk, const std::string& directory) = 0;
   // Returns the names of the subdirectories of `directory` in ascending order, or none if it does not exist. It blocks.
   virtual absl::StatusOr<std::vector<std::string>> ListDirectories(DiskRole disk, const std::string& directory) = 0;
@@ -46,7 +47,7 @@ struct GroupSetHooks {
   std::function<std::unique_ptr<NodeObserver>(GroupId group, const GroupOptions& options)> make_observer;
   // Reports that a replica could not be opened, or that its files could not be deleted yet.
   std::function<void(GroupId group, NodeId replica, const absl::Status& why)> replica_failed;
-  // Reports that the removal of a replica begins. Its Group is destroyed in the next task.
+  // Reports that the removal of a replica begins. Its Group is destroyed in the scheduler's next task.
   std::function<void(GroupId group, NodeId replica)> replica_removing;
   // Reports that a replica's tombstone is durable and its files are gone.
   std::function<void(GroupId group, NodeId replica)> replica_removed;

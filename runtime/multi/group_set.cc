@@ -15,8 +15,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// Timeouts are rounded up to a tick, and one heartbeat interval has this many ticks. The rounding error is much
-// smaller than the random jitter of election timeouts.
+// Timeouts are rounded up to a whole number of TickScheduler ticks, and one heartbeat interval has this many
+// ticks. The rounding error is much smaller than the random jitter of election timeouts.
 constexpr int64_t kTicksPerHeartbeat = 10;
 
 absl::Status NamingProcessDirectory(const GroupSetOptions& options, const absl::Status& error) {
@@ -99,8 +99,8 @@ void GroupSet::Impl::EnforceLogBudget() {
     releasable.push_back({group, EstimateReleasableBytes(driver->state(), directory.log->Find(group).live_bytes)});
   }
   for (const GroupId group : ChooseSnapshots(std::move(releasable), options.log_live_bytes_max)) {
-    // The replica is looked up again because it may have been removed: if an earlier snapshot in this loop failed,
-    // the callbacks of that group's pending requests have run.
+    // Look the replica up again, because it may have been removed during this loop. A failed snapshot of an
+    // earlier group runs the callbacks of that group's pending requests, and a callback may remove replicas.
     if (Replica* const replica = replicas.Find(group); replica != nullptr) replica->group()->TakeSnapshot();
   }
 }
@@ -190,8 +190,8 @@ std::optional<ReplicaStatus> GroupSet::status(GroupId group) const { return impl
 absl::Status GroupSet::ServeClients(Network& network, const std::string& address, const std::string& announced) {
   Impl& impl = *impl_;
   if (impl.client_port != nullptr) return absl::FailedPreconditionError("this process already serves clients");
-  // Each group's driver enforces its own command size limit. The client port therefore ignores the configured
-  // limit, and refuses only commands that are too large for any group to replicate.
+  // The client port ignores the configured command size limit, because each group's Raft driver enforces its own.
+  // The port refuses only commands that are too large for any group to replicate.
   DriverOptions any_group = impl.options.replica.driver;
   any_group.requests.command_bytes_max = 0;
   auto port = std::make_unique<ClientPort>(

@@ -35,11 +35,12 @@ namespace lockstep::runtime {
 
 inline constexpr size_t kKindBytesMax = 1024;
 
-// Returns the first configuration of a group whose voters are the first replicas on `processes`.
+// Returns the initial configuration of a new group that has one voter on each of `processes`. Each voter has
+// the id of the first replica (generation 0) that its process hosts for the group.
 Configuration FoundersOn(const std::vector<NodeId>& processes);
 
 enum class ReplicaPhase : uint8_t {
-  kCreating,  // The replica's first records are not durable yet.
+  kCreating,  // The replica's creation is not yet durable in the shared log.
   kRunning,   // The replica has been opened. Its Group's status reports later failures.
   kFailed,    // The replica could not be opened. Its data stays until it is removed.
   kRemoving,  // The replica has stopped, and its data is being deleted.
@@ -52,7 +53,7 @@ struct ReplicaStatus {
   ReplicaPhase phase = ReplicaPhase::kCreating;
   absl::Status failure;         // Holds the reason for kFailed, or the last error of a removal that is being retried.
   NodeStatus node;              // The node's status is meaningful only in kRunning.
-  uint64_t log_live_bytes = 0;  // Counts the bytes that the replica still needs in the shared log.
+  uint64_t log_live_bytes = 0;  // Counts the bytes of the replica's live records in the shared log.
 };
 
 // GroupSetUsage reports the current use of the budgets in GroupSetOptions.
@@ -89,12 +90,14 @@ class GroupSet final {
   GroupSet(const GroupSet&) = delete;
   GroupSet& operator=(const GroupSet&) = delete;
 
-  // ---- Creating replicas. `kind` is stored and passed to the machine factory at every start. `done` runs once the
-  // replica is durable and running. Repeating a call that has succeeded succeeds again and changes nothing.
+  // ---- Creating replicas. `kind` names the type of state machine. It is stored, and passed to the MachineFactory
+  // at every start. `done` runs once the replica is durable and running. Repeating a call that has succeeded
+  // succeeds again and changes nothing.
   //
-  // Errors: InvalidArgument; AlreadyExists if another replica of the group is here; FailedPrecondition if the group was
-  // destroyed or the replica's id is not above the tombstone; Unavailable while a replica of the group is being
-  // removed; ResourceExhausted at `replicas_max` or if the disk is full; any error from the factory or the disk.
+  // Errors: InvalidArgument; AlreadyExists if this process has another replica of the group; FailedPrecondition if
+  // the group was destroyed, or the replica's id is not above that of the last removed replica (the tombstone);
+  // Unavailable while a replica of the group is being removed; ResourceExhausted at `replicas_max` or if the disk
+  // is full; any error from the factory or the disk.
 
   using ReplicaDone = std::function<void(absl::StatusOr<NodeId>)>;  // The callback receives the replica's id.
 
@@ -111,9 +114,9 @@ class GroupSet final {
   // or ever had a replica here; NotFound and DataLoss for the backup.
   void RestoreGroup(GroupId group, const std::string& kind, Files& backup, ReplicaDone done);
 
-  // ---- Removing replicas. The replica stops at once. Its files are deleted once its tombstone is durable, and `done`
-  // runs after that. Disk errors are retried, and a removal that a crash interrupts after the tombstone is finished by
-  // the next Open.
+  // ---- Removing replicas. The replica stops at once. Its files are deleted once its tombstone is durable, and
+  // `done` runs after that. Disk errors are retried. If the process crashes after writing the tombstone, the next
+  // Open finishes the removal.
 
   // Removes this process's replica of `group`. It succeeds if the replica was removed before.
   // Errors: NotFound; FailedPrecondition if the replica is a running voter and `removal` is kIfNotVoter;

@@ -60,8 +60,8 @@ struct GroupSetOptions {
 
   // ---- Groups.
 
-  // These options apply to every replica whose machine does not adjust them (ReplicaMachine::AdjustOptions). The
-  // election timeout also sets the timeouts of the connections.
+  // These options apply to every replica whose state machine does not adjust them (ReplicaMachine::AdjustOptions).
+  // The election timeout also sets the timeouts of the connections.
   ReplicaOptions replica;
   // If true, a replica that learns of its removal from its group is deleted, as by GroupSet::RemoveReplica.
   bool deletes_removed_replicas = true;
@@ -76,9 +76,9 @@ struct GroupSetOptions {
   uint64_t request_bytes_max = 512 << 20;    // Limits the total size of the pending requests.
   uint64_t payload_cache_bytes = 32 << 20;   // Limits the recent commands cached for slow followers.
   uint64_t client_buffer_bytes = 256 << 20;  // Limits the calls and replies buffered for clients.
-  // If snapshots could release more than this many bytes from the shared log, the groups that would release the most
-  // take a snapshot. Together with the trailing entries of each group, this limit bounds the log's size and the startup
-  // time. Zero disables the limit.
+  // If snapshots could release more than this many bytes from the shared log, the groups that would release the
+  // most take a snapshot. This limit, plus the entries that each group retains after a snapshot, bounds the log's
+  // size and the startup time. Zero disables the limit.
   uint64_t log_live_bytes_max = 256 << 20;
 
   // ---- The shared log. SharedLogOptions describes these fields.

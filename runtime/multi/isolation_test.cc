@@ -9,7 +9,7 @@ namespace {
 
 class IsolationTest : public GroupSetFixture {
  protected:
-  // Creates the group 1 of `kind` and an ordinary group 2, both led by process 1.
+  // Creates group 1 with a state machine of type `kind`, and an ordinary group 2. Process 1 leads both.
   void CreateTwo(const std::string& kind) {
     StartAll();
     CreateGroups(1, 1, kind);

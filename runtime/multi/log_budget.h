@@ -25,8 +25,9 @@ struct ReleasableBytes {
 // Estimates how much of a replica's `live_bytes` in the shared log a snapshot would release now.
 uint64_t EstimateReleasableBytes(const State& state, uint64_t live_bytes);
 
-// Returns the groups that should take a snapshot, or none if all `groups` together could release at most
-// `bytes_max`. The groups that release the most are chosen first, until at most half of `bytes_max` remains.
+// Returns the groups that should take a snapshot, or none if snapshots of all `groups` together would release at
+// most `bytes_max` of the log. The groups that release the most are chosen first, until the unchosen groups could
+// release at most half of `bytes_max`.
 std::vector<GroupId> ChooseSnapshots(std::vector<ReleasableBytes> groups, uint64_t bytes_max);
 
 }  // namespace lockstep::runtime

@@ -74,8 +74,8 @@ absl::Status MissingLogError() {
                    kRejoinAdvice));
 }
 
-// Returns an error if the directories, which have no identity file and no shared log, hold a Node's log or the
-// directories of replicas.
+// Returns an error if the process's directories hold the log of a single-group Node, or any replica directories.
+// The caller has already found that they have no identity file and no shared log.
 absl::Status CheckProcessIsNew(const GroupSetEnvironment& environment) {
   const auto node_log = environment.files.List("log");
   if (!node_log.ok() && !absl::IsNotFound(node_log.status())) return node_log.status();
@@ -110,7 +110,8 @@ std::optional<ReplicaName> ParseReplicaName(DiskRole disk, const std::string& te
 
 bool WasRemoved(const LoggedGroup& logged, uint32_t incarnation) {
   if (logged.replica == kNoNode) return false;
-  // The log keeps no tombstone for a group with a live replica, but all earlier incarnations were removed.
+  // A live replica replaces the group's tombstone in the log, and implies that all earlier incarnations were
+  // removed.
   if (logged.state == LoggedGroup::State::kLive) return incarnation < logged.replica.incarnation;
   return incarnation <= logged.replica.incarnation;
 }

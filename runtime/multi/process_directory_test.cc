@@ -9,7 +9,7 @@ namespace {
 
 class ProcessDirectoryTest : public GroupSetFixture {
  protected:
-  // Leaves process 1 stopped, with one group that has a snapshot.
+  // Populates the directory of process 1 with one group that has a snapshot, and leaves the process stopped.
   void UseDirectory() {
     Start(1);
     EXPECT_TRUE(At(1).is_new());

@@ -40,7 +40,7 @@ absl::StatusOr<LogPosition> CopyBackupToSnapshot(Files& backup, MachineKind kind
 
 }  // namespace
 
-// Passes events to the GroupSet, and then to the program's observer.
+// Relay forwards a Group's events to the GroupSet, and then to the application's observer.
 class Replica::Relay final : public ForwardingObserver {
  public:
   Relay(const ReplicaHost& host, GroupId group, NodeObserver* next)
@@ -87,8 +87,8 @@ Replica::Replica(const ReplicaHost& host, GroupId group, NodeId id, std::string 
 Replica::~Replica() {
   DestroyGroup();
   for (ReplicaFiles* files : {&machine_files_, &snapshot_files_, &data_files_}) files->DropHeldWork();
-  // The snapshot store is destroyed first, because a snapshot in progress refers to the state machine. The machine no
-  // longer uses the store.
+  // The snapshot store is destroyed before the state machine, because a snapshot in progress refers to the state
+  // machine. The state machine no longer uses the store at this point.
   snapshots_.reset();
 }
 
@@ -126,7 +126,7 @@ void Replica::CheckBackup(Files& backup, Completion done) {
 void Replica::Restore(Files& backup, Completion done) {
   const auto last = std::make_shared<LogPosition>();
   const auto copy = [this, &backup, kind = machine_kind(), last] {
-    // An interrupted restore may have left the snapshot of another backup.
+    // Delete existing snapshots first, because an interrupted restore may have left one from a different backup.
     const SnapshotStoreOptions options = snapshot_options();
     const std::string directory = ReplicaDirectory(DiskRole::kLog, {group_id_, id_.incarnation});
     absl::Status status =
@@ -149,7 +149,7 @@ void Replica::BeginLogAfter(LogPosition last, const Completion& done) {
   log_->Reset(last, SoleVoter(id_, last.index));
   log_->SaveVote(std::max(last.term, opened->stored.term), kNoNode);
   log_->Commit([this, done](const absl::Status& status) {
-    // The log must not be destroyed within its own callback.
+    // Continue in a new task, because `log_` must not be destroyed within its own callback.
     host_.environment.scheduler.RunAfter(0, lifetime_.Guard([this, done, status] {
       log_.reset();
       status.ok() ? records_->SaveRestored(done) : done(status);

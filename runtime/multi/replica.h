@@ -35,21 +35,22 @@ struct ReplicaHost {
   SharedResources& shared;
   // These two callbacks are called from within a Group, and must not call that Group.
   std::function<void(GroupId)> role_changed;
-  std::function<void(GroupId)> left_group;  // The replica has learned of its removal.
+  std::function<void(GroupId)> left_group;  // Reports that the replica has learned of its removal.
 };
 
 class Replica {
  public:
   Replica(const ReplicaHost& host, GroupId group, NodeId id, std::string kind);
-  // No background work of the replica may be running.
+  // Requires: none of the replica's background work is running.
   ~Replica();
   Replica(const Replica&) = delete;
   Replica& operator=(const Replica&) = delete;
 
-  // Creates the state machine. The replica need not be in the log yet. Returns an error if the factory fails or the
-  // options are invalid.
+  // Creates the state machine. It may be called before the shared log has a record of the replica. Returns an
+  // error if the factory fails or the options are invalid.
   absl::Status Prepare();
-  // Checks that `backup` can become this replica's state. The replica need not be in the log yet.
+  // Checks that `backup` can be restored into this replica. It may be called before the shared log has a record
+  // of the replica.
   void CheckBackup(Files& backup, Completion done);
   // Makes `backup` the state of this replica, which has never started, and makes the replica its group's only member.
   void Restore(Files& backup, Completion done);
@@ -93,7 +94,7 @@ class Replica {
   std::unique_ptr<NodeObserver> observer_;
   std::unique_ptr<Relay> relay_;
   std::unique_ptr<Group> group_;
-  bool has_started_ = false;  // The flag is true between the machine's OnStarted and OnStopping.
+  bool has_started_ = false;  // The flag is true between the ReplicaMachine's OnStarted and OnStopping.
   int undrained_views_ = 0;
   Lifetime lifetime_;
 };

@@ -22,20 +22,22 @@ namespace lockstep::runtime {
 
 class Group;
 
-// Describes a replica to the factory of its state machine. This object and all that it refers to outlive the machine.
+// Describes a replica to the factory of its state machine. This object and all that it refers to outlive the
+// state machine.
 struct ReplicaContext {
   GroupId group = 0;
   NodeId id;         // Identifies the replica within its group.
-  std::string kind;  // The program passed this string when it created the replica.
+  std::string kind;  // The application chose this state machine type when it created the replica.
   Clock& clock;
   Scheduler& scheduler;
   Entropy& entropy;
   // `files` is the replica's directory on the log's disk. It is created with its first file, and deleted with the
-  // replica. The subdirectory `snapshots` is reserved. Calls of a machine with its own thread run on the background
-  // queue of `files`.
+  // replica. The subdirectory `snapshots` is reserved. If the state machine runs on its own thread, its calls run
+  // on the background queue of `files`.
   Files& files;
-  // `data_files` is the replica's directory for bulk data, which may be on another disk. It is created with its first
-  // file, and deleted with the replica. The calls of the machine's DataStore run on its background queue.
+  // `data_files` is the replica's directory for bulk data, which may be on another disk. It is created with its
+  // first file, and deleted with the replica. The calls of the state machine's DataStore run on its background
+  // queue.
   Files& data_files;
 };
 
@@ -51,17 +53,17 @@ class ReplicaMachine {
   virtual void AdjustOptions(ReplicaOptions& /*options*/) {}
   // Returns the snapshot store that the replica uses. A wrapper forwards to `store`, which outlives this object.
   virtual SnapshotStore& WrapSnapshots(SnapshotStore& store) { return store; }
-  // Reports that the replica has started. `group` is valid until OnStopping. The machine can use Group::SendNote
-  // to send messages to the other replicas without going through the Raft log.
+  // Reports that the replica has started. `group` is valid until OnStopping. The state machine can use
+  // Group::SendNote to send messages to the other replicas without going through the Raft log.
   virtual void OnStarted(Group& /*group*/) {}
   // Reports that the replica's Group is about to be destroyed. Background work that is queued from now on never runs.
   virtual void OnStopping() {}
 };
 
-// Creates the machine of a replica that is being created or reopened. An error affects only that replica.
+// Creates the state machine of a replica that is being created or reopened. An error affects only that replica.
 using MachineFactory = std::function<absl::StatusOr<std::unique_ptr<ReplicaMachine>>(const ReplicaContext&)>;
 
-// Runs a machine of type `Machine` inside a SessionMachine, so that clients can use it:
+// Runs a state machine of type `Machine` inside a SessionMachine, so that clients can use it:
 //
 //     return std::make_unique<ReplicaWithSessions<Counter>>();
 template <typename Machine>

@@ -37,7 +37,8 @@ class ReplicaRecords final : public GroupRecords {
   ReplicaRecords(SharedLog& log, Scheduler& scheduler, GroupId group, int64_t retry_micros)
       : log_(log), scheduler_(scheduler), group_(group), retry_micros_(retry_micros) {}
 
-  // Returns DataLoss, with the recorded reason, if the replica's data was found to have been rolled back.
+  // Returns DataLoss, with the recorded reason, if the replica's disk was found to have been rolled back to an
+  // older copy.
   absl::Status CheckNotRefused() const;
   // Clears ReplicaDescriptor::is_restoring.
   void SaveRestored(Completion done);

@@ -30,8 +30,8 @@ void ReplicaTable::RemoveReplica(GroupId group, Removal removal, Completion done
   BeginRemoval(*entry);
 }
 
-// Returns an error if the replica is working and is a voter in its latest or its committed configuration. Until
-// its removal is committed, the group may still need its vote.
+// Returns an error if the replica is running normally and is a voter in its latest or its committed
+// configuration. Until its removal from the configuration is committed, the group may still need its vote.
 absl::Status ReplicaTable::CheckNotVoter(const Entry& entry) {
   const Group& group = *entry.replica->group();
   const NodeStatus status = group.status();

@@ -188,7 +188,7 @@ ReplicaTable::Entry& ReplicaTable::Insert(GroupId group, NodeId id, const std::s
   return *(entries_[group] = std::make_unique<Entry>(Entry{.group = group, .id = id, .kind = kind}));
 }
 
-// The machine is created before anything is written, so that a mistyped `kind` leaves nothing on disk.
+// The state machine is created before anything is written, so that a mistyped `kind` leaves nothing on disk.
 ReplicaTable::Entry* ReplicaTable::BeginCreation(GroupId group, NodeId id, const std::string& kind, ReplicaDone done) {
   Entry& entry = Insert(group, id, kind);
   entry.awaiting_start.push_back(std::move(done));
@@ -254,8 +254,8 @@ void ReplicaTable::Start(Entry& entry, bool is_new) {
   for (ReplicaDone& done : std::exchange(entry.awaiting_start, {})) AnswerLater(entry.id, std::move(done));
 }
 
-// A failed replica that is not in the log is erased from the table. Callers are answered when its resources have been
-// released, so that they can repeat their request at once.
+// Stops a failed replica, and erases it from the table if the shared log has no record of it. Waiting callers get
+// the error only after the replica's resources have been released, so that they can retry at once.
 void ReplicaTable::Fail(Entry& entry, const absl::Status& why) {
   const bool is_logged = host_.log.Find(entry.group).state == LoggedGroup::State::kLive;
   if (is_logged) {
@@ -271,7 +271,8 @@ void ReplicaTable::Fail(Entry& entry, const absl::Status& why) {
   });
 }
 
-// The replica is stopped and destroyed in tasks of their own, because the caller may be one of its callbacks.
+// The replica is stopped and destroyed in separate scheduler tasks, because the caller may be one of the
+// replica's own callbacks.
 void ReplicaTable::StopReplica(Entry& entry, std::function<void()> released) {
   entry.is_releasing = true;
   const auto release = lifetime_.Guard([&entry, released = std::move(released)] {

@@ -41,8 +41,8 @@ class ReplicaTable {
   void RestoreGroup(GroupId group, const std::string& kind, Files& backup, ReplicaDone done);
   void RemoveReplica(GroupId group, Removal removal, Completion done);
   void DestroyGroup(GroupId group, Completion done);
-  // Schedules a task that removes the replica of `group`, provided that the replica still reports having been
-  // removed from its group when the task runs.
+  // Schedules a task that removes this process's replica of `group`. The task does nothing unless the replica
+  // still reports that it has been removed from the group's configuration.
   void RemoveIfLeft(GroupId group);
 
   // Returns the replica of `group` if it is running, and otherwise null.
@@ -55,7 +55,7 @@ class ReplicaTable {
  private:
   struct Entry {
     GroupId group = 0;
-    NodeId id;  // The id is kNoNode while a group without a replica here is being destroyed.
+    NodeId id;  // The id is kNoNode while DestroyGroup runs for a group that has no local replica.
     std::string kind;
     Configuration founders;  // The initial configuration is empty unless the replica bootstraps its group.
     ReplicaPhase phase = ReplicaPhase::kCreating;

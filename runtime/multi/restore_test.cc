@@ -8,7 +8,7 @@ namespace {
 
 class RestoreTest : public GroupSetFixture {
  protected:
-  // Backs up group 1. Its state spans several blocks of the backup.
+  // Backs up group 1, whose state is large enough to span several blocks of the backup.
   void SetUp() override {
     StartAll();
     CreateGroups(1, 1);

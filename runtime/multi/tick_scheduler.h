@@ -19,7 +19,8 @@ class TickScheduler final : public Scheduler {
   // `clock` and `inner` outlive this object, and the task ids of `inner` are below 2^63. Requires: tick_micros > 0.
   TickScheduler(const Clock& clock, Scheduler& inner, int64_t tick_micros);
 
-  // Runs `task` at the first multiple of `tick_micros` after the delay. A task without a delay goes to `inner`.
+  // Runs `task` at the first multiple of `tick_micros` after the delay. A task with no delay is passed directly to
+  // the wrapped scheduler.
   TaskId RunAfter(int64_t delay_micros, Task task) override;
   void Cancel(TaskId id) override;
 

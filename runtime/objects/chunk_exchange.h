@@ -21,7 +21,7 @@ namespace lockstep::runtime::objects {
 
 // A logged command of an object group has at most this size, including all of its headers.
 inline constexpr size_t kEntryBytesMax = kChunkBytesMax + 2 * kKeyBytesMax;
-// One request names at most this many entries, of at most kEntryBytesMax together.
+// One request names at most this many entries. Their total size is at most kEntryBytesMax.
 inline constexpr size_t kEntriesPerRequestMax = 1024;
 
 // The numeric values are part of the wire format.

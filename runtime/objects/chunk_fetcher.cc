@@ -8,7 +8,7 @@
 namespace lockstep::runtime::objects {
 namespace {
 
-// A job has at most this many batches on the network, and at most twice as many in memory.
+// A fetch job has at most this many batches of entries requested from peers, and at most twice as many in memory.
 constexpr size_t kRequestsInFlight = 8;
 // A log entry counts as lost once all peers have answered this many times that they do not have it.
 constexpr int kRefusalsMax = 3;
@@ -75,8 +75,8 @@ void ChunkFetcher::WriteArrived(const std::shared_ptr<Job>& job) {
   auto data = std::make_shared<const std::vector<Datum>>(std::exchange(job->arrived, {}));
   host_.writer.RunInBackground(
       [&host = host_, data] {
-        // Fetching needs only a quarter of the free space that new writes need. A replica can thus copy all the data of
-        // a peer whose disk has the same size.
+        // Fetching continues until the free space falls to a quarter of `free_bytes_min`, the threshold for new
+        // writes. A replica can thus copy all the data of a peer whose disk has the same size.
         if (host.writer.FreeBytes() < host.options.free_bytes_min / 4 + BytesOf(*data)) {
           return absl::ResourceExhaustedError("the data disk is too full to fetch chunks from peers: add space");
         }

@@ -29,15 +29,17 @@ class ChunkPins {
  public:
   explicit ChunkPins(const ReplicaHost& host) : host_(host) {}
 
-  // Pins the chunks that the command at `index` added, and queues the pins of those that it removed for release.
+  // Pins the chunks that the command at `index` added. The pins of the chunks that it removed are queued for a
+  // later ReleaseThrough.
   void OnApplied(Index index, const ObjectState::Changes& changes);
   // Unpins the chunks that were removed by the commands up to `index`.
   void ReleaseThrough(Index index);
-  // Releases all pins of a state that a durable snapshot has replaced. The new state's chunks must be pinned.
+  // Releases all pins of an ObjectState that a durable snapshot has replaced. Requires: the new state's chunks are
+  // already pinned.
   void OnReplaced(std::shared_ptr<const ObjectState> old_state);
-  // Unpins the chunks of `state` that are missing from `later`, the ascending list of the entries of a newer
-  // committed state. Those chunks are known to be deleted, so freeing them makes room for the newer state on a
-  // full disk. Stale reads of the deleted objects may then fail.
+  // Unpins the chunks of `state` that are not in `later`. `later` lists, in ascending order, the entries of a newer
+  // committed state, so the chunks that it omits have been deleted. Freeing them makes room for the newer state on
+  // a full disk. Stale reads of the deleted objects may then fail.
   void ReleaseAllBut(const ObjectState& state, std::span<const DataReference> later);
 
  private:

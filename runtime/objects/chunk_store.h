@@ -18,7 +18,8 @@
 
 namespace lockstep::runtime::objects {
 
-// Returns the part of a logged command that a SessionMachine passes to its inner machine, or an empty string.
+// Returns the part of a logged command that a SessionMachine passes to the state machine that it wraps, or an
+// empty string.
 std::string_view InnerCommand(std::string_view logged);
 // Returns true if a logged command is a valid Chunk or Put with at least one byte of data.
 bool CarriesData(std::string_view logged);

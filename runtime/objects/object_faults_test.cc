@@ -46,7 +46,8 @@ class ObjectFaultsTest : public ObjectCluster, public testing::WithParamInterfac
     data_faults_[at].fails = nullptr;
     Start(at);
     ASSERT_EQ(At(at).CheckRunning(kGroup), absl::OkStatus());
-    // The replica has just restored its snapshot and has not contacted a peer, so its own disk must hold every chunk.
+    // Check that the replica's own disk holds every chunk of the snapshot that it has just restored. It has not
+    // contacted a peer yet, so it cannot have fetched any.
     for (int key = 0; key < kKeys; ++key) {
       const std::string name = absl::StrCat(key);
       if (ReplicaAt(at).EntriesOf(name).has_value()) {

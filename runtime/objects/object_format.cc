@@ -16,7 +16,7 @@ constexpr std::string_view kRequestMagic = "ob\x01";
 constexpr uint32_t MultiplyPolynomials(uint32_t a, uint32_t b) {
   constexpr uint32_t kPolynomial = 0x82F63B78;
   uint32_t product = 0;
-  // Masks replace branches, which would be unpredictable.
+  // The loop uses bit masks instead of branches, which the CPU could not predict.
   for (; a != 0; a <<= 1) {
     product ^= b & (0 - (a >> 31));
     b = (b >> 1) ^ (kPolynomial & (0 - (b & 1)));
@@ -105,7 +105,7 @@ void AppendInfo(std::string& to, const ObjectInfo& object) {
 }
 
 ObjectInfo TakeInfo(FieldReader& reader) {
-  // The elements of a braced list are evaluated in order.
+  // The fields are read in the right order, because C++ evaluates a braced list from left to right.
   return {std::string(reader.Text()), reader.Number(), reader.Number(), reader.Checksum()};
 }
 

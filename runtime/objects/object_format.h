@@ -100,7 +100,7 @@ absl::StatusOr<ObjectInfo> DecodeInfoReply(std::string_view reply);
 absl::StatusOr<ReadReply> DecodeReadReply(std::string_view reply);
 absl::StatusOr<ListReply> DecodeListReply(std::string_view reply);
 
-// ---- The replica's side.
+// ---- Request decoding and reply encoding, which the replicas use.
 
 // The numeric values are part of the log and wire formats.
 enum class RequestKind : uint8_t {
@@ -120,7 +120,7 @@ enum class RequestKind : uint8_t {
 // into the encoding.
 struct ObjectRequest {
   RequestKind kind{};
-  uint64_t id = 0;  // Holds the upload id, the version of a Read, or the node of DiskFull.
+  uint64_t id = 0;  // Holds the upload id, the object version for Read, or the node for DiskFull.
   uint64_t offset = 0;
   uint64_t length = 0;  // This field also holds the limit of List and the idle time of Expire.
   uint32_t crc32c = 0;

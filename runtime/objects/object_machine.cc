@@ -8,7 +8,8 @@
 namespace lockstep::runtime::objects {
 namespace {
 
-// EntryLister receives the part of a snapshot that follows the session table.
+// EntryLister is a stub state machine that collects the entries that a snapshot refers to. It runs inside a
+// SessionMachine, which consumes the session table at the start of the snapshot.
 class EntryLister final : public StateMachine {
  public:
   void Apply(std::span<const Command>, std::vector<std::string>&) override {}

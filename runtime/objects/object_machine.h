@@ -18,7 +18,7 @@ namespace lockstep::runtime::objects {
 
 class ObjectMachine final : public StateMachine {
  public:
-  // All arguments outlive the machine. `restored` runs whenever the state has been replaced.
+  // All arguments must outlive this object. `restored` runs whenever a snapshot has replaced the ObjectState.
   ObjectMachine(const ReplicaHost& host, DataStore& store, ChunkPins& pins, ObjectReader& reader,
                 std::function<void()> restored)
       : host_(host), store_(store), pins_(pins), reader_(reader), on_restored_(std::move(restored)) {}
@@ -33,7 +33,8 @@ class ObjectMachine final : public StateMachine {
   DataStore* data() override { return &store_; }
   bool snapshots_are_complete() const override { return false; }
 
-  // Returns the state. It may be called at any time, because Restore does not change the state before OnRestored.
+  // Returns the ObjectState. It may be called even during a Restore, because the restored state is swapped in only
+  // by OnRestored.
   const ObjectState& state() const { return state_; }
 
  private:
@@ -49,7 +50,8 @@ class ObjectMachine final : public StateMachine {
   ObjectState restored_;
 };
 
-// Returns the entries that a snapshot of a SessionMachine around an ObjectMachine lists, in ascending order. It blocks.
+// Returns the log entries that a snapshot refers to, in ascending order. The snapshot must be that of a
+// SessionMachine that wraps an ObjectMachine. It blocks.
 absl::StatusOr<std::vector<DataReference>> ListSnapshotEntries(SnapshotSource& source);
 
 }  // namespace lockstep::runtime::objects

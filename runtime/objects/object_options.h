@@ -20,7 +20,7 @@ struct ObjectOptions {
 
   // An upload that receives no chunk for this long is discarded. Time without a leader does not count.
   int64_t upload_timeout_micros = 600'000'000;
-  // At this interval the replica checks whether any of the work below is due.
+  // At this interval the replica checks whether maintenance, such as a snapshot or a scrub, is due.
   int64_t maintenance_micros = 1'000'000;
   // The replica takes a snapshot this long after a change, plus one second for each MiB of its last snapshot. The space
   // of deleted objects is reclaimed after that snapshot.

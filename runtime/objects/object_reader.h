@@ -18,9 +18,9 @@ class ObjectReader {
  public:
   ObjectReader(const ReplicaHost& host, ChunkFetcher& fetcher) : host_(host), fetcher_(fetcher) {}
 
-  // Reads [offset, offset + length), which must lie within `object`, whose chunks must be pinned now. They stay pinned
-  // until `done` runs, which is after this call. `done` gets Unavailable if the query should be repeated, and otherwise
-  // a reply (object_format.h).
+  // Reads [offset, offset + length), which must lie within `object`. The object's chunks must be pinned at the time
+  // of the call, and the reader keeps them pinned until `done` runs. `done` never runs within this call. It gets
+  // Unavailable if the query should be repeated, and otherwise a reply (object_format.h).
   void Start(ObjectTable::Row object, uint64_t offset, uint64_t length, StateMachine::LookupDone done);
 
  private:

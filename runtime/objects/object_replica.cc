@@ -119,8 +119,8 @@ class AssembledReplica final : public ObjectReplica {
   // Returns the smaller of `limit` and `most`, where a `limit` of zero means unlimited.
   static uint64_t AtMost(uint64_t limit, uint64_t most) { return limit == 0 ? most : std::min(limit, most); }
 
-  // Starts the background maintenance, or returns false if the replica has no working driver. A driver exists only
-  // after the PackStore has been opened and the snapshot on the disk has been restored.
+  // Starts the background maintenance, or returns false if the replica has no working Raft driver. The driver
+  // exists only after the PackStore has been opened and the snapshot on the disk has been restored.
   bool StartMaintenance() {
     if (group_ == nullptr || !group_->has_driver() || !group_->status().stopped.ok()) return false;
     if (!reclaimer_.has_value()) {
@@ -153,8 +153,8 @@ class AssembledReplica final : public ObjectReplica {
     }
   }
 
-  // Lists the peers to fetch from. The sender of a snapshot comes first, because it keeps all of the snapshot's chunks.
-  // A new replica knows the members only from that snapshot.
+  // Lists the peers to fetch chunks from. The sender of an incoming snapshot comes first, because it keeps all of
+  // the snapshot's chunks. A new replica can learn the group's members only from that snapshot.
   std::vector<NodeId> ListPeers() const {
     std::vector<NodeId> peers;
     if (group_ == nullptr) return peers;

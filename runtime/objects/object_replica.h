@@ -38,8 +38,8 @@ struct ObjectStatus {
   uint64_t scrub_passes = 0;
 };
 
-// A wrapper must forward all methods of ReplicaMachine. A wrapper around machine() must not change commands or
-// snapshots.
+// A class that wraps an ObjectReplica must forward all methods of ReplicaMachine. A class that wraps the result of
+// machine() must not change commands or snapshots.
 class ObjectReplica : public ReplicaMachine {
  public:
   virtual ObjectStatus status() const = 0;
@@ -48,8 +48,8 @@ class ObjectReplica : public ReplicaMachine {
 
   // ---- For tests and tools.
 
-  // Returns the entries that hold an object's chunks, in the object's order, or nullopt if this replica's state has no
-  // such object. A chunk's bytes are the end of its entry.
+  // Returns the log entries that hold an object's chunks, in order of offset, or nullopt if this replica has no such
+  // object. Each entry ends with its chunk's data.
   virtual std::optional<std::vector<DataReference>> EntriesOf(std::string_view key) const = 0;
   // Returns null until the replica has opened its store.
   virtual const PackStore* packs() const = 0;

@@ -60,7 +60,7 @@ TEST_F(ObjectReplicaTest, AReadThatWaitsDelaysNothingAndKeepsItsChunks) {
   MustPut("key", 20 * kTestChunkBytes);
   const std::string bytes = model_["key"];
   ASSERT_TRUE(Damage(1, "key"));
-  // The repair of the first chunk waits for the peers' disks.
+  // Block the peers' disks, so that the repair of the first chunk stays pending.
   for (uint32_t at = 2; at <= 3; ++at) ProcessAt(at).disks.Hang("groups/7-0");
   std::optional<Answer> answer;
   ASSERT_TRUE(At(1)

@@ -34,8 +34,9 @@ void ObjectSnapshots::StoreChunk(LogPosition last_included, uint64_t offset, con
 }
 
 void ObjectSnapshots::ReadChunk(LogPosition last_included, uint64_t offset, uint32_t bytes, ChunkRead done) {
-  // Refuse to begin a transfer of an outdated snapshot, so that the current one is sent instead. The outdated one
-  // may list a chunk that is damaged here and garbage-collected on all other replicas, and could never be installed.
+  // Refuse to begin a transfer of an outdated snapshot, so that the current one is sent instead. The outdated
+  // snapshot may list a chunk that is damaged here and garbage-collected on all other replicas. The receiver could
+  // then never install it.
   if (offset == 0 && last_included.index != current_index()) {
     host_.scheduler.RunAfter(0, host_.lifetime.Guard([done = std::move(done)] {
       done(absl::NotFoundError("a newer snapshot has replaced this one"));
@@ -83,8 +84,8 @@ void ObjectSnapshots::PinListed(const Snapshot& snapshot, std::shared_ptr<Snapsh
       host_.lifetime.Guard([this, snapshot, lists, done](const absl::Status& status) {
         if (!status.ok()) return done(status);
         UnpinLater(host_, std::exchange(fetched_, {}));
-        // Collection is safe now, because every chunk that was fetched before a restart and is still needed has been
-        // pinned.
+        // Garbage collection is safe now, because every chunk that was fetched before a restart and is still needed
+        // has been pinned.
         host_.packs.EnableCollection();
         fetcher_.FetchAll(std::move(lists->lacking), snapshot.last_included.index,
                           [this, snapshot, lists, done](const absl::Status& fetched) {

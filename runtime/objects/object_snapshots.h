@@ -30,9 +30,9 @@ class ObjectSnapshots final : public SnapshotStore {
       : host_(host), store_(store), state_(state), pins_(pins), fetcher_(fetcher) {}
 
   const std::optional<Snapshot>& current() const override { return store_.current(); }
-  // Takes a snapshot after waiting for `compaction_delay_micros`. The log of an object group keeps no entries below a
-  // snapshot, because they would hold deleted data for as long as the group is idle. The delay gives slow followers
-  // time to catch up instead.
+  // Takes a snapshot after waiting for `compaction_delay_micros`, which gives slow followers time to catch up. The
+  // delay is needed because an object group's log retains no entries that a snapshot covers. Such entries would
+  // keep deleted data on the disk for as long as the group is idle.
   void Take(LogPosition last_included, const ConfigurationEntry& configuration, std::unique_ptr<SnapshotSource> source,
             Taken done) override;
   void StoreChunk(LogPosition last_included, uint64_t offset, const Payload& chunk, Completion done) override;
@@ -69,8 +69,8 @@ class ObjectSnapshots final : public SnapshotStore {
   bool is_installing_ = false;
   // Maps each snapshot that peers are receiving to the time until which its chunks are kept.
   std::map<Index, int64_t> kept_until_micros_;
-  // Holds the pins of received snapshots that may be on the disk, although the state has not been restored from them. A
-  // restart would restore the newest of these snapshots.
+  // Keeps the chunks of received snapshots pinned while those snapshots may be on the disk but the state machine has
+  // not been restored from them. A restart would restore the newest of these snapshots.
   std::map<Index, Entries> received_;
   // Keeps the chunks that a failed snapshot installation fetched pinned, so that a retry need not fetch them again.
   Entries fetched_;

@@ -25,7 +25,8 @@ struct Upload {
 
 class ObjectState {
  public:
-  // Changes lists the log entries that the state has begun to refer to, and those that it no longer refers to.
+  // Changes lists the log entries that commands have added to the ObjectState's references, and those that they
+  // have removed.
   struct Changes {
     std::vector<DataReference> added;
     std::vector<DataReference> removed;

@@ -18,7 +18,7 @@ namespace {
 
 using absl::StatusCode;
 
-// Applies commands as the driver does, and tracks the entries that the state reports as referenced.
+// Applies commands to an ObjectState as the Raft driver does, and tracks the entries that it reports as referenced.
 struct LoggedState {
   std::string Apply(const std::string& command) {
     const std::string logged = "header" + command;
@@ -66,8 +66,8 @@ TEST(ObjectFormatTest, ShiftingAChecksumTwiceEqualsShiftingItByTheSum) {
   }
 }
 
-// The keys share prefixes of many lengths, and contain the lowest and highest byte values. Erasing runs of keys removes
-// whole pages.
+// The keys share prefixes of many lengths, and contain the lowest and highest byte values. The test erases ranges
+// of consecutive keys, so that whole pages are removed.
 TEST(ObjectTableTest, BehavesLikeAnOrderedSet) {
   std::mt19937_64 random(1);
   const auto draw_key = [&random] {

@@ -1,4 +1,4 @@
-// ObjectTable is a sorted set of immutable objects that can be frozen cheaply.
+// ObjectTable is a sorted set of immutable objects, of which a point-in-time view can be taken cheaply (Freeze).
 //
 // The objects are kept in pages. Freeze shares the pages with its result, and the table copies a shared page before it
 // changes it. The table is not thread-safe, but a frozen view and the objects may be read on any thread.
@@ -77,7 +77,7 @@ class ObjectTable {
   // Returns the page in which `key` belongs. Requires: there is a page.
   size_t FindPage(std::string_view key) const;
   Rows& MutableRows(size_t page);
-  // Recomputes `heads` for a page whose key range has changed.
+  // Recomputes the cached key fragments (`heads`) of a page whose key range has changed.
   void Reindex(size_t page);
 
   std::vector<Page> pages_;

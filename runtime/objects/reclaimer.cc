@@ -8,9 +8,9 @@
 namespace lockstep::runtime::objects {
 namespace {
 
-// The leader proposes this many Expire commands per upload timeout. The replicated clock advances only with
-// commands, and a new leader resumes it from the last command's timestamp. Frequent commands therefore bound the
-// time that this clock loses in a leader change.
+// The leader proposes this many Expire commands per upload timeout. Upload expiry is measured by the timestamps
+// in the log, and a new leader resumes counting from the last command's timestamp. Frequent commands therefore
+// bound the time that goes uncounted in a leader change.
 constexpr int64_t kExpiresPerTimeout = 8;
 
 }  // namespace
@@ -52,9 +52,9 @@ void Reclaimer::MaybeSnapshot(int64_t now_micros) {
   group_.TakeSnapshot();
 }
 
-// Requests a new log entry if the log has kept data that a snapshot covers for too long. That happens when a crash
-// or a failed write loses the compaction that follows a snapshot. The Raft core compacts again only after a newer
-// snapshot, which needs a new entry.
+// Requests a new log entry if the log stays uncompacted for too long after a snapshot. That happens when a crash
+// or a failed write loses the compaction that follows the snapshot. The Raft core compacts again only after a
+// newer snapshot, which needs a new entry.
 void Reclaimer::MaybeAdvanceLog(int64_t now_micros) {
   const State& raft = group_.state();
   const Index oldest = store_.oldest_held();
@@ -73,8 +73,9 @@ void Reclaimer::MaybeAdvanceLog(int64_t now_micros) {
   exchange_.Signal(raft.leader, NoteKind::kAdvanceLog);
 }
 
-// After a restart, nothing pins the chunks that were fetched for an interrupted snapshot. Collection therefore waits
-// until a leader has had the time to send a snapshot again.
+// Enables garbage collection once a leader has had time to resend a snapshot, or if the disk is full. The wait
+// protects the chunks that were fetched for an interrupted snapshot installation, which nothing pins after a
+// restart.
 void Reclaimer::MaybeEnableCollection(int64_t now_micros) {
   const State& raft = group_.state();
   const bool needs_no_snapshot =

@@ -19,8 +19,8 @@ namespace lockstep::runtime::objects {
 
 class Reclaimer {
  public:
-  // All arguments must outlive the last call of a method. The state must have been restored from the snapshot on the
-  // disk.
+  // All arguments must remain valid for as long as methods are called. `state` must already have been restored from
+  // the snapshot on the disk.
   Reclaimer(const ReplicaHost& host, Group& group, const ObjectState& state, const ChunkStore& store,
             ChunkExchange& exchange)
       : host_(host),
@@ -33,7 +33,7 @@ class Reclaimer {
 
   // Runs the reclamation steps that are due. It must be called every `maintenance_micros`.
   void Tick();
-  // Proposes an Expire command if this replica is the leader. The new entry also advances the replicated clock.
+  // Proposes an Expire command if this replica is the leader. The entry also puts a current timestamp into the log.
   void ProposeExpire();
 
   const absl::Status& collection_status() const { return collection_status_; }
@@ -50,9 +50,10 @@ class Reclaimer {
   const ChunkStore& store_;
   ChunkExchange& exchange_;
   const int64_t started_micros_;
-  int64_t expired_micros_;                 // This replica last proposed an Expire command at this time.
-  std::optional<int64_t> changed_micros_;  // The state has been ahead of its snapshot since this time.
-  std::optional<int64_t> stuck_micros_;    // The log has held data that a snapshot covers since this time.
+  int64_t expired_micros_;  // This replica last proposed an Expire command at this time.
+  // Holds the time since which there are applied entries that no snapshot covers.
+  std::optional<int64_t> changed_micros_;
+  std::optional<int64_t> stuck_micros_;  // The log has held data that a snapshot covers since this time.
   // If the log stays uncompacted for this long after a snapshot, a new entry is requested to trigger another
   // snapshot. The timeout doubles after each attempt.
   int64_t stuck_timeout_micros_ = 0;

@@ -15,8 +15,8 @@ constexpr int64_t kRetryTicks = 5;
 
 }  // namespace
 
-// The first pass begins early, because a process that restarts often would otherwise never scrub. It begins at a random
-// time, so that the groups of a process do not all scrub together.
+// The first scrub pass begins well before a full interval has elapsed, because a process that restarts often would
+// otherwise never scrub. It begins at a random time, so that the groups of a process do not all scrub together.
 Scrubber::Scrubber(const ReplicaHost& host, Entropy& entropy, ChunkFetcher& fetcher)
     : host_(host),
       fetcher_(fetcher),

@@ -16,9 +16,9 @@ class Scrubber {
   // The PackStore must be open.
   Scrubber(const ReplicaHost& host, Entropy& entropy, ChunkFetcher& fetcher);
 
-  // Begins a pass or a repair if one is due. It must be called about every `maintenance_micros`.
+  // Begins a scrub pass or a repair if one is due. It must be called about every `maintenance_micros`.
   void Tick();
-  // Begins a pass, unless one is running.
+  // Begins a scrub pass over all chunks, unless one is running.
   void StartPass();
 
   uint64_t passes() const { return passes_; }

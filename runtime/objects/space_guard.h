@@ -46,7 +46,7 @@ class SpaceGuard final : public ForwardingMachine, private TimedCommands {
   void Tick();
   // Records a peer's report that its disk is full or has room again.
   void OnPeerDisk(NodeId peer, bool is_full);
-  // Returns this replica or another voter whose disk is full, or kNoNode.
+  // Returns the id of a replica whose disk is full, either this replica or another voter, or kNoNode if there is none.
   NodeId FindFull() const;
 
  private:

@@ -43,7 +43,7 @@ class LeaderBalancer {
   using Candidates = std::map<NodeId, std::vector<GroupId>>;
   struct Report {
     uint64_t leaders = 0;
-    uint64_t round = 0;  // Holds this process's round number at the time the report arrived.
+    uint64_t round = 0;  // Holds this process's balancing round at the time the report arrived.
   };
 
   void ScheduleRound();

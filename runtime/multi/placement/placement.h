@@ -46,7 +46,7 @@ struct ReplicaMove {
   GroupId group = 0;
   NodeId from;          // Identifies the replica that leaves the group.
   NodeId to;            // Identifies the new replica, as returned by GroupSet::AddReplica on the destination.
-  std::string address;  // The destination listens for its peers at this address.
+  std::string address;  // Holds the peer address of the process that hosts `to`.
 };
 
 // These counters start at 0 when the Placement is constructed.

@@ -18,8 +18,8 @@
 
 namespace lockstep::runtime {
 
-// The default factory makes this machine. The kind "plain" has no sessions, the kind "slow" runs on a thread of its
-// own, and the kind "unknown" is refused.
+// The fixture's default factory creates this state machine. The kind "plain" has no sessions, the kind "slow"
+// runs on its own thread, and the kind "unknown" is refused.
 struct TestReplica final : ReplicaMachine {
   explicit TestReplica(const ReplicaContext& given) : context(given) {}
 
@@ -49,7 +49,7 @@ struct ProcessDisks {
   MemoryDisk data;
 };
 
-// GroupSetProcess is one run of a process. Destroying it simulates a crash of the process.
+// GroupSetProcess simulates a process from its start until it ends. Destroying it simulates a crash.
 struct GroupSetProcess {
   GroupSetProcess(MemoryClock& clock, MemoryNetwork& network, ProcessDisks& devices, uint32_t number)
       : files(devices.log, clock, faults),
@@ -76,7 +76,7 @@ class GroupSetFixture : public testing::Test {
 
   GroupSet& At(uint32_t number) { return *processes_.at(number)->set; }
   GroupSetProcess& ProcessAt(uint32_t number) { return *processes_.at(number); }
-  // Requires: the default factory has made the replica's machine.
+  // Requires: the default factory has created the replica's state machine.
   TestReplica& MachineAt(uint32_t number, GroupId group) {
     return static_cast<TestReplica&>(*At(number).FindMachine(group));
   }

@@ -20,15 +20,17 @@ namespace lockstep::runtime {
 
 class CatchUpLimiter {
  public:
-  // Reports that a group has been given a slot or has lost it. It must not call the limiter.
+  // Reports that a group has gained or lost its catch-up permit (slot). The callback must not call the limiter.
   using OnChanged = std::function<void(uint64_t group, bool has_slot)>;
   // `clock` and `scheduler` must outlive this object.
   CatchUpLimiter(const Clock& clock, Scheduler& scheduler, const CatchUpOptions& options, OnChanged on_changed);
 
-  // Requests a slot, unless the group already has one. If a slot is free, OnChanged runs within this call.
+  // Requests a catch-up permit (slot), unless the group already has one. If one is free, OnChanged runs within this
+  // call.
   void Request(uint64_t group);
   void RecordProgress(uint64_t group);
-  // Frees the group's slot, or removes the group from the wait queue. OnChanged is not called for this group.
+  // Frees the group's catch-up permit, or removes the group from the wait queue. OnChanged is not called for this
+  // group.
   void Release(uint64_t group);
 
   size_t holders() const { return holders_.size(); }

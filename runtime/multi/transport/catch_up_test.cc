@@ -1,4 +1,4 @@
-// Tests the limit on concurrent catch-ups, with leaders and followers that behave as the core does.
+// Tests the limit on concurrent catch-ups, with fake leaders and followers that behave like the Raft core.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -14,7 +14,8 @@ constexpr uint32_t kPartBytes = 100;
 constexpr int64_t kHeartbeatMicros = 100'000;
 constexpr int64_t kRoundTripMicros = 2 * TransportCluster::kDelayMicros;
 
-// A leader sends a snapshot or a log to process 2, one part at a time, and retries at every heartbeat.
+// A Transfer simulates a leader that sends a snapshot or log entries to process 2. It sends one part at a time,
+// and retries at every heartbeat.
 class Transfer {
  public:
   enum Kind : uint8_t { kSnapshot, kLog };

@@ -38,7 +38,8 @@ class ReplicaTransport;
 class SendQueues;
 struct TransportRecord;
 
-// A replica catches up while it receives a snapshot, or entries that are far behind its leader's commit index.
+// These options limit concurrent catch-ups. A replica counts as catching up while it receives a snapshot, or
+// entries that are far behind its leader's commit index.
 struct CatchUpOptions {
   // This many groups may catch up on this process at once. A higher value makes better use of a fast network and disk,
   // and a lower value leaves more bandwidth to the groups that are up to date.
@@ -93,7 +94,7 @@ class MultiTransport final : private Multiplexer {
   };
   // The objects in `host` must outlive this object. Requires: ValidateMultiTransportOptions(options) is OK.
   MultiTransport(const Host& host, const MultiTransportOptions& options);
-  // Requires: every result of Attach has been destroyed.
+  // Requires: every GroupTransport that Attach returned has been destroyed.
   ~MultiTransport() override;
 
   // Starts to listen. Returns an error if the address cannot be used.
@@ -108,8 +109,8 @@ class MultiTransport final : private Multiplexer {
   // Requires: group != 0, ProcessOf(replica) is this process, and no other replica of `group` is attached.
   std::unique_ptr<GroupTransport> Attach(uint64_t group, NodeId replica, uint32_t application_version = 0);
 
-  // Returns the connections, whose methods take the ids of processes. Use them for addresses and status only. An
-  // address that is set here takes precedence over the addresses that groups know.
+  // Returns the shared connections, whose methods take process ids rather than replica ids. Use them for addresses
+  // and status only. An address that is set here takes precedence over those that individual groups supply.
   Peers& peers() { return peers_; }
   const Peers& peers() const { return peers_; }
   // Closes the connections to a process that has left permanently, and stops advertising its address to clients.

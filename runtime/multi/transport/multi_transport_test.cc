@@ -114,7 +114,7 @@ TEST(MultiTransportTest, FullBudgetDropsOnlyTheLongestQueue) {
   greedy.SendMebibytes(7);
   greedy.one.Send(kTwo, Heartbeat{});
   EXPECT_TRUE(greedy.one.lost.empty());
-  modest.SendMebibytes(3);  // This group's record is the one that exceeds the budget.
+  modest.SendMebibytes(3);  // This group's push takes the queues over their budget.
   EXPECT_LE(cluster.at(1).statistics().queued_bytes, 8 * kMebibyte);
   cluster.clock.Advance(kSettleMicros);
   EXPECT_EQ(greedy.one.lost, std::vector{kTwo});

@@ -34,7 +34,7 @@ enum class TransportRecordKind : uint8_t {
   kCatchUpGranted = 6,
   kCatchUpDeferred = 7,
   kCatchUpEnded = 8,
-  kClientAddress = 9,  // This record goes from a process to a process, and has group 0.
+  kClientAddress = 9,  // Carries the address at which a process serves clients. It has group 0.
 };
 
 struct RecordLabel {
@@ -67,7 +67,7 @@ struct DecodedNote {
   std::string_view bytes;
 };
 
-// A payload is inline if it has at most this many bytes, and the record fits into a frame header.
+// A payload is stored inline in the frame header if it has at most this many bytes and the record fits there.
 inline constexpr uint64_t kInlinePayloadBytesMax = 32 << 10;
 // A note (non-Raft message) larger than this is sent on the bulk connection instead of the control connection.
 inline constexpr size_t kControlNoteBytesMax = 64 << 10;
@@ -75,7 +75,7 @@ inline constexpr size_t kControlNoteBytesMax = 64 << 10;
 OutgoingRecord EncodeMessageRecord(const Envelope& envelope, uint32_t application_version, const FrameLimits& limits);
 OutgoingRecord EncodeNoteRecord(const RecordLabel& label, Topic topic, std::string_view bytes,
                                 const FrameLimits& limits);
-// Encodes one of the transport's own records, which have no payload.
+// Encodes one of the transport's own control records, such as a catch-up request. They have no payload.
 OutgoingRecord EncodeControlRecord(TransportRecordKind kind, const RecordLabel& label, std::string_view header = "");
 
 // Returns a frame that holds only `record`.

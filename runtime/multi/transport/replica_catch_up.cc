@@ -53,7 +53,8 @@ bool ReplicaTransport::DefersCatchUp(NodeId peer) {
   Route& route = *found;
   if (route.permission == Permission::kDeferred &&
       now_micros() - route.requested_micros > shared_.options_.catch_up.stall_micros) {
-    // The follower has expired the request by now, and may no longer need to catch up, so stop waiting.
+    // The follower has expired the catch-up request by now, and may no longer need to catch up, so stop waiting
+    // for permission.
     SetPermission(route, Permission::kNone);
   }
   if (route.permission == Permission::kRequested || route.permission == Permission::kDeferred) RenewRequest(route);
@@ -73,8 +74,9 @@ void ReplicaTransport::RenewRequest(Route& route) {
   RequestSlot(route);
 }
 
-// Pauses the bulk queue while a request is unanswered, and discards the queued catch-up records on a deferral. The
-// Raft core is not notified of that loss, because it would restart the snapshot transfer from the beginning.
+// Pauses the bulk queue while a catch-up request is unanswered, and discards the queued catch-up records if the
+// request is deferred. The Raft core is not notified of the discarded records, because it would restart the
+// snapshot transfer from the beginning.
 void ReplicaTransport::SetPermission(Route& route, Permission permission) {
   route.permission = permission;
   if (permission == Permission::kDeferred) route.bulk.DiscardCatchUp();
@@ -86,7 +88,7 @@ void ReplicaTransport::SetPermission(Route& route, Permission permission) {
 void ReplicaTransport::OnSlotRequested(Route& route) {
   slot_requester_ = route.peer;
   if (slot_.has_value()) return SendControl(route, TransportRecordKind::kCatchUpGranted);
-  // A replica without a receiver cannot accept messages, so no catch-up slot is requested for it.
+  // A replica without a receiver cannot accept messages, so no catch-up permit is requested for it.
   if (receiver_ != nullptr) shared_.limiter_->Request(group_);
   if (!slot_.has_value()) SendControl(route, TransportRecordKind::kCatchUpDeferred);
 }
@@ -104,9 +106,9 @@ void ReplicaTransport::OnCatchUpReceived(Route& route, const Message& message) {
   slot_->target = chunk != nullptr ? chunk->last_included.index : std::get<AppendEntries>(message.body).commit_index;
 }
 
-// Records the progress that this follower's `reply` shows, and frees its catch-up slot once it has caught up. The
-// slot is kept after a snapshot has been installed, because the entries after the snapshot are sent next. If they
-// had to wait for a new slot, the leader could compact them meanwhile.
+// Records the progress that this follower's `reply` shows, and frees its catch-up permit (slot) once it has caught
+// up. The permit is kept after a snapshot has been installed, because the entries after the snapshot are sent
+// next. If they had to wait for a new permit, the leader could compact them meanwhile.
 void ReplicaTransport::TrackProgress(const Message& reply) {
   if (const auto* stored = std::get_if<InstallSnapshotReply>(&reply.body)) {
     if (std::exchange(slot_->snapshot_offset, stored->next_offset) != stored->next_offset) RecordProgress();
@@ -123,7 +125,8 @@ void ReplicaTransport::TrackProgress(const Message& reply) {
   }
 }
 
-// Progress counts only once catch-up traffic has arrived, so that ordinary traffic cannot keep an unused slot.
+// Progress counts only once catch-up traffic has arrived, so that ordinary traffic cannot keep an unused catch-up
+// permit from expiring.
 void ReplicaTransport::RecordProgress() {
   if (slot_.has_value() && slot_->target.has_value()) shared_.limiter_->RecordProgress(group_);
 }

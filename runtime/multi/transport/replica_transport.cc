@@ -223,7 +223,8 @@ void ReplicaTransport::RecordVersion(Route& route, uint32_t version) {
     shared_.ReportTrouble(ProcessOf(route.peer), status);
 }
 
-// A version that the peer reported on an earlier connection is ignored, because it may have been downgraded since.
+// A version that the peer reported on an earlier connection is ignored, because the peer may have been downgraded
+// since.
 std::optional<uint32_t> ReplicaTransport::ApplicationVersionOf(NodeId peer) const {
   const Route* const route = FindRoute(peer);
   const auto connection = shared_.accepted_.find(ProcessOf(peer));

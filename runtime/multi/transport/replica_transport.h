@@ -59,7 +59,7 @@ class ReplicaTransport final : public GroupTransport {
   absl::Status Deliver(const TransportRecord& record);
   // Prefetches into the CPU cache the state that a record from `peer` is going to use.
   void Prefetch(NodeId peer) const;
-  // Handles a notification from CatchUpLimiter that this group has gained or lost its slot.
+  // Handles a notification from CatchUpLimiter that this group has gained or lost its catch-up permit (slot).
   void OnSlotChanged(bool has_slot);
 
  private:
@@ -77,7 +77,7 @@ class ReplicaTransport final : public GroupTransport {
     bool was_lost = false;  // Contact was lost after the last record was queued.
     uint64_t received_bytes = 0;
     uint32_t application_version = 0;
-    // Identifies the connection on which the peer stated its version (see MultiTransport::accepted_).
+    // Identifies the connection on which the peer reported its application version (see MultiTransport::accepted_).
     uint64_t version_connection = 0;
     Permission permission = Permission::kNone;
     int64_t requested_micros = 0;
@@ -122,7 +122,7 @@ class ReplicaTransport final : public GroupTransport {
   uint32_t application_version_min_ = 0;
   MessageReceiver* receiver_ = nullptr;
   std::map<Topic, ReceiveNote> note_receivers_;
-  // A group has few members, and an inline array finds one without a cache miss.
+  // The routes are in an inline array, because a group has few members and a lookup then causes no CPU cache miss.
   absl::InlinedVector<std::pair<NodeId, std::unique_ptr<Route>>, 4> routes_;
   std::optional<Slot> slot_;
   NodeId slot_requester_;  // Identifies the leader that last asked to send catch-up data to this replica.

@@ -118,8 +118,9 @@ SendQueues::Queue& SendQueues::ProcessQueue(NodeId process) {
   return process_queues_.try_emplace(process, *this, process, Channel::kMessages, [] {}).first->second;
 }
 
-// Prefetches the reusable queue items that the next pushes will take. It also prefetches the third list node,
-// because unlinking a node touches its successor. Earlier calls have already loaded the first two nodes.
+// Prefetches into the CPU cache the buffers of the first two spare items, which the next calls of Push will reuse.
+// It also prefetches the third list node, because unlinking a node touches its successor. Earlier calls have
+// already loaded the first two list nodes.
 void SendQueues::PrefetchSpareItems() const {
   if (spare_items_.size() < 3) return;
   PrefetchLine(spare_items_.front().record.head.data());

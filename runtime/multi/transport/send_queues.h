@@ -44,7 +44,7 @@ class SendQueues {
    public:
     // `lost` reports that records of this queue may have been lost. It must not destroy a queue.
     Queue(SendQueues& queues, NodeId process, Channel channel, std::function<void()> lost);
-    // Discards the records that wait.
+    // Discards the records that are still queued.
     ~Queue();
     Queue(const Queue&) = delete;
     Queue& operator=(const Queue&) = delete;
@@ -79,7 +79,7 @@ class SendQueues {
     uint64_t sent_bytes_ = 0;
     bool is_active_ = false;  // The flag is true while this queue is in Lane::active.
     bool is_paused_ = false;
-    bool is_used_ = false;  // The queue has held records since the last report of a loss.
+    bool is_used_ = false;  // A record has been pushed since `lost` last reported a lost connection.
   };
 
   // `scheduler` and `peers` must outlive this object, and this object must outlive its queues.

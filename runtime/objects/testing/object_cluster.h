@@ -118,7 +118,7 @@ class ObjectCluster : public GroupSetFixture {
     model_.erase(key);
     return Execute(EncodeDelete(key));
   }
-  // Reads from the state of one replica.
+  // Reads an object from the local state of the replica on process `at`.
   absl::StatusOr<std::string> Get(uint32_t at, const std::string& key, uint64_t offset = 0,
                                   uint64_t length = kReadBytesMax) {
     const auto answer = Await<Answer>([&](const AnswerDone& done) {
@@ -147,7 +147,7 @@ class ObjectCluster : public GroupSetFixture {
     EXPECT_EQ(StatusAt(at).fetched_chunks, before.fetched_chunks) << "at " << at;
   }
 
-  // Returns the file and the offset at which a disk has `bytes`, or an empty path.
+  // Searches `disk` for `bytes`, and returns the path and offset of a match, or an empty path if there is none.
   static std::pair<std::string, size_t> Locate(const MemoryDisk& disk, const std::string& bytes) {
     for (const std::string& path : disk.Paths()) {
       if (const size_t at = disk.Content(path).find(bytes); at != std::string::npos) return {path, at};

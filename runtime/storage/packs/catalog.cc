@@ -9,7 +9,7 @@ namespace lockstep::runtime::packs {
 
 template <typename Change>
 void Catalog::Update(const DataReference& reference, const Change& change) {
-  // A new entry is usually the last one, and then needs no search.
+  // The insertion hint avoids a search in the usual case, in which a new entry sorts last.
   const auto at = entries_.try_emplace(entries_.end(), reference);
   Entry& entry = at->second;
   const uint64_t bytes = RecordBytes(reference);

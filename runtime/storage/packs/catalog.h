@@ -61,7 +61,7 @@ class Catalog {
 
  private:
   struct Entry {
-    Pack* pack = nullptr;  // The pack is null if the entry is not stored.
+    Pack* pack = nullptr;  // The pointer is null if no pack file holds the entry.
     uint32_t offset = 0;
     uint32_t pins = 0;
     bool in_log = false;

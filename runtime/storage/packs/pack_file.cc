@@ -11,7 +11,7 @@
 namespace lockstep::runtime::packs {
 namespace {
 
-constexpr size_t kCopiedBytesMax = 32 << 10;  // Larger data is written from the caller's memory.
+constexpr size_t kCopiedBytesMax = 32 << 10;  // Data above this size is written directly, without a copy.
 constexpr size_t kBufferBytes = 512 << 10;
 constexpr size_t kScanWindowBytes = 4 << 10;
 constexpr size_t kSearchWindowBytes = 256 << 10;
@@ -28,7 +28,8 @@ struct ScannedRecord {
   RecordHeader header;
 };
 
-// HeaderScanner finds the record headers of a pack. It reads the data between them only where a header is invalid.
+// HeaderScanner finds the record headers of a pack. It skips the records' data, and reads it only to search for
+// the next header after an invalid one.
 class HeaderScanner {
  public:
   HeaderScanner(const File& file, PackId id) : file_(file), id_(id) {}

@@ -19,7 +19,8 @@ namespace lockstep::runtime::packs {
 // large ones. After an error it must not be used again.
 class RecordWriter {
  public:
-  // The first `synced_bytes` of `file` are durable, and the batch follows them. If that is 0, the pack is new.
+  // The first `synced_bytes` of `file` are durable, and the batch is written after them. `synced_bytes` is 0 for a
+  // new pack.
   RecordWriter(File& file, PackId id, uint64_t synced_bytes);
 
   absl::Status Add(const DataReference& reference, std::string_view data);

@@ -181,7 +181,7 @@ bool PackStore::Impl::Scrub() {
 bool PackStore::Impl::IsThin(const Pack& pack) const {
   if (pack.live_bytes == pack.damaged_bytes) return false;  // Nothing can be moved.
   if (pack.live_bytes * 100 > pack.file_bytes * options.rewrite_live_percent) return false;
-  // Rewriting the active pack for a few bytes would produce many small files.
+  // Rewrite the active pack only if that frees enough space. Otherwise many small files would result.
   return pack.id != state.active || pack.file_bytes - pack.live_bytes >= options.pack_bytes / 16;
 }
 
@@ -193,7 +193,7 @@ bool PackStore::Impl::NeedsCollection() const {
   });
 }
 
-// Returns the packs that are worth rewriting, with the cheapest first.
+// Returns the packs that are worth rewriting, in ascending order of the fraction of their bytes that is live.
 std::vector<PackStore::Impl::ThinPack> PackStore::Impl::ListThinPacks() const {
   std::vector<ThinPack> thin;
   const std::lock_guard lock(state.mutex);
@@ -222,8 +222,8 @@ bool PackStore::Impl::RetireDeadPacks() {
   return retired > 0;
 }
 
-// Passes the first live entries of a pack to `consume`. A damaged entry is skipped, so it keeps its pack from being
-// removed until it has been replaced or is no longer needed.
+// Passes a pack's live entries to `consume`, from the start of the pack up to about `bytes_max`. A damaged entry is
+// skipped, so its pack cannot be removed until the entry has been replaced or is no longer needed.
 absl::Status PackStore::Impl::ReadLive(PackId id, uint64_t bytes_max,
                                        const std::function<absl::Status(Datum)>& consume) {
   std::unique_lock lock(state.mutex);
@@ -275,7 +275,8 @@ absl::Status PackStore::Impl::RewriteIntoReserve(const absl::Status& full) {
     absl::Status status;
     for (auto source = sources.begin(); status.ok() && source != sources.end(); ++source) {
       status = ReadLive(*source, UINT64_MAX, [&](const Datum& datum) {
-        // The live entries may no longer fit, if some were pinned again after the packs were chosen.
+        // The live entries may no longer fit into the reserve file, if some dead ones were pinned after the packs
+        // were chosen.
         if (out.end() + packs::RecordBytes(datum.reference) > reserved_bytes) return full;
         bytes += packs::RecordBytes(datum.reference);
         return out.Add(datum.reference, datum.data.view());

@@ -35,7 +35,7 @@ namespace lockstep::runtime {
 struct PackStoreOptions {
   // The store owns this directory, and creates it with the first write.
   std::string directory = "packs";
-  // Smaller commands stay in the log. A machine can still store them here with Put.
+  // Commands below this size stay in the Raft log. A state machine can still store them here with Put.
   uint32_t bytes_min = 1;
   // A pack is sealed (closed to appends) at this size, which must be between 1 KiB and 1 GiB. Smaller packs free
   // space sooner; larger packs need fewer files. Open scans at most the packs that were not sealed.
@@ -43,7 +43,7 @@ struct PackStoreOptions {
   // A pack is rewritten when at most this percentage of it is live (0 to 90). With 50, the store takes at most about
   // twice its live bytes, and copies at most one byte for each byte that it frees.
   uint32_t rewrite_live_percent = 50;
-  // One call of Collect or Scrub reads about this many bytes. A Store may have to wait for one such step.
+  // One call of Collect or Scrub reads about this many bytes. A call of Store may have to wait for one such call.
   uint64_t step_bytes = 4 << 20;
   // If true, Open succeeds although entries that the log refers to are missing, and ListMissing reports them. Set it
   // only if the owner repairs entries from peers. Open still fails if there is no pack at all.
@@ -73,7 +73,7 @@ class PackStore final : public DataStore {
   PackStore(Files& files, PackStoreOptions options);
   ~PackStore() override;
 
-  // ---- DataStore: the calls of the log ----
+  // ---- Methods that the Raft log calls (the DataStore interface) ----
 
   bool Takes(uint32_t bytes) const override;
   // Blocks. Unlike other DataStores, this one removes no entry when it opens. Returns InvalidArgument for invalid
@@ -87,7 +87,7 @@ class PackStore final : public DataStore {
   absl::StatusOr<SharedBytes> Load(const DataReference& reference) override;
   void Forget(std::span<const DataReference> references) override;
 
-  // ---- The calls of the state machine ----
+  // ---- Methods that the state machine calls ----
 
   // Keeps entries until a matching number of Unpin calls. An entry may be pinned before it is stored.
   void Pin(std::span<const DataReference> references);

@@ -128,7 +128,8 @@ TEST_F(PackStoreTest, WritesEachByteOnceAndStartsWithoutReadingTheData) {
   const std::vector<Datum> data = StoreEntries(100, 64 << 10);
   EXPECT_LT(faults_.written_bytes, kTotalBytes * 101 / 100);
   EXPECT_EQ(store_->stats().written_bytes, faults_.written_bytes);
-  EXPECT_EQ(faults_.syncs, 100u + 4 + 1);  // Each batch, each new pack's name and the reserve are synced.
+  // There is one sync per batch, one per new pack's directory entry, and one for the reserve file.
+  EXPECT_EQ(faults_.syncs, 100u + 4 + 1);
   ASSERT_TRUE(Reopen().ok());
   EXPECT_LT(faults_.read_bytes, kTotalBytes / 50);
   for (const Datum& datum : data) EXPECT_TRUE(Has(datum));
@@ -289,7 +290,7 @@ TEST_F(PackStoreTest, AnUnknownVersionIsRefusedAndLeftAlone) {
   EXPECT_EQ(disk_.Content(kFirstPack), header + "future");
 }
 
-// These bytes must stay readable in every release.
+// This test fixes the bytes of format version 1, which every later release must be able to read.
 TEST_F(PackStoreTest, Version1IsStable) {
   const Datum datum = MakeDatum(7, "data");
   ASSERT_TRUE(store_->Store({&datum, 1}).ok());

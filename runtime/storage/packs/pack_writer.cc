@@ -33,9 +33,9 @@ absl::Status PackWriter::Recover() {
   if (names->empty()) return absl::OkStatus();
   // The previous process may have ended before it synced the directory entry of a new file.
   if (absl::Status status = files_.SyncDirectory(options_.directory); !status.ok()) return status;
-  // The names are in ascending order, so a newer copy of an entry supersedes an older one.
+  // Packs are loaded in ascending order of name, so a newer copy of an entry supersedes an older one.
   for (const std::string& name : *names) {
-    // An index without a pack is left alone, but its name must not be used again.
+    // An index file without a pack is left alone, but no new pack may reuse its number.
     if (const auto id = ParseIndexName(name)) last_number_ = std::max(last_number_, id->number);
     const auto id = ParsePackName(name);
     if (!id.has_value()) continue;
@@ -134,8 +134,8 @@ void PackWriter::Seal() {
   SetActive(std::nullopt);
 }
 
-// An index only lists what is already durable, and recovery scans the pack if the index is missing or incomplete. It
-// therefore needs no sync, and a failure to write it is not an error.
+// An index file needs no sync, and a failure to write it is not an error. It only lists records that are already
+// durable, and recovery scans the pack if the index is missing or incomplete.
 void PackWriter::WriteIndex(PackId id) {
   std::string index;
   {

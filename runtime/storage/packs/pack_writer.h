@@ -60,7 +60,7 @@ class PackWriter {
     PackId id;
     uint64_t synced_bytes = 0;
     size_t records = 0;
-    uint64_t uncached_bytes = 0;  // This prefix has been dropped from the page cache.
+    uint64_t uncached_bytes = 0;  // This many leading bytes of the pack have been evicted from the page cache.
   };
 
   std::string PathOf(const std::string& name) const;

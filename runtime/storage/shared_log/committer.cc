@@ -16,9 +16,9 @@ namespace {
 // enlarges it to at most kGrowthMax times `segment_bytes`.
 constexpr uint64_t kRequestsPerSegment = 4;
 constexpr uint64_t kGrowthMax = 16;
-// The log may hold this many segments of garbage, beyond an amount equal to its live bytes, before rewriting starts.
+// Garbage collection starts when the log's garbage exceeds its live bytes by more than this many segments.
 constexpr uint64_t kSlackSegments = 2;
-// A rewriting (garbage collection) step copies at least this many bytes. With smaller steps, the frame headers
+// A garbage collection step copies at least this many bytes of live records. With smaller steps, the frame headers
 // written with the copies would themselves be enough garbage to trigger another pass.
 constexpr uint64_t kStepBytesMin = 256;
 constexpr uint64_t kRequestBytesMax = kFileBytesMax - FrameWriter::kSegmentOverheadBytes;
@@ -100,14 +100,15 @@ void Committer::StartFrame() {
 
   const uint64_t request_bytes = queue_.empty() ? 0 : queue_.front().bytes;
   const uint64_t ready_bytes = may_maintain ? rewriter_.NextCopyBytes() : 0;
-  // While segment allocation is failing, garbage collection may add copies only if they fit into the current
-  // segment. Otherwise they would block the queued requests.
+  // While segment allocation is failing, garbage collection may add its copies of live records only if they fit
+  // into the current segment. Otherwise they would block the queued requests.
   const uint64_t limit = pool_.allocation().ok() ? kRequestBytesMax : writer_.room();
   const uint64_t copy_bytes = request_bytes + ready_bytes <= limit ? ready_bytes : 0;
   if (request_bytes + copy_bytes > 0 && MakeRoom(request_bytes + copy_bytes)) {
     return WriteFrame(copy_bytes == 0 ? 0 : writer_.room() - request_bytes, true);
   }
-  // No request can be written now. Write only the copies from garbage collection, which may free a segment.
+  // No request can be written now. Write only the live records that garbage collection is relocating, because that
+  // may free a segment.
   if (ready_bytes > 0 && ready_bytes <= writer_.room()) return WriteFrame(writer_.room(), false);
 
   // An empty frame is written to release old segments, or to record that the next segment exists.
@@ -153,7 +154,7 @@ void Committer::WriteFrame(uint64_t copy_room, bool takes_requests) {
 void Committer::OnWritten(const absl::StatusOr<LogAddress>& frame, uint64_t copied_bytes) {
   is_writing_ = false;
   if (frame.ok()) {
-    // The records were checked against the index before they were written.
+    // Apply cannot fail, because the records were validated against the index before they were written.
     LOCKSTEP_CHECK(index_.Apply(records_, *frame).ok());
     ++stats_.syncs;
     stats_.commits += writing_.size();
@@ -231,12 +232,13 @@ bool Committer::WantsRewriting(uint32_t oldest) const {
   if (oldest >= writer_.current_segment()) return false;
   uint64_t garbage = 0;
   for (auto at = writer_.segments().find(oldest); at->first < writer_.current_segment(); ++at) {
-    // The unused end of a segment, left when a large request did not fit, is not garbage, because rewriting would
-    // waste such space again. However, every segment counts as at least half full.
+    // The unused end of a segment, left when a large request did not fit, does not count as garbage, because
+    // rewriting the records could leave such gaps again. Unused space in the first half of a segment does count.
     garbage += std::max(at->second.used_bytes, at->second.file_bytes / 2) - index_.LiveBytesIn(at->first);
   }
   if (absl::IsResourceExhausted(pool_.allocation())) {
-    // On a full disk, the oldest segment is recycled as the next one if its live records fit into the current one.
+    // On a full disk, collect the oldest segment only if its live records fit into the current segment. Its file
+    // can then be reused as the next segment.
     return garbage >= options_.segment_bytes / 2 && index_.LiveBytesIn(oldest) <= writer_.room();
   }
   return rewriter_.has_begun(oldest) || garbage > index_.live_bytes() + kSlackSegments * options_.segment_bytes;

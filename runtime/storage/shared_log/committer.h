@@ -28,8 +28,8 @@ class Committer {
   // Recovers the log. Call it once, first. Errors: those of SharedLog::Open.
   absl::Status Open();
 
-  // Makes `records` durable atomically, applies them to the index, and then calls `done`. `store` is the group whose
-  // LogStore commits them, or 0.
+  // Makes `records` durable atomically, applies them to the index, and then calls `done`. `store` is the id of the
+  // group whose LogStore submitted the records, or 0 if they do not come from a LogStore.
   void Submit(uint64_t store, std::vector<GroupRecord> records, Completion done);
   // Returns true if a commit of this group's LogStore is pending.
   bool IsCommitting(uint64_t store) const;
@@ -81,7 +81,7 @@ class Committer {
   bool is_writing_ = false;
   std::vector<Request> writing_;      // Holds the requests in the pending frame.
   std::vector<GroupRecord> records_;  // Holds the records of the pending frame.
-  uint64_t bytes_since_step_ = 0;     // Counts the bytes of requests since the last rewriting step.
+  uint64_t bytes_since_step_ = 0;     // Counts the request bytes written since the last garbage collection step.
   uint64_t largest_request_ = 0;      // Holds the size of the largest request in the current segment.
 
   Timer frame_timer_;

@@ -21,7 +21,8 @@ NodeId UnpackNode(uint64_t packed) { return {static_cast<uint32_t>(packed), stat
 
 bool NamesNode(Op op) { return op == Op::kReplica || op == Op::kVote; }
 
-// The checksum covers the salt and the address, so that neither a stale frame nor one inside a payload is valid.
+// The checksum covers the log's salt and the frame's address. A frame left over in a reused file, or bytes in a
+// payload that look like a frame, therefore fail the check.
 uint32_t FrameHeaderCrc(const char* header, uint32_t salt, LogAddress address) {
   char seed[8];
   StoreLittle(seed, address.number());
@@ -133,7 +134,7 @@ void EncodeFrame(uint32_t salt, LogAddress address, std::span<const GroupRecord>
     if (record.payload.bytes.size() < kOwnPartBytes) copied_bytes += record.payload.bytes.size();
   }
   const size_t begin = out.last.size();
-  // The extra block holds the zeros with which the writer fills the last block.
+  // Reserve one extra block, because the writer later pads the frame with zeros up to a block boundary.
   out.last.reserve(begin + copied_bytes + (records.empty() ? 0 : kBlockBytes));
   out.last.resize(begin + FirstPayloadOffset(records.size()), '\0');
   char* const at = &out.last[begin];

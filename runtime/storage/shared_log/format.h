@@ -55,10 +55,10 @@ absl::StatusOr<FileHeader> DecodeFileHeader(std::string_view bytes);
 
 // These values are part of the on-disk format.
 enum class Op : uint8_t {
-  kReplica = 1,  // Sets the group's state and replica. A tombstone discards everything else of the group.
+  kReplica = 1,  // Sets the group's state and replica id. A tombstone discards the group's other records.
   kVote,         // Replaces the term and the vote.
   kAppend,       // Stores an entry, and discards those from its index on.
-  kCopy,         // Stores a copy of an entry for garbage collection, and discards nothing.
+  kCopy,         // Relocates an existing entry during garbage collection, and discards nothing.
   kTruncate,     // Discards the entries after an index.
   kCompact,      // Sets the log's base (its last compacted position), and discards the entries up to it.
   kReset,        // Sets the log's base, and discards all entries.
@@ -72,8 +72,8 @@ struct GroupRecord {
   EntryKind kind = EntryKind::kNoOp;                        // kAppend and kCopy use this field.
   uint32_t size = 0;  // Holds EntryMeta::bytes for kAppend and kCopy, and the key's size for kMetadata.
   uint64_t group = 0;
-  // Holds the entry's position for kAppend and kCopy, the base for kCompact and kReset, only an index for kTruncate,
-  // and only a term for kVote.
+  // Holds the entry's position for kAppend and kCopy, and the log's new base (last compacted position) for kCompact
+  // and kReset. kTruncate uses only the index, and kVote only the term.
   LogPosition position;
   NodeId node;  // kReplica and kVote use this field.
   // For kAppend and kCopy, the payload is the command or configuration. For a command stored in the DataStore, it

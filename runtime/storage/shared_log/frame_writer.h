@@ -35,7 +35,8 @@ class FrameWriter {
   FrameWriter(Files& files, const SharedLogOptions& options, SegmentPool& pool)
       : files_(files), options_(options), pool_(pool) {}
 
-  // Makes the recovered log durable, erases its torn tail, removes the garbage and starts the pool.
+  // Prepares to append after recovery. It syncs the recovered log, erases its torn tail, removes the files that
+  // are no longer needed, and starts the SegmentPool.
   absl::Status Resume(const RecoveredFiles& recovered);
 
   // Returns how many bytes of records fit into one more frame of the current segment.
@@ -43,7 +44,7 @@ class FrameWriter {
   bool has_room_for_empty_frame() const;
   // Returns true if a durable frame records that the next segment exists, so that recovery would detect its loss.
   bool has_announced_next() const { return last_segment_ >= pool_.next_number(); }
-  // Continues in the next segment. Requires: the pool has one, and no write is pending.
+  // Switches appends to the next segment. Requires: the SegmentPool has that segment ready, and no write is pending.
   void BeginNextSegment();
 
   // Writes and syncs a frame, and reports its address. Segments before `first_segment` are then released.
@@ -80,7 +81,8 @@ class FrameWriter {
 
   std::unique_ptr<File> file_;  // Frames are appended to this segment file.
   End synced_;
-  End end_;           // The written end is ahead of `synced_` after Mark and at the start of a segment.
+  // Marks the end of the written data. It is ahead of `synced_` after Mark and at the start of a segment.
+  End end_;
   std::string tail_;  // Holds the bytes before `end_`, from the start of the first block that the next write covers.
   bool needs_mark_ = false;
   bool is_abandoned_ = false;

@@ -10,10 +10,10 @@
 namespace lockstep::runtime::shared_log {
 namespace {
 
-// Larger indexes are refused, so that arithmetic on indexes cannot overflow.
+// Larger log indexes are refused, so that arithmetic on them cannot overflow.
 constexpr Index kIndexMax = Index{1} << 63;
 
-// Returns a copy that does not keep the payload's block, which may be a whole segment, in memory.
+// Returns a deep copy of `payload`. The original may keep a large buffer, even a whole segment, in memory.
 Payload Detach(const Payload& payload) { return {SharedBytes(std::string(payload.bytes.view())), payload.crc32c}; }
 
 // The payload was validated when its record was applied.

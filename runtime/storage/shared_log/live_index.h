@@ -42,7 +42,8 @@ struct EntrySlot {
   bool is_outside() const { return meta.kind == EntryKind::kCommand && at.payload_bytes == 0 && meta.bytes > 0; }
 };
 
-// ReplicaSlots holds the vote, the base and the entries of a live replica. Its metadata is kept separately.
+// ReplicaSlots holds a live replica's vote, its log base (last compacted position) and its entries. Its metadata
+// is kept separately.
 struct ReplicaSlots {
   Term term = 0;
   NodeId voted_for;
@@ -105,7 +106,8 @@ class LiveIndex {
     // Returns true if the record's payload is a command, which must be read from `at`.
     bool needs_read() const { return record.payload.bytes.size() != at.payload_bytes; }
   };
-  // Returns a record that stores the current value of `slot` again, or nullopt if its live record is not in `segment`.
+  // Returns a new record with the current value of the state item `slot`, for garbage collection to write. Returns
+  // nullopt if the item's live record is not in `segment`.
   std::optional<Copy> CopyFrom(uint32_t segment, const SlotName& slot) const;
 
  private:
@@ -117,7 +119,7 @@ class LiveIndex {
     LoggedGroup summary;
     Location replica_at;
     std::map<std::string, MetadataSlot, std::less<>> metadata;
-    std::unique_ptr<ReplicaSlots> slots;  // This pointer is null for a tombstone and for group 0, the process.
+    std::unique_ptr<ReplicaSlots> slots;  // This pointer is null for a tombstone and for group 0 (process metadata).
   };
   struct IndexRange {
     Index low = UINT64_MAX;

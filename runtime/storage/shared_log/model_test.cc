@@ -47,7 +47,7 @@ struct ModelGroup {
   friend bool operator==(const ModelGroup&, const ModelGroup&) = default;
 };
 
-using Model = std::vector<ModelGroup>;  // The index is the group. Group 0 has only metadata.
+using Model = std::vector<ModelGroup>;  // The vector is indexed by group id. Group 0 has only metadata.
 using Change = std::function<void(Model&)>;
 
 class RandomFaults final : public DiskFaults {
@@ -122,7 +122,7 @@ class ModelRun {
   uint64_t Below(uint64_t bound) { return entropy_.Draw() % bound; }
 
   void Step() {
-    // The groups with high numbers are nearly idle, so that their records have to be rewritten.
+    // The groups with high numbers are nearly idle, so that garbage collection has to relocate their records.
     const uint64_t group = 1 + Below(Below(8) == 0 ? kGroups : 2);
     const uint64_t choice = Below(100);
     if (choice < 50) {
@@ -301,7 +301,7 @@ class ModelRun {
     store.Append(write, std::move(payloads));
   }
 
-  // A background read returns what was committed at the call, whatever is rewritten or released meanwhile.
+  // A background read must return what was committed when it was issued, even if garbage collection runs meanwhile.
   void Read(uint64_t group) {
     if (!stores_.contains(group)) return;
     const ModelLog& model = model_[group].log;

@@ -21,7 +21,7 @@ struct SharedLogOptions {
   // segments per second.
   uint64_t segment_bytes = 4 << 20;
   // Released segments are kept for reuse up to this total size, because a new segment must first be filled with zeros.
-  // Choose about as much as the groups compact at once.
+  // Choose about the number of log bytes that the groups free in one burst of compactions.
   uint64_t spare_bytes_max = 128 << 20;
   // Each step of garbage collection copies about this many bytes as part of a group commit, or twice the bytes that
   // the groups have written since the previous step if that is more. A smaller step delays commits less, and
@@ -39,7 +39,7 @@ struct LoggedGroup {
   enum class State : uint8_t {
     kUnknown,    // The log has no record of the group.
     kLive,       // The log holds a replica.
-    kRemoved,    // The replica was removed. Only a higher incarnation than `replica` can be created.
+    kRemoved,    // The replica was removed. A new one needs a higher incarnation than `replica`.
     kDestroyed,  // The group was destroyed, and its id can never be used again.
   };
   State state = State::kUnknown;

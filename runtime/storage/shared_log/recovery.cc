@@ -67,7 +67,8 @@ class Recovery {
     if (!file.ok()) return file.status();
     const auto size = (*file)->Size();
     if (!size.ok()) return size.status();
-    // An invalid size means damage rather than a crash, because a segment is named only once it is fully preallocated.
+    // An invalid size means damage rather than a crash, because a segment file gets its final name only once it is
+    // fully preallocated.
     if (*size == 0 || *size % kBlockBytes != 0 || *size > kFileBytesMax) {
       return Damaged({segment, 0}, absl::StrCat("the file has been truncated or extended to ", *size, " bytes"));
     }
@@ -89,8 +90,8 @@ class Recovery {
     return content;
   }
 
-  // Returns the segment's header, or nothing if the log has not started to use the segment: a reused file still has the
-  // header of its previous number.
+  // Returns the segment's header, or nothing if the log has not started to use the segment. An unused segment in a
+  // recycled file still has a header with the file's previous segment number.
   absl::StatusOr<std::optional<FileHeader>> HeaderOf(uint32_t segment, const SharedBytes& content) const {
     const auto header = DecodeFileHeader(content.view());
     if (absl::IsFailedPrecondition(header.status())) {
@@ -149,8 +150,8 @@ class Recovery {
     }
   }
 
-  // Checks the data after the end of the log. It is normally a torn write. It is damage if it contains a frame that
-  // records a durable address beyond the end.
+  // Checks the data after the last valid frame, which is normally a torn write. It is reported as corruption if it
+  // contains a frame whose header shows that the log had been synced beyond that last valid frame.
   absl::Status CheckBehindEnd() {
     const LogAddress end = result_.end;
     for (auto at = result_.segments.find(end.segment); at != result_.segments.end(); ++at) {
@@ -177,8 +178,8 @@ class Recovery {
     return absl::OkStatus();
   }
 
-  // Checks that no segment is missing. The last frame names the first segment that is needed and the last one that
-  // existed.
+  // Checks that no segment is missing. The last frame records the range of required segments: the oldest one that
+  // recovery needs, and the newest one that existed when the frame was written.
   absl::Status CheckExtent() {
     auto& segments = result_.segments;
     const FrameHeader& frame = result_.last_frame;

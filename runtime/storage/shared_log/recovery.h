@@ -30,7 +30,8 @@ struct RecoveredFiles {
 
   FrameHeader last_frame;
   LogAddress end;
-  // Holds the bytes before `end`, from the start of the first block that is not proven to be durable.
+  // Holds the log's last bytes up to `end`, which the writer must write and sync again. They start at the first
+  // block that is not known to have been synced.
   std::string unproven;
 
   uint64_t replayed_bytes = 0;

@@ -67,9 +67,10 @@ void ReplicaLog::Compact(LogPosition base, const ConfigurationEntry& configurati
   Collect(MakeBaseRecord(Op::kCompact, group_, base, configuration));
 }
 
-// Turns a compaction into a reset if the log lacks the entry at its new base. This is decided before the write,
-// because a replay may start after that entry and could not decide it. The method also validates each record,
-// because one record that a replay rejects would prevent all groups from starting.
+// Turns a compaction into a reset (which discards all entries) if the log has no entry at the compaction position.
+// This is decided before the write, because a replay may not see that entry's segment and so could not decide it.
+// The method also validates each record, because one record that a replay rejects would prevent all groups from
+// starting.
 void ReplicaLog::Resolve(std::vector<GroupRecord>& records) const {
   LogPosition base = durable_.base;
   Index last = durable_.last_index();

@@ -24,18 +24,18 @@ class Rewriter {
   // `step_read` reports the result of each ReadStep. The references must outlive this object.
   Rewriter(Files& files, const std::string& directory, const LiveIndex& index, Completion step_read);
 
-  // Returns true if the next call should be ReadStep, provided that rewriting is wanted.
+  // Returns true if no read is pending and no copies are waiting to be written, so that ReadStep may be called.
   bool is_idle() const { return !is_reading_ && staged_.empty(); }
   // Returns true if the rewriting of `segment` has started.
   bool has_begun(uint32_t segment) const { return segment_ == segment; }
-  // Starts to prepare the copies of about `bytes` of the live records of `segment`. Requires: is_idle(), and no copies
-  // are being written.
+  // Starts to read about `bytes` of the live records of `segment`, so that TakeCopies can return copies of them.
+  // Requires: is_idle(), and no copies are being written.
   void ReadStep(uint32_t segment, uint64_t bytes);
 
   // Returns the size of the next copy that is ready, or 0 if there is none.
   uint64_t NextCopyBytes();
-  // Appends as many copies to `records` as fit into `room`, and returns their size. Copies whose frame fails are
-  // prepared again by a later step.
+  // Appends as many copies of live records to `records` as fit into `room` bytes, and returns their size. If the
+  // write of their frame fails, a later ReadStep prepares those copies again.
   uint64_t TakeCopies(uint64_t room, std::vector<GroupRecord>& records);
 
  private:

@@ -83,10 +83,10 @@ SegmentPool::Segment SegmentPool::TakeNext() { return std::exchange(next_, {next
 void SegmentPool::Allocate(uint64_t needed, uint64_t wanted) {
   if (is_allocating_) return;
   is_allocating_ = true;
-  // If a next segment already exists, it is too small. Close it now, because its file may be replaced even if the
-  // allocation fails.
+  // If a next segment is already open, it is too small for this request. Close it now, because its file may be
+  // replaced even if the allocation fails.
   next_.file.reset();
-  // After a failed allocation, reuse any released segment of the minimum size instead of the preferred size.
+  // If the previous allocation failed, accept a spare file of only `needed` bytes instead of requiring `wanted`.
   const uint64_t least = allocation_.ok() ? wanted : needed;
   Spare spare;
   const auto fits = std::ranges::find_if(spares_, [least](const Spare& other) { return other.bytes >= least; });
@@ -94,7 +94,7 @@ void SegmentPool::Allocate(uint64_t needed, uint64_t wanted) {
     spare = std::move(*fits);
     spares_.erase(fits);
   } else {
-    RemoveSpares();  // The spares are too small for the present load, and their space may be needed.
+    RemoveSpares();  // No spare file is large enough, and the new segment may need their disk space.
   }
   const auto made = std::make_shared<Allocation>(Allocation{needed, wanted, spare.path, {next_.number, 0, nullptr}});
   files_.RunInBackground(

@@ -71,8 +71,9 @@ class SegmentPool {
   Segment next_;
   bool is_allocating_ = false;
   absl::Status allocation_;
-  std::deque<Spare> spares_;            // The oldest spare is first. A spare's rename may still be queued.
-  uint32_t last_spare_ = 0;             // Numbers the spare files. Number 0 names a segment that is being created.
+  std::deque<Spare> spares_;  // The oldest spare is first. A spare's rename may still be queued.
+  // Holds the number in the newest spare file's name. Number 0 is the temporary name of a segment being created.
+  uint32_t last_spare_ = 0;
   std::vector<std::string> unremoved_;  // Lists the paths that could not be removed or renamed.
   uint64_t released_segments_ = 0;
   Lifetime lifetime_;

@@ -57,8 +57,8 @@ class SharedLog {
 
   // Creates an empty log durably. Errors: AlreadyExists; InvalidArgument for the options; those of the disk.
   static absl::Status Create(Files& files, Entropy& entropy, const SharedLogOptions& options);
-  // Recovers the log. `files` and `scheduler` must outlive it. Reads and segment allocation run in the background of
-  // `files`, so slow work should not share it.
+  // Recovers the log. `files` and `scheduler` must outlive it. Reads and segment allocation run on the background
+  // queue of `files`, so do not put other slow work on that queue.
   // Errors: NotFound if there is no log; FailedPrecondition for another process's log or an unknown format; DataLoss,
   // with file and offset, for damage or a missing segment; InvalidArgument for the options; those of the disk.
   static absl::StatusOr<std::unique_ptr<SharedLog>> Open(Files& files, Scheduler& scheduler,
@@ -109,9 +109,9 @@ class SharedLog {
   // Records that the last commit is durable, so that recovery cannot mistake later damage to it for a torn write.
   // The log does this by itself after `mark_micros` without a commit. Call it on a clean shutdown.
   void Flush();
-  // Returns ResourceExhausted if the disk has no space for the next segment, and `pending_bytes` more would reach the
-  // last quarter of the current one. Writes still succeed then, so the caller can keep the remaining space for votes
-  // and compactions. The log retries the allocation every `retry_micros`.
+  // Returns ResourceExhausted if the disk has no space for the next segment, and writing `pending_bytes` more would
+  // leave less than a quarter of the current segment free. Writes still succeed at that point, so the caller can
+  // keep the remaining space for votes and compactions. The log retries the allocation every `retry_micros`.
   absl::Status space(uint64_t pending_bytes) const;
   // Removes the segments that are kept for reuse.
   void RemoveSpares();

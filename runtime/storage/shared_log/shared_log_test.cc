@@ -65,7 +65,7 @@ class SharedLogTest : public testing::Test {
     return [this](const absl::Status& status) { outcome_ = status; };
   }
 
-  // Waits for the callback that Done has returned, unless the request was refused.
+  // Waits until the callback made by Done has run, unless `accepted` shows that the request was refused.
   absl::Status Await(const absl::Status& accepted = absl::OkStatus()) {
     if (!accepted.ok()) return accepted;
     clock_.RunUntil([this] { return outcome_.has_value(); });
@@ -344,7 +344,7 @@ TEST_F(SharedLogTest, ADamagedEntryIsNotCopiedAndHoldsItsSegmentUntilItIsCompact
   ASSERT_TRUE(Create(1).ok());
   ASSERT_TRUE(Create(2).ok());
   ASSERT_TRUE(Append(1, 100).ok());
-  Fill(2, 1, true);  // Writes to the same block would repair the damage.
+  Fill(2, 1, true);  // Move past the entry's block first, because a later write to that block would repair the damage.
   disk_.Damage(SegmentPath(1), disk_.Content(SegmentPath(1)).find("bbbbbbbb"), 1);
   EXPECT_TRUE(absl::IsDataLoss(stores_[1]->Read(1, 1).status()));
   Fill(2, 10, true);

@@ -23,11 +23,12 @@ struct CheckpointHead {
   ImageHeader header;
   std::string form;
   std::vector<Checkpoint::Part> parts;
-  std::string bytes;  // Holds the head in encoded form.
+  std::string bytes;  // Holds the encoded list of files that starts the image.
 };
 
 CheckpointHead MakeCheckpointHead(const ImageHeader& header, const Checkpoint& checkpoint);
-// Decodes the head at the start of `image`. Returns nullopt if it is incomplete. Errors: DataLoss naming `path`.
+// Decodes the head (the list of files) at the start of `image`. Returns nullopt if it is incomplete.
+// Errors: DataLoss naming `path`.
 absl::StatusOr<std::optional<CheckpointHead>> DecodeCheckpointHead(std::string_view image, const std::string& path);
 
 // Returns true if `front`, the first bytes of an image, shows a checkpoint whose storage format is not `form`.

@@ -50,11 +50,11 @@ class IncomingImage final {
   std::string front_;  // Buffers the first bytes until the kind of snapshot is known.
   bool is_image_ = false;
   std::optional<CheckpointHead> head_;
-  size_t part_ = 0;                 // Holds the index of the checkpoint part being received.
-  std::unique_ptr<File> file_;      // Receives the image, or the current part of a checkpoint.
-  std::unique_ptr<File> unsynced_;  // Keeps the previous part's file open until it is synced.
+  size_t part_ = 0;                 // Holds the index of the checkpoint file being received.
+  std::unique_ptr<File> file_;      // Receives the image, or the current file of a checkpoint.
+  std::unique_ptr<File> unsynced_;  // Keeps the previous checkpoint file open until it is synced.
   uint64_t written_ = 0;            // Counts the bytes written to `file_`.
-  uint32_t crc_ = 0;                // Holds the checksum of the current part so far.
+  uint32_t crc_ = 0;                // Holds the checksum of the current checkpoint file so far.
 };
 
 }  // namespace lockstep::runtime

@@ -19,7 +19,8 @@ class ReadAhead {
   using Done = SnapshotStore::ChunkRead;
   struct Source {
     std::function<void(LogPosition last_included, uint64_t offset, uint32_t bytes, Done done)> read;
-    std::function<uint64_t(LogPosition last_included)> image_bytes;  // Returns 0 if the snapshot is gone.
+    // Returns the snapshot's size, or 0 if the snapshot has been deleted.
+    std::function<uint64_t(LogPosition last_included)> image_bytes;
   };
   explicit ReadAhead(Source source) : source_(std::move(source)) {}
 

@@ -111,7 +111,8 @@ TEST_P(ReleasedLogTest, ContinuesInASegmentOfTheNewVersion) {
   EXPECT_EQ(RecordedFileBytes(disk_.Content(PathOf(2))), kSegmentBytes);
 }
 
-// Earlier releases read bytes 0..47 and the checksum, so these must stay compatible to allow a downgrade.
+// Earlier releases read bytes 0..47 and the checksum of a segment header, so these must stay compatible to allow
+// a downgrade.
 TEST_P(ReleasedLogTest, ANewHeaderDiffersOnlyInBytesThatTheReleaseIgnores) {
   const std::string header = EncodeSegmentHeader(header_, kSegmentBytes);
   ASSERT_EQ(header.size(), kSegmentHeaderBytes);
