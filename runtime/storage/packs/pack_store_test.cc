@@ -290,7 +290,7 @@ TEST_F(PackStoreTest, AnUnknownVersionIsRefusedAndLeftAlone) {
   EXPECT_EQ(disk_.Content(kFirstPack), header + "future");
 }
 
-// This test fixes the bytes of format version 1, which every later release must be able to read.
+// This test checks the exact bytes of format version 1, which every later release must be able to read.
 TEST_F(PackStoreTest, Version1IsStable) {
   const Datum datum = MakeDatum(7, "data");
   ASSERT_TRUE(store_->Store({&datum, 1}).ok());

@@ -67,7 +67,7 @@ void ReplicaLog::Compact(LogPosition base, const ConfigurationEntry& configurati
   Collect(MakeBaseRecord(Op::kCompact, group_, base, configuration));
 }
 
-// Turns a compaction into a reset (which discards all entries) if the log has no entry at the compaction position.
+// Turns a compaction into a reset (which discards all entries) if no entry has the index and term of the new log base.
 // This is decided before the write, because a replay may not see that entry's segment and so could not decide it.
 // The method also validates each record, because one record that a replay rejects would prevent all groups from
 // starting.
