@@ -1,7 +1,7 @@
-// Conversation generates the clients' operations in a run, and checks their responses.
+// Conversation generates the clients' operations in a simulation run, and checks their responses.
 //
-// Server selection, timeouts and sessions are the same for all conversations, and are in client.h. Registers
-// (registers.h) is the conversation of the built-in map. A user's application supplies its own (sim/own).
+// Server selection, timeouts and sessions are the same for all implementations, and are in client.h. Registers
+// (registers.h) implements this interface for the built-in map. A user's application supplies its own (sim/own).
 #ifndef LOCKSTEP_SIM_CONVERSATION_H_
 #define LOCKSTEP_SIM_CONVERSATION_H_
 
@@ -17,7 +17,7 @@ class Conversation {
  public:
   using Verdict = Workload::Verdict;
 
-  // Wish restricts the kind of operation that Begin draws.
+  // Wish restricts the kind of operation that Conversation::Begin generates.
   enum class Wish : uint8_t { kAnything, kWrite, kRead };
 
   // Asked holds the parts of an operation that a client needs in order to send it.
@@ -30,7 +30,7 @@ class Conversation {
 
   virtual ~Conversation() = default;
 
-  // Draws operation number `sequence` of `client`. Requires: the client has no pending operation.
+  // Generates a random operation, number `sequence` of `client`. Requires: the client has no pending operation.
   virtual Asked Begin(uint32_t client, uint64_t sequence, Wish wish) = 0;
   // Reports the result from `node`, which is kNoNode if no node responded. An impossible response fails the run.
   virtual void End(uint32_t client, Answer answer, uint64_t result, NodeId node) = 0;

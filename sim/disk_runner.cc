@@ -24,8 +24,8 @@ std::unique_ptr<Application> MakeApplication(World& world) {
   }
   return MakeServiceApplication(world,
                                 [seed = scenario.seed](const ServerDisk& disk) -> std::shared_ptr<kvsm::Storage> {
-                                  // With SetPlace, the disk has a path, so the files of a received checkpoint are
-                                  // hard-linked. One seed in five omits it, so that they are copied.
+                                  // SetPlace gives the simulated disk a mount path, so that the engine can hard-link a
+                                  // received checkpoint's files. One seed in five skips it, so that they are copied.
                                   if (seed % 5 != 0) disk.disk.SetPlace("/disk");
                                   kvsm::DiskOptions options = SimulatedDiskOptions(disk, seed);
                                   options.folder = kStateFolder;

@@ -1,5 +1,5 @@
-// This file runs scenarios whose servers keep their state in RocksDB on their simulated disks. The service stack uses
-// kvsm/disk for that, and the full stack uses DiskTables.
+// This file runs scenarios whose servers keep their state in RocksDB on their simulated disks. Simulations of the
+// key-value service (sim/service) use kvsm/disk for that, and simulations of whole nodes (sim/full) use DiskTables.
 //
 // This header is separate from run.h, so that only the programs that need RocksDB link it.
 #ifndef LOCKSTEP_SIM_DISK_RUNNER_H_

@@ -17,7 +17,7 @@ class DiskStall {
   // Pass this as `until` for a permanent stall.
   static constexpr int64_t kForGood = std::numeric_limits<int64_t>::max() / 4;
 
-  // Server `number` must call End for each EventKind::kDiskAnswers.
+  // `number` identifies the server, which must call End whenever it handles an EventKind::kDiskAnswers event.
   DiskStall(World& world, uint32_t number) : world_(world), number_(number) {}
 
   void Begin(int64_t until) {

@@ -27,7 +27,7 @@ class Registers final : public Conversation {
     std::vector<uint64_t> believed;  // Holds the last value that the client saw for each key.
   };
 
-  // Draws the client's next operation. Returns true if it is a lease read.
+  // Generates the client's next operation at random. Returns true if it is a lease read.
   bool Draw(Client& client, Wish wish);
   void Judge();
   void Note(uint32_t client, Answer answer, uint64_t result, NodeId node);

@@ -18,7 +18,7 @@ class World;
 using Runner = std::function<RunResult(const Scenario&, Choices&, Observer*, const Checks&)>;
 using ApplicationMaker = std::function<std::unique_ptr<Application>(World&)>;
 
-// Returns a Runner that calls `make` for the application of each full-stack run, and passes other stacks to Run.
+// Returns a Runner that runs Stack::kFull scenarios with an application from `make`, and passes all others to Run.
 Runner RunnerWith(ApplicationMaker make);
 
 }  // namespace lockstep::sim

@@ -1,5 +1,5 @@
-// CallingClients is the workload of the full stack. It sends its operations through the production client library
-// (client/caller.h).
+// CallingClients is the workload for simulations of whole nodes. It sends its operations through the production client
+// library (client/caller.h).
 //
 // The operations and the history check are those of client.h. Leader discovery, retries and deadlines are the
 // production code's, running on simulated connections and in virtual time. Several clients may share one process, whose
@@ -27,9 +27,9 @@ class CallingClients final : public Clients {
 
   // Runs a scheduled task of a client's process.
   void TimeOut(uint32_t process, uint64_t task) override;
-  // Lets one process sleep for `micros`. Its session may expire meanwhile.
+  // Suspends a random client process for `micros`. Its session may expire meanwhile.
   void SuspendAny(int64_t micros);
-  // Closes the client of one process, which then continues with a new one.
+  // Closes the client::Caller of a random client process, which then continues with a new Caller.
   void RestartAny();
 
  protected:

@@ -74,7 +74,8 @@ std::string MissingConvergence(const Nodes& nodes, ServerSet healthy) {
     const ConfigurationEntry& committed = CommittedConfiguration(node->state());
     if (newest == nullptr || committed.index > newest->index) newest = &committed;
   }
-  // Only members that have the newest configuration are checked here. The liveness phase checks that all get it.
+  // Only members that have the newest configuration are checked here. The liveness phase, which follows the faults,
+  // checks that every member receives that configuration.
   Nodes members;
   for (StackNode* node : live) {
     const State& state = node->state();

@@ -14,7 +14,7 @@ namespace lockstep::sim {
 // Returns an empty string if the `healthy` nodes meet all these conditions, and otherwise describes what is missing:
 //  - A member knows every other member's address, and does not believe that it was removed.
 //  - A member gives its clients the current client address of every healthy member, and none of a former member.
-//  - A removed node knows of its removal, if its configuration includes a healthy node that knows of it.
+//  - A removed node knows of its removal, if a healthy node in its configuration knows of that removal.
 std::string MissingConvergence(const std::vector<StackNode*>& nodes, ServerSet healthy);
 
 }  // namespace lockstep::sim

@@ -1,8 +1,8 @@
-// DivergenceCheck checks the comparison of states (runtime/group/state_comparison.h) in runs with the fault
-// `divergence`.
+// DivergenceCheck tests how replicas compare their states to detect divergence (runtime/group/state_comparison.h).
+// It is active in simulation runs with the fault `divergence`.
 //
 // A replica that really diverged would break every other property. So in half of these runs, one server only appears to
-// diverge: while faults are injected, the state that it freezes for a comparison has one extra byte.
+// diverge: while faults are injected, one byte is appended to the serialized state that it provides for a comparison.
 #ifndef LOCKSTEP_SIM_FULL_DIVERGENCE_CHECK_H_
 #define LOCKSTEP_SIM_FULL_DIVERGENCE_CHECK_H_
 
@@ -39,7 +39,7 @@ class DivergenceCheck {
   World& world_;
   uint32_t server_ = 0;  // The server with this number appears to diverge; 0 means that none does.
   bool has_differed_ = false;
-  bool has_agreed_ = false;  // Becomes true once that server has yielded an unaltered state.
+  bool has_agreed_ = false;  // Becomes true once `server_` has provided its state without the extra byte.
 };
 
 }  // namespace lockstep::sim

@@ -1,4 +1,4 @@
-// DurableMonitor wraps a durable machine, and reports each log index at which its state is committed, opened or
+// DurableMonitor wraps a durable state machine, and reports each log index at which its state is committed, opened or
 // restored. The simulator then compares that state with the other nodes' states at the same index.
 #ifndef LOCKSTEP_SIM_FULL_DURABLE_MONITOR_H_
 #define LOCKSTEP_SIM_FULL_DURABLE_MONITOR_H_
@@ -15,8 +15,8 @@ namespace lockstep::sim {
 
 class DurableMonitor final : public runtime::DurableMachine {
  public:
-  // `reached` is called with the index while the machine has the state at that index. `restored` is called at the end
-  // of each Restore, even a failed one. `machine` must outlive this object.
+  // `reached` is called with a log index while the state machine is at that index. `restored` is called at the end of
+  // each Restore, even a failed one. `machine` must outlive this object.
   DurableMonitor(runtime::DurableMachine& machine, std::function<void(Index)> reached, std::function<void()> restored)
       : machine_(machine), reached_(std::move(reached)), restored_(std::move(restored)) {}
 

@@ -1,5 +1,5 @@
-// EmbedderFaults injects the periodic faults of programs that embed a node: stalls of the state machine, upgrades,
-// comparisons of states, and backups with the recovery procedures that go with them.
+// EmbedderFaults periodically injects the events that a program which embeds a node can cause: state machine stalls,
+// upgrades, comparisons of the replicas' states, and backups with their recovery procedures.
 #ifndef LOCKSTEP_SIM_FULL_EMBEDDER_FAULTS_H_
 #define LOCKSTEP_SIM_FULL_EMBEDDER_FAULTS_H_
 
@@ -17,7 +17,7 @@ class EmbedderFaults {
   EmbedderFaults(World& world, Application& application, ClusterChecks& checks, const std::vector<StackNode*>& nodes)
       : world_(world), application_(application), checks_(checks), nodes_(nodes) {}
 
-  // Draws and injects the faults of one fault interval. The nemesis calls it once per interval.
+  // Injects random faults. The fault injector (Nemesis) calls this once per Scenario::fault_interval_micros.
   void Strike();
 
  private:

@@ -1,5 +1,5 @@
-// This file lists the situations that a campaign of the full stack must reach, in addition to those of
-// spec/properties/goals.h.
+// This file lists the coverage goals for simulations of whole nodes: situations that some run in a campaign of many
+// seeds must reach. They add to the goals in spec/properties/goals.h.
 #ifndef LOCKSTEP_SIM_FULL_GOALS_H_
 #define LOCKSTEP_SIM_FULL_GOALS_H_
 
@@ -77,7 +77,8 @@ inline constexpr auto kNodeGoalNames = std::to_array<const char*>({
 });
 static_assert(kNodeGoalNames.size() == static_cast<size_t>(NodeGoal::kSessionClosed) + 1);
 
-// Counts `goal` in Counters::service. It does nothing on other stacks, which count their own goals there.
+// Counts `goal` in Counters::service. It does nothing unless the scenario uses Stack::kFull, because the other kinds
+// of simulation use those counters for their own goals.
 void Reach(World& world, NodeGoal goal);
 
 }  // namespace lockstep::sim

@@ -22,8 +22,8 @@ void LogTimeCheck::OnApplied(NodeId node, LogPosition last, int64_t millis) {
   if (millis > highest_millis_) CheckRate(node, last.term, millis);
 }
 
-// Checks that log time never decreases with the log index. Comparing by index covers other nodes, restarts and
-// snapshots.
+// Checks that log timestamps never decrease as the log index grows. All nodes share one table by index, so the check
+// also holds across nodes, restarts and snapshots.
 void LogTimeCheck::CheckMonotonic(NodeId node, Index index, int64_t millis) {
   const auto at = times_.try_emplace(index, millis).first;
   const auto differs = [&](const auto& other) {
@@ -36,15 +36,16 @@ void LogTimeCheck::CheckMonotonic(NodeId node, Index index, int64_t millis) {
   if (std::next(at) != times_.end() && std::next(at)->second < millis) differs(std::next(at));
 }
 
-// Between any two commands, log time advances by no more than true time does, plus the errors of the clocks.
+// Checks that, between any two commands, the log timestamp advances by no more than the true elapsed time plus the
+// clocks' errors.
 void LogTimeCheck::CheckRate(NodeId node, Term term, int64_t millis) {
   const auto stamp = stamps_.find(millis);
   if (stamp == stamps_.end()) {
     return world_.Fail("LogTimeFromLeaderProp", node,
                        absl::StrCat("log time is ", millis, " ms, which no leader has written into a command"));
   }
-  // In each term, the leader advances log time by the difference of two clock readings. Each reading may be off by
-  // the clock's error, so twice that error is allowed per term.
+  // In each term, the leader advances the log timestamp by the difference of two clock readings. Each reading may be
+  // off by the clock's error, so twice that error is allowed per term.
   const Scenario& scenario = world_.scenario;
   const int64_t error =
       scenario.clock_error_max_micros + (world_.now * scenario.clock_drift_ppm_max + 999'999) / 1'000'000;

@@ -1,7 +1,7 @@
-// LogTimeCheck checks the time that leaders write into commands (runtime/driver/log_clock.h).
+// LogTimeCheck checks the timestamps that leaders write into the commands of the log (runtime/driver/log_clock.h).
 //
-// Sessions expire by log time. They expire too early if log time runs faster than true time, and nodes disagree about
-// them if it ever goes back.
+// Sessions expire by these log timestamps. They expire too early if the timestamps advance faster than true time, and
+// nodes disagree about them if the timestamps ever decrease.
 #ifndef LOCKSTEP_SIM_FULL_LOG_TIME_CHECK_H_
 #define LOCKSTEP_SIM_FULL_LOG_TIME_CHECK_H_
 
@@ -17,13 +17,13 @@ class LogTimeCheck {
  public:
   explicit LogTimeCheck(World& world) : world_(world) {}
 
-  // Records that a node is writing the log time `millis` into a command now.
+  // Records that a node is writing the log timestamp `millis` into a command now.
   void OnStamped(int64_t millis);
-  // Checks the log time `millis` that the state machine of `node` has after applying the entry at `last`.
+  // Checks the log timestamp `millis` that the state machine of `node` has after applying the entry at `last`.
   void OnApplied(NodeId node, LogPosition last, int64_t millis);
 
  private:
-  // Stamp holds the true times at which one log time was first and last written into a command.
+  // Stamp holds the true times at which one log timestamp was first and last written into a command.
   struct Stamp {
     int64_t first_micros = 0;
     int64_t last_micros = 0;
@@ -37,7 +37,7 @@ class LogTimeCheck {
   std::map<Index, int64_t> times_;
   int64_t highest_millis_ = 0;
   Term highest_term_ = 0;          // This is the term in which the log reached `highest_millis_`.
-  int64_t least_lead_micros_ = 0;  // Holds the minimum so far of log time minus true time.
+  int64_t least_lead_micros_ = 0;  // Holds the minimum so far of log timestamp minus true time.
 };
 
 }  // namespace lockstep::sim

@@ -1,4 +1,5 @@
-// This file lets the map of registers run on a storage engine that the simulator's library does not link.
+// This file creates the simulator's built-in application, a map of registers. The caller can supply the storage
+// engine, so that the simulator's library need not link it.
 #ifndef LOCKSTEP_SIM_FULL_MAP_APPLICATION_H_
 #define LOCKSTEP_SIM_FULL_MAP_APPLICATION_H_
 
@@ -10,7 +11,7 @@
 
 namespace lockstep::sim {
 
-// Opens a durable machine that behaves like runtime::MapMachine. Throws ProcessExit if that fails.
+// Opens a durable state machine that behaves like runtime::MapMachine. Throws ProcessExit if that fails.
 using MapOpener = std::function<std::unique_ptr<runtime::StateMachine>(const ServerDisk& disk)>;
 
 // Servers that keep their state on disk use `open_map`. If it is null, they use a FileMachine.

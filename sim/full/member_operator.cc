@@ -29,7 +29,7 @@ void MemberOperator::Change(const ConfigurationChange& change) {
   } else if (step.kind == ChangeKind::kAddVoter && group_.state().configuration().learners.contains(node)) {
     if (KeepsQuorum(step)) Promote(node);
   } else {
-    // A leader cannot test its own address, so the operator never mistypes the leader's address.
+    // A leader cannot detect that its own address is wrong, so the operator mistypes only other nodes' addresses.
     const bool mistypes = node != group_.state().id && world_.choices.Below(8) == 0;
     Add(node, mistypes ? kMistypedAddress : StackWires::Address(node.number));
   }

@@ -28,9 +28,9 @@ class MemberOperator {
   // Requests the first step of `change`, unless the result would have no live majority. If a removal is followed by an
   // addition, as when a lost disk is replaced, the addition is requested when the removal is done.
   void Change(const ConfigurationChange& change);
-  // Requests that `node` be reached at `address`, which may be wrong.
+  // Calls AddMember for `node` with `address`, which may be a wrong address.
   void Add(NodeId node, const std::string& address);
-  // The node calls this after each step of its core.
+  // The node calls this after each step of its Raft core.
   void OnStep(const Input& input, const State& state);
   size_t open_requests() const { return open_.size(); }
 

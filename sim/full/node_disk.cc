@@ -86,8 +86,8 @@ absl::Status StackNode::TryWrongName() {
 }
 
 void StackNode::StallDisk(int64_t until) {
-  // The liveness phase disables a server with a permanent stall. In runs that stall state machines, that stall is
-  // applied to the state machine instead of the disk.
+  // The liveness phase stalls a disk permanently in order to disable its server. In runs that inject state machine
+  // stalls, the state machine is stalled instead of the disk.
   if (until == DiskStall::kForGood && stalls_machines()) return StallMachine(until);
   faults_.Stall(until);
   stall_.Begin(until);

@@ -89,14 +89,14 @@ void StackNode::Resume() {
   TakeBacklog();
 }
 
-// Reschedules the tasks that a pause has delayed. Each lane (timers, network, disk, machine) keeps its order,
-// and the lanes are interleaved at random.
+// Reschedules the tasks that a process pause has delayed. Each task queue ("lane": timers, network, disk, state
+// machine) keeps its order, and the queues are interleaved at random.
 void StackNode::TakeBacklog() {
   std::vector<QueuedEvent> events;
   events.swap(backlog_);
   std::array<int64_t, kLaneCount> delays;
   for (int64_t& delay : std::span(delays).first(kLaneCount - 1)) delay = world_.choices.Between(0, 3);
-  delays.back() = delays.front();  // The last lane is the machine's own thread, which few nodes have.
+  delays.back() = delays.front();  // The last queue is for the state machine's thread, which few nodes have.
   for (QueuedEvent& event : events) {
     world_.After(event.kind == EventKind::kTask ? delays[event.detail] : world_.choices.Between(0, 3), event);
   }

@@ -1,4 +1,5 @@
-// Tests that runs of whole nodes reach the code around the driver, and that the checks of that code can fail.
+// Tests that simulations of whole nodes reach the runtime code around runtime::Driver, and that the simulator's checks
+// of that code can fail.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -51,7 +52,7 @@ TEST(NodeGoalsTest, RunsWithMembersAndSharedCallersReachEveryGoal) {
   for (size_t i = 0; i < kNodeGoalNames.size(); ++i) EXPECT_GT(all.service[i], 0u) << kNodeGoalNames[i];
 }
 
-// Returns the properties that the first seeds violate when leaders are suspended.
+// Runs four seeds in which leaders are suspended, and returns the properties that they violate.
 std::string ViolationsOfSuspends(int64_t lease_micros, bool suspends_lease_holders) {
   std::string violated;
   for (uint64_t seed = 1; seed <= 4; ++seed) {
@@ -83,7 +84,7 @@ TEST(SuspendTest, ALeaseOutlivesItsTermIfTheLeadersClockStops) {
 
 class ChecksTest : public testing::Test {
  protected:
-  // Simulates a leader that gives the entry at `index` the log time `log_millis`, at the true time `true_millis`.
+  // Simulates a leader that gives the entry at `index` the timestamp `log_millis`, at the true time `true_millis`.
   void Apply(Index index, int64_t true_millis, int64_t log_millis) {
     world_.now = true_millis * 1000;
     log_time_.OnStamped(log_millis);

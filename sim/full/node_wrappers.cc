@@ -19,8 +19,8 @@ bool EndsSession(std::string_view command) {
 
 // ---- The state machine ---------------------------------------------------------------------------------
 
-// Checks that the state machine is not called while a restore may be replacing its state. A machine with its own thread
-// is safe as long as all calls are made on that thread.
+// Checks that the state machine is not called while a restore may be replacing its state. For a state machine with its
+// own thread, it checks instead that every call is made on that thread.
 void StackNode::Machine::CheckAlone(const char* call) {
   if (node_.muted()) return;
   if (takes_long()) {
@@ -81,8 +81,8 @@ void StackNode::Machine::OnRestored() {
 std::function<void()> StackNode::Machine::Prefetch(std::span<const runtime::Command> commands) {
   CheckAlone("Prefetch");
   std::function<void()> work = inner_.Prefetch(commands);
-  // A durable machine that loads its whole state at startup has nothing to prefetch, so the wrapper sometimes adds a
-  // dummy prefetch.
+  // A durable state machine that loads its whole state at startup has nothing to prefetch, so the wrapper sometimes
+  // adds a dummy prefetch.
   const bool pretends = work == nullptr && durable() != nullptr && commands.front().index % 4 == 0;
   return pretends ? [] {} : std::move(work);
 }
@@ -113,7 +113,7 @@ size_t StackNode::Machine::ApplyAndCheck(std::span<const runtime::Command> comma
   if (node_.muted()) return applied;
   if (applied == commands.size() && applied != 0) {
     CheckLogTime({commands.back().index, commands.back().term});
-    // The state after each batch is the reference with which states on disk and in backups are compared.
+    // The state after each batch is recorded, so that states on disk and in backups can be compared with it later.
     if (world.scenario.durable_every != 0 || world.scenario.fault_ppm[Fault::kBackup] != 0)
       node_.CheckStateAfterBatch(commands.back().index);
   }

@@ -1,5 +1,5 @@
-// StackNode observes its Group through these wrappers. Each forwards to the real object, and calls the node's checks on
-// the way. They are private parts of StackNode.
+// StackNode observes its Group through these wrappers. Each forwards calls to the real object, and also runs the node's
+// checks. They are private nested classes of StackNode.
 #ifndef LOCKSTEP_SIM_FULL_NODE_WRAPPERS_H_
 #define LOCKSTEP_SIM_FULL_NODE_WRAPPERS_H_
 
@@ -44,7 +44,7 @@ class StackNode::Machine final : public runtime::ForwardingMachine, private runt
   StackNode& node_;
 };
 
-// Wraps the sender of the driver's messages.
+// Wraps the MessageSender through which the node sends Raft messages.
 class StackNode::Sender final : public runtime::MessageSender {
  public:
   Sender(StackNode& node, runtime::MessageSender& inner) : node_(node), inner_(inner) {}
@@ -55,7 +55,7 @@ class StackNode::Sender final : public runtime::MessageSender {
   runtime::MessageSender& inner_;
 };
 
-// Wraps the receiver of the client port's requests.
+// Wraps the Consensus interface that handles the requests arriving at the client port.
 class StackNode::ClientRequests final : public runtime::Consensus {
  public:
   ClientRequests(StackNode& node, runtime::Consensus& inner) : node_(node), inner_(inner) {}

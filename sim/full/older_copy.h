@@ -1,9 +1,9 @@
 // This file checks that a node which is started from an older copy of its files is detected.
 //
 // The check saves the state of the leader's rollback detector (runtime/group/bootstrap/rollback_detector.h), and
-// restarts the detector from it. On a separate network, that detector then connects to the detector of the copy. The
-// copy must refuse to continue if it lacks committed entries that its node has acknowledged. The copy never joins the
-// simulated cluster, because it violates Raft's assumptions about disks until it is detected.
+// restarts the detector from it. On a separate network, that detector then connects to the detector of a node that
+// runs on the older copy. That node must refuse to continue if it lacks committed entries that it has acknowledged. It
+// never joins the simulated cluster, because it violates Raft's assumptions about disks until it is detected.
 #ifndef LOCKSTEP_SIM_FULL_OLDER_COPY_H_
 #define LOCKSTEP_SIM_FULL_OLDER_COPY_H_
 

@@ -50,7 +50,7 @@ absl::Status RestoreWithPowerLoss(Laboratory& laboratory, runtime::MemoryDisk& b
   return absl::IsFailedPrecondition(second) ? absl::OkStatus() : second;
 }
 
-// Writes the state on `disk` as the node's snapshot, from which a machine in memory can start.
+// Saves the durable state on `disk` as a Raft snapshot, from which an in-memory state machine can start.
 absl::Status SaveStateAsSnapshot(runtime::MemoryDisk& disk, const runtime::LogIdentity& identity,
                                  Application& application) {
   Laboratory laboratory(1);
@@ -64,8 +64,8 @@ absl::Status SaveStateAsSnapshot(runtime::MemoryDisk& disk, const runtime::LogId
   });
 }
 
-// Makes the node take over the cluster of `identity`. Returns a hash of the resulting state of the machine that
-// SessionMachine wraps.
+// Restarts the node of `identity` as the only member of a new cluster (GroupOptions::former). Returns a hash of the
+// resulting state of the application's state machine, without the sessions.
 absl::StatusOr<uint64_t> TakeOver(Application& application, runtime::MemoryDisk& disk,
                                   const runtime::LogIdentity& identity, bool is_durable, uint32_t version,
                                   Choices& choices) {
@@ -87,7 +87,7 @@ absl::StatusOr<uint64_t> TakeOver(Application& application, runtime::MemoryDisk&
       if (!status.ok()) return status;
       if (!is_durable || starts == 2) return application.HashMachineState(node.plain_machine());
     }
-    // An operator sets `former` only for the first start, and removes it for later ones.
+    // An operator sets `former`, which forces a new cluster, only for the first start, and removes it for later ones.
     options.former.reset();
     CutPower(disk, choices.Bits());
   }
@@ -116,7 +116,7 @@ class Migration {
         options, [this](const ServerDisk& disk) { return MakePlainMap(is_durable_ ? &disk : nullptr); }, kind);
   }
 
-  // Sets the key to its next value. The reply must be the value before.
+  // Sets the key to its next value. The reply must be the previous value.
   std::string Write(SoloNode& node, std::string_view where) {
     const std::string before = std::exchange(value_, value_ + "x");
     const absl::Status leads = node.Lead();
@@ -247,7 +247,7 @@ std::string CheckDurableTakeover(Application& application, const runtime::Memory
     return Problem("its state does not become a snapshot", status);
   }
   const absl::StatusOr<uint64_t> expected = TakeOver(application, in_memory, identity, false, version, choices);
-  // If the application has no in-memory machine, there is no reference state to compare with.
+  // If the application has no in-memory state machine, there is no reference state to compare with.
   if (absl::IsUnimplemented(expected.status())) return "";
   if (!expected.ok()) return Problem("its snapshot does not become a new cluster", expected.status());
   if (*state == *expected) return "";

@@ -18,14 +18,14 @@ namespace lockstep::sim {
 std::string CheckRestore(Application& application, runtime::MemoryDisk backup, runtime::ClusterId cluster, Index index,
                          uint32_t version, uint64_t seed);
 
-// Checks that a node whose state is on `disk` can become a cluster of its own (GroupOptions::former). Its state must
-// then equal that of an in-memory machine that does the same takeover from a snapshot of the state on `disk`.
-// survivor.h checks the in-memory takeover against the log.
+// Checks that a node whose state is on `disk` can become a new single-node cluster (GroupOptions::former). Its state
+// must then equal that of an in-memory state machine that goes through the same procedure, starting from a snapshot of
+// the state on `disk`. survivor.h checks the in-memory case against the log.
 std::string CheckDurableTakeover(Application& application, const runtime::MemoryDisk& disk,
                                  const runtime::LogIdentity& identity, uint32_t version, uint64_t seed);
 
-// Checks the migration of a machine that first runs without sessions and is later wrapped in a SessionMachine. The
-// existing data directory and cluster must refuse the wrapped machine, and a backup must carry the state over.
+// Checks the migration of a state machine that first runs without sessions and is later wrapped in a SessionMachine.
+// The existing data directory and cluster must refuse the wrapped version, and a backup must carry the state over.
 std::string CheckAddingSessions(uint64_t seed);
 
 }  // namespace lockstep::sim

@@ -13,7 +13,7 @@
 namespace lockstep::sim {
 namespace {
 
-// WithDataStore adds a DataStore to a machine, because a server's log may refer to commands that are stored in one.
+// WithDataStore adds a DataStore to a state machine, because a server's log may refer to commands stored in one.
 class WithDataStore final : public runtime::ForwardingMachine {
  public:
   WithDataStore(runtime::StateMachine& inner, runtime::Files& files)
@@ -24,7 +24,7 @@ class WithDataStore final : public runtime::ForwardingMachine {
   size_t ApplySome(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     return inner_.ApplySome(commands, replies);
   }
-  // Returning false makes the machine's state available as soon as the group has started.
+  // Returning false keeps the state machine on the node's thread, so its state is available once the group starts.
   bool takes_long() const override { return false; }
   runtime::DataStore* data() override { return &store_; }
 

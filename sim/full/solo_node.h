@@ -63,14 +63,14 @@ struct Laboratory {
 
 class SoloNode {
  public:
-  // A MachineMaker returns a machine without sessions, which may keep its state on the disk. It may throw ProcessExit.
+  // A MachineMaker returns a state machine without sessions, which may use the disk. It may throw ProcessExit.
   using MachineMaker = std::function<std::unique_ptr<runtime::StateMachine>(const ServerDisk&)>;
 
   // `laboratory` and `disk` outlive this object. The process dies after `operations` file-modifying operations.
   SoloNode(Laboratory& laboratory, runtime::MemoryDisk& disk, uint64_t operations = EndingFaults::kNever);
   ~SoloNode();
 
-  // Opens and starts the group. With sessions, the node supports `version`. Call it once.
+  // Opens and starts the group; call it once. With sessions, `version` is the cluster version that the node supports.
   absl::Status Start(const runtime::GroupOptions& options, const MachineMaker& make, runtime::MachineKind kind,
                      uint32_t version = 0);
   // Runs the experiment until `done` returns true. Returns DeadlineExceeded on a timeout, or the reason why the process

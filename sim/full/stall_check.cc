@@ -57,8 +57,8 @@ void StallCheck::CheckBacklog(const Input& input, const State& state, bool was_p
   }
 }
 
-// Checks that a hung state machine is reported within three timeouts. A stalled or slow disk also delays commands,
-// because the log is read from it, but that does not count as a stall of the machine.
+// Checks that a hung state machine is reported within three apply timeouts. A stalled or slow disk also delays
+// commands, because the log is read from it, but that does not count as a stall of the state machine.
 void StallCheck::CheckReport(const State& state, Condition condition) {
   const bool waits = state.apply_index > state.applied_index && condition.is_machine_held && !condition.is_disk_held &&
                      world_.scenario.fault_ppm[Fault::kSlowDisk] == 0;

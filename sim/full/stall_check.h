@@ -19,7 +19,7 @@ class StallCheck {
  public:
   // Condition describes the process at one step.
   struct Condition {
-    bool is_machine_held = false;  // The fault keeps the machine's thread from running work that is due.
+    bool is_machine_held = false;  // An injected stall keeps the state machine's thread from running work that is due.
     bool is_disk_held = false;
     bool was_paused = false;  // The process has been paused since its previous step.
   };

@@ -48,7 +48,7 @@ absl::Status WithStoredState(Application& application, runtime::MemoryDisk& disk
   std::unique_ptr<runtime::StateMachine> machine;
   absl::Status status;
   try {
-    // No server's process has the id 0.
+    // The process id is 0, which no simulated server's process uses.
     machine = application.OpenStoredState({disk, none, clock, 0, [&] { return has_ended; }, [&] { has_ended = true; }});
     status = use(machine.get());
   } catch (const ProcessExit& exit) {

@@ -1,4 +1,4 @@
-// These checks open the state of a durable machine on a copy of its server's disk.
+// These checks open a durable state machine on a copy of its server's disk.
 #ifndef LOCKSTEP_SIM_FULL_STORED_STATE_H_
 #define LOCKSTEP_SIM_FULL_STORED_STATE_H_
 
@@ -19,13 +19,13 @@ constexpr bool IsSampled(Index index) { return (index * 0x9e3779b97f4a7c15) >> 6
 // Returns a SessionMachine around `machine` that owns it, for Application::OpenStoredState.
 std::unique_ptr<runtime::StateMachine> WithSessions(std::unique_ptr<runtime::StateMachine> machine);
 
-// Calls `use` with the application's machine on `disk`, in a process without faults that may change the disk. The
-// machine is null if the application keeps no state of its own there.
+// Opens the application's state machine on `disk` without injected faults, and passes it to `use`. This may modify the
+// disk. `use` gets null if the application keeps no state of its own there.
 absl::Status WithStoredState(Application& application, runtime::MemoryDisk& disk,
                              absl::FunctionRef<absl::Status(runtime::StateMachine*)> use);
 
-// Checks that a loss of power would leave a state on `disk` that includes `last`, and that other nodes had the same
-// state at its position. Returns what is wrong, or an empty string.
+// Checks that the state which a power loss would leave on `disk` includes the entry at `last`, and equals the state
+// that other nodes had at the same log index. Returns a description of the violation, or an empty string.
 std::string CheckStoredState(Application& application, const runtime::MemoryDisk& disk, LogPosition last);
 
 }  // namespace lockstep::sim

@@ -68,7 +68,7 @@ void Strangers::Strike() {
   if (!node.up() || peer == node.id().number) return;
   world_.Inject(Fault::kWrongAddress, FaultPhase::kOnce, node.id(), nodes_[peer - 1]->id());
   if (world_.choices.Below(2) == 0) return node.MistakeAddress(nodes_[peer - 1]->id(), AddressOf(peer));
-  // In the other half of the cases, the foreign node has the wrong address. It connects to a simulated node, using
+  // Here the foreign node is the one that is configured with a wrong address. It connects to a simulated node, using
   // a peer id that both clusters have.
   Member& caller = *members_[peer - 1];
   caller.peers.SetAddress(node.id(), StackWires::Address(node.id().number));

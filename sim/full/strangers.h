@@ -23,7 +23,7 @@ class Strangers {
   Strangers(World& world, runtime::MemoryNetwork& network, const std::vector<StackNode*>& nodes);
   ~Strangers();
 
-  // Chooses which address is misconfigured in this interval, and corrects the earlier ones.
+  // Corrects the earlier misconfigured addresses, and chooses the one that is wrong during this fault interval.
   void Strike();
   // Runs a task of a foreign node.
   void Handle(const QueuedEvent& event);

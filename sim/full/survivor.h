@@ -3,8 +3,8 @@
 // The check copies the disk as a power loss would leave it, and turns the copy into a single-node cluster with the
 // production code, crashing once during that procedure. A node then starts on the copy. It must become the leader and
 // apply every command that the disk held, which includes all that the server has acknowledged (DiskMatchesState). A
-// durable machine's state is first saved as a snapshot, as an operator would do. The check does not affect the run, and
-// makes no draws.
+// durable state machine is first saved as a snapshot, as an operator would do. The check does not affect the simulation
+// run, and consumes none of its random choices.
 #ifndef LOCKSTEP_SIM_FULL_SURVIVOR_H_
 #define LOCKSTEP_SIM_FULL_SURVIVOR_H_
 

@@ -14,7 +14,7 @@ namespace lockstep::sim {
 
 class VersionCheck {
  public:
-  // In runs with upgrades, every server begins with the first of these versions. Other runs use version 0.
+  // In runs with upgrades, every server begins with kOldRelease. Other runs use version 0.
   static constexpr uint32_t kOldRelease = 1;
   static constexpr uint32_t kNewRelease = 2;
 
@@ -30,7 +30,7 @@ class VersionCheck {
 
   // Reports that the node with `state` is about to propose `command`.
   void OnProposed(const State& state, std::string_view command);
-  // Reports that `command` has reached the machine that the SessionMachine of `node` wraps.
+  // Reports that `command` has reached the state machine that the SessionMachine of `node` wraps.
   void OnCommand(NodeId node, const runtime::Command& command);
 
  private:

@@ -230,8 +230,8 @@ void Administrator::ChangeRole(const Host& host) {
   }
 }
 
-// Makes a call whose request and response are large enough to trigger flow control, and to make the gateway convert
-// them on another thread.
+// Makes a call whose request and response are large enough to trigger flow control, and to make the JSON gateway
+// convert them on another thread.
 void Administrator::ReadMuch(const Host& host) {
   constexpr int kRanges = 100;
   pb::TxnRequest txn;

@@ -1,7 +1,7 @@
 // Administrator makes the calls that neither the workload nor the operator's procedures make: maintenance, leases,
 // and changes of a user and a role that nobody else uses.
 //
-// What these calls change is part of the state that the members compare, and that backups carry.
+// These calls change replicated state, so the members' state comparisons and the backups cover their effects.
 #ifndef LOCKSTEP_SIM_MEMBER_ADMINISTRATOR_H_
 #define LOCKSTEP_SIM_MEMBER_ADMINISTRATOR_H_
 

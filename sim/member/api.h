@@ -34,7 +34,7 @@ struct Method {
   };
 
   const char* grpc_name;
-  const char* json_path;  // The path is null if the gateway does not have the method.
+  const char* json_path;  // The path is null if the JSON gateway does not offer the method.
   Kind kind = Kind::kUnary;
 };
 
@@ -59,7 +59,7 @@ class Api {
   explicit Api(Context& context);
   ~Api();
 
-  // Calls the member that is installed on `host` now. `done` runs once, in a task of its own.
+  // Calls the member that is installed on `host` now. `done` runs once, in a separate scheduler task.
   template <typename Response>
   void Call(const Host& host, const std::string& user, const Method& method, const google::protobuf::Message& request,
             Done<Response> done) {
@@ -69,8 +69,8 @@ class Api {
         [responses, done = std::move(done)](const runtime::RpcStatus& status) { done(status, *responses); });
   }
 
-  // Sends a plain HTTP request. `done` runs once, in a task of its own, when the result has ended, when `is_enough`
-  // returns true for it, or at the timeout. `is_enough` may be null.
+  // Sends a plain HTTP request. `done` runs once, in a separate scheduler task: when the response is complete or has
+  // failed, when `is_enough` returns true for the partial response, or at the timeout. `is_enough` may be null.
   void Fetch(HttpCall call, int64_t timeout_micros, std::function<void(const HttpResult&)> done,
              std::function<bool(const HttpResult&)> is_enough = nullptr);
 

@@ -29,7 +29,7 @@ class AuthClients {
   AuthClients(Context& context, Fleet& fleet, Api& api)
       : context_(context), fleet_(fleet), api_(api), procedure_(context, fleet, api) {}
 
-  // Enables authentication at the first call, and revokes the guest's permission at a later one.
+  // The first call enables authentication, and a later call revokes the guest user's permission.
   void Change();
   // Stops the probes.
   void Stop() { is_stopped_ = true; }
@@ -49,7 +49,7 @@ class AuthClients {
   Procedure procedure_;
   Stage stage_ = Stage::kOpen;
   bool is_stopped_ = false;
-  // Maps a host and a user to the Host::generation in which that host refused that user.
+  // Maps a server number and a user name to the server's Host::generation() at the time when it refused that user.
   std::map<std::pair<uint32_t, std::string>, uint64_t> refused_in_;
 };
 

@@ -12,7 +12,7 @@
 namespace lockstep::sim::member {
 
 inline constexpr const char* kDataDirectory = "data";
-// Every machine has this file, outside its simulated disk.
+// Every simulated host has this file, outside its simulated disk.
 inline constexpr const char* kJwtKeyPath = "/etc/jwt.pem";
 inline constexpr const char* kTrustedOrigin = "http://console.example";
 
@@ -26,7 +26,7 @@ struct CommandLine {
 
 std::string PeerUrl(uint32_t server);
 // Each cluster has its own client port, so that a request can only reach the cluster that it is meant for. All clusters
-// share the peer URLs and the token.
+// share the peer URLs and the initial cluster token.
 std::string ClientAddress(uint32_t server, const ClusterRecord& cluster);
 std::string ZooKeeperAddress(uint32_t server, const ClusterRecord& cluster);
 std::string MetricsAddress(uint32_t server);

@@ -1,4 +1,4 @@
-// Context holds what all parts of one run of the member stack share.
+// Context holds what all parts of one simulation run of whole key-value servers share.
 #ifndef LOCKSTEP_SIM_MEMBER_CONTEXT_H_
 #define LOCKSTEP_SIM_MEMBER_CONTEXT_H_
 
@@ -28,7 +28,8 @@ class Model;
 
 namespace lockstep::sim::member {
 
-// ClusterRecord holds the known facts about one cluster id. A restore and --force-new-cluster each create a new one.
+// ClusterRecord holds what the simulator knows about one cluster. A restore and --force-new-cluster each create a new
+// cluster, with a new id and a new record.
 struct ClusterRecord {
   uint32_t number = 0;  // Clusters are numbered from 0 in the order of their creation.
   uint64_t id = 0;      // The id is 0 until a member has started.
@@ -46,7 +47,7 @@ struct ClusterRecord {
   std::map<uint32_t, std::map<int64_t, uint64_t>> versions;
 };
 
-// Tuning holds the parameters that a run draws at its start, in addition to its Scenario.
+// Tuning holds the parameters that a simulation run chooses at random when it starts, in addition to its Scenario.
 struct Tuning {
   uint32_t disk_engine_ppm = 0;  // A new member uses the disk engine with this probability.
   uint64_t engine_variant = 0;
@@ -55,18 +56,19 @@ struct Tuning {
   bool checks_state_at_start = true;
   uint64_t threshold_divisor = 1;
   uint32_t calls_per_client = 1;
-  const char* jwt_method = nullptr;  // Null selects simple tokens.
+  const char* jwt_method = nullptr;  // Names the JWT signing method. Null selects etcd's simple tokens instead.
   bool restricts_hosts = false;      // If true, members have --host-whitelist and --cors.
   bool compacts_by_time = false;
   bool logs_everything = false;  // If this is false, log lines are formatted only in a run that has an Observer.
   uint64_t recording_bytes = 0;
-  // The checks of the typed clients assume that all clocks run at the same rate, so their runs have no clock drift.
+  // If true, the run has clients of the typed C++ API (server/kv). Their checks assume that all clocks run at the same
+  // rate, so such a run has no clock drift.
   bool has_typed_clients = false;
   int64_t drift_ppm_max = 0;  // A process's monotonic clock runs at most this much faster or slower than true time.
   uint32_t old_release_version = 0;  // This is the highest cluster version that an old release supports.
   ServerSet zookeeper_servers = 0;   // These servers have a ZooKeeper port, unless they run an old release.
   zookeeper::Options zookeeper;
-  uint64_t slice_units = 0;  // If this is not 0, it replaces the default of kvsm::Work::slice.
+  uint64_t slice_units = 0;  // If not 0, this overrides the work budget of one time slice (kvsm::Work::slice).
 };
 
 // Each member may buffer this much for its clients.
@@ -78,7 +80,7 @@ struct Context {
   void Reach(Goal goal) { ++world.counters.service[static_cast<size_t>(goal)]; }
   // Adds a line to the trace. `server` is 0 for a line that concerns no single server.
   void Log(uint32_t server, std::string_view text) const;
-  // Returns how long a fault or a delay of the operator lasts.
+  // Returns a random duration in microseconds, for a fault or for a delay of the operator.
   int64_t DrawDuration() { return world.choices.Between(1000, 1000 + world.scenario.fault_duration_max_micros); }
   // Returns a random element of `items`, which must not be empty.
   template <typename T>
@@ -90,7 +92,7 @@ struct Context {
   const Tuning tuning;
   TaskList tasks;  // Runs the clients, the operator and the faults.
   StackWires wires;
-  // The operator manages the last cluster. Members of the earlier ones keep running.
+  // The operator manages only the newest cluster, which is the last element. Members of older clusters keep running.
   std::deque<ClusterRecord> clusters;
   uint64_t processes_started = 0;
   // If this is set, it is called before the member on `server` applies some of `commands`.

@@ -1,4 +1,4 @@
-// Fleet holds the hosts of a run.
+// Fleet holds the simulated hosts of one simulation run.
 #ifndef LOCKSTEP_SIM_MEMBER_FLEET_H_
 #define LOCKSTEP_SIM_MEMBER_FLEET_H_
 

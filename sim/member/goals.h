@@ -1,4 +1,5 @@
-// This file lists the situations that a campaign of the member stack must reach. Counters::service counts them.
+// This file lists the coverage goals for simulations of whole key-value servers: situations that some run in a campaign
+// of many seeds must reach. Counters::service counts them.
 #ifndef LOCKSTEP_SIM_MEMBER_GOALS_H_
 #define LOCKSTEP_SIM_MEMBER_GOALS_H_
 

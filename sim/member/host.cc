@@ -252,7 +252,7 @@ void Host::RunNextTask() {
   try {
     process_->tasks().RunNext();
   } catch (const ProcessExit&) {
-    return;  // Process::Exit has marked the process that threw.
+    return;  // Process::Exit has already recorded that the process exited.
   }
   if (!process_->is_dead() && state() != nullptr) Observe();
 }

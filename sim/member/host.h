@@ -1,4 +1,4 @@
-// Host is one simulated machine: a disk, and a supervisor that keeps a MemberServer running on it.
+// Host is one simulated computer: a disk, and a supervisor that keeps a MemberServer running on it.
 //
 // It checks the properties that concern a single member: a start or a process fails only for a reason that the
 // simulator has caused, a restart loses no committed entry, and a member has the identity of the cluster that it is
@@ -73,7 +73,7 @@ class Host {
   // Changes to the command line apply from the next start on.
   CommandLine& command_line() { return line_; }
   const CommandLine& command_line() const { return line_; }
-  // Calls `started` in a task of its own whenever a process begins to listen.
+  // Calls `started` in a separate scheduler task whenever a process on this host begins to listen.
   void OnStart(std::function<void()> started) { started_callback_ = std::move(started); }
 
   // ---- The embedding program.
@@ -96,7 +96,7 @@ class Host {
   uint32_t number() const { return number_; }
   // Returns the cluster of the installed member, or null if the host is unused.
   ClusterRecord* cluster() const { return cluster_; }
-  // Returns a number that changes whenever the member gets another directory or cluster.
+  // Returns a number that changes whenever the member's data directory is replaced or its cluster changes.
   uint64_t generation() const { return generation_; }
   // Returns null if no process runs.
   Process* process() const { return process_.get(); }

@@ -47,10 +47,10 @@ struct HttpResult {
 
 class HttpExchange : private runtime::ConnectionHandler {
  public:
-  // This callback runs whenever bytes arrive, until the result has ended. It must not destroy the exchange.
+  // This callback runs whenever bytes arrive, until the response completes or fails. It must not destroy the exchange.
   using Changed = std::function<void(const HttpResult&)>;
 
-  // Connects and sends the request. `choices` selects among the ways in which the protocol allows it to be written.
+  // Connects and sends the request. `choices` selects at random among the encodings that the protocol allows.
   static std::unique_ptr<HttpExchange> Start(runtime::Network& network, Choices& choices, HttpCall call,
                                              Changed changed);
   ~HttpExchange() override = default;

@@ -90,7 +90,7 @@ size_t CountVoters(const Host& host) { return host.state()->configuration().vote
 // A single member adds a second voter. If the first member restarted with the new configuration but without the new
 // voter's address, that voter could never join.
 TEST(MembershipTest, AVotersAddressIsStoredBeforeTheConfigurationChanges) {
-  // The disk begins to fail this many tasks after the member table has changed.
+  // The disk begins to fail `delay` scheduler tasks after the member table has changed.
   for (int delay = 0; delay < 10; ++delay) {
     SCOPED_TRACE(delay);
     QuietCluster cluster(1);

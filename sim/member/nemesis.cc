@@ -84,8 +84,8 @@ void Nemesis::InjectNetworkFaults() {
   }
 }
 
-// Hosts with an embedding program (Host::Guest) are never paused, because its calls would miss their deadlines. A
-// pause may continue after Heal has been called.
+// Hosts with an embedding program (Host::Guest) are never paused, because that program's calls would miss their
+// deadlines. A pause may continue after Heal has been called.
 void Nemesis::MaybePause(Fault fault) {
   if (!world_.Strikes(fault)) return;
   const Host* const host = fleet_.Pick(
@@ -153,7 +153,7 @@ void Nemesis::InjectProcessFaults() {
 void Nemesis::CopyStrangersDirectory() {
   Host& stranger = fleet_.stranger();
   if (!stranger.is_ready() || foreign_disk_.has_value()) return;
-  // A clean shutdown writes the state, with its cluster's identity, to keys/.
+  // A clean shutdown writes the key-value state, with its cluster's identity, to the directory keys/.
   stranger.Shutdown();
   stranger.OnStart([this, &stranger] {
     foreign_disk_ = stranger.disk().Clone();

@@ -1,4 +1,4 @@
-// Nemesis draws the faults and the operator's actions of a run, once per Scenario::fault_interval_micros.
+// Nemesis injects random faults and starts random operator actions, once per Scenario::fault_interval_micros.
 #ifndef LOCKSTEP_SIM_MEMBER_NEMESIS_H_
 #define LOCKSTEP_SIM_MEMBER_NEMESIS_H_
 
@@ -34,7 +34,8 @@ class Nemesis {
   void StartProcedures();
   void CopyStrangersDirectory();
   void Cut(Fault fault, LinkSet links);
-  // Returns a host whose process can be stopped if `fault` is injected now, and otherwise null.
+  // Decides at random whether to inject `fault` now. If so, returns a host whose process can be stopped.
+  // Otherwise, or if there is no such host, returns null.
   Host* Victim(Fault fault);
   Host* Leader();
   // Stops a member by a crash or by a clean shutdown. The supervisor starts it again.

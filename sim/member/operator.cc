@@ -27,8 +27,8 @@ constexpr Method kSnapshot{"/etcdserverpb.Maintenance/Snapshot", "/v3/maintenanc
 
 // This wait is long enough for a restored member to log which peers it is waiting for. It does so twice per second.
 constexpr int64_t kRefusalReportMicros = 1'200'000;
-// A member is added at most this long after it was started. This is twice as long as a joining member waits to
-// appear in the member list before it exits.
+// If the operator starts a member before running `member add`, the addition follows within this time. This is twice as
+// long as a joining member waits to appear in the member list before it exits.
 constexpr int64_t kLateAdditionMicrosMax = 5'000'000;
 constexpr size_t kMembersMax = 5;
 constexpr size_t kClustersMax = 3;
@@ -239,7 +239,7 @@ void Operator::Restore() {
 }
 
 void Operator::ImportFromZooKeeper(const std::vector<uint32_t>& servers) {
-  // Each member imports the files of a different ZooKeeper server. The Ledger of sim/zookeeper checks the result.
+  // Each member imports the files of a different ZooKeeper server. sim/zookeeper/ledger.h checks the imported znodes.
   ZooKeeperImport source = DrawZooKeeperImport(world_.choices, servers.size());
   const int64_t bump = world_.choices.Below(4) == 3 ? 1000 : 0;
   std::vector<std::shared_ptr<const Backup>> backups;
@@ -259,8 +259,8 @@ void Operator::InstallRestored(const std::vector<uint32_t>& servers,
   if (begins_wrong) InstallDifferently(servers, backups.back());
   for (size_t i = 0; i < servers.size(); ++i) {
     const uint32_t server = servers[i];
-    // The last server was restored with the wrong data or flags. Its correct restore is delayed, so that the other
-    // members first connect to the wrong one.
+    // The last server was first restored with the wrong data or flags. Its correct restore is delayed, so that the
+    // other members connect to it while it is still wrong.
     if (begins_wrong && server == servers.back()) procedure_.Sleep(kRefusalReportMicros);
     procedure_.Do([this, server, servers, backup = backups[i]] {
       Host& host = fleet_[server];

@@ -61,7 +61,7 @@ class Operator {
   void ImportFromZooKeeper(const std::vector<uint32_t>& servers);
   // Restores the newest cluster's members, each from its element of `backups`, and waits until they are ready.
   void InstallRestored(const std::vector<uint32_t>& servers, const std::vector<std::shared_ptr<const Backup>>& backups);
-  // Restores the last of `servers` with other data or flags than the rest will have. It must not become ready.
+  // Restores the last of `servers` with data or flags that differ from the other servers'. It must not become ready.
   void InstallDifferently(const std::vector<uint32_t>& servers, const std::shared_ptr<const Backup>& backup);
   void CheckImportedKeys(const std::string& prefix, const std::map<std::string, std::string>& expected);
   // Waits until every member has been ready, and has stored a committed configuration of exactly these members.

@@ -1,8 +1,9 @@
 // Process is the MemberEnvironment of one simulated process.
 //
 // A process can die at any file operation. At that moment its disk is cloned, and the clone is what the next process
-// finds. The dead process finishes its current task on the original disk with a muted network, and is then destroyed.
-// So the shipped code needs no unwinding, and nothing that it does after its death has any effect.
+// finds. The dead process finishes its current task on the original disk, with its network output discarded, and is
+// then destroyed. So the production code needs no stack unwinding, and nothing that it does after its death has any
+// effect.
 #ifndef LOCKSTEP_SIM_MEMBER_PROCESS_H_
 #define LOCKSTEP_SIM_MEMBER_PROCESS_H_
 
@@ -35,13 +36,13 @@ class Process final : public runtime::MemberEnvironment, private runtime::DiskFa
 
   // ---- Faults.
 
-  // Draws whether the process finds its disk full, and whether it dies or has a stat call fail before EndStartup is
-  // called. Starts with `rewrites_directory` are rare, so they get a higher probability of dying.
+  // Decides at random whether the process finds its disk full, and whether it dies or has a stat call fail before
+  // EndStartup is called. Starts with `rewrites_directory` are rare, so they get a higher probability of dying.
   void DrawStartupFaults(bool rewrites_directory);
   // Cancels the death and the stat failure drawn for the startup. The process may die at any later file operation.
   void EndStartup();
   void SlowDiskUntil(int64_t micros) { slow_until_ = micros; }
-  // Leaves the disk almost no free space until the time `micros`. The next process finds it with space again.
+  // Leaves the disk almost no free space until the time `micros`. A restart also ends this fault.
   void FillDiskUntil(int64_t micros);
   void FailSyncsUntil(int64_t micros) { syncs_fail_until_ = micros; }
   void Kill();
@@ -99,9 +100,9 @@ class Process final : public runtime::MemberEnvironment, private runtime::DiskFa
   uint64_t capacity_bytes() override { return world_.now < full_until_ ? full_bytes_ : UINT64_MAX; }
   int64_t DelayMicros() override;
 
-  // No faults are injected into Fleet::stranger.
+  // Returns true on the extra host that creates a foreign cluster's directory (Fleet::stranger). It gets no faults.
   bool is_stranger() const { return server_ > kServersMax; }
-  // Draws whether the process dies before a file operation. It always returns OK.
+  // Decides at random whether the process dies before a file operation. It always returns OK.
   absl::Status MaybeDie(uint32_t weight);
   bool can_have_io_error() const { return !is_dead_ && !is_stranger(); }
   void InjectIoError(Fault fault);
@@ -114,7 +115,8 @@ class Process final : public runtime::MemberEnvironment, private runtime::DiskFa
   const uint64_t id_;
   const std::shared_ptr<runtime::MemoryDisk> disk_;
   std::shared_ptr<runtime::MemoryDisk> disk_at_death_;
-  // This generator is seeded by one draw of the run, so that cluster ids and tokens stay unique when a trace is shrunk.
+  // This generator supplies the process's random numbers, and only its seed is one of the run's recorded choices. So
+  // cluster ids and tokens stay unique when the shrinker replaces recorded choices by zeros.
   Choices random_;
   bool is_dead_ = false;
   bool has_exited_ = false;

@@ -44,7 +44,8 @@ class RestoreCommand {
   // Makes the next process run the restore again, after a server has refused the directory of an interrupted restore.
   void Repeat() { stage_ = Stage::kDue; }
   void End() { stage_ = Stage::kDone; }
-  // Draws whether the operator repeats an interrupted command, or starts the server on what it has left on `disk`.
+  // Decides at random whether the operator repeats an interrupted restore, or starts the server on the partly restored
+  // `disk`.
   void DrawRepetition(const runtime::MemoryDisk& disk);
   // Runs the command in `process`, whose disk is `disk`. Requires: is_due().
   void Run(Process& process, const runtime::MemoryDisk& disk, const runtime::Settings& settings,

@@ -18,8 +18,7 @@ struct RpcResponse {
 
 // Decodes a gRPC response. The resulting messages are serialized protocol buffers.
 RpcResponse DecodeGrpcResponse(const HttpResult& result);
-// Decodes a response of the gateway, whose messages are JSON. `streams` is true if the method has a stream of
-// responses.
+// Decodes a response of the JSON gateway. `streams` is true if the method has a stream of responses.
 RpcResponse DecodeGatewayResponse(const HttpResult& result, bool streams);
 
 }  // namespace lockstep::sim::member

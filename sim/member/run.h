@@ -1,4 +1,4 @@
-// Runs a scenario of the member stack: whole key-value servers with their operator and clients, in virtual time.
+// Runs a scenario of Stack::kMember: whole key-value servers with their operator and clients, in virtual time.
 //
 // This header is separate from sim/run.h, so that only the programs that need the server link it.
 #ifndef LOCKSTEP_SIM_MEMBER_RUN_H_
@@ -8,7 +8,7 @@
 
 namespace lockstep::sim {
 
-// Runs a scenario of any stack. Stacks without a run loop of their own are passed to RunWithDiskEngine.
+// Runs any kind of scenario. Kinds that have no simulation loop of their own are passed to RunWithDiskEngine.
 RunResult RunAnyStack(const Scenario& scenario, Choices& choices, Observer* observer = nullptr,
                       const Checks& checks = {});
 

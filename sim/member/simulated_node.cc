@@ -44,7 +44,7 @@ class StepCounter final : public runtime::ForwardingObserver {
   Context& context_;
 };
 
-// ApplyTap shows the committed commands to Context::before_apply.
+// ApplyTap passes committed commands to Context::before_apply before the state machine applies them.
 class ApplyTap final : public runtime::ForwardingMachine {
  public:
   ApplyTap(Context& context, uint32_t server, runtime::StateMachine& machine)

@@ -10,7 +10,7 @@
 
 namespace lockstep::sim::member {
 
-// The node counts its steps in the run's counters and digest. `context` and `env` outlive it.
+// The node adds each of its Raft steps to the simulation's counters and digest. `context` and `env` outlive it.
 absl::StatusOr<std::unique_ptr<runtime::RunningNode>> StartSimulatedNode(
     Context& context, uint32_t server, runtime::MemberEnvironment& env, std::unique_ptr<runtime::Network> network,
     const runtime::Settings& settings, const runtime::GroupOptions& options, const runtime::NodeParts& parts);

@@ -1,4 +1,4 @@
-// This file has the run loop of the member stack, and its liveness checks after the faults have ended.
+// This file has the simulation loop for whole key-value servers, and the liveness checks after the faults have ended.
 #ifndef LOCKSTEP_SIM_MEMBER_SIMULATION_H_
 #define LOCKSTEP_SIM_MEMBER_SIMULATION_H_
 

@@ -21,8 +21,8 @@ struct TypedLedger {
   std::set<uint64_t> refused_values;
   std::map<uint64_t, int64_t> revisions_of_values;
   int64_t last_token = 0;
-  // Points to the time until which the lock's holder relies on the lock. The pointer expires when the holder gives the
-  // lock up.
+  // Points to the time until which the current holder may assume that it owns the lock. The pointer expires when the
+  // holder gives the lock up.
   std::weak_ptr<const int64_t> lock_expiry;
 };
 

@@ -6,14 +6,14 @@
 
 namespace lockstep::sim::member {
 
-// Acquires the cluster's lock, holds it for a while, and releases it. No two clients may rely on the lock at once,
-// fencing tokens must grow, and a holder that has released the lock must not be able to write under it.
+// Acquires the cluster's lock, holds it for a while, and releases it. No two clients may believe that they hold it at
+// once, fencing tokens must grow, and a holder that has released the lock must not be able to write under it.
 void UseLock(const TypedContext& client);
 
 // Waits until the cluster's lock has a holder, as the observer of an election does.
 void ObserveElection(const TypedContext& client);
 
-// Grants a lease, keeps it alive for a while, and revokes it. The lease must exist while its keeper relies on it.
+// Grants a lease, keeps it alive for a while, and revokes it. The lease must exist while the client considers it valid.
 void UseLease(const TypedContext& client);
 
 }  // namespace lockstep::sim::member

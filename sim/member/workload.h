@@ -29,7 +29,7 @@ inline constexpr const char* kRegistersEnd = "k0";
 // Returns the prefix of the keys of all registers of `cluster`.
 std::string PrefixOf(const ClusterRecord& cluster);
 std::string KeyOf(const ClusterRecord& cluster, uint32_t key);
-// Returns the register's value that a stored value stands for.
+// Decodes a value that is stored under a key into the register's integer value.
 uint64_t ValueOf(const std::string& text);
 
 class Workload {
@@ -49,13 +49,13 @@ class Workload {
   // Reads and checks the keys that the cluster of `host` has inherited. Requires: it has a parent.
   void ReadInherited(const Host& host, Done done);
 
-  // Draws an operation for a client of another kind, and adds its invocation to the history. The operation gets a
-  // client number that no open operation has.
+  // Generates a random operation for an outside client, such as TypedRegisters, and adds its invocation to the history.
+  // The operation gets a client number that no pending operation has.
   Command BeginGuest(ClusterRecord& cluster);
   // Completes an operation of BeginGuest. `revision` is that of the write that the operation made or saw, or 0 if there
   // is none.
   void EndGuest(ClusterRecord& cluster, const Command& operation, Answer answer, uint64_t result, int64_t revision);
-  // Returns the stored value that stands for a register's value.
+  // Encodes a register's integer value as the string that is stored under its key.
   std::string TextOf(uint64_t value) const;
 
   // Checks the histories of all clusters for linearizability.

@@ -156,9 +156,9 @@ void ZooKeeperClients::Parts::Visit() {
   });
 }
 
-// Checks that a member which applies nothing, and so cannot renew its lease, closes its sessions' connections. It must
-// do so after the lease period plus the cut-off time. A quarter of a lease period is added, because the member notices
-// each of these two deadlines only at a timer's next tick.
+// Checks that a member which applies no commands, and so cannot renew its lease, closes its sessions' connections. It
+// must do so within the lease period plus the grace period `cut_off_millis`. A quarter of a lease period is added,
+// because the member notices each of these two deadlines only at a timer's next tick.
 void ZooKeeperClients::Parts::CheckCutOffMembers() {
   check_timer_.Set(100'000, [this] { CheckCutOffMembers(); });
   const zookeeper::Options& options = zk_.options;

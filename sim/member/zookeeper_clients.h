@@ -25,8 +25,8 @@ class ZooKeeperClients {
   // Requires: HasPort(host).
   void StartStalledClient(const Host& host);
 
-  // Appends steps to `recovery`, which check that every port serves a new session, and that all sessions, emptied
-  // containers and TTL nodes disappear.
+  // Appends steps to `recovery`. They check that every ZooKeeper port serves a new session, and that all sessions,
+  // emptied container nodes and TTL nodes are eventually removed.
   void PlanRecovery(Procedure& recovery);
   // Checks that all members have the model's znodes. Requires: the members have applied the whole log.
   void CheckFinalState();

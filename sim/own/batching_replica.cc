@@ -12,8 +12,8 @@ BatchingReplica::BatchingReplica(std::unique_ptr<runtime::StateMachine> machine,
 
 void BatchingReplica::Add(Applied applied) {
   batch_.push_back(std::move(applied));
-  // A batch grows to at most twice its size, so that it can end at a command for which a node has reported a state
-  // hash.
+  // A batch should end at a command for which a node has reported a state hash. It may grow to twice `batch_size_`
+  // while waiting for such a command.
   if (batch_.size() < (batch_.back().state.has_value() ? batch_size_ : 2 * batch_size_)) return;
   ApplyBatch();
   batch_.clear();

@@ -1,7 +1,7 @@
-// BatchingReplica applies the commands of a run once more, in large batches, on a machine of its own.
+// BatchingReplica replays the commands of a simulation run in large batches, on a separate state machine.
 //
 // The simulated nodes mostly apply one command at a time, because their clients are slow and SessionMachine ends a
-// batch whenever log time advances. A production node under load, or without sessions, applies hundreds at once.
+// batch at each new log timestamp. A production node under load, or without sessions, applies hundreds at once.
 #ifndef LOCKSTEP_SIM_OWN_BATCHING_REPLICA_H_
 #define LOCKSTEP_SIM_OWN_BATCHING_REPLICA_H_
 

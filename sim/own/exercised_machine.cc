@@ -12,7 +12,8 @@
 namespace lockstep::sim {
 namespace {
 
-// The filler is a digit, so that a machine whose atoi reads past the end of an argument gets a wrong value.
+// This byte fills the memory around the arguments of a call. It is a digit, so that a state machine whose atoi reads
+// past the end of an argument gets a wrong value.
 constexpr char kFiller = '7';
 constexpr std::string_view kEarlierReply = "the reply to an earlier command";
 constexpr uint64_t kSlicesPerCommandMax = 1 << 18;
@@ -113,8 +114,8 @@ absl::StatusOr<std::string> ExercisedMachine::Lookup(std::string_view query) {
   return answer;
 }
 
-// The frozen state can be dropped here. Only a durable machine's snapshot sources must stay readable across a
-// restore, and durable machines are not restored through this method.
+// The snapshot source in `held_` can be dropped here. Sources must stay readable across a restore only for a durable
+// state machine, and those are not restored through this method.
 absl::Status ExercisedMachine::Restore(runtime::SnapshotSource& source) {
   held_.reset();
   return inner_.Restore(source);

@@ -1,13 +1,13 @@
-// ExercisedMachine calls a user's machine in all the ways that runtime/machine/state_machine.h allows.
+// ExercisedMachine calls a user's state machine in all the ways that runtime/machine/state_machine.h allows.
 //
-// A node makes most of these calls only under load, with large states or with other options. A machine that cannot
-// handle them would therefore pass its tests and fail in production. This class
+// A node makes most of these calls only under load, with large states or with other options. A state machine that
+// cannot handle them would therefore pass its tests and fail in production. This class
 //   - splits batches, and applies them through Apply or ApplySome;
 //   - passes a vector that already holds a reply;
 //   - passes bytes that are not null-terminated and are overwritten after the call;
 //   - calls Lookup while ApplySome is in the middle of a command;
-//   - reads a frozen state in small chunks while later commands are applied;
-//   - gives the machine a thread of its own in a quarter of the processes.
+//   - reads a snapshot from Freeze in small chunks while later commands are applied;
+//   - gives the state machine its own thread in a quarter of the processes.
 #ifndef LOCKSTEP_SIM_OWN_EXERCISED_MACHINE_H_
 #define LOCKSTEP_SIM_OWN_EXERCISED_MACHINE_H_
 
@@ -31,7 +31,7 @@ class ExercisedMachine final : public runtime::ForwardingMachine {
   // `machine` outlives this object.
   explicit ExercisedMachine(UserMachine& machine);
 
-  // Adds exactly one reply for each command. If the user's machine does not, the run fails.
+  // Adds exactly one reply for each command. If the user's state machine does not, the simulation run fails.
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override;
   size_t ApplySome(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     Apply(commands, replies);
@@ -42,8 +42,8 @@ class ExercisedMachine final : public runtime::ForwardingMachine {
   absl::Status Restore(runtime::SnapshotSource& source) override;
 
  private:
-  // LentBytes holds the arguments of one call. Its memory stays allocated, so that a machine that keeps a view of it
-  // reads the same wrong bytes in every run.
+  // LentBytes holds the arguments of one call. Its memory stays allocated after the call, so that a state machine that
+  // wrongly keeps a view of an argument reads garbage that is the same in every run.
   class LentBytes {
    public:
     // Makes room for `count` arguments of `bytes` in total.
@@ -56,7 +56,7 @@ class ExercisedMachine final : public runtime::ForwardingMachine {
     size_t used_ = 0;
   };
 
-  // HeldState is a frozen state that is still being read.
+  // HeldState is a snapshot from Freeze that is still being read while later commands are applied.
   struct HeldState {
     std::unique_ptr<runtime::SnapshotSource> source;
     std::string expected;

@@ -14,7 +14,7 @@
 namespace lockstep::sim {
 namespace {
 
-// The judge draws up to this many operations to get one of the kind that the caller wants.
+// ModelJudge generates up to this many random operations to get one of the requested kind (command or query).
 constexpr int kDrawsMax = 100;
 
 }  // namespace
@@ -215,7 +215,7 @@ void ModelJudge::Apply(NodeId node, const Carried& carried) {
 }
 
 void ModelJudge::ApplyFirst(NodeId node, const Carried& carried, Exchange& exchange) {
-  // The first applications of commands occur in index order across the cluster. A node can skip commands only by
+  // Across the cluster, commands are applied for the first time in index order. A node can skip commands only by
   // installing a snapshot, and the snapshot's sender has applied them.
   LOCKSTEP_CHECK(last_ == 0 || exchanges_[last_ - 1].carried.command.index < carried.command.index);
   exchange.carried = carried;

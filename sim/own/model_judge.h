@@ -1,10 +1,10 @@
-// ModelJudge draws the clients' operations for a user's state machine, and checks the results against its model.
+// ModelJudge generates the clients' operations for a user's state machine, and checks the results against its model.
 //
 // The log orders the commands, so no linearizability search is needed. When the first node applies a command, the judge
 // applies it to the model. Every other node must produce the same reply and reach the same state. A client must receive
 // that reply, or for a query, a result that the model had at some time between the call and the response.
 //
-// The judge relies on two guarantees of the core, which spec/properties checks: a command is applied on some node
+// The judge relies on two guarantees of the Raft core, which spec/properties checks: a command is applied on some node
 // before its client gets a response, and a node that serves a query has applied everything that any node had applied
 // when the query was sent.
 #ifndef LOCKSTEP_SIM_OWN_MODEL_JUDGE_H_
@@ -44,11 +44,11 @@ class ModelJudge final : public Conversation, public SessionCodec {
 
   World& world() { return world_; }
   StateImages& images() { return images_; }
-  // Returns the context of a machine that belongs to no simulated node.
+  // Returns the context for a state machine that belongs to no simulated node.
   MachineContext ContextOutsideNodes();
   // Calls the application's MakeMachine. The result may be null.
   std::unique_ptr<runtime::StateMachine> MakeMemoryMachine(NodeId node);
-  // Destroys the judge's own machine, which may refer to members of the application.
+  // Destroys the BatchingReplica, whose state machine may refer to data members of the application.
   void DestroyMachines() { batching_.reset(); }
 
   // ---- Clients ----
@@ -71,9 +71,9 @@ class ModelJudge final : public Conversation, public SessionCodec {
 
   // ---- Nodes ----
   void Apply(NodeId node, const Carried& carried);
-  // Calls the application's WrongWith.
+  // Checks the application's invariant (ModelledApplication::WrongWith) on `machine`.
   void CheckInvariant(UserMachine& machine);
-  // Reports a violation by the machine itself.
+  // Reports a violation by the user's state machine itself.
   void Fail(const char* property, NodeId node, std::string evidence);
 
  private:
@@ -120,7 +120,7 @@ class ModelJudge final : public Conversation, public SessionCodec {
   bool failed_ = false;
   uint32_t drawing_client_ = 0;
   StateImages images_;
-  // This replica is created at the first command. It is null if the application has no in-memory machine.
+  // This replica is created at the first command. It is null if the application has no in-memory state machine.
   std::optional<std::unique_ptr<BatchingReplica>> batching_;
 };
 

@@ -12,7 +12,7 @@
 namespace lockstep::sim {
 namespace {
 
-// Returns null if the application has no durable machine.
+// Returns null if the application has no durable state machine.
 std::unique_ptr<runtime::StateMachine> OpenDurable(ModelledApplication& application, World& world, NodeId node,
                                                    const ServerDisk& disk) {
   return CallUser(world, {"MakeDurableMachine", node}, [&] {

@@ -1,7 +1,7 @@
 // ModelledApplication runs your own state machine in the simulator.
 //
-// You provide the machine, a simple model of its intended behaviour, and the clients' operations. Whole nodes then run
-// the machine under all faults. A run fails as soon as a reply differs from the model's, two nodes differ in a reply or
+// You provide the state machine, a simple model of its intended behaviour, and the clients' operations. Whole nodes
+// then run it under all faults. A run fails as soon as a reply differs from the model's, two nodes differ in a reply or
 // in their state, or a client gets an impossible response (docs/simulating-your-machine.md). The simulator treats
 // operations and replies as bytes, and prints them as text in its reports.
 #ifndef LOCKSTEP_SIM_OWN_MODELLED_APPLICATION_H_
@@ -26,8 +26,8 @@ namespace lockstep::sim {
 struct Operation {
   bool is_question = false;
   std::string bytes;
-  // When the model receives a command, these fields are copied from the runtime::Command that the machine received.
-  // Otherwise they are 0.
+  // When the model receives a command, these fields are copied from the runtime::Command that the state machine
+  // received. Otherwise they are 0.
   Index index = 0;
   int64_t log_millis = 0;
   uint32_t cluster_version = 0;
@@ -57,8 +57,8 @@ std::string TextOf(const absl::StatusOr<std::string>& answer);
 
 // A model is a copyable value with the method
 //   std::string Apply(const Operation& operation);
-// For a command, it changes its state as the machine does, and returns the machine's reply. For a query, it changes
-// nothing, and returns TextOf the machine's result.
+// For a command, it changes its state as the state machine should, and returns the expected reply. For a query, it
+// changes nothing, and returns the expected result of Lookup, formatted as by TextOf.
 template <typename State>
 concept ModelState = std::copy_constructible<State> && requires(State state, const Operation& operation) {
   { state.Apply(operation) } -> std::convertible_to<std::string>;
@@ -86,10 +86,10 @@ class ModelledApplication : public Application {
  public:
   // ---- Required methods ----
 
-  // Returns a machine that keeps its state in memory, as it is on a new node. An application whose machine is always
-  // on disk overrides MakeDurableMachine instead.
+  // Returns an in-memory state machine in its initial state. An application whose state is always on disk overrides
+  // MakeDurableMachine instead.
   virtual std::unique_ptr<runtime::StateMachine> MakeMachine() { return nullptr; }
-  // Returns the model of a new machine.
+  // Returns the model in its initial state.
   virtual Model MakeModel() = 0;
   // Generates a client's next operation from `choices`. If all choices are 0, the result should be a command and not
   // a query, because the shrinker replaces choices by 0.
@@ -97,27 +97,27 @@ class ModelledApplication : public Application {
 
   // ---- Optional methods ----
 
-  // Opens a machine that keeps its state on a server's disk, which outlives the server's restarts
+  // Opens a state machine that keeps its state on a server's disk, which outlives the server's restarts
   // (lockstep/sim_disk.h). In a third of the runs, some or all servers call this instead of MakeMachine; without a
   // MakeMachine, all of them always do. If the result is null, the server uses MakeMachine. If it is an error, the
   // server's start fails.
   virtual absl::StatusOr<std::unique_ptr<runtime::StateMachine>> MakeDurableMachine(const ServerDisk& /*disk*/) {
     return nullptr;
   }
-  // Receives the end of each operation, before its client draws the next one. Keep what later calls of Draw need, such
-  // as an id that the machine has assigned.
+  // The simulator calls this when an operation ends, before it calls Draw for the same client again. Save what later
+  // calls of Draw need, such as an id that the state machine has assigned.
   virtual void OnOperationCompleted(const CompletedOperation& /*completed*/) {}
-  // Within Draw, returns the client whose operation is drawn. Clients are numbered from 0, and each has one operation
-  // open at a time.
+  // Within Draw, returns the client whose operation is being generated. Clients are numbered from 0, and each has at
+  // most one pending operation.
   uint32_t drawing_client() const;
   // Returns a human-readable description of the operation.
   virtual std::string Describe(const Operation& operation);
-  // Checks an invariant of the machine's state. Returns a description of the violation, or an empty string.
+  // Checks an invariant of the state machine. Returns a description of the violation, or an empty string.
   virtual std::string WrongWith(runtime::StateMachine& /*machine*/) { return ""; }
 
   // ---- Methods that the simulator calls ----
 
-  // Attaches this object to its run. `world` must outlive it.
+  // Attaches this object to its simulation run. `world` must outlive it.
   void Join(World& world);
   std::unique_ptr<Replica> MakeReplica(const ReplicaHost& host) final;
   Workload* MakeWorkload(Servers& /*servers*/) final { return nullptr; }

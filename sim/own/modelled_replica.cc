@@ -21,7 +21,8 @@ std::vector<runtime::Command> WithoutNumbers(std::span<const runtime::Command> c
   return plain;
 }
 
-// UnjudgedMachine removes the operations' numbers, which the user's machine never sees.
+// UnjudgedMachine strips the operation number that the simulator prefixes to each command, so that the user's state
+// machine never sees it.
 class UnjudgedMachine : public runtime::ForwardingMachine {
  public:
   explicit UnjudgedMachine(std::unique_ptr<runtime::StateMachine> inner)
@@ -44,7 +45,8 @@ class UnjudgedMachine : public runtime::ForwardingMachine {
   const std::unique_ptr<runtime::StateMachine> owned_;
 };
 
-// NumberedMachine also keeps the result of each command, until the node reports the command as executed.
+// NumberedMachine is an UnjudgedMachine that also keeps each command's result, until the node reports the command as
+// executed.
 class NumberedMachine final : public UnjudgedMachine {
  public:
   NumberedMachine(UserMachine& user, ModelJudge& judge, const ReplicaHost& host)
@@ -71,7 +73,7 @@ class NumberedMachine final : public UnjudgedMachine {
     judge_.CheckInvariant(user_);
   }
 
-  // Returns the result of the command at `index`, or nothing if that command has not reached the machine.
+  // Returns the result of the command at `index`, or nothing if that command has not reached the state machine.
   std::optional<Carried> Take(Index index) {
     while (!carried_.empty() && carried_.front().command.index <= index) {
       Carried carried = std::move(carried_.front());

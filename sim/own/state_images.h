@@ -1,4 +1,5 @@
-// StateImages keeps the bytes behind the hashes by which states are compared, to show where two states differ.
+// Nodes' states are compared by hash. StateImages keeps the serialized state for each hash, so that a report can show
+// where two states differ.
 #ifndef LOCKSTEP_SIM_OWN_STATE_IMAGES_H_
 #define LOCKSTEP_SIM_OWN_STATE_IMAGES_H_
 
@@ -17,10 +18,10 @@ namespace lockstep::sim {
 
 class StateImages {
  public:
-  // Returns HashOf(machine), and keeps the bytes that the UserMachine within `machine` has contributed.
+  // Returns HashOf(machine), and keeps the serialized state of the UserMachine that `machine` wraps.
   uint64_t Hash(runtime::StateMachine& machine);
-  // UserMachine::Freeze calls this. If the result is not null, the snapshot source must append all bytes that it yields
-  // to the result.
+  // Returns the buffer for the state that is being hashed, or null. UserMachine::Freeze calls this, and its snapshot
+  // source must append all bytes that it yields to the buffer.
   std::shared_ptr<std::string> TakeCopy() { return std::move(copy_); }
 
   // Returns lines that show where the states with these hashes differ. Each begins with a newline.

@@ -47,8 +47,8 @@ class UserCallScope {
   UserCallScope(const UserCallScope&) = delete;
   UserCallScope& operator=(const UserCallScope&) = delete;
 
-  // Fails the run because of the exception that is being handled, and throws. The end of a simulated process
-  // (ProcessExit) is no failure.
+  // Fails the run because of the exception that is being handled, and throws. A ProcessExit, which only ends a
+  // simulated process, does not fail the run.
   [[noreturn]] void ReportException();
 
  private:

@@ -13,7 +13,7 @@ namespace {
 constexpr uint64_t kSourceCallsMax = 1 << 18;
 constexpr uint64_t kSourceBytesMax = 256 << 20;
 
-// UserSource wraps what the user's Freeze has returned. It may outlive the machine.
+// UserSource wraps the snapshot source that the user's Freeze has returned. It may outlive the state machine.
 class UserSource final : public runtime::SnapshotSource {
  public:
   UserSource(std::unique_ptr<runtime::SnapshotSource> source, const MachineContext& context,
@@ -57,8 +57,8 @@ class UserSource final : public runtime::SnapshotSource {
   uint64_t bytes_ = 0;
 };
 
-// ShortReads yields a source in pieces of random sizes, whatever size is asked for. If `error` is not OK, one of the
-// reads returns it, no later than the read that would have reported the end.
+// ShortReads returns a source's bytes in chunks of random sizes, whatever size is asked for. If `error` is not OK, one
+// of the reads returns it, no later than the read that would have reported the end.
 class ShortReads final : public runtime::SnapshotSource {
  public:
   ShortReads(runtime::SnapshotSource& source, Choices& choices, absl::Status error)
@@ -73,7 +73,7 @@ class ShortReads final : public runtime::SnapshotSource {
     }
     if (status_.ok() && !error_.ok() && (buffer_.empty() || choices_.Below(4) == 0)) status_ = error_;
     if (!status_.ok()) return status_;
-    // The pieces grow, so that a large state does not take millions of reads.
+    // The chunks grow, so that a large state does not take millions of reads.
     if (++reads_ % 64 == 0 && scale_ < (1 << 20)) scale_ *= 2;
     std::string piece = buffer_.substr(at_, 1 + choices_.Below(scale_));
     at_ += piece.size();
@@ -132,7 +132,7 @@ void UserMachine::Apply(std::span<const runtime::Command> commands, std::vector<
   CallUser(context_.world, {"Apply", context_.node, {}, commands}, [&] { inner_.Apply(commands, replies); });
 }
 
-// Error reports call this "Apply", because most machines do not override ApplySome.
+// Error reports call this "Apply", because most state machines do not override ApplySome.
 size_t UserMachine::ApplySome(std::span<const runtime::Command> commands, std::vector<std::string>& replies) {
   return CallUser(context_.world, {"Apply", context_.node, {}, commands},
                   [&] { return inner_.ApplySome(commands, replies); });

@@ -21,21 +21,21 @@
 
 namespace lockstep::sim {
 
-// MachineContext describes the simulated process that a machine runs in.
+// MachineContext describes the simulated process that a state machine runs in.
 struct MachineContext {
   World& world;
   StateImages& images;
   NodeId node;
   uint32_t life = 0;
   std::function<bool()> ended;
-  // This is null, or returns the error, if any, to inject into the snapshot that is about to be restored.
+  // If set, this function returns the read error to inject into the next snapshot restore, or OK for none.
   std::function<absl::Status()> restore_error;
 
-  // Fails the run, unless the process has ended. After that, its disk operations fail and its machine's behaviour has
-  // no visible effect.
+  // Fails the run, unless the simulated process has ended. In an ended process, disk operations fail and the state
+  // machine's behaviour has no visible effect.
   void Fail(const char* property, std::string evidence) const;
-  // Returns random numbers that depend only on the scenario's seed, the process and `purpose`. They are not among the
-  // run's draws, so that shrinking, which replaces draws by 0, does not have to find them again.
+  // Returns a random generator that depends only on the scenario's seed, the process and `purpose`. It is independent
+  // of the run's recorded choices, so its numbers stay the same when the shrinker replaces those choices by 0.
   Choices MakeChoices(uint64_t purpose) const;
 };
 
@@ -56,7 +56,7 @@ class UserMachine final : public runtime::ForwardingMachine, private runtime::Du
   std::unique_ptr<runtime::SnapshotSource> Freeze() override;
   absl::Status Restore(runtime::SnapshotSource& source) override;
   void OnRestored() override;
-  // Returns null, because the machine's own DataStore would not be on the simulated disk. The node provides one.
+  // Returns null, because the user's own DataStore would not be on the simulated disk. The node provides one.
   runtime::DataStore* data() override { return nullptr; }
   runtime::DurableMachine* durable() override { return inner_.durable() != nullptr ? this : nullptr; }
 
@@ -77,7 +77,7 @@ class UserMachine final : public runtime::ForwardingMachine, private runtime::Du
   auto Call(const char* name, const Function& function) const {
     return CallUser(context_.world, {name, context_.node}, function);
   }
-  // Returns background work of the machine's, wrapped in CallUser.
+  // Wraps `work`, a background task of the state machine, in CallUser.
   template <typename Result>
   std::function<Result()> Wrap(const char* name, std::function<Result()> work) const;
 

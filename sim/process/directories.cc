@@ -45,7 +45,8 @@ class Subdirectory final : public runtime::Files {
 
   runtime::MemoryFiles files_;
   const std::string root_;
-  std::optional<runtime::MemoryFiles> completions_;  // This view's queue delays completions, and keeps their order.
+  // If set, completions go through its queue, which delays them in order.
+  std::optional<runtime::MemoryFiles> completions_;
 };
 
 // OperatorView accesses a disk without injected faults.

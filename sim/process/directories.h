@@ -14,8 +14,8 @@
 
 namespace lockstep::sim {
 
-// Completions says whether other tasks, and the next background work, can run between background work and its
-// completion.
+// Completions says when the completion callback of background file work runs: right after the work, or later, so that
+// other tasks and the next background work can run in between.
 enum class Completions : uint8_t { kImmediate, kDelayed };
 
 // Returns a process's view of the existing directory `root`, with background queues of its own.

@@ -21,7 +21,7 @@ class ProcessNetwork {
   std::unique_ptr<runtime::Network> Open();
   // Hands `connection` to the listener at `address`. Requires: that listener exists.
   void Inject(const std::string& address, std::unique_ptr<runtime::Connection> connection);
-  // Breaks all connections, as the end of a process does. Afterwards the handles may only be destroyed.
+  // Breaks all connections, as the end of a process does. Afterwards the handles from Open may only be destroyed.
   void Disconnect() { host_.reset(); }
   // Returns the peer addresses of the connections that the process has not closed yet.
   const std::multiset<std::string>& peers() const { return peers_; }

@@ -23,7 +23,7 @@ RunResult RunToResult(World& world, const std::function<HistoryVerdict()>& run) 
   result.simulated_micros = world.now;
   result.digest = world.digest.Finish();
   result.draws = world.choices.draws();
-  // The teardown must neither draw from the run's choices nor add to its trace.
+  // This flag keeps the teardown from consuming the run's random choices and from adding to its trace.
   world.over = true;
   world.faults_on = false;
   return result;

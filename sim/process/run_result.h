@@ -1,4 +1,4 @@
-// Turns a run of a stack that has its own run loop into a RunResult.
+// This file produces the RunResult for simulations that have their own main loop, such as sim/member.
 #ifndef LOCKSTEP_SIM_PROCESS_RUN_RESULT_H_
 #define LOCKSTEP_SIM_PROCESS_RUN_RESULT_H_
 

@@ -14,7 +14,7 @@ namespace lockstep::sim {
 
 class TaskList final : public runtime::Scheduler, public runtime::Clock {
  public:
-  // `now` is the run's time in microseconds, and outlives this object.
+  // `now` is the simulation's true time in microseconds, and outlives this object.
   explicit TaskList(const int64_t& now) : now_(now) {}
   ~TaskList() override { Clear(); }
 
@@ -28,7 +28,7 @@ class TaskList final : public runtime::Scheduler, public runtime::Clock {
 
   // ---- Faults.
 
-  // Sets how far the wall clock is ahead of true time. The other faults do not affect that clock.
+  // Sets how far the wall clock is ahead of true time. Drift, pauses and suspends do not affect the wall clock.
   void SetWallOffset(int64_t millis) { wall_offset_millis_ = millis; }
   int64_t wall_offset_millis() const { return wall_offset_millis_; }
   // Makes the monotonic clock and the timers run faster by `ppm`, or slower if it is negative.

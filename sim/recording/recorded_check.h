@@ -1,7 +1,8 @@
 // Checks a trace's recorded steps without running them, for traces that this build no longer reproduces.
 //
-// A trace holds a summary of the node's state after each step and every client operation. That is enough for Raft's
-// safety properties as far as terms and indices show them, and for linearizability. It is not enough for refinement.
+// A trace holds every client operation, and a summary of the node's state after each step. That is enough to check
+// linearizability, and those Raft safety properties that depend only on terms and indices. It is not enough to check
+// refinement of the specification.
 #ifndef LOCKSTEP_SIM_RECORDING_RECORDED_CHECK_H_
 #define LOCKSTEP_SIM_RECORDING_RECORDED_CHECK_H_
 

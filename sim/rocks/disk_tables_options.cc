@@ -7,14 +7,16 @@
 namespace lockstep::sim {
 
 runtime::DiskTablesOptions SimulatedTablesOptions(const ServerDisk& disk) {
-  disk.disk.SetPlace("/disk");  // The files of a received checkpoint are then linked, as in production.
+  // A mount path lets the engine hard-link the files of a received checkpoint, as in production.
+  disk.disk.SetPlace("/disk");
   runtime::DiskTablesOptions options;
   options.folder = kStateFolder;
   options.environment = MakeSimulatedEnvironment(disk);
   options.failed = ExitProcess;
   options.iterator_steps = 3;
   options.loaded_bytes_max = 500;
-  constexpr uint64_t kPrime = 1009;  // Modulo a prime, every bit of the process id affects the variant.
+  // Reducing the process id modulo a prime lets all of its bits affect the choice of thresholds.
+  constexpr uint64_t kPrime = 1009;
   options.thresholds = SimulatedThresholds(disk.process_id % kPrime);
   return options;
 }

@@ -116,7 +116,8 @@ class Host final : public runtime::DiskFaults {
   Index loaded_ = 0;
 };
 
-// A Life makes the calls to a Host that a node's driver would make, and tracks which state must be durable.
+// A Life drives one process of a Host, from its start to its end. It makes the calls that a node would make, and tracks
+// which state must be durable.
 class Life final {
  public:
   explicit Life(uint64_t seed) : host_(seed), donor_(seed + (1 << 20)) {
@@ -175,7 +176,7 @@ class Life final {
     host_.capacity = host_.capacity == UINT64_MAX ? host_.disk.used_bytes() + host_.choices.Below(6000) : UINT64_MAX;
   }
 
-  // Repeats a call that the full disk refuses. The process may end in between.
+  // Retries a call that fails because the disk is full. The process may end between attempts.
   absl::Status Repeat(absl::FunctionRef<absl::Status()> call) {
     absl::Status status = call();
     for (uint64_t tries = host_.choices.Below(6); absl::IsResourceExhausted(status) && tries > 0; --tries) {

@@ -1,8 +1,8 @@
 // RocksDB 7.8 does two things without going through its Env: it waits on condition variables, and generates session
 // ids.
 //
-// rocksdb_hooks.cc defines these two functions of RocksDB's again, and the dynamic linker prefers a program's own
-// definitions. They call a database's clock if that is a HookedClock. All other databases behave as before.
+// rocksdb_hooks.cc redefines these two RocksDB functions, and the dynamic linker prefers a program's own definitions.
+// The replacements delegate to a database's clock if that is a HookedClock. All other databases behave as before.
 //
 // With RocksDB 8 to 11, a third hook fixes the order in which any database flushes its column families.
 #ifndef LOCKSTEP_SIM_ROCKS_ROCKSDB_HOOKS_H_
@@ -20,7 +20,7 @@ class HookedClock : public rocksdb::SystemClock {
 
   // Replaces a wait on a condition variable. The mutex is released during the call, which may return spuriously.
   virtual void AwaitSignal() = 0;
-  // Returns 20 digits of base 36 that no other session of the run has.
+  // Returns a RocksDB session id of 20 base-36 digits that is unique within the simulation run.
   virtual std::string NextSessionId() = 0;
 };
 

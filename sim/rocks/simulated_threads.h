@@ -30,7 +30,7 @@ class SimulatedThreads final : public std::enable_shared_from_this<SimulatedThre
   const ServerDisk& disk() const { return disk_; }
   // Returns true once the process has ended.
   bool HasEnded() { return has_ended_ = has_ended_ || disk_.ended(); }
-  // Returns the engine's clock, which starts at 0.
+  // Returns the storage engine's virtual time, which starts at 0.
   int64_t now_micros() const { return now_; }
 
   // Queues a job. If Unschedule removes it, `cancelled` is called instead of `work`.
@@ -46,14 +46,15 @@ class SimulatedThreads final : public std::enable_shared_from_this<SimulatedThre
   // Suspends a job for the given time. Outside a job, it only advances the engine's clock and runs no job, because
   // the caller may hold RocksDB's write lock.
   void Sleep(int64_t micros);
-  // Lets other work run for as long as a disk operation takes, if a job calls it. The caller must hold no lock.
+  // In a job, lets other work run for the duration of one disk operation. Outside a job, it does nothing. The caller
+  // must hold no lock.
   void AwaitDisk();
   // Records that the disk has refused a write. If a wait outside a job then makes no progress, the process is killed.
   // Without a refused write, such a wait is a deadlock and throws std::runtime_error.
   void RecordFullDisk() { is_disk_full_ = true; }
 
  private:
-  // Wakes says what resumes a job before it is due.
+  // Wakes says which event can resume a waiting job before its due time.
   enum class Wakes : uint8_t { kNothing, kNotification, kEndOfAnyJob };
   struct Job {
     uint64_t id = 0;
@@ -75,7 +76,7 @@ class SimulatedThreads final : public std::enable_shared_from_this<SimulatedThre
   void RunTask(uint64_t id);
   void Run(Job& job);
   void Suspend(int64_t micros, Wakes wakes);
-  // Runs the job that is due first. If none is due by `deadline`, it advances the clock to then instead.
+  // Runs the job that is due first. If none is due by `deadline`, it advances the clock to `deadline` instead.
   void BlockForeground(int64_t deadline);
   void RecordProgress();
 
@@ -85,7 +86,7 @@ class SimulatedThreads final : public std::enable_shared_from_this<SimulatedThre
   std::list<Job> jobs_;
   uint64_t last_id_ = 0;
   Job* running_ = nullptr;
-  int64_t blocked_micros_ = 0;  // The foreground has waited this long without progress.
+  int64_t blocked_micros_ = 0;  // Code outside the jobs has waited this long without progress.
   bool is_disk_full_ = false;   // A write has been refused since the last progress.
 };
 

@@ -1,4 +1,4 @@
-// This file keeps the full stack's map of registers in DiskTables.
+// This file stores the simulator's built-in map of registers in DiskTables.
 #ifndef LOCKSTEP_SIM_ROCKS_TABLE_MAP_H_
 #define LOCKSTEP_SIM_ROCKS_TABLE_MAP_H_
 
@@ -9,8 +9,8 @@
 
 namespace lockstep::sim {
 
-// Returns a durable machine with the commands, queries and snapshots of runtime::MapMachine. Throws ProcessExit if its
-// tables do not open.
+// Returns a durable state machine with the commands, queries and snapshots of runtime::MapMachine. Throws ProcessExit
+// if its tables do not open.
 std::unique_ptr<runtime::StateMachine> OpenTableMap(const ServerDisk& disk);
 
 }  // namespace lockstep::sim

@@ -206,7 +206,7 @@ uint32_t ClientCalls::ChooseServer() {
     const bool may_ask = write_to_ == 0 || Has(write_to_, n);
     if (may_ask && servers_[n - 1].up() && servers_[n - 1].state().role == Role::kLeader) leaders[count++] = n;
   }
-  // Half of the requests go to a leader, even a deposed one. In the liveness phase, most do.
+  // Half of the requests go to a leader, even a deposed one. In the liveness phase, after the faults, most do.
   const bool leader = world_.choices.Below(16) < (write_to_ != 0 ? 14 : 8);
   return count != 0 && leader ? leaders[world_.choices.Below(count)] : AnyServer();
 }

@@ -47,7 +47,7 @@ class ClientCalls {
 
   // ---- One operation. Open requires that the client has none pending.
   void Open(uint32_t number, OperationKind kind, std::string words);
-  // Opens a write that frees quota. It does not count as progress for the liveness check.
+  // Begins a write that frees space under the storage quota. It does not count as progress for the liveness check.
   void OpenToMakeRoom(uint32_t number);
   void Close(uint32_t number, Answer answer, uint32_t server);
   // Closes the operation with the answer that corresponds to `outcome`.

@@ -30,15 +30,15 @@ class MemberClients final : public MemberPlans {
   bool KeepQuorum(ServerSet members) const override;
   // Describes the membership change that is still incomplete, or returns an empty string.
   std::string Waits() const;
-  // Returns true if leaders can be expected to stay long enough to expire leases. Without PreVote and CheckQuorum, a
-  // removed server that does not know of its removal may keep deposing them.
+  // Returns true if leaders can be expected to stay in office long enough to expire leases. Without PreVote and
+  // CheckQuorum, a removed server that does not know of its removal may keep deposing leaders.
   bool LeadersLast() const;
 
  private:
   // A Plan is a membership change that was requested and may still take effect.
   struct Plan {
     Judge::Action action = kvsm::proto::ChangeMember::ADD;
-    etcdserverpb::Member member;  // An addition requests this member.
+    etcdserverpb::Member member;  // For an addition, this describes the member to add.
     bool leads = false;           // This is true if the member was the leader at the time of the request.
   };
 

@@ -20,7 +20,7 @@ class WatchClients {
   WatchClients(World& world, Connections& connections, Judge& judge, ClientCalls& calls);
 
   void WatchOrCancel(uint32_t number);
-  // Moves all streams to `servers`, where they read every event.
+  // Moves all watch streams to `servers`, and makes the clients read every event from then on.
   void MoveTo(ServerSet servers);
   // Stops the client from creating watches. Its existing ones must still receive all events.
   void Stop(uint32_t number) { KeepMoving(number); }

@@ -6,7 +6,8 @@
 namespace lockstep::sim {
 namespace {
 
-// Returns the actions that are not events: completions, and requests, which count as operations instead.
+// Marks the actions that EventsOf does not count: completions of disk and state machine work, and client requests,
+// which are counted as client operations instead.
 const std::array<bool, kActionCount>& Silent() {
   static const std::array<bool, kActionCount> kSilent = [] {
     std::array<bool, kActionCount> silent{};

@@ -27,7 +27,7 @@ class Connection {
   // A Done callback receives the response to a request. It is not called if the connection closes first.
   using Done = std::function<void(const Response&)>;
 
-  // `client` selects the range of the connection's address. `context` outlives the connection.
+  // The connection's source address is in the IP range of `client`. `context` outlives the connection.
   Connection(Context& context, uint32_t client, const Target& target, const Handshake& request, Callbacks callbacks);
 
   // Send and SendBadFrame require is_established(). `done` may be null.

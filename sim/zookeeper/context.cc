@@ -8,7 +8,8 @@ namespace lockstep::sim::zk {
 zookeeper::Options DrawOptions(Choices& choices, const Scenario& scenario) {
   const auto election_millis = static_cast<int32_t>(scenario.election_timeout_micros / 1000);
   zookeeper::Options options;
-  // A member would override a shorter lease or a different cut-off time, so only values that it accepts are chosen.
+  // A member would override a shorter `lease_millis` or a different `cut_off_millis`, so only values that it accepts
+  // are chosen.
   options.lease_millis = election_millis * static_cast<int32_t>(choices.Between(2, 3));
   options.cut_off_millis = election_millis * 4;
   options.session_timeout_millis_min = options.lease_millis * static_cast<int32_t>(choices.Between(1, 4)) / 2;
@@ -26,7 +27,7 @@ void Context::Log(uint32_t server, std::string_view text) const {
   if (is_observed()) world.observer->OnLog(world.now, {server, 0}, text);
 }
 
-// StackWires takes every host whose name starts with 0 for the clients' side of the network.
+// The address starts with 0, because the simulated network (StackWires) treats such hosts as clients.
 std::string Context::NewAddress(uint32_t client) {
   ++addresses;
   LOCKSTEP_CHECK(addresses < 1 << 16);

@@ -37,7 +37,7 @@ zookeeper::Options DrawOptions(Choices& choices, const Scenario& scenario);
 struct Target {
   uint32_t server = 0;
   std::string address;
-  Ledger* ledger = nullptr;  // Points to the ledger of the member's cluster.
+  Ledger* ledger = nullptr;  // Points to the recorded znode history of the member's cluster.
 };
 
 struct Context {
@@ -45,7 +45,7 @@ struct Context {
   bool is_observed() const { return world.observer != nullptr && !world.over; }
   // Adds a line to the trace. `server` is 0 for a line that concerns no single server.
   void Log(uint32_t server, std::string_view text) const;
-  // Returns true once in `count` calls on average. A draw of zero gives false.
+  // Returns true once in `count` calls on average. A random choice of 0, which the shrinker prefers, gives false.
   bool OneIn(uint64_t count) { return world.choices.Below(count) == count - 1; }
   template <typename T>
   T Pick(std::initializer_list<T> items) {
@@ -60,8 +60,8 @@ struct Context {
   runtime::MemoryNetwork& network;
   const zookeeper::Options& options;
   const int64_t drift_ppm_max;  // The bound is 0 in a run without clock drift.
-  const size_t first_goal;      // The goals are counted in Counters::service from this index on.
-  // Returns a random port of the cluster of `ledger`, or of any cluster if that is null.
+  const size_t first_goal;      // The coverage goals are counted in Counters::service from this index on.
+  // Returns the ZooKeeper port of a random member of the cluster of `ledger`, or of any cluster if `ledger` is null.
   const std::function<std::optional<Target>(const Ledger* ledger)> pick_target;
   uint32_t addresses = 0;
 };

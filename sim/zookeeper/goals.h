@@ -1,4 +1,5 @@
-// This file lists the situations that the ZooKeeper clients must reach in a campaign of the member stack.
+// This file lists the coverage goals of the ZooKeeper clients: situations that some run in a campaign of whole-server
+// simulations (sim/member) must reach.
 #ifndef LOCKSTEP_SIM_ZOOKEEPER_GOALS_H_
 #define LOCKSTEP_SIM_ZOOKEEPER_GOALS_H_
 

@@ -33,7 +33,8 @@ bool IsSequentialCreate(const znodes::Request& request) {
           mode == CreateMode::kPersistentSequentialWithTtl);
 }
 
-// An expected event without a zxid is one that setWatches reports. Its zxid is not specified.
+// An expected event has the zxid 0 if setWatches reports it as missed. The zxid of such an event is unspecified, so it
+// is not compared.
 bool IsSameEvent(const Event& received, const Event& expected) {
   return received.type == expected.type && received.path == expected.path &&
          (expected.zxid == 0 || received.zxid == expected.zxid);
@@ -163,7 +164,8 @@ void Judge::OnClosed() {
   const bool is_unknown =
       !pending_.empty() && (IsSetWatches(pending_.front().op) || pending_.front().op == OpCode::kAuth);
   if (events_.empty() || is_unknown) return;
-  Judge ahead = *this;  // A copy is advanced, because a reconnect restores the watches of the last response.
+  // The check advances a copy, because a reconnect must restore the watches as they were at the last response.
+  Judge ahead = *this;
   ahead.CheckEvents(ahead.AdvanceTo(events_.back().zxid), /*is_complete=*/false);
 }
 

@@ -49,7 +49,7 @@ class Judge {
     znodes::OpCode op = znodes::OpCode::kError;  // This is kError for a bad frame.
     std::string body;
     int64_t sent_micros = 0;
-    znodes::Zxid committed_zxid = 0;  // Holds the ledger's zxid at the time when the request was sent.
+    znodes::Zxid committed_zxid = 0;  // Holds the cluster's newest zxid at the time when the request was sent.
     bool is_fatal = false;
   };
 
@@ -58,12 +58,12 @@ class Judge {
   static void LogIn(std::string_view auth_body, std::vector<znodes::Id>& identities);
   // Returns false if the response has a zxid that it must not have.
   bool CheckZxid(const Pending& request, const Response& response);
-  // Returns the events that are due after zxid() and up to `last`, and advances zxid().
+  // Returns the watch events that the connection must receive for zxids in (zxid(), `last`], and advances zxid().
   std::vector<Event> AdvanceTo(znodes::Zxid last);
   // Compares the events that have arrived with `expected`. If `is_complete` is false, the last ones may be missing.
   void CheckEvents(const std::vector<Event>& expected, bool is_complete);
   void CheckWrite(const Pending& request, const znodes::Request& write, const Response& response);
-  // Executes a request that is not a write on the model.
+  // Executes a non-write request against the model.
   znodes::model::Outcome Execute(const znodes::Request& request, const znodes::model::Model& tree);
   znodes::model::Outcome ExecuteMultiRead(const znodes::Request& request, const znodes::model::Model& tree);
   void Compare(const Pending& request, const Response& response, znodes::Error error, std::string_view body);

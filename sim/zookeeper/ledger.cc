@@ -62,8 +62,8 @@ std::string Ledger::TryToBeginWith(const Model& tree) {
   const znodes::State* const state = machine_->znodes();
   if (state == nullptr) return tree == Model() ? "" : "there are no znodes";
   if (state->zxid() < tree.zxid()) return absl::StrCat("the zxid is ", state->zxid(), ", not ", tree.zxid());
-  // The new cluster has other members, and may have a higher zxid and another log time. So the config node, the zxid
-  // and the expiry times are excluded from the comparison.
+  // The new cluster has different members, and may have a higher zxid and different log timestamps. So the config node,
+  // the zxid and the expiry times are excluded from the comparison.
   auto nodes = tree.nodes();
   for (auto& [path, node] : nodes) node.due_millis = 0;
   nodes.at(kConfigPath).stat = state->Find(kConfigPath).value().stat;
@@ -229,7 +229,7 @@ void Ledger::OnWrite(const znodes::Write& write, znodes::Error /*error*/, std::s
     return fail("was never sent, or has taken effect before");
   }
   const WriteStream::Sent& sent = stream->sent[stream->applied.size()];
-  // A leader whose disk is full removes the data from the writes that it refuses.
+  // A leader whose disk is full strips the data from the writes that it refuses, so their bodies are not compared.
   if (sent.op != write.op || (sent.body != write.body && !batch_->no_space)) {
     return fail("is not the next one of its connection, which is " + Describe(sent.op, sent.body));
   }

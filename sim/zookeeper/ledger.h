@@ -1,4 +1,4 @@
-// Ledger is the history of one cluster's znodes, according to the naive model.
+// Ledger is the history of one cluster's znodes, according to the simple reference model (znodes::model::Model).
 //
 // It follows the committed log with a private kvsm::Machine, from which it learns only which transactions happen and in
 // which order. It checks that each of them was allowed, executes it on the model with the request and the identities
@@ -48,7 +48,7 @@ struct WriteStream {
   znodes::SessionId session = 0;
   std::string address;
   std::vector<Sent> sent;
-  std::vector<Applied> applied;  // Holds the outcomes of a prefix of `sent`.
+  std::vector<Applied> applied;  // Holds the outcomes of the writes applied so far, which are a prefix of `sent`.
 };
 
 class Ledger final : private znodes::Observer {
@@ -72,8 +72,8 @@ class Ledger final : private znodes::Observer {
   // Checks that `first` has the znodes of `imported`.
   void Import(const std::shared_ptr<kvsm::Machine>& first, const znodes::model::Model& imported);
   bool has_begun() const { return machine_ != nullptr; }
-  // Checks that the history includes the parent's up to `zxid_min`. A cluster made by --force-new-cluster first replays
-  // the surviving member's log, so call this only once a member is ready.
+  // Checks that this history includes the parent cluster's history up to `zxid_min`. A cluster made by
+  // --force-new-cluster first replays the surviving member's log, so call this only once a member is ready.
   void CheckInheritedUpTo(znodes::Zxid zxid_min);
 
   // ---- The log.
@@ -91,7 +91,7 @@ class Ledger final : private znodes::Observer {
 
   // Registers the connection from `address`, on which the client has received the connect response for `session`.
   WriteStream& Establish(const std::string& address, znodes::SessionId session);
-  // Records that a response allows the client to rely on `session` until the given time.
+  // Records that a response guarantees to the client that `session` does not expire before the given time.
   void Rely(znodes::SessionId session, int64_t until_micros);
   // Records that a sequential create has returned `path` at `zxid`, and checks that its number is new.
   void RecordSequentialNode(std::string_view path, znodes::Zxid zxid);
@@ -105,13 +105,14 @@ class Ledger final : private znodes::Observer {
   // These return null if the ledger has never seen the session or the connection.
   const Session* FindSession(znodes::SessionId id) const;
   const WriteStream* FindStream(std::string_view address) const;
-  // Returns true if the cluster has started with this session.
+  // Returns true if the session already existed in the cluster's initial state.
   bool IsInherited(znodes::SessionId id) const { return versions_.begin()->second.tree.sessions().contains(id); }
-  // Returns true if a container or TTL node must disappear unless a client changes it.
+  // Returns true if the server must eventually delete some container or TTL node, unless a client changes it first.
   bool HasRemovableNode() const;
 
  private:
-  // Unrequested holds the changes of one transaction that no client has requested.
+  // Unrequested describes a server-generated transaction: an update of the config node, or the deletion of a container
+  // or TTL node.
   struct Unrequested {
     znodes::Zxid zxid = 0;
     znodes::EventType type = znodes::EventType::kDeleted;
@@ -125,9 +126,11 @@ class Ledger final : private znodes::Observer {
   void OnSessionEnded(znodes::SessionId session) override;
 
   void CopyMachine(const std::shared_ptr<kvsm::Machine>& first);
-  // Starts the history with `tree`, if the machine has its znodes. Otherwise it returns the difference.
+  // Starts the history with `tree` and returns an empty string, if `machine_` has the same znodes as `tree`. Otherwise
+  // it returns a description of the difference.
   std::string TryToBeginWith(const znodes::model::Model& tree);
-  // Executes the unrequested transactions with a zxid below `end`, and forgets the others.
+  // Executes on the model the queued server-generated transactions, such as TTL node deletions, whose zxid is below
+  // `end`. Discards the queued transactions from `end` on.
   void ExecuteUnrequested(znodes::Zxid end);
   // Runs `transaction` on a copy of the newest tree, and adds the result as the version `zxid`.
   void AddVersion(znodes::Zxid zxid,
@@ -140,7 +143,7 @@ class Ledger final : private znodes::Observer {
   Context& context_;
   std::unique_ptr<kvsm::Machine> machine_;
   const Ledger* parent_ = nullptr;  // CheckInheritedUpTo resets this to null.
-  znodes::Zxid parent_zxid_ = 0;    // The history starts with the parent's tree of this zxid.
+  znodes::Zxid parent_zxid_ = 0;    // The history starts with the tree that the parent cluster had at this zxid.
   std::map<znodes::Zxid, Version> versions_;
   std::map<Index, znodes::Zxid> zxids_before_;  // Maps each command's log index to the zxid before that command.
   std::map<znodes::SessionId, Session> sessions_;

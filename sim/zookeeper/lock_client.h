@@ -1,5 +1,6 @@
 // LockClient takes and releases a lock by ZooKeeper's recipe: it creates an ephemeral sequential node, and watches the
-// node before its own until there is none. It checks that no two clients of one cluster rely on the lock at once.
+// node before its own until there is none. It checks that no two clients of one cluster believe that they hold the lock
+// at the same time.
 #ifndef LOCKSTEP_SIM_ZOOKEEPER_LOCK_CLIENT_H_
 #define LOCKSTEP_SIM_ZOOKEEPER_LOCK_CLIENT_H_
 

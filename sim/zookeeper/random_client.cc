@@ -26,8 +26,8 @@ void RandomClient::Think() {
   });
 }
 
-// Sometimes sends a burst of requests and reconnects soon afterwards. Each connection numbers its writes from the
-// start, so the server can tell the first writes of the two connections apart only by their epoch.
+// Sometimes sends a burst of requests and reconnects soon afterwards. Write sequence numbers restart on each
+// connection, so only the session's epoch tells the server which of the two connections a write came from.
 void RandomClient::OnConnected() {
   if (!session_.is_connected() || !context_.OneIn(4)) return;
   SendBurst();

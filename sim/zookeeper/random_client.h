@@ -27,7 +27,7 @@ class RandomClient {
   void Act();
   void OnConnected();
   void SendBurst();
-  // Drops the connection when the last requests have had time to reach the server, but perhaps not the log.
+  // Drops the connection after a delay in which the last requests can reach the server, but perhaps not its Raft log.
   void LeaveSoon();
 
   Context& context_;

@@ -15,7 +15,7 @@
 
 namespace lockstep::sim::zk {
 
-// The generator leaves this node and its children to the lock recipe.
+// This znode and its children are reserved for LockClient, so RequestGenerator avoids them.
 inline constexpr std::string_view kLockPath = "/lock";
 
 // Returns the ACL that grants everything to everyone.

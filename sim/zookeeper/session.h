@@ -24,8 +24,8 @@ class Session {
     std::function<void(const Event&)> event;
   };
 
-  // If `follows_clusters` is set, the client also tries its session on clusters other than the one that created it.
-  // `context` outlives this object.
+  // If `follows_clusters` is set, the client also tries to resume its session on clusters other than the one that
+  // created it. `context` outlives this object.
   Session(Context& context, uint32_t client, bool follows_clusters, Callbacks callbacks);
 
   // Send, LogIn and Close require is_connected(). `done` may be null.
@@ -46,7 +46,7 @@ class Session {
   size_t open_requests() const { return connection_->open_requests(); }
   znodes::SessionId id() const { return handshake_.session; }
   const Handshake& handshake() const { return handshake_; }
-  // Returns the ledger of the cluster that has last accepted the session, or null if there is no session.
+  // Returns the znode history of the cluster that last accepted the session, or null if there is no session.
   const Ledger* ledger() const { return ledger_; }
   int64_t timeout_micros() const { return timeout_micros_; }
   // Returns the time until which the session cannot expire.
@@ -57,7 +57,7 @@ class Session {
   void Connect();
   void OnAnswered(const Target& target, const Handshake& response);
   void SendLogin(const Login& login);
-  // Closes the connection, and keeps what the next one needs.
+  // Closes the connection, and saves the state that is needed to resume the session on the next connection.
   void Disconnect();
   void Forget();
 

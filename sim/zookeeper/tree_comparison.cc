@@ -26,7 +26,7 @@ std::optional<std::string> DataOf(const znodes::State& state, std::string_view p
 }
 
 std::string FindDifference(const znodes::State& state, const znodes::model::Model& model) {
-  // Equal child counts imply that the state has no further nodes.
+  // Only the model's znodes are visited. An extra znode in `state` would show up in its parent's child count.
   for (const auto& [path, node] : model.nodes()) {
     const std::optional<znodes::NodeInfo> found = state.Find(path);
     if (!found.has_value()) return path + " is missing";

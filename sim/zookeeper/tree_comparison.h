@@ -1,4 +1,4 @@
-// This file compares the shipped znodes::State with the model.
+// This file compares the production znodes::State with the reference model.
 #ifndef LOCKSTEP_SIM_ZOOKEEPER_TREE_COMPARISON_H_
 #define LOCKSTEP_SIM_ZOOKEEPER_TREE_COMPARISON_H_
 

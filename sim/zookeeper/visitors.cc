@@ -54,7 +54,7 @@ void Visitors::Visit(const Session& other) {
   }
 }
 
-// If a bad frame takes effect, the ledger reports it as a write that no client sent.
+// If a bad frame takes effect, the history check (Ledger) reports it as a write that no client sent.
 void Visitors::SendBadFrame(Connection& connection) {
   const znodes::Request write{{.op = OpCode::kSetData, .path = "/a", .data = "visitor"}};
   if (context_.OneIn(2)) connection.Send(write, nullptr);
