@@ -58,7 +58,7 @@ class Auth {
   // Returns the token with this hash, or null if it is unknown or has been removed.
   const proto::AuthToken* FindToken(std::string_view hash) const;
 
-  // ---- Methods that Machine calls when it applies commands.
+  // ---- Methods that the state machine (Machine) calls when it applies commands.
   // Applies a change to users, roles or tokens. Returns the same errors as etcd.
   Error Change(const Asker& asker, const proto::ChangeAuth& change, int64_t log_millis);
   bool HasExpired(int64_t log_millis) const;

@@ -217,8 +217,8 @@ TEST_P(AuthTest, ImagesPreserveAuthAndKeepOldFormatWithoutUsers) {
   EXPECT_TRUE(again->auth().enabled());
   EXPECT_EQ(again->auth().MayWrite(User("ann"), KeyRange::One("a")), Error::kPermissionDenied);
   EXPECT_NE(again->auth().FindToken("t"), nullptr);
-  // These are the bytes that the first release wrote: "lockstep.kv 1", a header with revision 1 and no compaction, and
-  // the end marker.
+  // The expected bytes are the snapshot of an empty store as the first release wrote it: "lockstep.kv 1", a header with
+  // revision 1 and no compaction, and the end marker.
   const std::string empty = read(std::make_shared<Machine>(MakeEngine(GetParam())));
   EXPECT_EQ(empty, std::string("lockstep.kv 1\n\x0d\x08\x01\x10\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01", 28) + "E");
 }

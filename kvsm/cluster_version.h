@@ -20,7 +20,8 @@ inline constexpr uint32_t kClusterVersionFirst = 1;
 inline constexpr uint32_t kClusterVersionAuth = 2;
 // Version 3 stores the cluster version in the state, adds kCheckState, and gives each auth token its own row on disk.
 inline constexpr uint32_t kClusterVersionChecks = 3;
-// Version 4 adds kZnodes. Once a cluster has applied such a command, its version cannot be lowered again.
+// Version 4 adds the ZooKeeper command (kZnodes). Once a cluster has applied such a command, the cluster version cannot
+// be lowered again.
 inline constexpr uint32_t kClusterVersionZnodes = 4;
 // This program supports all versions up to this one.
 inline constexpr uint32_t kClusterVersionMax = kClusterVersionZnodes;

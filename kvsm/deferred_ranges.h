@@ -27,10 +27,10 @@
 
 namespace lockstep::kvsm {
 
-// Returns the range reads, in both branches of the transaction, that may be long and can be deferred. The thresholds of
-// `work` determine which reads count as long, so all calls for one request need the same thresholds.
+// Returns the range reads, in both branches of the transaction, that may return many keys and can be deferred. The size
+// threshold for that comes from `work`, so all calls for one request must pass the same Work settings.
 std::vector<KeyRange> DeferrableRanges(const etcdserverpb::TxnRequest& request, const Work& work = {});
-// Returns `request` with each deferrable range replaced by a count.
+// Returns `request` with each deferrable range read replaced by a count-only read.
 etcdserverpb::TxnRequest WithCounts(etcdserverpb::TxnRequest request, const Work& work = {});
 
 // WriteResponse incrementally builds the response to a write from the body of the state machine's reply.
@@ -41,10 +41,10 @@ class WriteResponse {
   // Builds the response to `request`, of at most `bytes_max` bytes. `body` is the reply to WithCounts(request).
   WriteResponse(std::string_view body, const etcdserverpb::TxnRequest& request, const Work& work, size_t bytes_max);
 
-  // Returns the earliest revision at which keys remain to be read, or kNewest if none remain.
+  // Returns the earliest revision at which a deferred range still has to be read, or kNewest if all have been read.
   Revision first_revision() const;
-  // Works until `slice` is over, and returns true if work remains. Requires: `machine` is the same in every call, has
-  // applied the write, and retains first_revision().
+  // Continues building the response until the work budget `slice` is used up. Returns true if work remains. Requires:
+  // `machine` is the same state machine in every call, has applied the write, and retains first_revision().
   bool Step(const std::shared_ptr<Machine>& machine, const Slice& slice);
   // Returns the memory that the unfinished response takes.
   size_t bytes() const { return response_.size() + (query_.has_value() ? query_->bytes() : 0); }
@@ -54,7 +54,7 @@ class WriteResponse {
   Encoded Take() { return std::move(response_); }
 
  private:
-  // A Part is either bytes to copy or a range to read.
+  // A Part is one section of the response: either bytes to copy from the reply, or a deferred range to read.
   struct Part {
     std::string_view bytes;
     const etcdserverpb::RangeRequest* range = nullptr;

@@ -42,7 +42,7 @@ class Encoded {
   void AppendNumber(int number, int64_t value);
   // Appends an mvccpb.KeyValue field.
   void AppendKeyValue(int number, const VersionView& version);
-  // Appends a response header with `revision`, which is field 1 of every response within a transaction.
+  // Appends a response header that holds `revision`. The header is field 1 of every response within a transaction.
   void AppendHeader(Revision revision);
 
   size_t size() const { return sealed_bytes_ + last_.size(); }

@@ -9,7 +9,7 @@
 namespace lockstep::kvsm {
 namespace {
 
-// This row holds a SnapshotHead with the counters. Every commit writes it.
+// This row holds a SnapshotHead message with the state machine's counters. Every commit writes it.
 constexpr std::string_view kNumbersRow = "H";
 // This row holds a SnapshotHead with the alarms, members and users. It is written when they change.
 constexpr std::string_view kClusterRow = "C";
@@ -82,8 +82,8 @@ absl::StatusOr<std::unique_ptr<Machine>> Machine::Open(std::unique_ptr<Engine> e
     return absl::DataLossError("key-value store: corrupt lease row");
   }
   machine->leases_.KeepIn(&machine->store_.engine());
-  // The znode rows of an unsupported cluster version could look damaged, so they are not loaded. The caller then
-  // reports the unsupported version as the error.
+  // The znodes are not loaded if this program does not support the stored cluster version, because their rows could be
+  // mistaken for damaged ones. The caller then reports the unsupported version as the error.
   if (head.has_znodes() && head.cluster_version() <= kClusterVersionMax) {
     if (absl::Status status = machine->znodes_->Open(); !status.ok()) return status;
   }

@@ -18,7 +18,7 @@
 
 namespace lockstep::kvsm {
 
-// PinnedRevision keeps a machine alive, and retains every version that is visible at `revision` or later.
+// PinnedRevision keeps a state machine alive, and retains every version that is visible at `revision` or later.
 class PinnedRevision {
  public:
   PinnedRevision(std::shared_ptr<Machine> machine, Revision revision)
@@ -52,9 +52,9 @@ class Query {
   Query(const Query&) = delete;
   Query& operator=(const Query&) = delete;
 
-  // Works until `slice` is over, and returns true if work remains.
+  // Continues the query until the work budget `slice` is used up. Returns true if work remains.
   bool Step(const Slice& slice);
-  // These methods return the machine and the revision that the query reads.
+  // These methods return the state machine and the revision that the query reads.
   const std::shared_ptr<Machine>& machine() const { return machine_; }
   Revision revision() const { return moment_.revision; }
 

@@ -22,7 +22,8 @@ class Sorter {
   static constexpr size_t kOverheadBytes = 160;
 
   // Keeps the first `limit` pairs in the order that `request` asks for. If `copies` is true, it copies keys and values;
-  // otherwise the caller keeps them alive. Requires: limit > 0, and `request` is not in ascending key order.
+  // otherwise the caller keeps them alive. Requires: limit > 0, and `request` asks for an order other than ascending by
+  // key.
   Sorter(const etcdserverpb::RangeRequest& request, size_t limit, bool copies);
 
   // Adds a pair. Pairs that compare equal stay in key order. Requires: keys are added in ascending order.

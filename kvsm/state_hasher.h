@@ -1,4 +1,4 @@
-// StateHasher computes a fingerprint of a machine's state incrementally, while later commands are applied.
+// StateHasher computes a fingerprint of the state machine's contents incrementally, while later commands are applied.
 //
 // Replicas that have applied the same log produce the same fingerprint on either engine. It covers keys with their
 // history, leases, alarms, members, users, roles and znodes. It omits login tokens and the cluster version, which a
@@ -29,7 +29,7 @@ class StateHasher {
   uint32_t summary() const { return summary_; }
 
   // Continues hashing until the work budget `slice` is used up, and returns true if work remains. `slice` must have
-  // been created from the machine's Work.
+  // been created from the state machine's Work.
   bool Step(const Slice& slice);
   // Returns the hash of the whole state. Requires: Step has returned false.
   uint32_t hash() const { return hash_.value(); }

@@ -25,8 +25,8 @@ class Storage {
  public:
   virtual ~Storage() = default;
 
-  // Returns an engine with an empty state. With persistent storage, the engine's first commit (EndTurn) makes its state
-  // the one that a restart recovers.
+  // Returns a new, empty engine. With persistent storage, a restart recovers this engine's data instead of the previous
+  // engine's once the new engine has made its first commit (EndTurn).
   virtual std::unique_ptr<Engine> MakeEngine() = 0;
 
   // Returns the total size of the files, including unused space, or 0 if there are no files.
@@ -64,8 +64,8 @@ class Storage {
     std::shared_ptr<const runtime::Checkpoint> files;
     std::string row;
   };
-  // Returns a background task that creates a checkpoint of the last commit or a later one. The task also returns the
-  // value of the engine's row `name` in that checkpoint.
+  // Returns a background task that creates a checkpoint of the state as of the last commit, or of a later commit. The
+  // task also returns the value of the engine's row `name` in that checkpoint.
   virtual std::function<absl::StatusOr<Copied>()> Copy(const std::string& /*name*/) {
     return [] { return absl::UnimplementedError("this storage engine cannot create checkpoints"); };
   }

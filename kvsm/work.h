@@ -18,12 +18,12 @@ namespace lockstep::kvsm {
 
 class Work {
  public:
-  static constexpr uint64_t kSliceDefault = 2000;  // A slice of this many units takes about a millisecond.
+  static constexpr uint64_t kSliceDefault = 2000;  // This many work units take about a millisecond.
 
   void Spend(uint64_t units) { done_ += units; }
   void SpendBytes(uint64_t bytes) { done_ += bytes >> 10; }
   uint64_t done() const { return done_; }
-  // Takes over the count and the settings of the Work that this one replaces.
+  // Copies the count of work done and the settings from `other`, which this object replaces.
   void GoOnFrom(const Work& other) { *this = other; }
 
   // Returns the number of units that a long operation may use in one loop iteration.
@@ -35,7 +35,7 @@ class Work {
   uint64_t Threshold(uint64_t normal) const { return std::max<uint64_t>(1, normal / threshold_divisor_); }
   void SetThresholdDivisor(uint64_t divisor) { threshold_divisor_ = std::max<uint64_t>(1, divisor); }
 
-  // If a monotonic clock is set, a slice also ends after kSliceMicros. By default there is no clock.
+  // If a monotonic clock is set, a work budget (Slice) also expires after kSliceMicros. By default there is no clock.
   static constexpr int64_t kSliceMicros = 1000;
   void SetClock(std::function<int64_t()> clock_micros) { clock_micros_ = std::move(clock_micros); }
   const std::function<int64_t()>& clock_micros() const { return clock_micros_; }
@@ -52,9 +52,9 @@ class Slice {
  public:
   explicit Slice(const Work& work)
       : Slice(work, work.done() + work.slice(), work.clock_micros() ? work.clock_micros()() + Work::kSliceMicros : 0) {}
-  // Returns an unlimited slice.
+  // Returns an unlimited work budget.
   static Slice Whole(const Work& work) { return Slice(work, std::numeric_limits<uint64_t>::max(), 0); }
-  // Returns a slice that ends with this one, or after `units` more units of work if that is earlier.
+  // Returns a work budget of at most `units` more units. It never extends past the end of this budget.
   Slice Part(uint64_t units) const { return Slice(work_, work_.done() + std::min(units, left()), end_micros_); }
 
   bool is_over() const { return work_.done() >= end_ || (end_micros_ != 0 && is_late()); }
@@ -63,13 +63,14 @@ class Slice {
  private:
   Slice(const Work& work, uint64_t end, int64_t end_micros)
       : work_(work), begin_(work.done()), end_(end), end_micros_(end_micros) {}
-  // A slice never times out before it has done some work, so that slow operations still make progress.
+  // Returns true if the time limit has passed. It returns false until some work has been done, so that slow operations
+  // still make progress.
   bool is_late() const { return work_.done() > begin_ && work_.clock_micros()() >= end_micros_; }
 
   const Work& work_;
   const uint64_t begin_;
   const uint64_t end_;
-  const int64_t end_micros_;  // The slice ends at this time. Zero means that it has no deadline.
+  const int64_t end_micros_;  // The work budget expires at this time. Zero means that it has no deadline.
 };
 
 }  // namespace lockstep::kvsm

@@ -72,8 +72,8 @@ absl::Status ZnodeHost::Adopt(znodes::State::Loader& loader) {
   return absl::OkStatus();
 }
 
-// followed_changes_ only avoids redundant calls. It is not replicated, but replicas cannot diverge because of it:
-// SetConfig does nothing if the lines are unchanged.
+// followed_changes_ only avoids redundant calls of SetConfig. It is not replicated, but replicas cannot diverge because
+// of it: SetConfig does nothing if the server list is unchanged.
 void ZnodeHost::FollowMembers(const Members& members) {
   if (std::exchange(followed_changes_, members.changes()) == members.changes()) return;
   state_->SetConfig(ZooKeeperServerLines(members), observer_);

@@ -1,5 +1,5 @@
-// ZnodeHost keeps the znodes of a Machine. It creates or loads their state, keeps /zookeeper/config in line with the
-// member table, and copies changed rows to a persistent engine.
+// ZnodeHost holds the znodes of the state machine (Machine). It creates or loads their state, updates /zookeeper/config
+// when the member table changes, and copies changed rows to a persistent engine.
 #ifndef LOCKSTEP_KVSM_ZNODE_HOST_H_
 #define LOCKSTEP_KVSM_ZNODE_HOST_H_
 
@@ -16,10 +16,10 @@
 
 namespace lockstep::kvsm {
 
-// Returns a "server.N=host:port:0:participant" line for each voter, and an "observer" line for each learner. The port
-// is that of the first peer URL. The second port is ZooKeeper's election port. It is 0, because ZooKeeper's parser
-// rejects two equal ports. The lines have no client address, so clients that watch the configuration keep their server
-// lists.
+// Returns a "server.N=host:port:0:participant" line for each voter, and an "observer" line for each learner. `port`
+// comes from the member's first peer URL. The 0 stands for ZooKeeper's election port; it cannot repeat `port`, because
+// ZooKeeper's parser rejects two equal ports. The lines have no client address, so clients that watch the configuration
+// keep their server lists.
 std::string ZooKeeperServerLines(const Members& members);
 
 class ZnodeHost {
@@ -43,8 +43,8 @@ class ZnodeHost {
 
   // Updates /zookeeper/config if it does not describe `members`.
   void FollowMembers(const Members& members);
-  // Passes changed rows to a persistent engine until `slice` is over. Returns true if more remain. Every command that
-  // changes the znodes must call this method at its end.
+  // Passes changed rows to a persistent engine until the work budget `slice` is used up. Returns true if more remain.
+  // Every command that changes the znodes must call this method at its end.
   bool SaveSome(const Slice& slice);
 
  private:

@@ -31,7 +31,7 @@ class ZnodeHostTest : public testing::TestWithParam<EngineKind> {
     machine->work().SetSlice(3);
     return machine;
   }
-  // Applies a command incrementally, one work slice at a time.
+  // Applies a command incrementally, in steps that each have a limited work budget (Slice).
   static Error ApplyTo(Machine& machine, const std::string& command) {
     std::string reply;
     while (machine.ApplySome(command, Slice(machine.work()), reply)) {

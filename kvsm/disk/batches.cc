@@ -40,8 +40,8 @@ bool DiskEngine::TryFlush() const {
   return true;
 }
 
-// If the disk is full, the refused writes stay in the batch until EndTurn commits it. The caller of EndTurn can wait
-// for free space.
+// Writes a large batch before its commit. If the disk is full, the refused writes stay in the batch until EndTurn
+// commits it. The caller of EndTurn can wait for free space.
 void DiskEngine::WriteEarly() {
   if (is_persistent() && rows_.unwritten() + counts_.changed() >= database_->options_.unwritten_rows_max &&
       TryFlush()) {
@@ -72,8 +72,8 @@ absl::Status DiskEngine::EndTurn() {
 
 void DiskEngine::SetRow(std::string_view name, std::string_view value) {
   rows_.Set(name, value);
-  // Crash recovery ignores a state until its first commit makes it active. Until then, rows can safely be written
-  // early.
+  // Crash recovery ignores a newly loaded state until its first commit makes it active. Before that commit, rows can
+  // therefore be written without undo records.
   if (is_active_ || rows_.unwritten() < database_->thresholds().loaded_rows) return;
   rows_.Write();
   Flush();

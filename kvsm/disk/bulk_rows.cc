@@ -58,8 +58,8 @@ void DiskEngine::SetBulkRow(std::string_view name, std::string_view value) {
     ++unsynced_;
     return WriteEarly();
   }
-  // Crash recovery ignores a state until its first commit makes it active. Until then, rows go straight into the write
-  // batch, without undo records.
+  // Crash recovery ignores a newly loaded state until its first commit makes it active. Before that commit, rows
+  // therefore go straight into the write batch, without undo records.
   rows_.WriteOne(row, value);
   const DiskThresholds& thresholds = database_->thresholds();
   if (turn_->batch.Count() >= thresholds.loaded_rows || turn_->batch.GetDataSize() > thresholds.batch_bytes) Flush();

@@ -23,8 +23,8 @@ bool Collector::Load(Revision changes_begin, std::string_view row) {
 
 bool Collector::Collect(Revision horizon, size_t versions_max, Work& work) {
   if (horizon > horizon_) {
-    // The compaction horizon has advanced. Go back to the changes at the previous horizon: they now lie before the
-    // horizon, which makes more versions obsolete.
+    // The horizon (the oldest revision that must remain readable) has advanced. Revisit the changes at the previous
+    // horizon's revision: they now lie before the horizon, which makes more versions obsolete.
     if (next_.revision >= horizon_) next_ = {horizon_, 0};
     horizon_ = horizon;
     is_collecting_ = true;

@@ -26,13 +26,14 @@ class Collector {
   Collector(const DiskDatabase& database, StateNumber state, rocksdb::WriteBatch& batch, std::function<void()> flush)
       : database_(database), state_(state), batch_(batch), flush_(std::move(flush)) {}
 
-  // This row records the collector's progress. It is written with each step, without waiting for the engine's commit.
+  // This is the name of the row that records the collector's progress. The row is written with each collection step,
+  // without waiting for the engine's commit.
   static constexpr std::string_view kRow = "\1d";
   // Resumes from the progress `row`, which is empty if none was stored. Returns false if the row is corrupt.
   bool Load(Revision changes_begin, std::string_view row);
 
-  // Removes versions that only revisions before `horizon` can see. One call handles about `versions_max` versions, or
-  // fewer if it moves large values. Returns true if work remains.
+  // Removes versions that are visible only at revisions before `horizon`. One call handles about `versions_max`
+  // versions, or fewer if it moves large values. Returns true if work remains.
   bool Collect(Revision horizon, size_t versions_max, Work& work);
   // Returns the revision before which all change records have been removed.
   Revision changes_begin() const { return changes_begin_; }

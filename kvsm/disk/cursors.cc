@@ -72,8 +72,8 @@ std::string_view KeyCursor::TakeValue(ChangePosition position) {
   return value;
 }
 
-// Reads the values of the next keys into the block cache. The reads run in parallel, because a disk serves several in
-// about the time of one.
+// Reads the values of the next keys into the block cache. The reads run in parallel, because a disk serves several
+// concurrent reads in about the time of one.
 void KeyCursor::ReadAhead() {
   std::vector<std::string> places;
   const std::unique_ptr<rocksdb::Iterator> next = database_.files_->Iterate(

@@ -1,4 +1,4 @@
-// Cursors iterate over a state in the database, either by key or by change.
+// These cursors iterate over the store's data in RocksDB: KeyCursor in key order, and ChangeCursor in revision order.
 #ifndef LOCKSTEP_KVSM_DISK_CURSORS_H_
 #define LOCKSTEP_KVSM_DISK_CURSORS_H_
 
@@ -27,8 +27,9 @@ inline std::string_view View(const rocksdb::Slice& slice) { return {slice.data()
 // change record instead of the version record.
 VersionView VersionAt(const rocksdb::Iterator& files, std::string_view key, ValueInfo& value);
 
-// KeyCursor iterates over keys in order. It reads from `snapshot`, or the current data if that is null. Each step is
-// bounded: in a long run of garbage-collected keys, the cursor occasionally stops at a key that has no versions.
+// KeyCursor iterates over keys in order. It reads from `snapshot`, or the current data if that is null. To bound the
+// time of one step, the cursor occasionally stops while it skips many consecutive garbage-collected keys. It is then
+// positioned at a key that has no versions.
 class KeyCursor {
  public:
   KeyCursor(const DiskDatabase& database, StateNumber state, const rocksdb::Snapshot* snapshot,
@@ -42,7 +43,7 @@ class KeyCursor {
   const std::string& prefix() const { return prefix_; }
 
   // Finds the current key's version at revision `at`, and returns false if the key did not exist then. Call it at most
-  // once per key. `found` is valid until the cursor moves, and includes the value if the range wants values.
+  // once per key. `found` is valid until the cursor moves, and includes the value if KeyRange::wants_values is set.
   bool Find(Revision at, VersionView& found);
   // Returns the size, as computed by BytesOf, of the version that the last call of Find returned.
   int64_t bytes_found() const { return bytes_found_; }
@@ -51,7 +52,7 @@ class KeyCursor {
   // Reads the value from the change record at `position`.
   std::string_view TakeValue(ChangePosition position);
   void ReadAhead();
-  // Returns the RocksDB key at which the iterator is positioned, or at which it paused in a long run of deleted
+  // Returns the RocksDB key at which the iterator is positioned, or at which it paused while skipping many deleted
   // entries. Returns an empty view at the end.
   std::string_view Place();
   bool IsAtKey();

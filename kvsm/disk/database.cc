@@ -24,8 +24,8 @@ uint64_t KeyCacheBytes(const DiskOptions& options) {
   return options.thresholds.key_cache_bytes != 0 ? std::min(options.thresholds.key_cache_bytes, share) : share;
 }
 
-// HeldVersion adds the size of the cache's metadata to each entry's charge. RocksDB's own accounting is not used,
-// because it asks the allocator for block sizes, which differ from run to run.
+// Creates the key cache with RocksDB's metadata accounting disabled, because that accounting asks the allocator for
+// block sizes, which are not deterministic. HeldVersion adds the metadata's size to each entry's charge instead.
 std::shared_ptr<rocksdb::Cache> MakeKeyCache(const DiskOptions& options) {
   rocksdb::LRUCacheOptions cache;
   cache.capacity = KeyCacheBytes(options);

@@ -11,8 +11,8 @@
 namespace lockstep::kvsm {
 namespace {
 
-// A range tombstone is expanded into single deletions in steps, and each step costs a seek. To amortize the seek, a
-// step runs only once it may handle more than 1/kExpansionsPerSlice of one loop iteration's work budget.
+// A range tombstone is expanded into per-key deletions in steps, and each step costs a seek. To amortize the seek, a
+// step is postponed until its accumulated budget exceeds 1/kExpansionsPerSlice of one loop iteration's work budget.
 constexpr uint64_t kExpansionsPerSlice = 32;
 
 }  // namespace
@@ -100,7 +100,8 @@ void DiskEngine::DeleteBucket(KeyCounts::Place place, const Tombstone& tombstone
 }
 
 bool DiskEngine::ScanTombstone(const Tombstone& tombstone, uint32_t first, Visitor visitor) const {
-  // A reader usually continues where its previous scan stopped, so the scan resumes at the key that was saved then.
+  // A reader usually continues where its previous scan stopped. If `stops_` has saved the key at that position, seek to
+  // that key instead of scanning the tombstone from its start.
   const auto stop = stops_.lower_bound(std::pair(tombstone.revision, first));
   const bool goes_on = stop != stops_.end() && stop->first >= std::pair(tombstone.revision, tombstone.sub);
   uint32_t sub = goes_on ? stop->first.second : tombstone.sub;
@@ -119,7 +120,8 @@ bool DiskEngine::ScanTombstone(const Tombstone& tombstone, uint32_t first, Visit
   return true;
 }
 
-// Each step writes its single deletions and the shrunken tombstone in one atomic batch.
+// Replaces the first part of the oldest range tombstone with per-key deletions. The deletions and the shrunken
+// tombstone are written in one atomic batch.
 void DiskEngine::ExpandTombstone(size_t keys_max) {
   expansion_budget_ += std::min<uint64_t>(keys_max, work().slice());
   if (expansion_budget_ <= work().slice() / kExpansionsPerSlice) return;

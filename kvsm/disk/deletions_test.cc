@@ -1,4 +1,5 @@
-// Compares range deletion by tombstones, and batches with many rows, against a machine with the memory engine.
+// Tests range deletion by tombstones, and batches with many rows. The results are compared with those of a state
+// machine that uses the memory engine.
 #include <gtest/gtest.h>
 
 #include <memory>

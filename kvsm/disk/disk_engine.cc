@@ -30,7 +30,7 @@ DiskEngine::DiskEngine(std::shared_ptr<DiskDatabase> database, StateNumber state
 }
 
 DiskEngine::~DiskEngine() {
-  // The state's data is deleted if the state never became active, or if it is not persistent.
+  // Delete this engine's data unless a restart would recover it, which requires it to be committed and persistent.
   if (snapshot_ == nullptr && !(is_active_ && is_persistent())) Dismantle(Slice::Whole(work()));
 }
 
@@ -276,7 +276,7 @@ void DiskEngine::Append(const VersionView& version) {
   work().Spend(1);
   if (loader_ != nullptr) {
     Measure(version);
-    // During a bulk load, the loader reports later which version each change replaced.
+    // During a bulk load, the version that this change replaced is not known yet. The loader reports it later.
     if (garbage_.empty()) garbage_.Add(version.mod_revision, 0);
     return loader_->AddChange(version);
   }
@@ -394,8 +394,8 @@ bool DiskEngine::Collect(size_t versions_max) {
   // Pause garbage collection while the disk is full: its writes would wait in memory that commands need. The collection
   // resumes after the next command.
   if (!database_->space().ok()) return false;
-  // Tombstones are expanded first, because the collector follows change records and would remove the versions that
-  // tombstones refer to.
+  // Range tombstones are expanded into per-key deletions first. The collector reads only change records, so it would
+  // otherwise remove versions that a tombstone still needs.
   if (!tombstones_.empty()) {
     ExpandTombstone(versions_max);
     return true;
@@ -407,8 +407,9 @@ bool DiskEngine::Collect(size_t versions_max) {
   const bool has_ended = collector_->changes_begin() != before;
   if (has_ended) Flush();
   if (more && turn_->batch.Count() >= database_->thresholds().collected_records) TryFlush();
-  // Merge small key-count buckets, but only up to the previous collection's horizon. Keys that this collection removed
-  // still slow down scans until RocksDB compacts their files, so they still count toward a bucket's size.
+  // Merge small key-count buckets, disregarding only the deleted keys that earlier collections have removed. The keys
+  // that this collection removed still count toward a bucket's size, because they slow down scans until RocksDB
+  // compacts their files.
   if (has_ended) counts_.Join(before);
   return more;
 }

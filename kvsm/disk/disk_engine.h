@@ -123,7 +123,8 @@ class DiskEngine final : public Engine {
   bool AddValue(const std::string& prefix, HeldVersion& held, bool may_wait) const;
   // Adds the records of a change to the batch.
   void WriteChange(const std::string& prefix, const VersionView& version, const Predecessor& before);
-  // These methods update bytes() and garbage_ for the newest change and for the version `before` that it replaced.
+  // These methods update the size accounting (bytes() and garbage_). Measure adds a new version, and MeasureReplaced
+  // records which compaction will free the replaced version `before`.
   void Measure(const VersionView& version);
   void MeasureReplaced(Revision revision, const Predecessor& before);
   void SplitBucket(std::string_view key, const KeyWeight& weight);
@@ -138,7 +139,7 @@ class DiskEngine final : public Engine {
   void DeleteBucket(KeyCounts::Place place, const Tombstone& tombstone);
   // Visits the tombstone's deletions from sub-revision `first` on. Returns false if the visitor stopped the scan.
   bool ScanTombstone(const Tombstone& tombstone, uint32_t first, Visitor visitor) const;
-  // Continues to expand the oldest tombstone into single deletions.
+  // Replaces the next part of the oldest range tombstone with per-key deletions.
   void ExpandTombstone(size_t keys_max);
 
   // ---- batches.cc
@@ -184,7 +185,7 @@ class DiskEngine final : public Engine {
   Garbage garbage_;
   std::optional<ChangePosition> compacting_;  // A compaction in progress resumes at this position.
 
-  std::unique_ptr<Collector> collector_;  // Dismantle resets the collector to null.
+  std::unique_ptr<Collector> collector_;  // The collector is null after Dismantle has been called.
 };
 
 }  // namespace lockstep::kvsm

@@ -23,7 +23,7 @@ namespace lockstep::kvsm {
 // DiskThresholds holds the sizes at which the engine changes its strategy. They affect speed and memory use, but never
 // a result.
 struct DiskThresholds {
-  // Returns thresholds that a few dozen keys cross, for tests and the simulator.
+  // Returns thresholds so small that a few dozen keys exceed them, for tests and the simulator.
   static constexpr DiskThresholds Tiny() {
     return {.key_cache_bytes = 2000,
             .batch_bytes = 600,
@@ -52,8 +52,8 @@ struct DiskThresholds {
   // millisecond for 512 records, however small they are.
   size_t batch_bytes = 1 << 20;
   uint32_t batch_records = 512;
-  // The garbage collector shares its write batch with clients' writes. It writes the batch once that has this many
-  // records, so that they do not delay the next client's commit.
+  // The garbage collector shares its write batch with clients' writes. It writes the batch as soon as the batch has
+  // this many records, so that the collector's records do not delay the next client's commit.
   uint32_t collected_records = 128;
   // A state that is being restored writes its metadata rows in batches of this many.
   size_t loaded_rows = 10'000;
@@ -68,7 +68,8 @@ struct DiskThresholds {
   // One cursor step skips at most this many deleted RocksDB entries. The limit must exceed the number of entries that
   // one version has.
   uint64_t skipped_entries = 500;
-  // A range read fetches several values in parallel. Their number starts at the minimum and doubles up to the maximum.
+  // A range read fetches several values in parallel. It starts with `read_ahead_min` values at a time, and doubles that
+  // number up to `read_ahead_max`.
   size_t read_ahead_min = 8;
   size_t read_ahead_max = 64;
   // After this many consecutive deleted keys, a scan uses the key counts (key_counts.h) to skip ranges without live
@@ -102,8 +103,8 @@ struct DiskOptions {
   uint64_t cache_bytes = 512 << 20;
   // If false, the engine starts empty every time, whatever the directory holds.
   bool is_persistent = true;
-  // This monotonic clock limits how long one slice of a long operation (kvsm/work.h) runs, since file reads can take
-  // any time. If it is null, as in the simulator, only the amount of work limits a slice.
+  // This monotonic clock puts a time limit on each step of a long operation (Slice in kvsm/work.h), because file reads
+  // can be arbitrarily slow. If it is null, as in the simulator, a step is limited only by its count of work units.
   std::function<int64_t()> clock_micros;
   // The engine calls this function when the files can no longer be read or written. The function must not return. If it
   // is null, the process prints the error and exits.
@@ -111,9 +112,10 @@ struct DiskOptions {
 
   // Tests can set this in-memory file system to replace the disk. No background work then runs while the data is small.
   std::shared_ptr<rocksdb::Env> memory;
-  bool is_killed = false;              // If true, closing the database discards unflushed data, like a crash.
-  int64_t counted_keys_max = 2048;     // A bucket (key_counts.h) holds at most this many keys.
-  uint64_t unwritten_rows_max = 1024;  // A batch with this many pending rows writes them early (rows.h).
+  bool is_killed = false;           // If true, closing the database discards unflushed data, like a crash.
+  int64_t counted_keys_max = 2048;  // A key-count bucket (key_counts.h) holds at most this many keys.
+  // Once this many rows are pending, they are written before their batch is committed (rows.h).
+  uint64_t unwritten_rows_max = 1024;
   // A bulk load sorts this many bytes at a time (loader.h). The value is capped at a quarter of `cache_bytes`.
   uint64_t loaded_bytes_max = 64 << 20;
   DiskThresholds thresholds;

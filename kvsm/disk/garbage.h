@@ -29,13 +29,14 @@ class Garbage {
   };
 
   bool empty() const { return bytes_.empty(); }
-  // Makes `revision` the newest revision. If there are no buckets, its bucket becomes the first.
+  // Starts the accounting for the changes of `revision`, which becomes the newest revision. If there are no buckets
+  // yet, the bucket that contains `revision` becomes the first.
   void BeginAt(int64_t revision);
   // Adds `bytes`, which may be negative, to what a compaction at `revision` or later frees. Requires: `revision` is not
   // before the first bucket.
   void Add(int64_t revision, int64_t bytes);
-  // Records the bytes that the changes of `revision` make obsolete: `at_once` under `revision`, `later` under the next
-  // one.
+  // Records the bytes that the changes of `revision` make obsolete. A compaction at `revision` frees `freed.at_once`,
+  // and a compaction at `revision` + 1 also frees `freed.later`.
   void AddOf(int64_t revision, Freed freed);
 
   // Stores the Freed totals of the newest revision as a summary, so that a compaction need not read its changes.
@@ -54,7 +55,7 @@ class Garbage {
   void TakeChanged(absl::FunctionRef<void(int64_t bucket, std::optional<int64_t> bytes)> visitor);
   // Restores a bucket at startup. Requires: buckets are loaded in ascending order.
   void Load(int64_t bucket, int64_t bytes);
-  // These are the equivalents of TakeChanged and Load for summaries.
+  // These methods work like TakeChanged and Load, but for the per-revision totals (summaries) instead of the buckets.
   void TakeChangedSummaries(absl::FunctionRef<void(int64_t revision, const Freed* freed)> visitor);
   void LoadSummary(int64_t revision, Freed freed) { summaries_[revision] = freed; }
 

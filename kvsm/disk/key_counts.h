@@ -41,9 +41,9 @@ class KeyCounts {
   struct Bucket {
     std::string first;  // The bucket starts at this key, which is "" for the first bucket.
     int64_t count = 0;
-    int64_t gone = 0;          // At most this many deleted keys are still stored.
+    int64_t gone = 0;          // This is an upper bound on the bucket's deleted keys that are still on disk.
     int64_t last_deleted = 0;  // No key of the bucket was deleted after this revision.
-    KeyWeight weight;          // Sums the weights of the live keys.
+    KeyWeight weight;          // Sums the KeyWeight totals of the bucket's live keys.
     int64_t last_changed = 0;  // Holds the revision of the latest change since startup, or 0.
     bool is_changed = false;   // Is true if the bucket has changed since the last TakeChanged.
   };
@@ -64,7 +64,7 @@ class KeyCounts {
   bool Add(std::string_view key);
   // Records that `key` was deleted at `revision`.
   void Remove(std::string_view key, int64_t revision);
-  // Records that all keys of the bucket were deleted. Returns their weight.
+  // Records that all keys of the bucket were deleted. Returns the KeyWeight totals of those keys.
   KeyWeight RemoveAll(Place place, int64_t revision);
   // Adds `more` to the KeyWeight totals of the bucket that contains `key`. The key was created, changed or deleted at
   // `revision`.
@@ -83,8 +83,8 @@ class KeyCounts {
   // Appends a bucket that TakeChanged reported earlier. Requires: buckets are loaded in order, starting at "".
   void Load(const Bucket& bucket);
 
-  // Returns the number of keys before `place`. It sums the preceding groups, and the preceding buckets in the same
-  // group.
+  // Returns the number of keys before the bucket at `place`. Buckets are stored in groups, so it adds the totals of the
+  // preceding groups to the counts of the preceding buckets in the same group.
   int64_t Before(Place place) const;
   int64_t total() const { return total_; }
   int64_t keys_max() const { return keys_max_; }

@@ -70,10 +70,11 @@ std::function<void()> DiskEngine::Prefetch(std::vector<WantedKey> keys) const {
   };
 }
 
-// The returned task puts the versions that it reads into the key cache. That is safe, because they remain the newest
-// versions until the commands are applied.
+// The returned task puts the versions that it reads into the key cache. That cache may hold only the newest version of
+// a key, and these versions stay the newest until the prefetched commands are applied.
 std::function<void()> DiskEngine::PrefetchForCommands(std::vector<WantedKey> keys) const {
-  // Skip the keys that a range tombstone covers: its expansion may write newer versions of them while the task runs.
+  // Skip the keys that a range tombstone covers. While the task runs, the tombstone may be expanded into per-key
+  // deletions, which are newer versions of those keys.
   std::erase_if(keys, [this](const WantedKey& wanted) { return tombstones_.Over(wanted.key) != nullptr; });
   if (keys.size() <= database_->thresholds().prefetch_probes)
     std::erase_if(keys, [this](const WantedKey& wanted) { return IsAtHand(wanted); });

@@ -71,8 +71,8 @@ class PrefetchTest : public testing::Test {
   std::unique_ptr<Engine> engine;
 
  private:
-  // Commits the batch, and retries if the engine applies backpressure because its flushes fall behind on a busy
-  // machine.
+  // Commits the batch, and retries while the engine applies backpressure. That happens if the test computer is so busy
+  // that memtable flushes fall behind.
   absl::Status EndTurnDespiteBackpressure() {
     absl::Status status = engine->EndTurn();
     for (int attempt = 0; absl::IsResourceExhausted(status) && attempt < 100; ++attempt) {

@@ -6,8 +6,8 @@ namespace lockstep::kvsm {
 namespace {
 
 constexpr size_t kStateBytes = 4;
-// A zero byte within a key is encoded as zero and this byte, and the end of a key as zero and kEndOfKey. This byte is
-// the greater of the two, so that "a" sorts before "a\0".
+// A zero byte within a key is encoded as {0, kZeroInKey}, and the end of a key as {0, kEndOfKey}. kZeroInKey is greater
+// than kEndOfKey, so that "a" sorts before "a\0".
 constexpr char kZeroInKey = '\xff';
 constexpr char kEndOfKey = '\x01';
 constexpr size_t kEndBytes = 2;

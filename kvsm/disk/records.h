@@ -27,8 +27,8 @@ inline constexpr size_t kPlaceBytes = 12;
 
 // Returns the prefix that all versions of `key` share, and that no version of another key has.
 std::string KeyPrefix(StateNumber state, std::string_view key);
-// Returns the RocksDB key of a version. With the largest `sub`, a seek to it finds the newest version at or before
-// `revision`, which may be kNewest.
+// Returns the RocksDB key of a version. If `sub` is the largest sub-revision, a seek to the returned key finds the
+// newest version at or before `revision`. `revision` may be kNewest.
 std::string VersionPlace(std::string_view prefix, Revision revision, uint32_t sub);
 std::string ChangePlace(StateNumber state, ChangePosition position);
 std::string RowPlace(StateNumber state, std::string_view name);

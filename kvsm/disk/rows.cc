@@ -45,8 +45,8 @@ void Rows::Write() {
 }
 
 void Rows::WriteUndoably() {
-  // Read the old values with an iterator. The rows are often adjacent, like those of one lease, and stepping to the
-  // next row is then cheaper than a point lookup.
+  // Read the old values with an iterator. The rows are often adjacent, for example when they belong to one lease, and
+  // stepping to the next row is then cheaper than a point lookup.
   const std::unique_ptr<rocksdb::Iterator> next = database_.files_->Iterate(
       database_.rows_, /*is_point=*/false, /*snapshot=*/nullptr, /*may_wait=*/true, kSkippedMax);
   std::string undo;

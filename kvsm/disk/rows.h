@@ -35,8 +35,8 @@ class Rows {
   // Adds some pending rows to the batch before its commit, with an undo record. Requires: the batch has none of these
   // rows yet.
   void WriteUndoably();
-  // Adds one row to the batch at once, without an undo record. The row is written atomically with the versions in the
-  // batch, even if those are written early and never committed.
+  // Adds one row to the batch immediately, without an undo record. The row is written atomically with the key versions
+  // in the batch, even if the batch is written before its commit and that commit never happens.
   void WriteOne(std::string_view name, std::string_view value);
   // Rolls back the rows of an uncommitted batch at startup. Returns false if an undo record is corrupt.
   bool Undo();

@@ -30,7 +30,7 @@ struct Tombstone {
   uint32_t sub = 0;      // The first deletion has this sub-revision.
   uint32_t end_sub = 0;  // The last deletion has the sub-revision end_sub - 1.
 
-  // Returns the tombstone's range from `first` on, for a scan without values.
+  // Returns the part of the tombstone's key range that starts at the key `first`. A scan of it reads no values.
   KeyRange From(std::string_view first) const {
     return (end.empty() ? KeyRange::From(first) : KeyRange::Between(first, end)).WithValues(false);
   }
@@ -60,7 +60,7 @@ class Tombstones {
 
  private:
   std::map<std::string, Tombstone, std::less<>> by_begin_;
-  // Maps each tombstone's revision and end_sub to its key in by_begin_.
+  // Maps each tombstone's (revision, end_sub) to the start of its range, under which by_begin_ stores it.
   std::map<std::pair<Revision, uint32_t>, std::string> begins_;
 };
 

@@ -97,7 +97,7 @@ TEST_F(ValuesTest, CollectionMovesValuesAndSurvivesACrashAtAnyStep) {
     engine->Compact(revision - crash_after % 3);
     ASSERT_TRUE(engine->EndTurn().ok());
     for (int step = 0; step < crash_after && engine->Collect(1); ++step) Check();
-    // Check scans the keys, which writes the pending batch to the database without committing it.
+    // Check() scans the keys, which writes the pending batch to the database without committing it.
     Check();
     Crash();
     Check();
@@ -149,7 +149,7 @@ TEST_F(ValuesTest, TheNextCompactionMayComeBeforeTheLastIsCollected) {
   Check();
 }
 
-// Each slice of a long operation makes progress, however slow the file reads are.
+// A long operation makes progress in each time slice, however slow the file reads are.
 TEST_F(ValuesTest, SlowFilesEndASliceEarly) {
   for (int i = 0; i < kKeys; ++i) Put(i);
   ASSERT_TRUE(engine->EndTurn().ok());

@@ -12,7 +12,7 @@ namespace {
 
 constexpr char kPoison = '\xdd';
 
-// A Buffer owns the bytes behind one view that the engine has returned.
+// A Buffer owns the bytes that one VersionView returned by the engine points to.
 class Buffer {
  public:
   VersionView Copy(VersionView version, bool with_value) {
@@ -74,8 +74,8 @@ class PoisoningEngine final : public MemoryEngine {
   }
 
  private:
-  // Lookups alternate between two buffers. With one, looking up the same key again would rewrite the same bytes, and a
-  // caller's use of the expired view would go unnoticed.
+  // Lookups alternate between two buffers. With a single buffer, a second lookup of the same key would write the same
+  // bytes again, so a caller that still used the first lookup's expired view would go unnoticed.
   Buffer& found() const { return found_[lookups_ % 2]; }
 
   bool LookUp(std::string_view key, Revision at, bool with_value, VersionView& version) const {

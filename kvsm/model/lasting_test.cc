@@ -26,7 +26,8 @@ std::string WholeImage(const std::shared_ptr<Machine>& machine) {
   return bytes;
 }
 
-// Process is one run of the program. Successive runs share the same files.
+// A Process represents one server process, from its start until it is killed. Successive processes share the same
+// files.
 class Process {
  public:
   explicit Process(const std::shared_ptr<rocksdb::Env>& memory) {

@@ -48,7 +48,8 @@ bool Sorts(const TxnRequest& txn) {
   return std::ranges::any_of(txn.success(), sorts) || std::ranges::any_of(txn.failure(), sorts);
 }
 
-// Returns the `succeeded` or `deleted` field with which a body begins, if it has one.
+// Returns the encoded `succeeded` or `deleted` field at the start of a reply's body, or an empty view if it has
+// neither.
 std::string_view SummaryOf(std::string_view body) {
   std::string_view rest = body;
   Field first;

@@ -16,7 +16,7 @@ using etcdserverpb::RangeRequest;
 
 class SortedRangesTest : public testing::TestWithParam<EngineKind> {
  protected:
-  // Writes about 3,000 keys in random order. Many have the same version, revisions or value.
+  // Writes about 3,000 keys in random order. Many keys share a version, revision or value, so that sorting meets ties.
   SortedRangesTest() {
     std::mt19937 random(1);
     for (int txns = 0; txns < 60; ++txns) {

@@ -18,8 +18,8 @@ namespace lockstep::kvsm::model {
 class Users {
  public:
   bool enabled() const { return enabled_; }
-  // These methods check that the caller is a user, is root, or may access every key of a range. They return kNone on
-  // success.
+  // WantsUser checks that the caller is an authenticated user, WantsRoot that it has the root role, and WantsKeys
+  // that it may access every key of a range. They return kNone on success.
   Error WantsUser(const Asker& asker) const;
   Error WantsRoot(const Asker& asker) const;
   Error WantsKeys(const Asker& asker, bool write, const std::string& key, const std::string& end) const;

@@ -21,8 +21,8 @@ inline constexpr EngineKind kAllEngines[] = {EngineKind::kMemory, EngineKind::kD
 // data.
 inline constexpr uint64_t kThresholdDivisorOfTests = 1024;
 
-// Returns disk engine options with small key-count buckets and small sort buffers, so that a few keys fill many of
-// each.
+// Returns disk engine options with small key-count buckets and small sort buffers, so that a test with only a few keys
+// already uses many buckets and buffers.
 inline DiskOptions DiskOptionsOfTests(std::shared_ptr<rocksdb::Env> memory) {
   return {.folder = "/keys",
           .cache_bytes = DiskOptions::kCacheBytesMin,

@@ -51,7 +51,8 @@ class ZnodeWriter {
     return *this;
   }
 
-  // Batch returns the records added since the last call of either method as a batch, and Command as a log command.
+  // These methods return the records added since the last call of either one. Batch encodes them as a batch, and
+  // Command wraps that batch in a log command.
   std::string Batch() {
     std::string batch;
     znodes::AppendBatchHeader({.owner = session_, .lease_millis = kLeaseMillis, .wall_millis = 1}, batch);

@@ -23,13 +23,14 @@
 
 namespace lockstep::znodes {
 
-// An OwnerId identifies one run of a server. It is drawn at random, and is never 0.
+// An OwnerId identifies one server process, and changes when the server restarts. It is drawn at random, and is never
+// 0.
 using OwnerId = int64_t;
 
 struct BatchHeader {
   bool no_space = false;  // The leader's disk is full, so requests that add data fail with kQuotaExceeded.
   OwnerId owner = 0;
-  int64_t sequence = 0;  // The owner recognizes its batch by this number. The state ignores it.
+  int64_t sequence = 0;  // The sending server recognizes its own batch by this number. The state machine ignores it.
   int32_t lease_millis = 0;
   int64_t wall_millis = 0;  // The nodes that the batch changes get this time as their ctime or mtime.
 };
@@ -38,7 +39,8 @@ struct BatchHeader {
 // timeout is replaced, and the session's epoch is incremented, which fences off writes from earlier connections. It
 // fails if a new session's id is taken, or if a resumed session has ended or has another password.
 struct Open {
-  int64_t connection = 0;  // The owner recognizes its connection by this number. The state ignores it.
+  // The sending server finds the client's connection by this number. The state machine ignores it.
+  int64_t connection = 0;
   bool is_new = false;
   SessionId session = 0;
   Password password{};

@@ -173,8 +173,8 @@ bool Commands::EndSome(SessionId session, const kvsm::Slice& slice, Observer* ob
 
 // ---- Configuration.
 
-// Mimics a ZooKeeper ensemble, where /zookeeper/config always has the version -1, and the last line of its data holds
-// its mzxid.
+// Writes /zookeeper/config as a ZooKeeper ensemble does: the node's Stat always has the version -1, and the last line
+// of its data is "version=" followed by the node's mzxid.
 void Commands::SetConfig(std::string_view servers, Observer* observer) {
   Node& config = *tables_.tree.Find(kConfigPath);
   const auto text_at = [servers](Zxid zxid) {

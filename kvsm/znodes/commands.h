@@ -25,7 +25,7 @@ inline constexpr int64_t kLeaseExtensionMillis = 3000;
 // One command expires at most this many sessions, container nodes and TTL nodes.
 inline constexpr int kExpiriesPerCommandMax = 1000;
 
-// The methods implement those of State that have the same names.
+// Each public method implements the method of znodes::State that has the same name.
 class Commands {
  public:
   // `tables` must outlive this object.
@@ -44,12 +44,14 @@ class Commands {
   struct Progress {
     BatchHeader header;
     bool wants_responses = false;
-    size_t offset = 0;  // Points to the next record, or to the record that is still ending a session.
+    // This is the offset in the batch at which to resume: that of the next record, or of a record that has not finished
+    // deleting a session's ephemeral nodes.
+    size_t offset = 0;
   };
 
   bool BeginBatch(std::string_view batch, int64_t log_millis, bool no_space, Observer* observer);
-  // These methods return true if the record ends a session and `slice` was used up before all of the session's
-  // ephemeral nodes were deleted. The caller must then apply the same record again in the next slice.
+  // These methods return true if the record ends a session and the work budget `slice` was used up before all of the
+  // session's ephemeral nodes were deleted. The caller must then apply the same record again with a new budget.
   bool ApplyRecord(const Record& record, const kvsm::Slice& slice, Observer* observer);
   bool ApplyWrite(const Write& write, const kvsm::Slice& slice, Observer* observer);
   void ApplyOpen(const Open& open, Observer* observer);

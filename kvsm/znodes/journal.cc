@@ -16,7 +16,7 @@ void SpendOnRow(kvsm::Work& work, std::string_view name, std::string_view value)
 }  // namespace
 
 // A View yields the rows as they were when it was created. It reads unchanged rows from the live state. When a row
-// first changes, the View saves its old value until it has read past that row.
+// first changes, the View saves the row's old value, and keeps that copy until its scan has passed the row.
 class Journal::View final : public State::Frozen {
  public:
   explicit View(Journal& journal) : journal_(journal) { journal_.views_.push_back(this); }
@@ -38,7 +38,7 @@ class Journal::View final : public State::Frozen {
 
   bool ReadSome(const kvsm::Slice& slice, RowVisitor visitor) override {
     if (is_done_) return false;
-    // Each of these functions passes rows to the visitor, and returns true if the slice has room for more.
+    // Each of these lambdas passes rows to the visitor, and returns true if the work budget is not used up yet.
     const auto pass = [&](std::string_view name, std::string_view value) {
       if (!value.empty()) visitor(name, value);
       last_name_ = name;

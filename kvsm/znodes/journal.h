@@ -27,8 +27,8 @@ class RowSource {
 
   // Sets `value` to the row's value, which is empty if there is no such row.
   virtual void ReadRow(std::string_view name, std::string& value) const = 0;
-  // Scans the rows that follow `after` in the order of their names. `after` is empty, or a name that a row may have.
-  // Returns false if `scanner` stopped the scan.
+  // Scans the rows whose names sort after `after`, in name order. `after` must be empty or a well-formed row name, but
+  // that row need not exist. Returns false if `scanner` stopped the scan.
   virtual bool ScanRows(std::string_view after, RowScanner scanner) const = 0;
 };
 

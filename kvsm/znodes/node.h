@@ -63,7 +63,7 @@ class Node {
   int32_t aversion = 0;
   int64_t session_or_ttl = 0;  // Holds the session of an ephemeral node, or the TTL of a TTL node in milliseconds.
   SharedAcl acl;
-  std::unique_ptr<Branch> branch;  // A null branch means that pzxid equals czxid and all other Branch fields are 0.
+  std::unique_ptr<Branch> branch;  // If `branch` is null, pzxid equals czxid and all other Branch fields are 0.
 
  private:
   Node() = default;

@@ -5,8 +5,8 @@
 namespace lockstep::znodes {
 namespace {
 
-// Removes a character of two or three bytes from the front of `name`. Returns false if there is none, if its encoding
-// is not the shortest, or if names may not contain it.
+// Removes a UTF-8 character of two or three bytes from the front of `name`. Returns false if there is none, if its
+// encoding is overlong, or if a znode's name may not contain it.
 bool TakeWideCharacter(std::string_view& name) {
   const auto first = static_cast<unsigned char>(name.front());
   const size_t size = (first & 0xe0) == 0xc0 ? 2 : (first & 0xf0) == 0xe0 ? 3 : 0;

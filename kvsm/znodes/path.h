@@ -16,13 +16,13 @@ inline constexpr std::string_view kQuotaPath = "/zookeeper/quota";
 // name is not empty, "." or "..", and is UTF-8 without control characters, U+D800 to U+F8FF, or anything above U+FFEF.
 bool IsValidPath(std::string_view path);
 
-// Returns true for the four nodes that always exist.
+// Returns true for the four nodes that always exist: /, /zookeeper, /zookeeper/config and /zookeeper/quota.
 bool IsSystemPath(std::string_view path);
 
 // Returns what precedes the last slash, or "/" if that is empty. Requires: `path` contains a slash.
 std::string_view ParentPath(std::string_view path);
 
-// Returns the number of names in a valid path.
+// Returns the number of components in a valid path.
 uint32_t DepthOf(std::string_view path);
 
 }  // namespace lockstep::znodes

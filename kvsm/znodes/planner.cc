@@ -8,8 +8,8 @@ namespace {
 
 constexpr size_t kShortAclMax = 4;
 
-// Returns true if the path is well-formed enough for a create or delete to look up the parent. The rest of the path is
-// checked later.
+// Returns true if the path has a slash and no NUL, which is enough for a create or delete to look up the parent. The
+// path is fully validated later.
 bool HasParentPath(std::string_view path) {
   return path.find('/') != std::string_view::npos && path.find('\0') == std::string_view::npos;
 }
@@ -117,7 +117,7 @@ Error Planner::PlanSetDataOrCheck(const Operation& operation, Step& step) {
   return Error::kOk;
 }
 
-// A multi cannot contain a setACL, so no later step needs to see its effect.
+// Plans a setACL. A multi cannot contain one, so there are no later steps, and the new ACL is not recorded for them.
 Error Planner::PlanSetAcl(const Operation& operation, Step& step) {
   if (!IsValidPath(operation.path)) return Error::kBadArguments;
   if (!Resolve(operation.acl, step.acl)) return Error::kInvalidAcl;

@@ -23,7 +23,7 @@ namespace lockstep::znodes {
 // the client's logins, so without a limit a small request could take much memory.
 inline constexpr size_t kTransactionAclBytesMax = 4 << 20;
 
-// A Step is an operation that will succeed.
+// A Step is an operation that the planner has checked, so applying it cannot fail.
 struct Step {
   const Operation* operation = nullptr;
   // `node` and `parent` are null if an earlier step of the same multi creates that node, or if the operation does not
@@ -50,7 +50,7 @@ class Planner {
   Error Plan(const Operation& operation, Step& step);
 
  private:
-  // Facts holds the properties of a node that decide whether an operation succeeds.
+  // The Facts struct holds the properties of a node that decide whether an operation succeeds.
   struct Facts {
     Node* node = nullptr;
     std::span<const Acl> acl;

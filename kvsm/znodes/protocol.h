@@ -116,7 +116,7 @@ struct Id {
   friend bool operator==(const Id&, const Id&) = default;
 };
 
-// Identities are the principals that a connection has proved to be: its address ("ip"), its certificate's subject
+// Identities are the principals as which a connection is authenticated: its address ("ip"), its certificate's subject
 // ("x509") and its logins ("digest"). An identity with the scheme "super" passes every permission check.
 using Identities = std::span<const Id>;
 

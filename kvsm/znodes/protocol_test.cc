@@ -102,7 +102,7 @@ TEST(Requests, UnknownOpcodesAndMisplacedStepsAreRefused) {
   }
 }
 
-// Decodes `request` with a null string in place of its string "null".
+// Encodes `request`, replaces the string "null" in it with Jute's null string, and decodes the result.
 Error DecodeWithNull(const Request& request) {
   constexpr std::string_view kPlaceholder = "\0\0\0\4null"sv;
   std::string body;

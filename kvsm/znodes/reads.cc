@@ -87,7 +87,7 @@ Error ReadNode(const Tree& tree, kvsm::Work& work, const Operation& read, Identi
       if (read.op == OpCode::kGetChildren) return Error::kOk;
       break;
     case OpCode::kGetAllChildrenNumber:
-      // An empty path means the root, but ZooKeeper then includes the root itself in the count.
+      // As in ZooKeeper, the count for an empty path is that of the root's descendants plus one for the root itself.
       writer.Int((node->branch == nullptr ? 0 : node->branch->descendant_count) + (read.path.empty() ? 1 : 0));
       return Error::kOk;
     default:

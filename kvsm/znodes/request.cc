@@ -10,7 +10,7 @@ namespace {
 // These bits name the fields of an Operation, in the order in which they are encoded.
 enum Field : uint32_t { kPath = 1, kData = 2, kAcl = 4, kMode = 8, kTtl = 16, kVersion = 32, kWatch = 64 };
 
-// Returns the fields of a simple request, or nothing for any other opcode.
+// Returns the Field bits of a request that consists of one Operation, or nullopt for any other opcode.
 std::optional<uint32_t> FieldsOf(OpCode op) {
   switch (op) {
     case OpCode::kCreate:
@@ -56,8 +56,8 @@ bool IsStepOf(OpCode multi, OpCode step) {
   return IsCreate(step) || step == OpCode::kDelete || step == OpCode::kSetData || step == OpCode::kCheck;
 }
 
-// Returns true if JuteReader has read `text` from a null string. A view of an empty string differs from that: it has a
-// non-null pointer into the input.
+// Returns true if JuteReader has read `text` from a null string. Such a view has a null data pointer, whereas the view
+// of an empty string points into the input.
 bool IsNull(std::string_view text) { return text.data() == nullptr; }
 
 // Returns true if ZooKeeper rejects a null path as malformed for this opcode. Other opcodes treat it as an empty path.

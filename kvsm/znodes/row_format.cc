@@ -191,8 +191,8 @@ void EncodeRows(const SessionRow& session, RowVisitor visitor) {
   visitor(name, value);
 }
 
-// Deadlines are relative to the state's clock (HeadRow), which starts at 0 in a new state. A node's TTL, or a
-// container's grace period, is therefore stored unchanged as its deadline.
+// Deadlines are measured on the state machine's clock (HeadRow::clock_millis), which starts at 0 in a newly built
+// state. A node's deadline therefore equals its TTL, and a container's deadline equals its grace period.
 void EncodeRows(const NodeRow& node, RowVisitor visitor) {
   std::string acl;
   JuteWriter(acl).Acls(node.acl);

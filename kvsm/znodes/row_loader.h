@@ -11,7 +11,7 @@
 
 namespace lockstep::znodes {
 
-// The methods implement those of State::Loader. After an error, every call returns that error.
+// The public methods implement those of State::Loader. After an error, every call returns that error.
 class RowLoader {
  public:
   // `tables` must outlive this object.

@@ -18,8 +18,8 @@ using RowVisitor = absl::FunctionRef<void(std::string_view name, std::string_vie
 
 struct HeadRow {
   Zxid zxid = 0;  // Holds the last zxid that was assigned.
-  // Holds the state's own clock, to which all deadlines refer. It advances with the timestamps of the log's commands,
-  // but never goes back.
+  // Holds the state machine's logical clock, on which all deadlines are measured. It advances with the timestamps of
+  // the log's commands, but never goes back.
   int64_t clock_millis = 0;
   // Holds the log timestamp that corresponds to `clock_millis`, or -1 before the first command.
   int64_t log_millis = -1;

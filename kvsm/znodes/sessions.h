@@ -1,5 +1,5 @@
-// Sessions holds the client sessions, and the lease of each server that owns sessions (batch.h). All times refer to the
-// state's own clock (HeadRow::clock_millis).
+// Sessions holds the client sessions, and the lease of each server that owns sessions (batch.h). All times are measured
+// on the state machine's logical clock (HeadRow::clock_millis).
 #ifndef LOCKSTEP_KVSM_ZNODES_SESSIONS_H_
 #define LOCKSTEP_KVSM_ZNODES_SESSIONS_H_
 
@@ -29,36 +29,39 @@ class Sessions final : public RowSource {
   const SessionRow* Find(SessionId id) const;
   // Visits the sessions in the order of their ids.
   void Visit(absl::FunctionRef<void(const SessionRow&)> visitor) const;
-  // Returns a session whose timeout has passed since its owner's lease lapsed, or nothing if there is no such session.
+  // Returns an expired session, or nullopt if there is none. A session expires one session timeout after the lease of
+  // the server that owns it has lapsed.
   std::optional<SessionId> FirstExpired(int64_t clock_millis) const;
 
-  // Adds a session, or replaces the one with its id. Extends its owner's lease to at least `deadline_millis`.
+  // Adds a session, or replaces the one with its id. Extends the lease of the server that owns the session to at least
+  // `deadline_millis`.
   void Put(const SessionRow& session, int64_t deadline_millis);
   // Requires: the session exists.
   void Remove(SessionId id);
   // Returns true, and consumes the write's number, if `write` is the next write in its session's current epoch.
   bool ConsumeWriteNumber(const Write& write);
-  // Renew extends one owner's lease to `deadline_millis`, and RenewAll extends every owner's lease. A lease that
-  // already ends later is left unchanged. An owner without sessions has no lease, so renewing it has no effect.
+  // Renew extends the lease of one server (`owner`) to `deadline_millis`, and RenewAll extends every server's lease. A
+  // lease that already ends later is left unchanged. A server without sessions has no lease, so Renew then does
+  // nothing.
   void Renew(OwnerId owner, int64_t deadline_millis);
   void RenewAll(int64_t deadline_millis);
 
   // These methods load stored rows. They do not notify the journal.
   void LoadLease(OwnerId owner, int64_t deadline_millis);
   void LoadSession(const SessionRow& session);
-  // Returns true if a lease has been loaded for an owner without sessions.
+  // Returns true if a lease has been loaded for a server that owns no sessions.
   bool HasUnusedLease() const;
 
   void ReadRow(std::string_view name, std::string& value) const override;
   bool ScanRows(std::string_view after, RowScanner scanner) const override;
 
-  // Frees sessions until `slice` is over. Returns true if more remain.
+  // Frees sessions until the work budget `slice` is used up. Returns true if more remain.
   bool Dismantle(const kvsm::Slice& slice);
 
  private:
   struct Owner {
-    // The owner of imported sessions has no deadline until the first RenewAll, so those sessions cannot expire before
-    // then.
+    // The server's lease lapses at this time. Imported sessions belong to a placeholder owner that has no deadline
+    // until the first RenewAll, so they cannot expire before that call.
     std::optional<int64_t> deadline_millis;
     absl::btree_set<std::pair<int32_t, SessionId>> by_timeout;
   };

@@ -11,7 +11,7 @@ namespace {
 
 class ZnodeSessions : public testing::Test, public TestState {
  protected:
-  // Expects that the state's first expiry is due just after the log time `millis`.
+  // Expects that nothing has expired at the log timestamp `millis`, but that something has just after it.
   void ExpectDueAfter(int64_t millis) {
     EXPECT_FALSE(state->HasExpired(millis));
     EXPECT_TRUE(state->HasExpired(millis + 1));

@@ -50,26 +50,27 @@ class State {
   State& operator=(const State&) = delete;
 
   // ---- Commands. A method returns true if its work budget `slice` ran out before the command was complete. It must
-  // then be called again with the same arguments, apart from the slice, before any other command. `observer` may be
-  // null. `log_millis` is the command's timestamp in the log. It goes back only after a restore, and each deadline then
-  // keeps its remaining time.
+  // then be called again with the same arguments and a new budget, before any other command. `observer` may be null.
+  // `log_millis` is the command's timestamp in the log. Timestamps decrease only after a restore, and each deadline
+  // then keeps its remaining time.
 
-  // Applies a batch at the log time `log_millis`. If `no_space` or the batch's own flag is set, every create and
-  // setData fails whatever its data, and so does a setACL that makes the ACL larger. The error is kQuotaExceeded,
+  // Applies a batch with the log timestamp `log_millis`. If `no_space` or BatchHeader::no_space is set, every create
+  // and setData fails whatever its data, and so does a setACL that makes the ACL larger. The error is kQuotaExceeded,
   // unless the request would have failed anyway with another error. A malformed batch has no effect.
   bool ApplySome(std::string_view batch, int64_t log_millis, bool no_space, const kvsm::Slice& slice,
                  Observer* observer);
 
-  // Returns true if ExpireSome would change the state at the log time `log_millis`.
+  // Returns true if ExpireSome would expire a session or node at the log timestamp `log_millis`.
   bool HasExpired(int64_t log_millis) const;
-  // Ends the sessions whose owner's lease lapsed more than their timeout ago, and deletes the container and TTL nodes
-  // that are due. One command expires a bounded number of them.
+  // Ends each session whose server (its owner, see batch.h) has had no valid lease for longer than the session's
+  // timeout. Also deletes the container and TTL nodes whose deadline has passed. One command expires a bounded number
+  // of them.
   bool ExpireSome(int64_t log_millis, const kvsm::Slice& slice, Observer* observer);
   // Gives every session a full timeout from `log_millis` on. It is called when a new leader takes over.
   void ExtendLeases(int64_t log_millis);
 
-  // Sets the data of /zookeeper/config to the "server.N=..." lines in `servers` and a version line, unless they are
-  // unchanged.
+  // Sets the data of /zookeeper/config to the "server.N=..." lines in `servers`, followed by a version line. Does
+  // nothing if the node already has those server lines.
   void SetConfig(std::string_view servers, Observer* observer);
 
   // ---- Reads.
@@ -95,15 +96,15 @@ class State {
 
   // Starts to track changed rows for TakeChangedRows. If `all` is set, every existing row counts as changed.
   void TrackChangedRows(bool all);
-  // Visits the rows that have changed since they were last visited, until `slice` is over. A deleted row has an empty
-  // value. Returns true if more remain.
+  // Visits the rows that have changed since they were last visited, until the work budget `slice` is used up. A deleted
+  // row has an empty value. Returns true if more remain.
   bool TakeChangedRows(const kvsm::Slice& slice, RowVisitor visitor);
   // Returns a point-in-time view of the rows, without copying them. Several views may exist at once, and they must not
   // outlive the state.
   std::unique_ptr<Frozen> Freeze();
 
-  // Frees memory incrementally, so that the destructor has little to do. Stops when `slice` is over, and returns true
-  // if more remains.
+  // Frees memory incrementally, so that the destructor has little to do. Stops when the work budget `slice` is used up,
+  // and returns true if more remains.
   bool Dismantle(const kvsm::Slice& slice);
 
  private:
@@ -118,8 +119,8 @@ class State {
 class State::Frozen {
  public:
   virtual ~Frozen() = default;
-  // Visits the next rows in the order of their names, until `slice` is over. Every call makes progress. Returns true if
-  // more remain.
+  // Visits the next rows in the order of their names, until the work budget `slice` is used up. Every call makes
+  // progress. Returns true if more remain.
   virtual bool ReadSome(const kvsm::Slice& slice, RowVisitor visitor) = 0;
 };
 

@@ -67,7 +67,7 @@ class Tree final : public RowSource {
   void ReadRow(std::string_view name, std::string& value) const override;
   bool ScanRows(std::string_view after, RowScanner scanner) const override;
 
-  // Frees nodes until `slice` is over. Returns true if more remain.
+  // Frees nodes until the work budget `slice` is used up. Returns true if more remain.
   bool Dismantle(const kvsm::Slice& slice);
 
  private:
@@ -103,8 +103,8 @@ class Tree final : public RowSource {
   // These methods update the counters and indexes for a node that joins or leaves the tree.
   void Link(Node* parent, Node& node);
   void Unlink(Node& parent, Node& node);
-  // These methods add a removable node to the deadline index `scheduled_`, and take it out again. A node must not be in
-  // that index while its Branch changes.
+  // Schedule adds a childless container or TTL node to the deadline index `scheduled_`, and Unschedule removes it. A
+  // node must not be in that index while its Branch changes.
   void Schedule(Node& node);
   void Unschedule(Node& node);
   void WillChange(const Node& node, bool is_branch);
@@ -114,7 +114,7 @@ class Tree final : public RowSource {
   AclTable acls_;
   absl::btree_set<Node::Pointer, RowOrder> nodes_;
   absl::btree_set<Indexed, IndexOrder> ephemerals_;  // Indexes the ephemeral nodes by session.
-  absl::btree_set<Indexed, IndexOrder> scheduled_;   // Indexes the removable nodes by deadline.
+  absl::btree_set<Indexed, IndexOrder> scheduled_;   // Indexes the nodes that can expire, by deadline.
   // This direct-mapped cache holds results of Find, indexed by a hash of the path. Unlike a hash table, it needs no
   // rehashing, and colliding paths cost only a search of `nodes_`. Its size is a power of two.
   mutable std::vector<Node*> cache_ = {nullptr};

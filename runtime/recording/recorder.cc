@@ -22,13 +22,13 @@ namespace {
 
 namespace proto = traces::proto;
 
-// A batch is written after at most this long. A crash loses at most this much of a recording, plus one second of
-// unsynced data.
+// A batch of records is written after at most this long. A crash loses at most this interval of the recording, plus one
+// second of unsynced data.
 constexpr int64_t kBatchMicros = 250'000;
 constexpr int kBatchInputs = 4096;
 constexpr uint64_t kBatchBytes = 1 << 20;  // A batch takes at most this much memory.
 constexpr int64_t kSyncMicros = 1'000'000;
-// If more than this is waiting to be written, the disk is too slow and further records are dropped.
+// If more than this many bytes wait to be written, the disk is too slow and further records are dropped.
 constexpr uint64_t kWaitingBytesMax = 32 << 20;
 constexpr int64_t kBackoffMinMicros = 1'000'000;
 constexpr int64_t kBackoffMaxMicros = 60'000'000;
@@ -54,7 +54,7 @@ struct Recorder::WriteQueue {
   std::atomic<uint64_t> files_begun{0};
   std::atomic<uint64_t> file_bytes{0};  // Holds the size of the current file.
   std::timed_mutex writing;
-  Ring ring;                  // `writing` guards this member and the next.
+  Ring ring;                  // The mutex `writing` guards `ring` and `synced_micros`.
   int64_t synced_micros = 0;  // Holds the time of the last sync, taken from the batches' timestamps.
 
   // Writes all queued batches.

@@ -59,7 +59,7 @@ class Recorder final : public DriverObserver {
   struct WriteQueue;
 
   traces::proto::Record& AddRecord();
-  // Finishes the current record of inputs. `state` is the state after the last input.
+  // Finishes the record that is collecting the Raft core's inputs. `state` is the Raft state after the last input.
   void EndInputs(const State* state);
   void Write();
   void BeginFile(const State& state);
@@ -73,11 +73,11 @@ class Recorder final : public DriverObserver {
   const std::shared_ptr<WriteQueue> write_queue_;
 
   std::unique_ptr<Batch> batch_;  // New records are added to this batch.
-  // Points to the batch's last record if that holds inputs, and is null otherwise.
+  // Points to the batch's last record if that record holds Raft inputs, and is null otherwise.
   traces::proto::Inputs* inputs_ = nullptr;
   std::string checks_;                         // Holds a one-byte checksum for each step in `inputs_`.
   traces::proto::Answers* answers_ = nullptr;  // Points to the batch's client responses, or is null if it has none.
-  uint64_t steps_ = 0;                         // Counts the core's steps since the node's start.
+  uint64_t steps_ = 0;  // Counts the inputs that the Raft core has processed since the node's start.
   uint64_t files_begun_ = 0;
   uint64_t waiting_bytes_ = 0;  // Counts the bytes queued for the background thread and not yet written.
   bool started_ = false;

@@ -55,7 +55,7 @@ class RecorderTest : public ::testing::Test {
     Step(state_, input, effects_);
     recorder_->OnStep(input, state_, effects_);
   }
-  // Runs `count` steps, a millisecond apart.
+  // Passes `count` inputs to the Raft core, a millisecond apart.
   void TakeMany(int count) {
     for (int i = 0; i < count; ++i) {
       Take(input::Read{static_cast<RequestId>(++requests_), input::ReadMode::kReadIndex});

@@ -26,12 +26,12 @@ using traces::SharedEntryKind;
 constexpr int64_t kBatchMicros = 250'000;
 constexpr size_t kBatchBytes = 512 << 10;
 constexpr int64_t kSyncMicros = 1'000'000;
-// If more than this waits to be written, the disk is too slow and the recording is suspended.
+// If more than this many bytes wait to be written, the disk is too slow and the recording is suspended.
 constexpr uint64_t kWaitingBytesMax = 32 << 20;
 constexpr int64_t kBackoffMinMicros = 1'000'000;
 constexpr int64_t kBackoffMaxMicros = 60'000'000;
-// A digest of the state costs as much as several steps, so it is taken only once in this many steps. Every step also
-// has a one-byte checksum.
+// Hashing a replica's Raft state (a digest) costs as much as several steps of the Raft core, so it is done only once in
+// this many steps. Every step also has a one-byte checksum.
 constexpr uint64_t kStepsPerDigest = 256;
 constexpr size_t kNoteBytesMax = 1000;
 
@@ -74,8 +74,8 @@ void SharedRecorder::Track::OnStep(const Input& input, const State& state, const
   ++steps_;
   if (!recorder_.status_.ok()) return;
   recorder_.AddStep(group_, steps_, input, traces::StepCheck(state, effects));
-  // Idle groups all have the same step count. Adding the group's id keeps them from computing their digests all at
-  // once.
+  // Idle groups all have the same step count. Adding the group's id staggers their state digests, so that they are not
+  // all computed at the same time.
   if ((steps_ + group_) % kStepsPerDigest == 0) {
     const Fingerprint digest = traces::StateDigest(state);
     char* const bytes = recorder_.AddEntry(SharedEntryKind::kDigest, group_, steps_, 3 * sizeof(uint64_t));
@@ -104,7 +104,8 @@ void SharedRecorder::Track::AddState(const State& state) {
   proto::Record whole;
   traces::ToProto(state, whole.mutable_state());
   const size_t bytes = whole.ByteSizeLong();
-  // Skip a state that exceeds the record size that readers accept. Recording it is retried when the next file begins.
+  // Skip a Raft state that is larger than the largest record that readers accept. The recorder tries to record the
+  // state again when the next file begins.
   if (bytes > traces::kRecordBytesMax) return;
   proto::Record header;
   header.mutable_header()->set_build(kCoreBuild);
@@ -234,8 +235,8 @@ void SharedRecorder::Write() {
         if (!status.ok()) Suspend(status);
       }));
   batch_.reserve(bytes + bytes / 8);
-  // Each file repeats the replicas' full states, so a file is not rotated before it is twice as large as those states.
-  // Otherwise the states alone could fill a file, and every step would begin a new one.
+  // Each file repeats the full Raft states of the replicas, so a file is rotated only once it is twice as large as
+  // those states. Otherwise the states alone could fill a file, and every step would begin a new file.
   file_bytes_ += bytes;
   if (file_bytes_ >= std::max(options_.bytes_max / Ring::kFilesMin, 2 * file_state_bytes_)) BeginFile();
 }

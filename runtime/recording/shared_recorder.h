@@ -90,7 +90,7 @@ class SharedRecorder {
   const Clock& clock_;
   const RecorderOptions options_;
   const std::shared_ptr<Ring> ring_;  // Only background work uses the ring.
-  std::string batch_;                 // Holds the current batch, as a frame whose header is not filled in yet.
+  std::string batch_;  // Holds the current batch in its file format, with the frame header not yet filled in.
   bool batch_begins_file_ = true;
   uint64_t file_ = 1;  // Numbers the current file, counting from this object's construction.
   uint64_t file_bytes_ = 0;

@@ -82,7 +82,8 @@ struct BackgroundWork final : rocksdb::EventListener {
   }
   void OnErrorRecoveryCompleted(rocksdb::Status) override { has_failed = false; }
 
-  // Returns how many bytes have been written since `earlier`, which is one of the counters below.
+  // Returns how many bytes have been written since the point that `earlier` marks. `earlier` is `sealed_bytes` or
+  // `flushed_bytes`.
   uint64_t BytesSince(const std::atomic<uint64_t>& earlier) const {
     const uint64_t then = earlier;
     return written_bytes - then;
@@ -93,8 +94,8 @@ struct BackgroundWork final : rocksdb::EventListener {
   std::atomic<bool> compaction_lacks_space = false;
   std::atomic<bool> is_level0_changed = true;
   std::atomic<uint64_t> level0_files = 0;
-  // The next three members count the bytes of write batches: the total, the total when the last flush started, and the
-  // part that finished flushes have stored.
+  // These members count the bytes of write batches. `written_bytes` is the total, `sealed_bytes` was the total when the
+  // last flush started, and `flushed_bytes` is the part that finished flushes have stored.
   std::atomic<uint64_t> written_bytes = 0;
   std::atomic<uint64_t> sealed_bytes = 0;
   std::atomic<uint64_t> flushed_bytes = 0;

@@ -139,9 +139,9 @@ class DeferringFileSystem::FlushedTable final : public rocksdb::FSWritableFile {
   uint64_t size_ = 0;
 };
 
-// OtherTable writes a table file for a compaction or an ingestion, and records it if a write fails. A failed table is
-// deleted at once, ahead of the queued operations, because they may be waiting for the space that it takes. That is
-// safe, because no MANIFEST ever lists such a table.
+// OtherTable writes a table file for a compaction or an ingestion. If a write fails, it adds the file to
+// `failed_tables_`. Deleting a failed table bypasses the queued operations, because they may be waiting for the space
+// that it takes. That is safe, because no MANIFEST ever lists such a table.
 //
 // A compaction that drops all of its rows writes an empty table and deletes it again. If that write fails, an assertion
 // in RocksDB 7.8 aborts the process. So a table that may be empty reports its write error only when it is opened. A
@@ -290,7 +290,8 @@ IOStatus DeferringFileSystem::NewWritableFile(const std::string& path, const roc
     is_flush = expected_flushes_.erase(path) != 0;
   }
   // RocksDB's own threads, which write the .sst files, can wait until the queued operations are done. The thread that
-  // restores a state must not wait: it retries them once, and reports a full disk.
+  // restores a snapshot must not wait: it retries the queued operations once, and returns an error if the disk is still
+  // full.
   if (IOStatus status = name.ends_with(".sst") ? AwaitQueue() : Retry(); !status.ok()) return status;
   std::unique_ptr<rocksdb::FSWritableFile> base;
   const auto create = [&] { return target()->NewWritableFile(path, options, &base, debug); };

@@ -54,7 +54,8 @@ class DeferringFileSystem final : public rocksdb::FileSystemWrapper {
   bool is_held() const { return mode_ == Mode::kHeld; }
   // Returns true while a change is postponed for lack of space.
   bool is_full() const { return is_queue_stuck_ || waiting_flushes_ > 0; }
-  // Returns how often the disk has refused a change that was then postponed. Each refusal calls NotifyAll.
+  // Returns how many times a change has been postponed because the disk was full. Each time, the file system also calls
+  // StorageEnvironment::NotifyAll.
   uint64_t refusals() const { return refusals_; }
   // Marks `path` as a table that a memtable flush is about to create, so that its writes wait for space instead of
   // failing.
@@ -81,12 +82,12 @@ class DeferringFileSystem final : public rocksdb::FileSystemWrapper {
   class FlushedTable;
   class OtherTable;
   enum class Mode : uint8_t { kDirect, kHeld, kDeferring };
-  // An operation must be safe to repeat after the disk has refused it.
+  // An operation must be safe to repeat after it has failed on a full disk.
   using Operation = std::function<rocksdb::IOStatus()>;
 
   // Runs `operation` now or queues it.
   rocksdb::IOStatus Submit(Operation operation);
-  // Runs queued operations until one is refused. Requires `mutex_`.
+  // Runs queued operations until one fails. The caller must hold `mutex_`.
   void Drain();
   // Blocks until the queue is empty.
   rocksdb::IOStatus AwaitQueue();

@@ -24,7 +24,8 @@ constexpr uint64_t kUnwrittenPart = 4;
 // The memory budget is divided by this number to limit the rows that a restore sorts at a time.
 constexpr uint64_t kLoadedPart = 8;
 
-// These key tags mark the rows that belong to no table: the log position, and the driver's metadata rows (Note).
+// These key prefixes mark the rows that belong to no table: 'P' for the position in the Raft log, and 'N' for the
+// metadata that the Raft driver stores with the state (Note).
 constexpr char kPositionRow = 'P';
 constexpr char kNoteRow = 'N';
 
@@ -92,7 +93,8 @@ struct DiskTables::Changes {
   std::unordered_map<std::string, std::optional<std::string>> newest;
   // Holds the tables of a state that is being restored and has no readers yet.
   std::deque<LoadedTable> loaded;
-  // After a crash, the node may still restart from any of these states, because their replacement is not durable yet.
+  // Holds the states that a restore has replaced. They are kept until their replacement is durable, because the node
+  // may restart from any of them after a crash.
   std::vector<std::shared_ptr<State>> superseded;
 };
 
@@ -118,7 +120,8 @@ struct DiskRows::Walk {
     rocksdb::ReadOptions options;
     options.iterate_upper_bound = &bound;
     options.total_order_seek = true;
-    // Skipping range deletions is safe, because they only cover removed states, which are never read.
+    // Skipping range deletions is safe. They only cover the keys of discarded state machine states, which are never
+    // read.
     options.ignore_range_deletions = true;
     if (snapshot != nullptr) {
       options.snapshot = snapshot->snapshot();
@@ -231,8 +234,8 @@ DiskTables::DiskTables(const DiskTablesOptions& options, std::shared_ptr<StateFi
 
 DiskTables::~DiskTables() = default;
 
-// Returns a row's cache key: the table number, the state number and the key. Without its first byte, it is the key in
-// the database.
+// Returns a row's cache key: the table number (one byte), the state's key prefix, and `key`. The row's RocksDB key is
+// the same string without the first byte.
 std::string DiskTables::KeyOf(size_t table, std::string_view key) const {
   std::string place;
   place.reserve(state_->prefix.size() + 1 + key.size());

@@ -6,10 +6,10 @@
 //
 //     DurableMachine* durable() override { return &tables; }        // DiskTables implements the whole interface
 //
-// Changes are visible immediately. When the driver commits, they are written atomically with the log position and the
-// driver's metadata rows (notes). The state machine defines the snapshot format: it produces a snapshot from
-// FrozenRows, and reads one in `load`. If some members keep their state in memory, both kinds of machine must produce
-// the same bytes.
+// Changes are visible immediately. When the Raft driver commits, they are written atomically with the log position and
+// the driver's metadata rows (notes). The state machine defines the snapshot format: it produces a snapshot from
+// FrozenRows, and reads one in `load`. If some members use an in-memory state machine instead, both implementations
+// must produce the same snapshot bytes.
 #ifndef LOCKSTEP_RUNTIME_ROCKS_DISK_TABLES_H_
 #define LOCKSTEP_RUNTIME_ROCKS_DISK_TABLES_H_
 
@@ -48,8 +48,9 @@ struct DiskTablesOptions {
   std::vector<DiskTable> tables;
   // Fills the empty tables from a snapshot. It may call only Put.
   std::function<absl::Status(SnapshotSource&)> load;
-  // If set, a state can also be restored from another node's checkpoint (runtime/checkpoint.h), which is much faster.
-  // This callback then runs instead of `load`, and must discard whatever the machine has cached from the tables.
+  // If this callback is set, the tables can also be restored from another node's checkpoint (runtime/checkpoint.h),
+  // which is much faster than from a snapshot. The callback then runs instead of `load`, and must discard whatever the
+  // state machine has cached from the tables.
   std::function<void()> replaced;
   // This callback runs on an unrecoverable I/O error, and must not return. If it is null, the process prints the error
   // and terminates.
@@ -122,7 +123,7 @@ class DiskTables final : public DurableMachine {
 
  private:
   friend class DiskRows;
-  struct State;    // A State is one of the numbered states in the database.
+  struct State;    // A State is one version of all the tables, with its own key prefix. A restore creates a new one.
   struct Changes;  // Changes holds the writes since the last Commit.
 
   DiskTables(const DiskTablesOptions& options, std::shared_ptr<StateFiles> files, std::shared_ptr<rocksdb::Cache> rows);

@@ -49,7 +49,7 @@ class OptionsFileSystem final : public rocksdb::FileSystemWrapper {
  private:
   bool IsInMemory(std::string_view path) const { return memory_ != nullptr && IsOptionsFile(path); }
 
-  const std::unique_ptr<rocksdb::Env> memory_;  // This is null if the files are refused.
+  const std::unique_ptr<rocksdb::Env> memory_;  // This is null in the mode kRefused.
 };
 
 }  // namespace

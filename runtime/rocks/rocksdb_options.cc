@@ -36,12 +36,12 @@ rocksdb::DBOptions MakeDatabaseOptions(StorageEnvironment& environment) {
   options.env = &environment.env();
   options.create_missing_column_families = true;
   options.atomic_flush = true;                 // After a crash, all column families reflect the same write.
-  options.avoid_flush_during_shutdown = true;  // StateFiles flushes by itself, so as not to wait for a full disk.
+  options.avoid_flush_during_shutdown = true;  // StateFiles does the final flush, without blocking on a full disk.
   options.avoid_unnecessary_blocking_io = true;
   options.allow_fallocate = false;
   options.max_background_jobs = kBackgroundJobs;
   options.max_open_files = environment.open_files_max();
-  options.max_file_opening_threads = 1;  // RocksDB would start threads of its own, to open at most 16 files.
+  options.max_file_opening_threads = 1;  // A higher value starts extra threads just to open at most 16 files.
   options.table_cache_numshardbits = 3;
   options.bytes_per_sync = 1 << 20;
   options.stats_dump_period_sec = 0;
@@ -96,7 +96,7 @@ std::vector<rocksdb::ColumnFamilyDescriptor> MakeColumnFamilies(const StateFiles
       ordered.block_size = thresholds.block_bytes / 2;
       mine.table_factory.reset(rocksdb::NewBlockBasedTableFactory(ordered));
       mine.compression = rocksdb::kZSTD;
-      mine.compression_opts.level = 1;  // With such small blocks, a higher level takes twice the time to save 1 %.
+      mine.compression_opts.level = 1;  // For blocks this small, a higher level takes twice as long and saves 1 %.
     }
     if (family.is_kept) {
       mine.bottommost_compression = rocksdb::kZSTD;

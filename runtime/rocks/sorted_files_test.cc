@@ -117,8 +117,8 @@ TEST_F(SortedFilesTest, ARowOutOfItsOrderIsAnErrorAndLeavesNoFile) {
   EXPECT_FALSE(HasUnfinished());
 }
 
-// Fails each read of an ingestion, one per run. The three table sizes give one block, a few blocks, and several index
-// partitions.
+// Repeats an ingestion many times, and fails a different read each time. The three table sizes give one block, a few
+// blocks, and several index partitions.
 TEST_F(SortedFilesTest, AFaultyReadFailsTheIngestionOrLosesNoRow) {
   for (const ReadFault fault : {ReadFault::kError, ReadFault::kFlippedBit, ReadFault::kShortRead}) {
     for (const int count : {1, 10, 300}) {

@@ -162,7 +162,8 @@ absl::Status StateFiles::OpenStates() {
   return absl::OkStatus();
 }
 
-// State numbers are never reused, so the leftovers of a removed state are never read and need not be searched for.
+// Assigns the key prefix (state number) for a new state. Numbers are never reused, so rows left over from a removed
+// state can never appear in the new one, and need not be searched for.
 StateNumber StateFiles::MakeState() {
   rocksdb::WriteBatch batch;
   Check(batch.Put(families_[0], RowOfNoState(kLast), std::to_string(++last_state_)));
@@ -211,7 +212,7 @@ std::unique_ptr<rocksdb::Iterator> StateFiles::Iterate(rocksdb::ColumnFamilyHand
   options.total_order_seek = !is_point;
   options.prefix_same_as_start = is_point;
   options.fill_cache = snapshot == nullptr;
-  // Skipping range deletions is safe, because they only cover removed states, which are never read.
+  // Skipping range deletions is safe. They only cover the keys of discarded state machine states, which are never read.
   options.ignore_range_deletions = true;
   return std::unique_ptr<rocksdb::Iterator>(db_->NewIterator(options, family));
 }
@@ -264,8 +265,8 @@ std::string StateFiles::MakePath() {
 }
 
 absl::Status StateFiles::Ingest(size_t family, const std::vector<std::string>& paths) {
-  // Ingested rows are durable immediately, so their state's number must not be reused after a crash. Flush the row that
-  // records the last state number first.
+  // Ingested rows are durable immediately. If their state number (key prefix) were assigned again after a crash, they
+  // would appear in another state. So first flush the row that records the last number assigned.
   is_changed_ = true;
   if (!is_last_state_kept_) {
     if (absl::Status status = Flush(); !status.ok()) return status;
@@ -309,7 +310,8 @@ absl::StatusOr<std::unique_ptr<StateFiles>> StateFiles::Replace(const Checkpoint
   Accept();
   std::unique_ptr<StateFiles> next(new StateFiles(options_, named_, folder_number_ + 1));
   if (const rocksdb::Status made = MakeStateDirectory(env(), next->folder_, files); !made.ok()) return ToStatus(made);
-  // The next start opens the new database in any case. Free the old database's cache to make room for the new one.
+  // From here on, the next start opens the new database even if opening it fails now. Free the old database's cache to
+  // make room for the new one.
   is_replaced_ = true;
   blocks_->SetCapacity(0);
   absl::Status status = next->OpenFiles(/*exists=*/true);

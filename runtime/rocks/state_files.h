@@ -132,8 +132,8 @@ class StateFiles final {
   // much that the write would stall. If `may_refuse` is false, the call instead waits for a slow disk, and keeps the
   // batch in memory if the disk is full.
   absl::Status Write(rocksdb::WriteBatch& batch, bool may_refuse);
-  // While `is_recovering` is true, writes are treated as repairs that the next start would repeat. They do not count as
-  // accepting the state (see Open).
+  // While `is_recovering` is true, writes are treated as crash recovery that the next start would repeat. Unlike other
+  // writes, they do not end the period after Open in which the directory is left unchanged.
   void SetRecovering(bool is_recovering) { is_recovering_ = is_recovering; }
   // Makes all earlier writes durable. Thread-safe. Returns ResourceExhausted if the disk is full. Any other error ends
   // the process.
@@ -145,9 +145,9 @@ class StateFiles final {
   absl::Status space() const;
   // Retries the writes that the full disk has refused.
   void RetryWrites();
-  // Defragment returns a Poll function, which starts a full compaction in the background. It returns nullopt until the
-  // compaction ends, and then the result. It must not outlive this object, and all Polls must be called from one
-  // thread.
+  // Defragment returns a Poll function, which starts a full compaction in the background. The Poll returns nullopt
+  // until the compaction ends, and then the result. It must not outlive this object, and all Polls must be called from
+  // one thread.
   using Poll = std::function<std::optional<absl::Status>()>;
   Poll Defragment();
   // Returns an iterator. Set `is_point` if it only reads within one key prefix (StateFamily::filtered_part). Pass a
@@ -190,12 +190,13 @@ class StateFiles final {
 
   // Returns the name of the checkpoint format. `rows` names the format of the rows.
   static std::string FormOf(const std::string& rows);
-  // Returns a crash-consistent checkpoint of the current or a slightly later state, and makes that state durable.
-  // `value` receives the state's row `name` in the default column family. Thread-safe.
+  // Returns a crash-consistent checkpoint of the current or a slightly later state, and makes that state durable. Sets
+  // `value` to the value that the state's row `name`, in the default column family, has in the checkpoint. Thread-safe.
   absl::StatusOr<std::shared_ptr<const Checkpoint>> Copy(const std::string& form, const std::string& name,
                                                          std::string& value);
-  // Installs another node's checkpoint as the database that the next start opens, and returns it. This object stays
-  // readable, and removes its files on destruction. Requires: the state is persistent, and the formats are equal.
+  // Installs another node's checkpoint as the database that the next start opens, and returns that database. This
+  // object stays readable, and removes its own files on destruction. Requires: the state is persistent, and the
+  // checkpoint has this database's format (FormOf).
   absl::StatusOr<std::unique_ptr<StateFiles>> Replace(const Checkpoint& files);
 
   StateFigures figures() const;

@@ -54,8 +54,8 @@ absl::Status StateFiles::Flush() {
 }
 
 absl::Status StateFiles::space() const {
-  // A compaction that lacks space is tolerated for a while. It makes the disk count as full only once level 0 has more
-  // than half of its maximum number of files.
+  // A compaction that fails for lack of space does not make the disk count as full at once. That happens only when
+  // level 0 also has more than half of its maximum number of files.
   const bool is_full = disk_->is_full() || (background_->compaction_lacks_space &&
                                             Level0Files() >= options_.thresholds.level0_files_max * 5 / 9);
   return is_full ? ToStatus(rocksdb::Status::NoSpace()) : absl::OkStatus();

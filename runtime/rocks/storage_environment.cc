@@ -38,7 +38,7 @@ class ReaderPool final {
   static constexpr size_t kThreadsMax = 7;
 
   struct Call {
-    // The destructor withdraws the requests that no thread has taken, and waits for the others.
+    // The destructor cancels this call's requests that no thread has started, and waits for the running ones.
     ~Call() {
       std::unique_lock lock(pool.mutex_);
       std::erase(pool.requests_, this);
@@ -96,7 +96,9 @@ class SystemEnvironment final : public StorageEnvironment {
   int open_files_max() const override {
     constexpr rlim_t kLeast = 20;
     constexpr rlim_t kMost = 1000;
-    constexpr rlim_t kUncached = 16;  // This covers tables that are being written, and the rounding of cache shards.
+    // These descriptors are reserved for table files that are being written, and for the rounding up of the table
+    // cache's shard sizes.
+    constexpr rlim_t kUncached = 16;
     rlimit limit{};
     if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return kLeast;
     return static_cast<int>(std::clamp(limit.rlim_cur / 8, kLeast + kUncached, kMost) - kUncached);

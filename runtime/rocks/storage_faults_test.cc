@@ -165,7 +165,7 @@ TEST_F(StorageFaultsTest, OpeningDamagedFilesOfACheckpointChangesNothing) {
   DamageEveryFile();
 }
 
-// The budgets are chosen so that the disk fills up within each table file and within the MANIFEST.
+// The amounts of free space are chosen so that the disk fills up within each table file and within the MANIFEST.
 TEST_F(StorageFaultsTest, ASyncThatMeetsAFullDiskCanBeRepeatedOrLost) {
   int refused = 0;
   for (size_t budget = 0; budget < 4000; budget += 130) {

@@ -70,9 +70,9 @@ class RepeatableTable final : public rocksdb::FileSystemWrapper {
   const std::shared_ptr<ReadResults> results_ = std::make_shared<ReadResults>();
 };
 
-// GuardedTable verifies a table file if RocksDB reads its footer without having prefetched its tail. RocksDB does that
-// only to fetch the properties of a table that is not open, on one thread, and then parses the metaindex block without
-// checking its checksum. Damage there would fail an assertion.
+// GuardedTable verifies a table file if RocksDB reads its footer without having prefetched its tail. RocksDB reads in
+// that way only when it fetches the properties of a table that is not open, which it does on a single thread. It then
+// parses the metaindex block without checking the checksum, so a damaged block would fail an assertion.
 class GuardedTable final : public rocksdb::FSRandomAccessFileOwnerWrapper {
  public:
   // This function verifies the table, and opens it so that later reads return the verified bytes.

@@ -18,7 +18,7 @@ namespace lockstep::znodes::model {
 struct GeneratorOptions {
   std::string root;          // Well-formed paths start with this prefix. It is empty, or a path such as "/a".
   int odd_percent = 5;       // This share of the paths, modes, TTLs and ACLs is malformed or a corner case.
-  int guarded_percent = 15;  // This share of the ACLs is not open to everyone.
+  int guarded_percent = 15;  // This share of the ACLs restricts access.
 };
 
 // The strings of a request stay valid for as long as the generator exists.
@@ -26,12 +26,12 @@ class Generator {
  public:
   explicit Generator(uint64_t seed, GeneratorOptions options = {});
 
-  // Returns a request for which IsWrite holds, but never kCloseSession. If `tree` is given, most paths and versions are
-  // taken from it, so that more requests succeed.
+  // Returns a request for which IsWrite is true, but never kCloseSession. If `tree` is given, most paths and versions
+  // are taken from it, so that more requests succeed.
   Request NextWrite(const Model* tree = nullptr);
   // Returns a request that Model::Read executes. It sets no watch.
   Request NextRead(const Model* tree = nullptr);
-  // Returns identities that some of the generated ACLs name.
+  // Returns random client identities, which some of the generated ACLs grant access to.
   std::vector<Id> NextIdentities();
 
   // Returns a number in [0, bound).

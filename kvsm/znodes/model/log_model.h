@@ -1,5 +1,6 @@
-// LogModel adds the log's commands to a Model: batches, epochs, leases and expiry. It is the oracle for the commands of
-// znodes::State. Unlike State, it applies each command in a single call.
+// LogModel extends the reference model (Model) with the replicated commands: batches, session epochs, leases and
+// expiry. It is the test oracle for the commands of znodes::State. Unlike State, it applies each command in a single
+// call.
 #ifndef LOCKSTEP_KVSM_ZNODES_MODEL_LOG_MODEL_H_
 #define LOCKSTEP_KVSM_ZNODES_MODEL_LOG_MODEL_H_
 
@@ -50,7 +51,7 @@ class LogModel {
   std::map<SessionId, Session> sessions_;
   std::map<OwnerId, int64_t> lease_ends_;
   std::optional<int64_t> log_millis_;
-  int64_t clock_millis_ = 0;  // Sums all forward steps of the log's time, so it never decreases.
+  int64_t clock_millis_ = 0;  // Advances by each increase of the commands' log timestamps, and ignores decreases.
 };
 
 }  // namespace lockstep::znodes::model

@@ -18,7 +18,7 @@ std::string ParentOf(std::string_view path) {
   return std::string(path.substr(0, std::max<size_t>(1, path.rfind('/'))));
 }
 
-// Returns the number in ten characters, including its sign.
+// Formats the suffix of a sequential node's name: `number`, padded with zeros to ten characters including any sign.
 std::string SequenceSuffix(int64_t number) {
   std::string text = std::to_string(number);
   while (text.size() < 10) text.insert(number < 0 ? 1 : 0, "0");

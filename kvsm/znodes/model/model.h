@@ -48,7 +48,7 @@ struct Node {
   int32_t next_sequence = 0;
   bool is_container = false;
   int64_t ttl_millis = 0;  // Zero means that the node has no TTL.
-  int64_t due_millis = 0;  // A node for which IsRemovable is true may be removed after this log time.
+  int64_t due_millis = 0;  // If IsRemovable is true, the node may be removed after this log timestamp.
 
   friend bool operator==(const Node&, const Node&) = default;
 };
@@ -60,12 +60,13 @@ class Model {
   // Starts from an imported state.
   Model(std::map<std::string, Node> nodes, std::set<SessionId> sessions, Zxid zxid);
 
-  // ---- Transactions. In the server, each takes the next zxid, even a write that fails. Resuming a session takes none.
+  // ---- Transactions. In the real server, each one consumes a zxid, even a write that fails. Resuming a session
+  // consumes no zxid.
 
   void OpenSession(SessionId session, const Moment& moment);
   // Deletes the session's ephemeral nodes in the order of their paths.
   std::vector<Event> EndSession(SessionId session, const Moment& moment);
-  // Executes a request for which IsWrite holds, including kCloseSession. Returns kSessionExpired if `session` is not
+  // Executes a request for which IsWrite is true, including kCloseSession. Returns kSessionExpired if `session` is not
   // open.
   Outcome Write(SessionId session, Identities identities, const Request& request, const Moment& moment);
   // Deletes a container or TTL node. Requires: IsRemovable(path).

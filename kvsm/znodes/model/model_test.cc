@@ -63,7 +63,7 @@ auto Collect(RowMap& rows) {
 }
 
 // A Comparison applies the same commands to three replicas: the model; a State that works in small steps and is
-// repeatedly snapshotted and reloaded; and a State that runs undisturbed.
+// repeatedly snapshotted and reloaded; and a State that is never interrupted or reloaded.
 class Comparison {
  public:
   explicit Comparison(uint64_t seed, int damage_percent = 0) : damage_percent_(damage_percent) {
@@ -162,7 +162,7 @@ class Comparison {
         AppendRecord(znodes::Expire{id, mostly(session.epoch)}, record);
       } else {
         Request request = random.Chance(1) ? random.NextRead() : random.NextWrite(&ahead.tree());
-        // Give sessions several ephemeral nodes, so that ending a session takes several work slices.
+        // Give sessions several ephemeral nodes, so that ending a session exceeds one step's work budget.
         if (request.op == OpCode::kCreate && random.Chance(50)) {
           request.mode = static_cast<int32_t>(CreateMode::kEphemeralSequential);
         }

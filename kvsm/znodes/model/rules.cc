@@ -24,7 +24,8 @@ bool ConsistsOf(std::string_view text, std::string_view characters) {
   return !text.empty() && text.find_first_not_of(characters) == std::string_view::npos;
 }
 
-// UTF-8 keeps the order of code points, so the allowed characters are ranges of encodings.
+// Returns true if `name` may be a component of a path. UTF-8 preserves the order of code points, so each range of
+// allowed characters is checked as a range of byte strings.
 bool IsLegalName(std::string_view name) {
   constexpr std::string_view kRanges[][2] = {{" ", "~"},
                                              {"\xc2\xa0", "\xdf\xbf"},           // U+00A0 to U+07FF
@@ -44,7 +45,7 @@ bool IsLegalName(std::string_view name) {
   return true;
 }
 
-// Returns a number between 0 and `max`, which may have a sign and leading zeros.
+// Parses a decimal number, which may have a sign and leading zeros. Returns nullopt unless it is between 0 and `max`.
 std::optional<size_t> SmallNumber(std::string text, size_t max) {
   if (text.starts_with('-')) max = 0;
   if (text.starts_with('-') || text.starts_with('+')) text.erase(0, 1);
@@ -65,7 +66,7 @@ std::optional<std::string> GroupBits(const std::string& groups) {
   return bits;
 }
 
-// Returns an address as 32 or 128 characters '0' and '1'.
+// Returns the bits of an IP address as a string of '0' and '1': 32 characters for IPv4, and 128 for IPv6.
 std::optional<std::string> AddressBits(std::string_view address) {
   if (Split(address, ":").size() == 1) {
     std::string bits;
@@ -85,7 +86,7 @@ std::optional<std::string> AddressBits(std::string_view address) {
   return *front + std::string(128 - front->size() - back->size(), '0') + *back;
 }
 
-// Returns the bits of a network, with '?' for those that do not matter.
+// Returns the bits of an IP network such as 10.0.0.0/8, with '?' for each bit after the prefix.
 std::optional<std::string> NetworkBits(std::string_view network) {
   const Texts parts = Split(network, "/");
   const std::optional<std::string> bits = AddressBits(parts[0]);

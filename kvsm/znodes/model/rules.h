@@ -12,7 +12,7 @@
 
 namespace lockstep::znodes::model {
 
-// A Grant is an entry of an ACL that owns its strings.
+// A Grant is an ACL entry. Unlike Acl, it owns its strings.
 struct Grant {
   int32_t permissions = 0;
   std::string scheme;
