@@ -20,8 +20,8 @@ struct LeaderRequest {
   uint32_t kind = 0;  // The client protocol defines the kinds of commands.
   std::string method;
   std::string body;
-  // For an RPC, `user` is the authenticated caller, and `user_since` is the auth revision of that user's login. For a
-  // command, both values are encoded in `body` instead.
+  // For an RPC, `user` is the authenticated caller, and `user_since` is the revision of the auth state (users and
+  // roles) at which that user logged in. For a command, both values are encoded in `body` instead.
   std::string user = {};
   uint64_t user_since = 0;
   // Limits the size of the reply body that the requesting node accepts; 0 means unspecified.
@@ -53,8 +53,8 @@ class PeerCalls {
             Pieces::Limits limits = {Pieces::kPieceBytes, Pieces::kUnfinishedBytesMax})
       : pieces_(clock, scheduler, timeout_micros, limits), callbacks_(std::move(callbacks)) {}
 
-  // Connects this object to `channel`. `start` is a random number that identifies this run of the process, so that
-  // replies to earlier runs are ignored.
+  // Connects this object to `channel`. `start` is a random number that is drawn each time the process starts, so that
+  // replies to requests from before a restart are ignored.
   void Attach(SideChannel& channel, uint64_t start);
   // Sends a request to `leader`. Requires: `id` has not been used since Attach.
   void SendRequest(NodeId leader, uint64_t id, const LeaderRequest& request);

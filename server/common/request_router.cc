@@ -48,7 +48,7 @@ void RequestRouter::Try(uint64_t id) {
     open.sent_to = leader;
     return peers_.SendRequest(leader, id, request);
   }
-  // The method runs in a later task, because Route must never call `done` before it returns.
+  // Call the RPC method in a later task, because Route must never call `done` before it returns.
   if (!request.method.empty()) {
     scheduler_.RunAfter(0, [this, id, request, local = open.local] {
       local(request, [this, id](const RpcStatus& status, std::string_view response) {
@@ -130,13 +130,13 @@ void RequestRouter::OnTimeout() {
     deadlines_.pop_front();
     const auto at = open_.find(id);
     if (at == open_.end()) continue;
-    // A request that is waiting for a leader has certainly had no effect.
+    // Report kNoLeader if the request was still waiting for a leader, because it has then certainly had no effect.
     Fail(id, at->second.waits ? RequestError::kNoLeader : RequestError::kTimeout);
   }
   SetTimeout();
 }
 
-// ---- Other nodes.
+// ---- Requests and replies between nodes.
 
 void RequestRouter::OnRoleChanged(const State& state) {
   if (state.leader == kNoNode) return;

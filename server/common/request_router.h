@@ -35,7 +35,8 @@ class RequestRouter {
   using LocalCall = std::function<void(const LeaderRequest& request, CallDone done)>;
   using Done = std::function<void(const RpcStatus& status, const SharedBytes& reply)>;
 
-  // ReplyRoute names the path that the state machine's reply to a command takes to the requester.
+  // ReplyRoute says where the reply to a command travels: from this node's state machine to a local client (kLocal),
+  // from the leader to this node (kFromLeader), or from this node to the follower that forwarded it (kToFollower).
   enum class ReplyRoute : uint8_t { kLocal, kFromLeader, kToFollower };
 
   class Protocol {
@@ -48,7 +49,7 @@ class RequestRouter {
     virtual LeaderReply AdmitReply(uint32_t kind, SharedBytes reply, ReplyRoute route, uint64_t bytes_max) = 0;
     // Returns an error reply if the leader must reject a forwarded command of `kind`, and nullopt otherwise.
     virtual std::optional<LeaderReply> RefuseForwarded(uint32_t kind) = 0;
-    // Runs a method that another node has forwarded.
+    // Runs an RPC method that another node has forwarded to this one.
     virtual void CallForwarded(const LeaderRequest& request, CallDone done) = 0;
   };
 
@@ -62,12 +63,12 @@ class RequestRouter {
   // The clock, the scheduler and the protocol must outlive the router.
   RequestRouter(Clock& clock, Scheduler& scheduler, Protocol& protocol, const Options& options);
 
-  // Connects the router to its node. Requests are queued until then. `start` is a random number that identifies
-  // this run of the process.
+  // Connects the router to its node. Requests are queued until then. `start` is a random number that is drawn each time
+  // the process starts, so that replies to requests from before a restart are ignored.
   void Attach(Consensus& consensus, SideChannel& channel, uint64_t start);
 
-  // Proposes a command, or calls a method on the leader: through `local` if this node leads. `done` is called exactly
-  // once, and never within this call.
+  // Proposes a command, or calls an RPC method on the leader. If this node is the leader, `local` runs the method.
+  // `done` is called exactly once, and never before Route returns.
   void Route(LeaderRequest request, LocalCall local, Done done);
 
   // The caller invokes this whenever the node's role or leader may have changed.
@@ -82,7 +83,7 @@ class RequestRouter {
   uint64_t failed() const { return failed_; }
 
  private:
-  // Open is an unfinished request. It is either running on this node, forwarded to a peer, or waiting for a leader.
+  // An Open holds one unfinished request, which is running on this node, forwarded to a peer, or waiting for a leader.
   struct Open {
     LeaderRequest request;
     LocalCall local;
@@ -122,8 +123,8 @@ class RequestRouter {
   std::deque<std::pair<int64_t, uint64_t>> deadlines_;
   std::vector<uint64_t> waiting_;
   uint64_t failed_ = 0;
-  size_t proposals_ = 0;          // Counts the proposals that this node's driver has not answered yet.
-  Term first_proposal_term_ = 0;  // No unanswered proposal was made before this term.
+  size_t proposals_ = 0;          // Counts the proposals that this node's Raft driver has not answered yet.
+  Term first_proposal_term_ = 0;  // All unanswered proposals were made in this term or a later one.
   NodeId leader_;                 // Identifies the last known leader.
 
   Timer timeout_;

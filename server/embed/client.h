@@ -58,7 +58,8 @@ class Client {
   // file.
   static absl::StatusOr<std::unique_ptr<Client>> Connect(const ClientOptions& options);
 
-  // Releases the locks, ends the watches, waits up to a second for open calls, and then waits for the callbacks.
+  // Releases the client's locks, ends its watches, waits up to a second for unfinished calls, and then waits for the
+  // user's callbacks to return.
   ~Client();
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
@@ -109,7 +110,7 @@ class Client {
   }
   Future<LeaseInfo> GrantLeaseAsync(std::chrono::seconds ttl, Timeout timeout = {});
 
-  // Renews the lease for as long as the handle exists.
+  // Renews the lease in the background until the returned handle is destroyed.
   Result<LeaseHandle> KeepAlive(LeaseId lease, Timeout timeout = {}) { return KeepAliveAsync(lease, timeout).Get(); }
   Future<LeaseHandle> KeepAliveAsync(LeaseId lease, Timeout timeout = {});
 
@@ -127,9 +128,9 @@ class Client {
   Result<Empty> RevokeLease(LeaseId lease, Timeout timeout = {}) { return RevokeLeaseAsync(lease, timeout).Get(); }
   Future<Empty> RevokeLeaseAsync(LeaseId lease, Timeout timeout = {});
 
-  // ---- Locks and elections. Each uses all keys below "NAME/", and interoperates with `etcdctl lock` and `etcdctl
-  // elect`. Waiters are served in order. Lock, Campaign and WaitForLeader wait forever by default. A call that fails is
-  // removed from the queue of waiters.
+  // ---- Locks and elections. A lock or election called NAME uses all keys with the prefix "NAME/", and interoperates
+  // with `etcdctl lock` and `etcdctl elect`. Waiters are served in order. Lock, Campaign and WaitForLeader wait forever
+  // by default. A call that fails is removed from the queue of waiters.
 
   Result<LockHandle> Lock(std::string name, LockOptions options = {}, Timeout timeout = {}) {
     return LockAsync(std::move(name), options, timeout).Get();
@@ -144,14 +145,15 @@ class Client {
   }
   Future<LockHandle> CampaignAsync(std::string name, std::string value, LockOptions options = {}, Timeout timeout = {});
 
-  // Returns the leader's key, if there is a leader. Its `create_revision` is the leader's fencing token.
+  // Returns the key of the leader of election `name`, if there is one. The key's `create_revision` is that leader's
+  // fencing token.
   Result<GetResponse> Leader(std::string name, Timeout timeout = {}) {
     return LeaderAsync(std::move(name), timeout).Get();
   }
   Future<GetResponse> LeaderAsync(std::string name, Timeout timeout = {});
 
-  // Waits for a leader's key whose `mod_revision` differs from `known_revision`. To follow an election, pass the
-  // `mod_revision` of the previous result.
+  // Waits until election `name` has a leader whose key's `mod_revision` differs from `known_revision`. To follow an
+  // election, pass the `mod_revision` of the previous result.
   Result<Record> WaitForLeader(std::string name, int64_t known_revision = 0, Timeout timeout = {}) {
     return WaitForLeaderAsync(std::move(name), known_revision, timeout).Get();
   }

@@ -32,7 +32,7 @@ void Dispatcher::Detach(const absl::Status& why) {
   loop_thread_ = std::thread::id();
   callback_thread_.PostAll(finished_);
   if (core_ != nullptr) std::exchange(core_, nullptr)->Close(why);
-  // After a disk failure, the server calls Detach from within a job. Refuse the jobs that are running too.
+  // Also refuse the jobs that are currently running: after a disk failure, the server calls Detach from within a job.
   refused.insert(refused.end(), running_.begin(), running_.end());
   running_.clear();
   for (const std::shared_ptr<Job>& job : refused) {
@@ -72,8 +72,8 @@ int64_t Dispatcher::now() const {
   return loop_ == nullptr ? kNever : loop_->ReadMonotonic().micros;
 }
 
-// Counts a call of `bytes` bytes against the limits for open calls. The caller must call Release even if Reserve
-// returns false.
+// Counts a call of `bytes` bytes against the limits on the number and total size of unfinished calls. The caller must
+// call Release even if Reserve returns false.
 bool Dispatcher::Reserve(size_t bytes) {
   const size_t calls = open_calls_++ + callback_thread_.backlog();
   const size_t open_bytes = open_bytes_ += bytes;

@@ -1,7 +1,7 @@
 // Dispatcher carries calls from any thread to the event loop that runs a ClientCore, and their results back.
 //
-// Both directions work in batches, with one wakeup for each. Handles and futures share the dispatcher, so they stay
-// safe to use after the loop has ended.
+// Calls and results are both passed in batches, with one thread wakeup per batch. Handles and futures share ownership
+// of the dispatcher, so they stay safe to use after the event loop has ended.
 #ifndef LOCKSTEP_SERVER_EMBED_DISPATCHER_H_
 #define LOCKSTEP_SERVER_EMBED_DISPATCHER_H_
 
@@ -24,16 +24,17 @@
 namespace lockstep::kv::internal {
 
 struct CallTraits {
-  size_t bytes = 0;  // The call adds this many bytes to the total size of all open calls, which is limited.
+  size_t bytes = 0;  // The call counts as this many bytes against the size limit for all unfinished calls.
   // If true, Future::Get keeps waiting even if the event loop is stalled, because a timeout would lose the result.
   bool must_deliver = false;
-  // If true, the limits for open calls do not apply, because refusing this job would end a watch or leave a lock held.
+  // If true, the limits on unfinished calls do not apply to this call, because refusing it would end a watch or leave a
+  // lock held.
   bool is_exempt = false;
 };
 
 class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
  public:
-  // Calls beyond these limits are refused.
+  // A new call is refused if the unfinished calls would exceed these limits.
   static constexpr size_t kOpenCallsMax = 65'536;
   static constexpr size_t kOpenBytesMax = 256 << 20;
 
@@ -43,7 +44,7 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
 
   // `loop` and `core` must stay valid until Detach.
   void Attach(runtime::EventLoop& loop, ClientCore& core);
-  // Closes the core, and refuses all queued and later calls with `why`.
+  // Closes the ClientCore, and fails all queued and later calls with the status `why`.
   void Detach(const absl::Status& why);
 
   // ---- Methods for any thread.
@@ -100,8 +101,8 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
   TaskThread file_thread_;
 };
 
-// A CallJob serves as the request, the future's state and the callback's task, so the dispatcher allocates only once
-// for each call.
+// A CallJob combines three objects: the queued call, the shared state of its Future, and the task that runs its
+// callback. So the dispatcher allocates only once for each call.
 template <typename T, typename Start>
 class Dispatcher::CallJob final : public Job,
                                   public Task,
@@ -154,7 +155,7 @@ class Dispatcher::CallJob final : public Job,
   const std::shared_ptr<Dispatcher> dispatcher_;
   const CallTraits traits_;
   Start start_;
-  std::shared_ptr<CallJob> self_;      // Keeps this job alive while the core runs the call.
+  std::shared_ptr<CallJob> self_;      // Keeps this job alive while the ClientCore runs the call.
   std::atomic<bool> is_open_ = false;  // The flag is atomic because a backup finishes on the file thread.
   std::weak_ptr<Activity> activity_;
 };

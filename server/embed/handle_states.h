@@ -17,13 +17,13 @@
 namespace lockstep::kv::internal {
 
 // The watch, lease renewal or lock behind a handle is an Activity that belongs to the event loop. Therefore only the
-// loop's thread may lock the weak pointers in a HandleState or its subclasses.
+// loop's thread may call weak_ptr::lock on the pointers in a HandleState or its subclasses.
 struct HandleState {
   explicit HandleState(std::shared_ptr<Dispatcher> owner) : dispatcher(std::move(owner)) {}
 
-  // Runs a user's callback and returns true. After Silence, it skips the callback and returns false.
+  // Runs a user's callback and returns true. Once Silence has been called, it skips the callback and returns false.
   bool RunCallback(const std::function<void()>& callback);
-  // Waits for a callback that runs on another thread, and prevents later ones.
+  // Waits for any callback of this handle that is running on another thread, and prevents later ones from running.
   void Silence();
   void AbortActivity();
 

@@ -1,7 +1,8 @@
 // This file defines the handles of a watch, of a lease that is kept alive, and of a lock. kv::Client creates them.
 //
-// Handles are movable and thread-safe, and may outlive their client. A destructor waits for a callback of its handle
-// that runs on another thread, and no callback of the handle starts afterwards. It does not wait for the cluster.
+// Handles are movable and thread-safe, and may outlive their client. If one of a handle's callbacks is running on
+// another thread, the destructor waits for it, and no further callback starts. The destructor does not wait for the
+// cluster.
 #ifndef LOCKSTEP_SERVER_EMBED_HANDLES_H_
 #define LOCKSTEP_SERVER_EMBED_HANDLES_H_
 
@@ -47,7 +48,7 @@ class Watcher {
   std::shared_ptr<internal::WatchState> state_;
 };
 
-// Renews a lease in the background. The destructor stops that, and the lease then expires.
+// Renews a lease in the background. The destructor stops the renewals, and the lease then expires.
 class LeaseHandle {
  public:
   explicit LeaseHandle(std::shared_ptr<internal::LeaseState> state);
@@ -82,7 +83,7 @@ class LockHandle {
   int64_t fencing_token() const;
   // Returns a condition for a transaction, which is true only while the lock is held.
   Compare Guard() const;
-  // Returns the key that exists while the lock is held, and its lease.
+  // The next two methods return the key that exists while the lock is held, and that key's lease.
   const std::string& key() const;
   LeaseId lease() const;
 

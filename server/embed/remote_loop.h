@@ -1,4 +1,5 @@
-// RemoteLoop is the thread that runs the connections and the ClientCore of a client of a remote cluster.
+// RemoteLoop is the event loop thread of a client that talks to a remote cluster. It runs the client's connections and
+// its ClientCore.
 #ifndef LOCKSTEP_SERVER_EMBED_REMOTE_LOOP_H_
 #define LOCKSTEP_SERVER_EMBED_REMOTE_LOOP_H_
 

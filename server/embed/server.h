@@ -3,8 +3,8 @@
 //     auto server = kv::Server::Start({.data_dir = "data"}).value();
 //     server->client().Put("color", "red").value();
 //
-// A process may run any number of servers. A server that Start has created installs no signal handler, changes no limit
-// of the process, and never exits it. Any thread may call any method.
+// A process may run any number of servers. A server that Start has created installs no signal handler, changes no
+// resource limit of the process, and never terminates the process. Any thread may call any method.
 #ifndef LOCKSTEP_SERVER_EMBED_SERVER_H_
 #define LOCKSTEP_SERVER_EMBED_SERVER_H_
 
@@ -42,7 +42,7 @@ class Server {
   static absl::Status Restore(const std::string& backup_path, const ServerOptions& options,
                               const runtime::RestoreOptions& restore = {});
 
-  // Calls Stop, and waits for the callbacks.
+  // Calls Stop, and waits for the user's callbacks to return.
   ~Server();
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
@@ -50,8 +50,8 @@ class Server {
   // Returns the client of this member. It uses no socket, and works whether or not the member leads.
   Client& client() { return *client_; }
 
-  // Waits until the member has caught up with a leader. The timeout defaults to ServerOptions::default_timeout.
-  // Errors: DeadlineExceeded; the reason why the member has stopped.
+  // Waits until the member has caught up with a leader. The timeout defaults to ServerOptions::default_timeout. Errors:
+  // DeadlineExceeded; if the member has stopped, the error that says why.
   absl::Status WaitUntilReady(Timeout timeout = {});
 
   // The next two methods return the URL at which the member listens, with the actual port, or an empty string.

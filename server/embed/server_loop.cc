@@ -126,7 +126,7 @@ void ServerLoop::OnStarted(const absl::Status& status) {
     failure_ = status;
     return loop_->Stop();
   }
-  // Reset the event loop's latency statistics. Startup is slow, but delays neither clients nor heartbeats.
+  // Reset the event loop's latency statistics to exclude startup, which is slow but delays no client or heartbeat.
   loop_->ResetTurns();
   const runtime::Daemon& daemon = *member_->daemon();
   const runtime::ClientServers& servers = daemon.client_servers();

@@ -30,7 +30,7 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
   static absl::StatusOr<std::shared_ptr<ServerLoop>> Create(const ServerOptions& options);
 
   // Call either StartOnOwnThread or RunOnThisThread, and only once. They implement Server::Start and Server::Run.
-  // server.h documents those two, and also the methods below.
+  // server.h documents the behaviour of these and the following methods.
   absl::Status StartOnOwnThread();
   absl::Status RunOnThisThread(int stop_fd);
 

@@ -1,4 +1,4 @@
-// ServerOptions configures an embedded member. The defaults give a durable cluster of one that opens no port.
+// ServerOptions configures an embedded member. The defaults give a durable single-member cluster that opens no port.
 #ifndef LOCKSTEP_SERVER_EMBED_SERVER_OPTIONS_H_
 #define LOCKSTEP_SERVER_EMBED_SERVER_OPTIONS_H_
 
@@ -18,7 +18,7 @@ namespace lockstep::kv {
 
 enum class StorageEngine : uint8_t {
   kMemory,  // The keys are in memory, and the log and the snapshots make them durable.
-  kDisk,    // The keys are in RocksDB, so they may exceed the memory.
+  kDisk,    // The keys are in RocksDB, so the data may be larger than memory.
 };
 
 // URLs have the form http://HOST:PORT, https://HOST:PORT, unix://PATH or unixs://PATH.
@@ -37,7 +37,7 @@ struct ServerOptions {
   // Maps the name of each member, including this one, to its peer URL. If the map is empty, this member bootstraps a
   // cluster alone.
   std::map<std::string, std::string> initial_cluster = {};
-  // Members with different tokens refuse each other.
+  // Members with different cluster tokens refuse to form a cluster with each other.
   std::string cluster_token = "etcd-cluster";
   // If true, the member joins a running cluster, to which Client::AddLearner has added it.
   bool join_existing = false;
@@ -68,8 +68,8 @@ struct ServerOptions {
   uint64_t cache_bytes = uint64_t{512} << 20;  // Only the disk engine has a cache.
   // Writes are refused once the keys and their history take this many bytes.
   int64_t quota_bytes = int64_t{2} << 30;
-  // The leader compacts the history to about this many revisions, or to 1,000 revisions while at least half of the
-  // quota is in use. Zero turns automatic compaction off.
+  // The leader automatically compacts the key history so that about this many revisions remain, or 1,000 while at least
+  // half of `quota_bytes` is in use. Zero turns automatic compaction off.
   int64_t history_revisions = 100'000;
 
   // ---- Authentication and the in-process client.
@@ -87,8 +87,8 @@ struct ServerOptions {
   // This callback receives each log line as JSON with a newline, on any of the server's threads. It must not block or
   // call the server. If it is null, lines go to standard error.
   std::function<void(std::string_view line)> log = {};
-  // The next three callbacks run on the callback thread. `on_stopped` receives the result of Server::Wait, unless Start
-  // has failed.
+  // The next three callbacks run on the callback thread. `on_stopped` receives the status that Server::Wait returns; it
+  // is not called if Server::Start has failed.
   std::function<void()> on_ready = {};
   std::function<void()> on_stopping = {};
   std::function<void(const absl::Status&)> on_stopped = {};

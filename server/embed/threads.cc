@@ -66,7 +66,7 @@ struct TaskThread::Queue {
   bool is_running = false;
   bool is_finishing = false;
   std::thread thread;
-  std::atomic<size_t> backlog = 0;  // The mutex guards all other fields.
+  std::atomic<size_t> backlog = 0;  // This is the only field that the mutex does not guard.
 };
 
 TaskThread::TaskThread() : queue_(std::make_shared<Queue>()) {}

@@ -23,8 +23,8 @@ class Task {
   virtual void Run() = 0;
 };
 
-// Runs tasks in order on a thread that starts with the first task. Unlike runtime::Worker, it drops no task, and a task
-// may call Finish on its own TaskThread. Any thread may call any method.
+// Runs tasks in order on a thread, which is started when the first task is posted. Unlike runtime::Worker, it drops no
+// task, and a task may call Finish on its own TaskThread. Any thread may call any method.
 class TaskThread {
  public:
   TaskThread();
@@ -39,7 +39,7 @@ class TaskThread {
   void PostAll(std::vector<std::shared_ptr<Task>>& tasks);
   // Returns the number of tasks that have not finished.
   size_t backlog() const;
-  // Waits for all tasks and ends the thread. Within a task it does not wait.
+  // Waits for all tasks and ends the thread. If it is called from within a task, it returns without waiting.
   void Finish();
 
  private:

@@ -24,8 +24,8 @@ constexpr int kHttp11 = 11;
 
 std::string ToString(BeastText text) { return {text.data(), text.size()}; }
 
-// Returns the size of the head at the start of `input`, or npos if it is incomplete. A head whose lines end in a bare
-// LF is found too, so that Beast refuses it instead of waiting for more.
+// Returns the size of the message head (start line and headers) at the start of `input`, or npos if it is incomplete. A
+// bare LF also counts as a line ending here, so that Beast rejects such a head instead of waiting for more input.
 size_t HeadBytes(std::string_view input) {
   for (size_t at = input.find('\n'); at != std::string_view::npos; at = input.find('\n', at + 1)) {
     if (input.substr(at + 1, 1) == "\n") return at + 2;
@@ -115,7 +115,7 @@ class BeastParser final : public Http1Parser, private http::basic_parser<kIsRequ
   void on_field_impl(http::field /*field*/, BeastText name, BeastText value, BeastError& /*error*/) override {
     if (!has_head()) message().headers.emplace_back(absl::AsciiStrToLower(ToString(name)), ToString(value));
   }
-  // Newer Boost versions report trailers here, and older ones to on_field_impl. They are ignored in both cases.
+  // Newer Boost versions pass trailers to this method, and older ones to on_field_impl. Both ignore them.
   void on_trailer_field_impl(http::field /*field*/, BeastText /*name*/, BeastText /*value*/, BeastError& /*error*/) {}
   size_t on_body_impl(BeastText bytes, BeastError& /*error*/) override {
     message().body.append(bytes.data(), bytes.size());

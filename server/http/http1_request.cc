@@ -23,7 +23,7 @@ std::string Header(const Http1Message& head, std::string_view name) {
   return "";
 }
 
-// Returns the elements of all headers called `name`.
+// Splits the values of all headers called `name` at `separator`, and returns the elements.
 std::vector<std::string> HeaderList(const Http1Message& head, std::string_view name, char separator) {
   std::vector<std::string> elements;
   for (const auto& [key, value] : head.headers) {

@@ -3,7 +3,7 @@
 // A browser lets any web page send requests to any server that its user can reach. There are two defences against an
 // untrusted page. It cannot read a response that does not allow its origin (CORS). The server also refuses requests for
 // an unknown host name, which stops a page that points its own name at the server's address (DNS rebinding,
-// CVE-2018-5702). With TLS, the certificate already provides the second defence.
+// CVE-2018-5702). With TLS, the browser's certificate check already stops DNS rebinding.
 #ifndef LOCKSTEP_SERVER_HTTP_HTTP_ACCESS_H_
 #define LOCKSTEP_SERVER_HTTP_HTTP_ACCESS_H_
 

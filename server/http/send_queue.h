@@ -28,7 +28,8 @@ class SendQueue {
  private:
   void Seal(std::string block);
 
-  // The queue is sealed_ followed by tail_. Most responses fit into tail_, and then the list allocates nothing.
+  // The queue's bytes are the blocks in `sealed_` followed by `tail_`. Most responses fit into `tail_`, so the list
+  // usually allocates nothing.
   std::list<std::string> sealed_;
   std::string tail_;
   size_t read_ = 0;  // This many bytes of the first block have been read.

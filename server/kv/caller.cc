@@ -157,7 +157,7 @@ void Caller::SetAlarm() {
 }
 
 void Caller::OnAlarm() {
-  // The loop terminates, because each call's OnAlarm either ends the call or moves its alarm to a later time.
+  // The loop terminates, because OnAlarm either ends a call or moves the call's next timeout to a later time.
   const int64_t micros = now();
   while (!alarms_.empty() && alarms_.begin()->first <= micros) calls_.at(alarms_.begin()->second)->OnAlarm();
   SetAlarm();
@@ -237,7 +237,7 @@ void Caller::Shutdown(const absl::Status& why, std::function<void()> done) {
 }
 
 void Caller::AwaitIdle(int polls, std::function<void()> done) {
-  // Even the first check runs in a later task, so that it also waits for calls that are about to start.
+  // Even the first check for unfinished calls runs in a later task, so that it sees the calls that are about to start.
   scheduler_.RunAfter(polls == kIdlePolls ? 0 : kIdlePollMicros, lifetime_.Guard([this, polls, done = std::move(done)] {
     if (!calls_.empty() && polls > 0) return AwaitIdle(polls - 1, done);
     Close(shutdown_);

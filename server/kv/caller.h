@@ -2,8 +2,8 @@
 // and determines the outcome of a call that fails. It also owns the client's long-lived activities, such as watches.
 //
 // Everything runs on the scheduler's thread. Deadlines are monotonic times in microseconds. A callback runs exactly
-// once, possibly within the call if that is refused at once. Destroying the caller drops the callbacks that have not
-// run.
+// once; if a call is refused at once, its callback may run before the method returns. Destroying the Caller drops the
+// callbacks that have not run.
 #ifndef LOCKSTEP_SERVER_KV_CALLER_H_
 #define LOCKSTEP_SERVER_KV_CALLER_H_
 
@@ -66,7 +66,7 @@ class Activity {
   explicit Activity(Caller& caller) : caller_(caller) {}
 
   virtual void Start() = 0;
-  // Called by Abort, after Retire has disabled the activity's other callbacks.
+  // Called by Abort to end the activity. By then, the callbacks that `lifetime_` guards are disabled.
   virtual void OnAborted(const absl::Status& why) = 0;
   // Disables the callbacks that `lifetime_` guards. The Caller drops its reference to this activity in a later task.
   void Retire();
@@ -84,7 +84,7 @@ class Caller {
  public:
   // `response` is valid only during the callback, and only if the status is OK.
   using CallDone = std::function<void(const Failure& failure, std::string_view response)>;
-  // The callback receives OK, or the error of a login that has failed permanently.
+  // A Retry callback receives OK when the next attempt may start, or the error of a login that has failed permanently.
   using Retry = std::function<void(const absl::Status&)>;
 
   // `clock` and `scheduler` outlive this object.
@@ -97,7 +97,7 @@ class Caller {
 
   // ---- Streams.
 
-  // Opens a call on the current endpoint, with the current token.
+  // Opens an RPC on the current endpoint, with the current auth token.
   std::unique_ptr<runtime::OpenRpc> Open(runtime::RpcRequest request, Attempts& attempts, runtime::RpcHandler& handler);
   // Handles a failed attempt. Returns false if a retry cannot succeed. Otherwise it returns true, and calls `retry`
   // after a login or a backoff.

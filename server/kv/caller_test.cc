@@ -29,7 +29,7 @@ RpcStatus StatusOf(kvsm::Error error) {
 
 class CallerTest : public testing::Test {
  protected:
-  // Keeps the requests of a stream.
+  // Records the request messages that the server receives on a stream.
   class Recorder final : public runtime::RpcStream {
    public:
     explicit Recorder(std::vector<std::string>& requests) : requests_(requests) {}
@@ -74,7 +74,7 @@ class CallerTest : public testing::Test {
     calls_.back()->Send(response.SerializeAsString());
     Settle();
   }
-  // Ends the stream, and returns the revision at which the client resumes.
+  // Fails the watch stream on the server's side, and returns the revision at which the client resumes the watch.
   int64_t BreakWatch() {
     calls_.back()->Finish(StatusOf(kvsm::Error::kNoLeader));
     requests_.clear();

@@ -16,7 +16,7 @@ struct ClientCore {
              Credentials credentials, LocalReads::Source source = nullptr)
       : caller(clock, scheduler, std::move(endpoints), std::move(credentials)), reads(caller, std::move(source)) {}
 
-  // Fails everything that is open with `why`.
+  // Fails all unfinished calls, watches, lease renewals and locks with the status `why`.
   void Close(const absl::Status& why) {
     caller.Close(why);
     reads.Flush();

@@ -125,7 +125,7 @@ void Contender::DropLease() {
 
 void Contender::OnAborted(const absl::Status& why) {
   deadline_timer_.Stop();
-  // Notify the user before dropping the lease, so that it learns of the loss before another contender can get the lock.
+  // Notify the user before revoking the lease, so that the user learns of the loss before anyone else can get the lock.
   acquired_ != nullptr ? std::exchange(acquired_, nullptr)(Failure{why}) : events_.lost(why);
   DropLease();
 }

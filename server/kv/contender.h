@@ -34,7 +34,7 @@ struct Ownership {
   int64_t token = 0;
   std::weak_ptr<Contender> contender;
 
-  // Returns a condition that holds as long as the lock does.
+  // Returns a transaction condition that is true only while the lock is held.
   Compare Guard() const { return Compare::CreateRevision(key, Relation::kEqual, token); }
 };
 
@@ -54,7 +54,7 @@ class Contender final : public Activity, public std::enable_shared_from_this<Con
   void Enter();
   void Check();
   void OnChecked(const TxnResponse& response);
-  // Runs `step` again after a timeout, and ends the contender after any other error.
+  // Runs `step` again if `why` is a timeout. After any other error, it aborts this Contender.
   void OnStepFailed(const absl::Status& why, void (Contender::*step)());
   // Handles the loss of this contender's key. If it was waiting for the lock, it rejoins the queue with a new lease. If
   // it held the lock, it reports the loss.
@@ -75,13 +75,14 @@ class Contender final : public Activity, public std::enable_shared_from_this<Con
   runtime::Timer deadline_timer_;
 };
 
-// Replaces the value of the owner's key. Errors: FailedPrecondition if the key no longer exists.
+// Replaces the value that an election's leader publishes in its key. Errors: FailedPrecondition if the key no longer
+// exists.
 void Proclaim(Caller& caller, const Ownership& ownership, std::string value, int64_t deadline, Done<Empty> done);
 
-// Reads the key that owns `name`.
+// Reads the key of the current leader of election `name`.
 void Leader(Caller& caller, const std::string& name, int64_t deadline, Done<GetResponse> done);
 
-// Waits until `name` is owned by a key whose `mod_revision` differs from `known_revision`.
+// Waits until election `name` has a leader whose key's `mod_revision` differs from `known_revision`.
 class LeaderWaiter final : public Activity {
  public:
   LeaderWaiter(Caller& caller, std::string name, int64_t known_revision, int64_t deadline, Done<Record> done);

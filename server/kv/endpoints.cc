@@ -19,8 +19,8 @@ bool HasReliableProgress(std::string_view version) {
   return numbers >= Numbers{3, 5, 13} || (numbers >= Numbers{3, 4, 31} && numbers < Numbers{3, 5, 0});
 }
 
-// Probes a server that has open calls but sends nothing. The probe is a Status call, because etcd disconnects clients
-// that send frequent HTTP/2 pings.
+// Remote is the connection to one server. It probes the server if calls are in flight but no data arrives. The probe is
+// a Status RPC, because etcd disconnects clients that send frequent HTTP/2 pings.
 class Endpoints::Remote final : private runtime::RpcHandler {
  public:
   Remote(runtime::Scheduler& scheduler, std::unique_ptr<runtime::Http2Client> channel)

@@ -15,7 +15,8 @@
 
 namespace lockstep::kv::internal {
 
-// Returns true if a server of this version never reports a watch's progress ahead of its events.
+// Returns true if a server of this version never sends a watch progress report for a revision before it has sent the
+// events up to that revision.
 bool HasReliableProgress(std::string_view version);
 
 class Endpoints {
@@ -23,7 +24,7 @@ class Endpoints {
   // A connection with open calls is closed after this many seconds without a byte from the server.
   static constexpr int kSilentSecondsMax = 5;
 
-  // This constructor is for a server on the same thread.
+  // Creates a single endpoint for an in-process server that runs on the client's thread.
   explicit Endpoints(std::unique_ptr<runtime::RpcChannel> local);
   // Requires: `remotes` is not empty.
   Endpoints(runtime::Scheduler& scheduler, std::vector<std::unique_ptr<runtime::Http2Client>> remotes);

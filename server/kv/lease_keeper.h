@@ -1,4 +1,4 @@
-// LeaseKeeper renews a lease three times per time to live, and reports its loss no later than the cluster expires it.
+// LeaseKeeper renews a lease three times per TTL, and reports the lease as lost no later than the cluster expires it.
 //
 // The cluster counts the time to live from when it handles the request. The keeper counts from before it sends the
 // request, so its deadline comes first as long as both clocks run at the same rate.

@@ -8,8 +8,8 @@ namespace lockstep::kv::internal {
 std::unique_ptr<ClientCore> MakeLocalClient(runtime::MemberEnvironment& env, const runtime::MemberServer& server,
                                             const Credentials& credentials) {
   const auto methods = [&server] { return server.daemon() == nullptr ? nullptr : &server.daemon()->methods(); };
-  // Reads bypass the services only if the keys are in memory, responses are not being recorded, and no permission check
-  // is needed.
+  // Reads may access the store directly, without an RPC, only if the keys are in memory, responses are not being
+  // recorded for `lockstep check`, and no permission check is needed.
   const auto source = [&server, is_root = credentials.user == "root"]() -> const kvsm::Machine* {
     const runtime::Daemon* const daemon = server.daemon();
     if (daemon == nullptr || daemon->settings().records_answers) return nullptr;

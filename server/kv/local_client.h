@@ -1,4 +1,4 @@
-// Connects a client to the member on the same thread.
+// Creates an in-process client for a member that runs on the same thread.
 #ifndef LOCKSTEP_SERVER_KV_LOCAL_CLIENT_H_
 #define LOCKSTEP_SERVER_KV_LOCAL_CLIENT_H_
 

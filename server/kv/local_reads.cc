@@ -10,7 +10,7 @@
 namespace lockstep::kv::internal {
 namespace {
 
-// This bounds the time for which one batch occupies the server's thread.
+// This limit bounds how long one batch of reads occupies the server's thread.
 constexpr size_t kReadsPerBatch = 256;
 
 }  // namespace

@@ -146,7 +146,8 @@ Member Decode(const etcdserverpb::Member& member) {
                  .peer_urls = {member.peerurls().begin(), member.peerurls().end()},
                  .client_urls = {member.clienturls().begin(), member.clienturls().end()},
                  .is_learner = member.islearner()};
-  // A member without a client port advertises port 0, because an empty list would mean that it has never started.
+  // Hide placeholder URLs. A member without a client port advertises a URL with port 0, because an empty URL list would
+  // mean that the member has never started.
   std::erase_if(decoded.client_urls, [](const std::string& url) { return url.ends_with(":0"); });
   return decoded;
 }

@@ -17,7 +17,7 @@ using enum Method::Effect;
 constexpr std::string_view kTxnMethod = "/etcdserverpb.KV/Txn";
 constexpr std::string_view kRangeMethod = "/etcdserverpb.KV/Range";
 
-// Calls `method`, and passes the result of `decode` for its response to `done`.
+// Calls the RPC `method`, converts its response with `decode`, and passes the result to `done`.
 template <typename Response, typename T, typename Decoder>
 void Invoke(Caller& caller, const Method& method, const google::protobuf::MessageLite& request, int64_t deadline,
             Done<T> done, Decoder decode) {
@@ -88,7 +88,8 @@ void RunAuthSteps(Caller& caller, int step, const std::string& password, int64_t
     return send("/etcdserverpb.Auth/UserGrantRole", grant);
   }
   if (step == 3) return send("/etcdserverpb.Auth/AuthEnable", pb::AuthEnableRequest());
-  // WaitUntilReady needs a login, so it fails if the user root already existed with another password.
+  // Finish by checking the password. WaitUntilReady needs a login, so it fails if the user root already existed with
+  // another password.
   WaitUntilReady(caller, deadline, std::move(done));
 }
 

@@ -12,7 +12,7 @@ namespace lockstep::kv {
 
 enum class Outcome : uint8_t {
   kOk,       // The call took effect exactly once.
-  kRefused,  // The call had no effect and never will, so it is safe to repeat. A failed read is always refused.
+  kRefused,  // The call had no effect and never will, so it is safe to repeat. Every failed read has this outcome.
   kUnknown,  // The call may have taken effect, or may still do so.
 };
 

@@ -117,8 +117,8 @@ struct DeleteResponse {
 
 enum class Relation : uint8_t { kEqual, kGreater, kLess, kNotEqual };
 
-// A Compare is a condition that must hold for every key of a range. For a missing key, the version, revisions and lease
-// count as zero, and every comparison of its value is false.
+// A Compare is a transaction condition, which is true only if it is true for every key of a range. For a missing key,
+// the version, revisions and lease count as zero, and every comparison of its value is false.
 struct Compare {
   enum class Target : uint8_t { kVersion, kCreateRevision, kModRevision, kValue, kLease };
 
@@ -163,7 +163,8 @@ struct DeleteOp {
   DeleteOptions options = {};
 };
 
-// Atomically runs `then` if all of `when` hold, and `otherwise` if not. One branch may write each key only once.
+// Atomically runs the operations in `then` if all conditions in `when` are true, and those in `otherwise` if not. A
+// branch may write each key only once.
 struct Transaction {
   using Op = std::variant<RangeOp, PutOp, DeleteOp, Transaction>;
 
@@ -183,7 +184,7 @@ struct TxnResponse {
 // ---- Watches.
 
 struct WatchOptions {
-  int64_t start_revision = 0;  // Zero starts after the member's current revision.
+  int64_t start_revision = 0;  // With zero, the watch starts after the member's current revision.
   bool return_previous = false;
   bool skip_puts = false;
   bool skip_deletes = false;
@@ -191,7 +192,7 @@ struct WatchOptions {
 
 struct Event {
   bool is_delete = false;
-  Record record;  // A deletion has only the key and `mod_revision`.
+  Record record;  // For a deletion, only the key and `mod_revision` are set.
   std::optional<Record> previous;
 };
 

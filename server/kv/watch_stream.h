@@ -19,8 +19,8 @@ class WatchStream final : public Activity,
                           public std::enable_shared_from_this<WatchStream>,
                           private runtime::RpcHandler {
  public:
-  // `created` is called when a server has registered the watch, or at `deadline`. After a success, the consumer must
-  // end the watch with Abort.
+  // `created` is called when a server has registered the watch, or with an error at `deadline`. After a success, the
+  // consumer must end the watch with Abort.
   WatchStream(Caller& caller, KeyRange keys, const WatchOptions& options, int64_t deadline,
               Done<std::weak_ptr<WatchStream>> created);
 

@@ -139,7 +139,7 @@ std::unique_ptr<OpenRpc> LocalChannel::Open(const RpcRequest& request, RpcHandle
 }
 
 void LocalChannel::Deliver() {
-  // The server shares this thread, so one task does a bounded amount of work.
+  // One task delivers at most this many messages and statuses, because the server runs on the same thread.
   constexpr int kDeliveriesPerTask = 1024;
   for (int i = 0; i < kDeliveriesPerTask && !ready_.empty(); ++i) {
     Call& call = *ready_.front();

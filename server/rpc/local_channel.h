@@ -30,7 +30,7 @@ class LocalChannel final : public RpcChannel {
   void Deliver();
 
   const std::function<const RpcMethods*()> methods_;
-  std::list<Call*> ready_;  // These calls have a message or a status for their handler.
+  std::list<Call*> ready_;  // Lists the calls that have a message or a final status to deliver to their handler.
   Timer timer_;
 };
 

@@ -13,7 +13,7 @@
 
 namespace lockstep::runtime {
 
-// The strings that a request's views refer to need to stay valid only until RpcChannel::Open returns.
+// The strings that the string_view fields point to need to stay valid only until RpcChannel::Open returns.
 struct RpcRequest {
   std::string_view method;
   std::string_view message;    // Holds the first message of the call.
@@ -39,7 +39,8 @@ class OpenRpc {
   virtual void Send(std::string_view message) = 0;
   // While the call is paused, the handler receives at most one flow-control window of further messages.
   virtual void SetPaused(bool paused) = 0;
-  // Returns false if the server has certainly not executed the request, and never will once this object is destroyed.
+  // Returns false if the server has certainly not executed the request, and destroying this object now guarantees that
+  // it never will.
   virtual bool may_have_run() const = 0;
 };
 

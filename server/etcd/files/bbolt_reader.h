@@ -61,7 +61,8 @@ class BboltReader {
     void Enter(uint64_t page);
     void EnterBytes(uint64_t page, std::string bytes);
     bool Read(uint64_t offset, std::span<char> out);
-    // Sets `taken` to the `size` bytes at `offset` from an entry. Returns false if they extend beyond the page.
+    // Sets `taken` to the `size` bytes that start `offset` bytes after entry number `entry` of a page. Returns false if
+    // they extend beyond the page.
     bool Take(const Place& place, size_t entry, uint64_t offset, uint64_t size, std::string_view& taken);
     void Fail(uint64_t page, const std::string& what);
 

@@ -95,7 +95,7 @@ RC_GTEST_PROP(Bbolt, DamageIsReportedWithItsPage, ()) {
   std::string file = WriteFile(DrawBuckets());
   const int hits = *rc::gen::inRange(1, 8);
   for (int i = 0; i < hits; ++i) {
-    // Most of the structure is at the beginnings of pages.
+    // Damage the start of a page, because that is where most of the file's structure is stored.
     const size_t page = *rc::gen::inRange<size_t>(0, file.size() / kBboltPageBytes);
     const size_t at = page * kBboltPageBytes + *rc::gen::inRange<size_t>(0, 64);
     file[at] = *rc::gen::arbitrary<char>();

@@ -21,7 +21,8 @@ namespace lockstep::runtime {
 inline constexpr size_t kBboltPageBytes = 4096;
 inline constexpr uint64_t kBboltFirstPage = 3;  // This page follows the two headers and the empty free list.
 
-// Returns the pages before kBboltFirstPage, for a file of `pages` pages whose root tree starts at page `root`.
+// Returns the contents of the pages before kBboltFirstPage: the two meta pages and the free list. The file has `pages`
+// pages in total, and its root tree starts at page `root`.
 std::string BboltHeaders(uint64_t root, uint64_t pages);
 // Returns the value of a bucket's entry in the root tree. `root` is the bucket's root page, or 0 if it is empty.
 std::string BboltBucket(uint64_t root);
@@ -40,7 +41,8 @@ class BboltTree {
 
   // Writes the next entry, whose key and value size must be those passed to Plan. Appends completed pages to `file`.
   void Write(std::string_view key, std::string_view value, std::string& file);
-  // Appends one remaining node to `file`, after all entries are written. Call it until it returns false.
+  // Appends the next B+tree node that has not been written yet to `file`. After the last Write, call it until it
+  // returns false.
   bool Finish(std::string& file);
 
  private:

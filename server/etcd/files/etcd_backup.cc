@@ -16,7 +16,7 @@ using Entries = std::vector<std::pair<std::string, std::string>>;
 
 // The allocator rounds the size of a key up to a multiple of this many bytes.
 constexpr size_t kAllocationBytes = 16;
-// Each heapsort step is charged this many units of kvsm::Work, because it causes several CPU cache misses.
+// Each heapsort step counts as this many work units against the time slice, because it causes several CPU cache misses.
 constexpr uint64_t kUnitsPerSortStep = 4;
 
 std::string Big(uint64_t number) {
@@ -75,7 +75,7 @@ Entries RolesOf(const kvsm::Auth& auth) {
   return roles;
 }
 
-// Returns the version as etcd stores it. For a deletion, that is only the key.
+// Returns a key's version with the fields that etcd stores. For a deletion, etcd stores only the key.
 kvsm::VersionView RecordOf(const kvsm::VersionView& version) {
   return version.is_deletion() ? kvsm::VersionView{.key = version.key} : version;
 }
@@ -276,7 +276,8 @@ void EtcdBackup::ForgetFirst() {
 }
 
 void EtcdBackup::PlanBase(const kvsm::Slice& slice) {
-  // If all versions that survived compaction fit into the index at once, keep the index for the writing pass.
+  // If all versions that survived compaction fit into the in-memory index at once, keep the index after this layout
+  // pass, so that the pass that writes the pages can reuse it.
   const bool is_whole = window_first_ == Place() && !window_end_.has_value();
   while (next_base_ < base_.size()) {
     if (slice.is_over()) return;

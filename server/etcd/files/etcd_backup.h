@@ -37,7 +37,8 @@ class EtcdBackup final : public SnapshotSource {
   EtcdBackup& operator=(const EtcdBackup&) = delete;
 
   bool Seek() override;
-  // Returns the next bytes of the file. It ignores `bytes_wanted`, and returns at least one time slice's output.
+  // Returns the next bytes of the file. It ignores `bytes_wanted`, and runs time slices until one produces output or
+  // the file ends.
   absl::StatusOr<std::string> Read(size_t bytes_wanted) override;
 
  private:
@@ -57,8 +58,8 @@ class EtcdBackup final : public SnapshotSource {
     kEnd
   };
   using Place = std::pair<kvsm::Revision, uint32_t>;
-  // Indexed maps one revision to its key. It is packed tightly, because the more entries fit into memory, the fewer
-  // scans of the state are needed.
+  // An Indexed is one entry of the in-memory index, which maps revisions to keys. It is packed tightly, because the
+  // more entries fit into memory, the fewer scans of the store are needed.
   struct Indexed {
     Place place() const { return {revision, sub}; }
     std::string_view key() const { return {key_data.get(), key_bytes}; }
@@ -72,7 +73,8 @@ class EtcdBackup final : public SnapshotSource {
     size_t key_bytes = 0;
     std::unique_ptr<char[]> key_data;
   };
-  // Bucket holds a small bucket, whose entries EtcdBackup's constructor copies.
+  // A Bucket holds a small bbolt bucket, such as the users or the alarms. EtcdBackup's constructor copies all of its
+  // entries into memory.
   struct Bucket {
     std::string_view name;
     std::vector<std::pair<std::string, std::string>> entries;  // The entries are sorted by key.
@@ -81,8 +83,8 @@ class EtcdBackup final : public SnapshotSource {
 
   // Advances the backup by one time slice (kvsm::Slice).
   void Step();
-  // Starts to fill the index with as many versions as fit, from revision `first` on. It covers only the versions that
-  // survived compaction. Once the index is sorted, the backup continues with phase `then`.
+  // Starts to fill the in-memory index with as many versions as fit, from revision `first` on. The index covers only
+  // the versions that survived compaction. Once it is sorted, the backup continues with phase `then`.
   void BeginWindow(Place first, Part then);
   void GatherBase();
   void AddToWindow(const kvsm::VersionView& version);
@@ -91,17 +93,19 @@ class EtcdBackup final : public SnapshotSource {
   void ForgetFirst();
   void PlanBase(const kvsm::Slice& slice);
   void WriteBase(const kvsm::Slice& slice);
-  // Visits the changes from next_change_ on, until the slice is over. Returns true if more remain.
+  // Visits the key versions written since the last compaction, from next_change_ on, until the time slice expires.
+  // Returns true if more remain.
   template <typename Visit>
   bool ForChanges(const kvsm::Slice& slice, Visit visit);
-  // Visits the entries of the lease bucket until the slice is over. Returns true if more remain.
+  // Visits the entries of the lease bucket until the time slice expires. Returns true if more remain.
   bool ForLeases(const kvsm::Slice& slice, absl::FunctionRef<void(std::string_view key, std::string_view value)> visit);
-  // Visits the entries of the znode bucket until the slice is over, and resets `rows` after the last one. Returns true
-  // if more remain.
+  // Visits the entries of the znode bucket until the time slice expires, and resets `rows` after the last one. Returns
+  // true if more remain.
   bool ForZnodes(std::unique_ptr<kvsm::ZnodeReader>& rows, kvsm::Engine::RowVisitor visit);
-  // Writes the remaining branch pages of `tree` until the slice is over. Returns true if more remain.
+  // Writes the remaining branch pages of `tree` until the time slice expires. Returns true if more remain.
   bool WriteBranches(BboltTree& tree, const kvsm::Slice& slice);
-  // Writes the headers, the root tree and the small buckets. Requires: all entries are planned.
+  // Writes the start of the file: the meta pages, the root tree and the small buckets. Requires: all entries have been
+  // passed to BboltTree::Plan.
   void WriteFront();
 
   const std::shared_ptr<kvsm::Machine> machine_;
@@ -117,7 +121,8 @@ class EtcdBackup final : public SnapshotSource {
   Part part_ = Part::kPlanLeases;
   kvsm::FrozenLeases frozen_;
   bool at_negative_ids_ = false;
-  // The planning pass and the writing pass each have their own reader. Both are null if there are no znodes.
+  // The znodes are read twice, by one reader to plan the page layout and by another to write the pages. Both readers
+  // are null if there are no znodes.
   std::unique_ptr<kvsm::ZnodeReader> znodes_to_plan_;
   std::unique_ptr<kvsm::ZnodeReader> znodes_to_write_;
   uint64_t next_znode_entry_ = 0;
@@ -125,7 +130,7 @@ class EtcdBackup final : public SnapshotSource {
   // Holds the index entries for the current range of revisions. They are gathered in a max-heap, so that the newest one
   // can be evicted when the index is full. They are then heapsorted, because a heapsort can pause after any step.
   std::deque<Indexed> base_;
-  size_t unsorted_ = 0;  // This many entries at the front are still a heap.
+  size_t unsorted_ = 0;  // This many entries at the front of `base_` are not sorted yet and still form a heap.
   size_t index_bytes_ = 0;
   Place window_first_;
   // Holds the lowest revision and sub-revision that did not fit into the in-memory index, if any.

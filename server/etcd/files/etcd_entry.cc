@@ -76,7 +76,7 @@ void ApplyEtcdEntry(const proto::EtcdEntry& entry, const HashPasswordOf& hash, k
     machine.Apply(kvsm::EncodeCommand(kind, 0, body), reply);
   };
   const auto change_keys = [&](CommandKind kind, const std::string& body) {
-    // etcd refuses a request that was authorized before the latest auth change.
+    // Skip the request if it was authorized before the latest change to users or roles, because etcd refuses it too.
     if (!machine.auth().enabled() || header.auth_revision() >= machine.auth().revision()) apply(user, kind, body);
   };
   if (command.has_put()) return change_keys(CommandKind::kPut, command.put());

@@ -13,7 +13,8 @@ namespace lockstep::runtime {
 // Hashes a password. etcd before 3.5 writes passwords to its log in plain text.
 using HashPasswordOf = std::function<std::string(const std::string& password)>;
 
-// Ignores entries that change no keys, leases, users or alarms: membership changes, versions and etcd v2 requests.
+// Applies `entry` to the state machine. It ignores entries that change no keys, leases, users or alarms: membership
+// changes, cluster version changes and etcd v2 requests.
 void ApplyEtcdEntry(const proto::EtcdEntry& entry, const HashPasswordOf& hash, kvsm::Machine& machine);
 
 }  // namespace lockstep::runtime

@@ -49,7 +49,7 @@ absl::StatusOr<std::shared_ptr<kvsm::Machine>> Restore(const std::string& databa
   MemoryClock clock;
   DiskFaults faults;
   MemoryFiles files(disk, clock, faults);
-  // The tiny buffer makes the external sort of the keys spill many runs to disk.
+  // The tiny buffer makes the external sort of the keys spill many sorted runs to disk.
   const auto state = EtcdState::Open(BboltInput::Of(database), {.files = &files, .path = "sort", .buffer_bytes = 200});
   if (!state.ok()) return state.status();
   kvsm::ImageReader reader(std::make_unique<kvsm::MemoryEngine>());

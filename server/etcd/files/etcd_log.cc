@@ -87,7 +87,8 @@ absl::Status EtcdLog::TakeSnapshot(const proto::EtcdLogRecord& record) {
   proto::EtcdSnapshotMarker snapshot;
   if (!snapshot.ParseFromString(record.data())) return absl::DataLossError("the snapshot marker cannot be parsed");
   if (snapshot.index() <= after_) {
-    // Entries after the snapshot that have an older term than it are stale, because terms never decrease along a log.
+    // Drop the collected entries if their term is older than the snapshot's. They follow the snapshot in the log, and
+    // terms never decrease along a log, so they are stale.
     if (!entries_.empty() && entries_.front().term() < snapshot.term()) entries_.clear();
     return absl::OkStatus();
   }
@@ -102,8 +103,8 @@ absl::Status EtcdLog::TakeEntry(const proto::EtcdLogRecord& record) {
   proto::EtcdEntry entry;
   if (!entry.ParseFromString(record.data())) return absl::DataLossError("the entry cannot be parsed");
   if (entry.index() <= after_) {
-    // The database already contains this entry, so the result omits it. The entries read so far have higher indexes,
-    // which means that this one overwrote them.
+    // etcd's database already contains this entry, so do not collect it. Also drop the entries collected so far: they
+    // have higher indexes, so Raft truncated them when it appended this one.
     entries_.clear();
     return absl::OkStatus();
   }

@@ -33,9 +33,10 @@ class EtcdLog {
   // Reads the next file. The last file may end in a record that a crash has truncated. Errors: DataLoss, with the file
   // and offset, if a record is damaged or entries are missing.
   absl::Status Take(std::string_view name, std::string_view bytes, bool is_last);
-  // Returns the entries after `after` that the member's Raft log holds at the end of the files read so far.
+  // Returns the entries with an index above `after` that were in the member's Raft log at the end of the last file
+  // read.
   const std::vector<proto::EtcdEntry>& entries() const { return entries_; }
-  // Returns the highest index that the member is known to have seen committed.
+  // Returns the highest commit index that the files read so far record.
   uint64_t commit_index() const { return commit_index_; }
 
  private:

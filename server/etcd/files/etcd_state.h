@@ -58,7 +58,8 @@ class EtcdState final : public SnapshotSource {
   absl::Status ReadAlarms();
   absl::Status ReadKeys();
   absl::Status DetectZnodes();
-  // Appends the next row of the znode bucket to `image`. After the last row, it advances `part_` to the keys.
+  // Appends the next row of the znode bucket to the snapshot data in `image`. After the last row, it sets `part_` to
+  // the phase that writes the keys.
   absl::Status AppendZnodeRow(std::string& image);
   // Parses an entry of the "key" bucket.
   absl::Status ParseVersion(std::string_view place, std::string_view record, kvsm::VersionView& version) const;
@@ -70,14 +71,14 @@ class EtcdState final : public SnapshotSource {
   kvsm::proto::SnapshotHead head_;
   absl::btree_map<int64_t, std::pair<int64_t, int64_t>>
       leases_;           // Maps an id to the TTL and the remaining time, in seconds.
-  LatestVersions base_;  // Holds the versions up to the compacted revision.
-  // Maps each key whose lease no longer exists to the version that names the lease. etcd never expires such keys, so
-  // the image stores them without a lease.
+  LatestVersions base_;  // Holds the newest version of each key as of the compacted revision.
+  // Lists the keys that are attached to a lease that no longer exists, each with the revision and sub-revision of the
+  // version that names the lease. etcd never expires such keys, so the converted snapshot stores them without a lease.
   absl::btree_map<std::string, std::pair<kvsm::Revision, uint32_t>, std::less<>> leaseless_;
 
   Part part_ = Part::kHead;
   std::optional<BboltReader::Cursor> znodes_;
-  uint64_t znode_rows_ = 0;  // This many rows have been appended.
+  uint64_t znode_rows_ = 0;  // Counts the rows of the znode bucket that have been converted so far.
   std::optional<BboltReader::Cursor> changes_;
 };
 

@@ -13,7 +13,7 @@ constexpr size_t kPieceBytes = 256 << 10;
 // Messages above this size are converted to or from JSON on another thread.
 constexpr size_t kShortBytes = 64 << 10;
 constexpr int kRequestsPerIteration = 256;
-// A service is estimated to need this much memory for an open call.
+// This is an estimate of the memory that the gRPC service uses for each unfinished call.
 constexpr size_t kServiceBytes = 512;
 // A queued response takes this much memory in addition to its own bytes.
 constexpr size_t kResponseOverheadBytes = 96;
@@ -147,7 +147,7 @@ void GatewayCall::Deliver(std::string_view request) {
   if (!ended() && stream_ != nullptr) stream_->OnMessage(request);
 }
 
-// ---- The service's side.
+// ---- RpcCall methods, which the gRPC service calls.
 
 void GatewayCall::Send(std::string message) {
   std::vector<std::string> pieces;
@@ -162,7 +162,7 @@ void GatewayCall::SendPieces(std::vector<std::string> pieces) {
   // would not learn the outcome of its write.
   const bool is_short = buffered_response_bytes() == 0 && bytes <= kServiceBytes;
   if (!is_short && !charge_.Admits(bytes)) {
-    // The service is still on the call stack, so it is notified in a later task.
+    // Tell the service in a later task that the call has ended, because the service's code is still on the call stack.
     scheduler_.RunAfter(0, [self = shared_from_this()] {
       if (self->stream_ != nullptr) self->stream_->OnEnded();
       self->stream_.reset();
@@ -257,7 +257,7 @@ void GatewayCall::ConvertResponse() {
       });
 }
 
-// Writes the next piece of text_. `is_last` is true if no other response follows.
+// Writes the next chunk of the JSON in `text_` to the client. `is_last` is true if no other response follows.
 void GatewayCall::WriteText(bool is_last) {
   // On a WebSocket, each write becomes one message, so the text must not be split.
   const bool is_whole = is_websocket_ || text_.size() <= kPieceBytes;

@@ -1,4 +1,5 @@
-// GatewayCall is one call through the JSON gateway. It is the RpcCall of its service and the handler of its HttpReply.
+// GatewayCall is one call through the JSON gateway. It acts as the RpcCall for the gRPC service, and as the handler of
+// the HttpReply to the client.
 //
 // Its requests come from the HTTP body, or from the messages of a WebSocket. Everything that it buffers is charged to
 // the connection's BufferAccount. While that account is congested, the call delivers no requests to its service, and
@@ -53,7 +54,7 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   void WriteText(bool is_last);
   void WriteStatus();
   void Write(int http_status, std::string body, bool more);
-  // Ends the call on behalf of the transport.
+  // Ends the call with `status` when the gateway, rather than the service, has to stop it.
   void Abort(RpcStatus status);
   // Frees the buffers when nothing more will be written.
   void Close();

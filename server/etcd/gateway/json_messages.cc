@@ -56,8 +56,9 @@ size_t EstimateJsonBytes(const Descriptor* type, google::protobuf::io::CodedInpu
   return bytes;
 }
 
-// Converts a large message to JSON without parsing a copy of it and without growing the text, which together would take
-// ten times its size. Requires: the elements of each repeated field are adjacent, as in every response of the services.
+// Converts a large message to JSON. It avoids parsing the whole message into a copy and reallocating the output, which
+// together would take ten times the message's size in memory. Requires: the elements of each repeated field are
+// adjacent, as in every response of the services.
 std::string LargeToJson(const Descriptor* type, const std::string& bytes,
                         const google::protobuf::util::JsonPrintOptions& options) {
   google::protobuf::io::CodedInputStream input(reinterpret_cast<const uint8_t*>(bytes.data()),

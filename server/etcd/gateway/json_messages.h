@@ -31,8 +31,8 @@ class RequestQueue {
   size_t next_ = 0;
 };
 
-// Parses the JSON objects in `text` as requests of `method`. A method without a request stream takes only the first.
-// A blank text is one empty request.
+// Parses the JSON objects in `text` as requests of `method`. If the method is not client-streaming, only the first
+// object is used. A blank text counts as one empty request.
 // Errors: InvalidArgument.
 absl::StatusOr<RequestQueue> RequestsFromJson(const google::protobuf::MethodDescriptor& method, std::string_view text);
 

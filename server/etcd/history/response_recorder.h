@@ -4,8 +4,9 @@
 //     transport --> wrapped method --> service's method --> response --> `keep`
 //                                                                 `------> transport
 //
-// The timestamps are the member's, so the client sent the request earlier and received the response later. Calls that
-// end without a response are not recorded: their outcome is unknown, and `lockstep check` does not need them.
+// The timestamps are taken on the member, so the client sent the request earlier and received the response later than
+// recorded. Calls that end without a response are not recorded: their outcome is unknown, and `lockstep check` does not
+// need them.
 #ifndef LOCKSTEP_SERVER_ETCD_HISTORY_RESPONSE_RECORDER_H_
 #define LOCKSTEP_SERVER_ETCD_HISTORY_RESPONSE_RECORDER_H_
 

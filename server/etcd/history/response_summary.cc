@@ -31,7 +31,8 @@ constexpr int kFactsMax = 64;
 constexpr int kRangesMax = 4;
 constexpr int kPrefixesMax = 8;
 
-// Returns true if a prefix of this length is empty, ends with a separator, or ends where a number begins.
+// Returns true if the first `length` bytes of `key` look like a prefix that clients would query: they are empty, or end
+// at a separator or where a number begins.
 bool IsUsualPrefix(std::string_view key, size_t length) {
   const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
   const auto is_letter = [](char c) { return (c | 0x20) >= 'a' && (c | 0x20) <= 'z'; };
@@ -50,8 +51,8 @@ std::string RangeName(const RangeRequest& request) {
                                                             : request.key() + zero + "to" + zero + request.range_end();
 }
 
-// Collects the facts in a response: which keys exist, and at which revisions. It treats the request as read-only until
-// Finish corrects for the request's writes.
+// Collects what a response reveals about the store: which keys exist, and at which revisions. It first records every
+// read as if the request wrote nothing. Finish then drops the reads that may reflect the request's own writes.
 class FactCollector {
  public:
   FactCollector(const SaltedHash& hash, Told& summary) : hash_(hash), summary_(summary) {}
@@ -106,7 +107,7 @@ class FactCollector {
     }
   }
 
-  // If the request wrote anything, drops the reads that may have observed its own writes.
+  // If the request wrote anything, drops the recorded reads that may have observed the request's own writes.
   void Finish(int64_t revision) {
     if (!summary_.changes()) return;
     summary_.clear_ranges();

@@ -22,7 +22,8 @@ std::string NameOf(uint64_t key) {
   return "?";
 }
 
-// Formats a summary as "4 changes: a=4 changed v, b=0": the revision, then each key with its revision.
+// Formats the summary of a response as text, such as "4 changes a=4v! b=0": the store's revision, then each key with
+// its mod revision. "v" means that the key has the value "v", and "!" that the request changed the key.
 template <typename Request, typename Response>
 std::string Summarize(traces::proto::RequestKind kind, const Request& request, Response response, int64_t revision) {
   response.mutable_header()->set_revision(revision);

@@ -129,7 +129,8 @@ absl::StatusOr<bool> LatestVersions::Next(VersionView& version) {
   }
   returned_ = &PopFirst();
   version = returned_->current;
-  // Skip the older versions of this key. A run holds each key at most once, so they are at the front of other runs.
+  // Skip the older versions of this key. Each sorted run holds a key at most once, so those versions are at the front
+  // of the other runs.
   while (!heap_.empty() && heap_.front()->current.key == version.key) {
     if (absl::Status status = Advance(PopFirst()); !status.ok()) return status;
   }

@@ -34,10 +34,10 @@ class LatestVersions {
   LatestVersions(const LatestVersions&) = delete;
   LatestVersions& operator=(const LatestVersions&) = delete;
 
-  // Adds a copy of `version`. Requires: Next has not been called. Errors: those of the disk.
+  // Adds a copy of `version`. Requires: Next has not been called. Errors: any disk error.
   absl::Status Add(const kvsm::VersionView& version);
   // Sets `version` to the newest version of the next key, which may be a deletion, or returns false after the last key.
-  // The views in `version` are valid until the next call. Errors: those of the disk.
+  // The views in `version` are valid until the next call. Errors: any disk error.
   absl::StatusOr<bool> Next(kvsm::VersionView& version);
 
  private:
@@ -50,7 +50,7 @@ class LatestVersions {
     kvsm::VersionView current;
   };
 
-  // Sorts the buffer into a run, which is written to the spill file if `spills` is true.
+  // Turns the buffered versions into a sorted run, which is written to the spill file if `spills` is true.
   absl::Status EndRun(bool spills);
   // Moves the cursor of `run` to its next version, and adds the run to the heap unless it has ended.
   absl::Status Advance(Run& run);
@@ -64,7 +64,7 @@ class LatestVersions {
   std::deque<Run> runs_;
   bool is_merging_ = false;
   std::vector<Run*> heap_;
-  Run* returned_ = nullptr;  // Points to the run whose current version Next has returned last.
+  Run* returned_ = nullptr;  // Points to the sorted run that supplied the last result of Next.
 };
 
 }  // namespace lockstep::runtime

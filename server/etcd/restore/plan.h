@@ -1,4 +1,5 @@
-// RestorePlan describes a restored member from `lockstepd restore` until its cluster has agreed on an id.
+// RestorePlan holds a restored member's settings and bootstrap state. It is kept from the time `lockstepd restore` runs
+// until the members have agreed on a cluster id.
 #ifndef LOCKSTEP_SERVER_ETCD_RESTORE_PLAN_H_
 #define LOCKSTEP_SERVER_ETCD_RESTORE_PLAN_H_
 
@@ -39,8 +40,8 @@ struct RestorePlan {
   friend bool operator==(const RestorePlan&, const RestorePlan&) = default;
 };
 
-// Returns the id of the restored cluster, which is a hash of the disk ids of all members. No two restores share it.
-// Requires: `plan.founding.disks` is not empty.
+// Returns the id of the restored cluster, which is a hash of the random ids of all members' data directories. So no two
+// restores get the same cluster id. Requires: `plan.founding.disks` is not empty.
 uint64_t RestoredClusterId(const RestorePlan& plan);
 
 // Returns the members in the syntax of --initial-cluster.

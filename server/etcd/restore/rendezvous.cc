@@ -7,8 +7,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// Members connect under this fixed cluster id until they agree on the real one. So the handshake accepts a member that
-// was restored differently, and Rendezvous::Compare can report what differs.
+// Members connect under this fixed cluster id until they agree on the real one. So the handshake accepts even a member
+// that was restored from another backup or with other flags, and Rendezvous::Compare can report what differs.
 constexpr uint64_t kRendezvousCluster = 0x7265'7374'6f72'6564;  // The bytes spell "restored".
 // Messages carry this Raft group id, which no node uses, so a member that is already running ignores them.
 constexpr uint64_t kGroup = kRendezvousCluster;
@@ -97,7 +97,7 @@ void Rendezvous::Receive(NodeId source, std::string_view bytes) {
   }
   conflicts_[source] = conflict;
   if (conflict.ok()) return Adopt(std::move(next));
-  // Forget any disk id that this peer sent earlier. The conflict shows that its data directory has been replaced.
+  // Forget any data directory id that this peer sent earlier. The conflict shows that its directory has been replaced.
   founding_.heard.erase(source);
 }
 

@@ -34,7 +34,7 @@ class Rendezvous final : private PeersObserver {
     PeersOptions peers;
     // Maps each member to its "host:port".
     std::map<NodeId, std::string> addresses;
-    // Stores a changed plan durably.
+    // Called to store the RestorePlan durably whenever it has changed.
     std::function<absl::Status(const RestorePlan&)> save;
     // Called once, in a separate task: with OK when the members have agreed, or with the error that `save` returned.
     std::function<void(const absl::Status&)> done;
@@ -43,16 +43,17 @@ class Rendezvous final : private PeersObserver {
   // The references must outlive this object. Requires: `plan.founding.formed` is false.
   Rendezvous(Scheduler& scheduler, Entropy& entropy, Network& network, RestorePlan plan, Options options);
 
-  // Listens and starts to contact the other members. Errors: those of the listen address.
+  // Listens and starts to contact the other members. Errors: any error from listening at this member's address.
   absl::Status Start();
 
   const RestorePlan& plan() const { return plan_; }
-  // Returns OK once the members have agreed. Otherwise it returns FailedPrecondition if a member was restored
-  // differently, or Unavailable with the members that have not answered. Both messages say what to do.
+  // Returns OK once the members have agreed on the cluster id. Otherwise it returns FailedPrecondition if a member was
+  // restored from another backup or with other flags, or Unavailable with a list of the members that have not answered.
+  // Both error messages tell the operator what to do.
   absl::Status status() const;
 
  private:
-  // Called when `probe_` has connected to a peer.
+  // Called when a peer has accepted a connection from `probe_` under the final cluster id.
   void OnConnected(NodeId peer, Channel channel) override;
   std::unique_ptr<Peers> MakePeers(uint64_t cluster, PeersObserver* observer) const;
   void Broadcast();

@@ -19,8 +19,8 @@ constexpr uint32_t kMembers = 3;
 
 std::string AddressOf(uint32_t number) { return "m" + std::to_string(number) + ":2380"; }
 
-// World runs three members on a network with random delays. A member that has agreed on the cluster id listens under
-// that id, as a node does.
+// World simulates three restored members on a network with random delays. Once a member has agreed on the cluster id,
+// it listens under that id, as a running server would.
 class World final : private LinkFaults {
  public:
   explicit World(uint64_t seed) : entropy(seed) {}
@@ -83,7 +83,7 @@ class World final : private LinkFaults {
   }
   std::string StatusOf(uint32_t number) const { return processes_[number].rendezvous->status().ToString(); }
 
-  // Returns the common cluster id after some seconds, or 0 if there is none.
+  // Lets some seconds pass, and returns the cluster id that all members have agreed on, or 0 if there is none.
   uint64_t Settle() {
     clock.Advance(4'000'000);
     return ClusterOf(1) == ClusterOf(2) && ClusterOf(2) == ClusterOf(3) ? ClusterOf(1) : 0;

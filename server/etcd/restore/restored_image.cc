@@ -68,8 +68,8 @@ absl::Status RestoredImage::OnHead(const kvsm::proto::SnapshotHead& old_head) {
   if (head.has_auth()) {
     kvsm::proto::AuthState& auth = *head.mutable_auth();
     auth.clear_tokens();
-    // etcd's files do not record when a password changed, so give every user the current auth revision as that time.
-    // The result is then the same whether a change was read from etcd's database or replayed from its WAL.
+    // etcd's files do not record the auth revision at which a password changed, so use the current auth revision for
+    // every user. The result is then the same whether a change was read from etcd's database or replayed from its WAL.
     for (kvsm::proto::AuthUser& user : *auth.mutable_users()) user.set_since(auth.revision());
   }
   kvsm::AppendImageHead(output_, head);

@@ -24,17 +24,19 @@ namespace lockstep::runtime {
 
 class RestoredImage final : public SnapshotSource, private kvsm::ImageParser::Handler {
  public:
-  // A bump must leave the revision and the zxid at or below this value, so that later writes cannot overflow them.
+  // --bump-revision must leave the revision and ZooKeeper's zxid at or below this value, so that later writes cannot
+  // overflow them.
   static constexpr int64_t kRevisionMax = int64_t{1} << 62;
 
   // `backup` must outlive this object. Requires: `bump_revision` is not negative.
   RestoredImage(SnapshotSource& backup, std::vector<RestoredMember> members, int64_t bump_revision, SpillOptions spill)
       : backup_(backup), members_(std::move(members)), bump_revision_(bump_revision), latest_(std::move(spill)) {}
 
-  // Errors: DataLoss if the backup is not a valid image; InvalidArgument if the bump is too large; those of the disk.
+  // Returns the next bytes of the new snapshot. Errors: DataLoss if the backup is not a valid snapshot; InvalidArgument
+  // if `bump_revision` is too large; any disk error.
   absl::StatusOr<std::string> Read(size_t bytes_wanted) override;
 
-  // Returns the revision of the new image. It is known after the first successful Read.
+  // Returns the store's revision in the new snapshot. It is known after the first successful Read.
   int64_t revision() const { return revision_; }
 
  private:
@@ -53,7 +55,7 @@ class RestoredImage final : public SnapshotSource, private kvsm::ImageParser::Ha
   kvsm::ImageParser parser_{*this};
   LatestVersions latest_;  // This external sort is used only if the revision is bumped.
   kvsm::Work work_;
-  std::optional<znodes::State::Loader> znodes_;  // The loader is set while an image with znodes is parsed.
+  std::optional<znodes::State::Loader> znodes_;  // The loader exists only while a backup with znodes is parsed.
   Phase phase_ = Phase::kParsing;
   int64_t revision_ = 0;
   std::string output_;

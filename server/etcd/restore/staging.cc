@@ -52,8 +52,8 @@ absl::Status RemoveFilesIn(Files& files, const std::string& directory) {
   return files.SyncDirectory(directory);
 }
 
-// The cluster id is not known yet when the snapshot is staged. Its cluster field holds the random id of this restore
-// instead (`founding.disk`), so the snapshot can be opened only with the plan that it belongs to.
+// The cluster id is not known yet when the snapshot is written to the staging directory. The snapshot's cluster field
+// holds the random id of this restore instead (`founding.disk`), so it can be opened only with its own RestorePlan.
 absl::StatusOr<std::unique_ptr<FileSnapshotStore>> OpenStaged(OfflineFiles& files, const RestorePlan& plan) {
   return FileSnapshotStore::Open(files, {.directory = kRestoreDirectory, .cluster = plan.founding.disk});
 }

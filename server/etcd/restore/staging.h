@@ -29,35 +29,35 @@ namespace lockstep::runtime {
 
 // This file exists from BeginRestore to EndRestore. No node may run on the directory meanwhile.
 inline constexpr const char* kRestoreStateFile = "restore.state";
-// This directory holds the staged snapshot. Callers may put temporary files there.
+// This directory holds the restored snapshot until InstallRestore copies it. Callers may put temporary files there.
 inline constexpr const char* kRestoreDirectory = "restore.staging";
 
 // Receives the number of bytes of the snapshot that have been written so far.
 using BytesWritten = std::function<void(uint64_t bytes)>;
 
-// Marks the directory as being restored, and discards what an earlier attempt staged.
+// Marks the data directory as being restored, and deletes what an earlier attempt left in the staging directory.
 absl::Status BeginRestore(Files& files);
 
 // Returns the options for sorts that spill to the restore directory.
 SpillOptions SpillToRestoreDirectory(Files& files);
 
-// Writes the image in `backup` as the staged snapshot and then commits the plan, which it returns. The caller sets
-// `members`, `token`, `self` and `bump_revision` of `plan`. Errors: those of RestoredImage and of the disk.
+// Writes the state in `backup` as a snapshot to the staging directory, then saves `plan` durably and returns it. The
+// caller sets `members`, `token`, `self` and `bump_revision` of `plan`. Errors: any error of RestoredImage or the disk.
 absl::StatusOr<RestorePlan> StageRestore(Files& files, Entropy& entropy, SnapshotSource& backup, RestorePlan plan,
                                          const BytesWritten& progress);
 
-// Returns the committed plan. Errors: NotFound if no restore is in progress; Aborted if one began and did not commit;
-// DataLoss if the file is damaged; those of the disk.
+// Returns the RestorePlan that StageRestore or SavePlan has saved. Errors: NotFound if no restore is in progress;
+// Aborted if a restore began but never saved its plan; DataLoss if the file is damaged; any disk error.
 absl::StatusOr<RestorePlan> ReadPlan(Files& files);
-// Replaces the committed plan atomically and durably.
+// Replaces the saved RestorePlan atomically and durably.
 absl::Status SavePlan(Files& files, const RestorePlan& plan);
 
 // Replaces the files in `member/` with those of the restored node: its identity, the snapshot, and a log that starts
 // after the snapshot. It may be repeated until EndRestore. Requires: `plan.founding.formed`.
-// Errors: DataLoss if the staged snapshot is missing or damaged; those of the disk.
+// Errors: DataLoss if the staged snapshot is missing or damaged; any disk error.
 absl::Status InstallRestore(Files& files, Entropy& entropy, const RestorePlan& plan, const BytesWritten& progress);
 
-// Removes the staged snapshot and then the state file. It may be repeated.
+// Removes the snapshot in the staging directory, and then kRestoreStateFile. It is safe to call more than once.
 absl::Status EndRestore(Files& files);
 
 }  // namespace lockstep::runtime

@@ -25,7 +25,7 @@ namespace {
 
 const std::vector<RestoredMember> kOneMember = {{"m1", {"http://one:2380"}}};
 
-// Fails every operation that changes the disk, from the given one on, as if the process had died there.
+// Lets the first `operation` disk changes succeed and fails all later ones, as if the process had died at that point.
 class DieAt final : public DiskFaults {
  public:
   explicit DieAt(int operation) : left_(operation) {}
@@ -178,7 +178,8 @@ TEST_F(StagingTest, ACrashAtAnyPointLeavesNothingOrARefusalOrEverything) {
   const std::string expected = Rewrite(image, 0).value();
   std::map<std::string, int> outcomes;
   for (int operation = 0;; ++operation) {
-    // The first variant kills the process. The others lose power, with a random part of the unsynced writes.
+    // Variant 0 only kills the process. The others simulate a power loss: variant 1 loses all unsynced writes, and
+    // variants 2 and 3 lose a random subset of them.
     for (int variant = 0; variant < 4; ++variant) {
       SCOPED_TRACE(testing::Message() << "operation " << operation << ", variant " << variant);
       MemoryDisk disk;

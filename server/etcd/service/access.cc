@@ -38,16 +38,16 @@ namespace {
 constexpr bool kReadsKeys = true;
 constexpr std::string_view kWatchMethod = "/etcdserverpb.Watch/Watch";
 
-// All streams that wait for admission may buffer this many bytes together. Each message counts as its size plus
-// kHeldMessageOverheadBytes.
+// This limits the total bytes buffered by all streams whose callers are still waiting for the access check. Each
+// message counts as its size plus kHeldMessageOverheadBytes.
 constexpr size_t kHeldBytesMax = 16 << 20;
 constexpr size_t kHeldMessageOverheadBytes = 64;
 const RpcStatus kTooMuchHeld = {RpcCode::kResourceExhausted,
                                 "lockstep: too many requests wait for this member to catch up; try another member"};
 
-// An auth token is stored with its time to live (TTL) plus TTL/20. Using a token extends its lifetime through the log,
-// but at most once every TTL/25. The margin covers the uses in between, so a token expires between TTL and 1.05 * TTL
-// after its last use.
+// An auth token is stored with its time to live (TTL) plus a margin of TTL/20. Using a token extends its lifetime with
+// a Raft log entry, but at most once every TTL/25. The margin covers the uses that are not logged, so a token expires
+// between TTL and 1.05 * TTL after its last use.
 constexpr int64_t kTtlMarginDivisor = 20;
 constexpr int64_t kKeepAliveDivisor = 25;
 
@@ -161,10 +161,11 @@ Asker Access::Of(const RpcCall& call) {
   return asker;
 }
 
-// While authentication is disabled, commands carry no principal, because members of older releases do not support one.
+// Returns the principal for this member's own commands. While authentication is disabled, they carry no principal,
+// because members of older releases do not support one.
 Asker Access::Own() const { return auth().enabled() ? Asker::Member() : Asker(); }
 
-// ---- Tokens in use.
+// ---- Extending the lifetime of auth tokens that are in use.
 
 int64_t Access::StoredTtlMillis(int64_t ttl_millis) { return ttl_millis + ttl_millis / kTtlMarginDivisor; }
 
@@ -184,7 +185,8 @@ void Access::Flush() {
   submitter_.Submit(Own(), kvsm::CommandKind::kChangeAuth, change.SerializeAsString(),
                     [this, change](const RpcStatus& status, const kvsm::Reply&) {
                       if (status.ok()) return;
-                      // The tokens were not extended, so forget the attempt. Their next use then tries again.
+                      // The command that extends these tokens has failed. Forget the attempt, so that their next use
+                      // triggers a new one.
                       for (const std::string& hash : change.keep_tokens().hashes()) kept_.erase(hash);
                     });
   std::erase_if(kept_, [this](const auto& entry) { return auth().FindToken(entry.first) == nullptr; });
@@ -193,7 +195,7 @@ void Access::Flush() {
 // ---- Authorization.
 
 Error Access::CheckCaller(const RpcCall& call, const Row& row) {
-  // On a corrupt member, the stored users and roles cannot be trusted.
+  // Refuse calls that read this member's keys or leases if the member has a CORRUPT alarm.
   const uint64_t self = MemberOf(options_.self);
   if (row.reads_keys && machine_.state()->alarms().contains({self, etcdserverpb::CORRUPT})) return Error::kCorrupt;
   Asker asker;
@@ -206,7 +208,7 @@ Error Access::CheckCaller(const RpcCall& call, const Row& row) {
 bool Access::AdmitsNow(const RpcCall& call, const Row& row) {
   if (IsHeldBack(row)) return false;
   const bool has_token = !call.metadata().token.empty();
-  if (has_token && !auth().enabled()) return false;  // A token suggests that this member has not applied AuthEnable.
+  if (has_token && !auth().enabled()) return false;  // This member may not have applied AuthEnable yet.
   Asker asker;
   return (!has_token || Identify(call, asker) == Error::kNone) && CheckCaller(call, row) == Error::kNone;
 }
@@ -255,7 +257,7 @@ void Access::ReleaseParked() {
   if (!parked_.empty()) release_.Set(options_.election_timeout_micros, [this] { ReleaseParked(); });
 }
 
-// Buffers the messages of a stream until its caller is admitted.
+// Buffers the messages of a stream until its caller has passed the access check.
 class Access::Held final : public RpcStream {
  public:
   // `access` outlives this object.
@@ -309,7 +311,8 @@ class Access::Held final : public RpcStream {
         keys, [this, alive, &work = keys->work()](const kvsm::Slice& slice) { return *alive && Replay(slice, work); });
   }
 
-  // Delivers buffered messages until the time slice ends, and charges them to `work`. Returns true if more remain.
+  // Delivers buffered messages until the time slice expires, and counts each as one unit of `work`. Returns true if
+  // more remain.
   bool Replay(const kvsm::Slice& slice, kvsm::Work& work) {
     const std::shared_ptr<RpcCall> call = call_;
     const std::shared_ptr<const bool> alive = lifetime_.alive();

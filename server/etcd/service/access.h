@@ -8,8 +8,9 @@
 // A lagging member does not refuse a caller because of stale state: it first waits until its state is up to date. Any
 // member that sees a token in use extends the token's lifetime.
 //
-// After a restart the state may be older than it was before, so calls are held back until the member has caught up.
-// Calls that return keys also wait for Open. On a member that has never had users, the other calls need not wait.
+// After a restart the member's state may be older than it was before, so calls are held back until the member has
+// caught up. Calls that return keys also wait until Open is called. On a member that has never had users, calls that
+// return no keys do not wait.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_ACCESS_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_ACCESS_H_
 
@@ -67,7 +68,7 @@ class Access {
   // only some uses are written to the log. The extra 5 % keeps the token valid for `ttl_millis` after an unlogged use
   // too.
   static int64_t StoredTtlMillis(int64_t ttl_millis);
-  // Records that this member has just issued the token with this hash.
+  // Records that this member has just issued the auth token whose hash is `hash`.
   void OnGiven(const std::string& hash);
 
  private:
@@ -75,7 +76,7 @@ class Access {
   struct Row;
   class Held;
 
-  // Parked is a call that is held back until the member has started.
+  // A Parked holds a call that waits until the member has caught up after its start, or until Open is called.
   struct Parked {
     std::shared_ptr<RpcCall> call;
     const Row* row = nullptr;
@@ -85,11 +86,11 @@ class Access {
 
   static const Row& RowOf(std::string_view name);
   bool IsHeldBack(const Row& row) const;
-  // Resumes the parked calls that are no longer held back, and ends those that have timed out.
+  // Resumes the queued calls (`parked_`) that may now proceed, and fails those that have timed out.
   void ReleaseParked();
-  // Checks the caller against the current state. Returns kNone if the call is allowed.
+  // Checks the caller's rights against this member's current users and roles. Returns kNone if the call is allowed.
   kvsm::Error CheckCaller(const RpcCall& call, const Row& row);
-  // Returns true if the call can be admitted at once. After false, the caller must check again with AdmitLater.
+  // Returns true if the call is allowed without waiting. False is not a refusal: AdmitLater must then decide.
   bool AdmitsNow(const RpcCall& call, const Row& row);
   // Waits until the state is up to date, and calls `done` with the reason for refusal, or kNone if the call is allowed.
   void AdmitLater(std::shared_ptr<RpcCall> call, const Row& row, std::function<void(kvsm::Error error)> done);
@@ -104,14 +105,14 @@ class Access {
   Submitter& submitter_;
   FreshReads& reads_;
   SliceScheduler& slices_;
-  // Maps a token's hash to the time at which this member last extended the token.
+  // Maps an auth token's hash to the time at which this member last extended the token's lifetime.
   std::map<std::string, int64_t> kept_;
   kvsm::proto::ChangeAuth to_keep_;
   Timer keep_;
   bool is_open_ = false;
   std::vector<Parked> parked_;
   Timer release_;
-  size_t held_bytes_ = 0;  // Sums the sizes of the messages of all streams that wait for admission.
+  size_t held_bytes_ = 0;  // Sums the bytes buffered by all streams that wait for the access check.
 };
 
 }  // namespace lockstep::runtime

@@ -147,7 +147,7 @@ TEST_F(AuthServiceTest, ALoggedInUserMayDoWhatItsRolesAllow) {
   EXPECT_EQ(Get("", ""), "etcdserver: key is not provided");
   cluster.metadata.token = "made up";
   EXPECT_EQ(Get("k"), kBadToken);
-  // A certificate identifies its owner, but a token takes precedence.
+  // A client certificate identifies the user, but an auth token takes precedence over it.
   cluster.metadata = {.peer_name = "ann"};
   EXPECT_EQ(Put("k1"), kOk);
   EXPECT_EQ(Put("z"), kDenied);

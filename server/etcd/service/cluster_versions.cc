@@ -49,8 +49,8 @@ void ClusterVersions::Register(RpcMethods& methods) {
 
 void ClusterVersions::Update() {
   if (ShouldRaise() && !raise_.is_set()) raise_.Set(0, [this] { TryToRaise(); });
-  // A member that is still replaying its log may reach a version that a later entry lowers again. It must not refuse
-  // older peers yet, because it may need one of them to receive that entry.
+  // A member that is still replaying its log may reach a cluster version that a later entry lowers again. It must not
+  // yet refuse peers on older releases, because it may have to receive that entry from one of them.
   if (!context_.reads.caught_up()) return;
   const std::pair<uint32_t, bool> current(context_.keys().cluster_version(), context_.keys().is_downgraded());
   if (std::exchange(announced_, current) == current) return;
@@ -146,8 +146,8 @@ void ClusterVersions::Downgrade(const kvsm::Asker& asker, std::string_view bytes
       return refuse(keys.is_downgraded() ? Error::kDowngradeInProcess : Error::kInvalidDowngradeTargetVersion);
     }
   }
-  // All members must be connected. One that missed the downgrade would keep refusing its downgraded peers, and so could
-  // never learn of it.
+  // A downgrade requires all members to be connected. A member that missed it would keep refusing connections from its
+  // downgraded peers, and so could never learn of it.
   if (const std::optional<NodeId> member = FindMemberBelow(std::max(target, kvsm::kClusterVersionChecks));
       member.has_value()) {
     return done({RpcCode::kFailedPrecondition,

@@ -29,8 +29,8 @@ class ClusterVersions {
   // call into the Raft node.
   void Update();
 
-  // Runs `then` once the cluster version is at least `version`. If the version is lower, it waits briefly, because a
-  // new or just upgraded cluster is about to raise it. If the version stays too low, `call` fails with
+  // Runs `then` once the cluster version is at least `version`. If the cluster version is lower, Require waits briefly,
+  // because a new or just upgraded cluster is about to raise it. If it stays too low, `call` fails with
   // FailedPrecondition.
   void Require(uint32_t version, const std::shared_ptr<RpcCall>& call, std::function<void()> then);
 

@@ -10,11 +10,12 @@
 namespace lockstep::runtime {
 namespace {
 
-// A token bucket limits the time spent on hashing. It gains 1/64 of the elapsed time, and holds at most half a second.
-// So hashing takes less than 2 % of any two minutes.
+// A token bucket limits the time spent on hashing the state. The budget grows by 1/64 of the elapsed time, up to half a
+// second. So hashing takes less than 2 % of any two minutes.
 constexpr int64_t kElapsedPerCredit = 64;
 constexpr int64_t kCreditMicrosMax = 500'000;
-// One hashing step is charged at most this much time. If it took longer, the process was probably suspended.
+// One hashing step deducts at most this much from the time budget for hashing. If a step took longer, the process was
+// probably suspended.
 constexpr int64_t kChargeMicrosMax = 100'000;
 // If hashing takes longer than the election timeout divided by this number, a member first reports only its quick
 // checksum (StateHasher::summary) to its peers.
@@ -145,8 +146,9 @@ void CorruptionCheck::Evaluate(bool is_overdue) {
     }
   }
   const bool is_summary_confirmed = Compare(summaries, is_overdue);
-  // A summary is a quick checksum of the state's metadata, which the full hash covers too. If the summaries differ, the
-  // hashes must differ, so a timeout on the hashes raises no further alarm.
+  // Treat missing full hashes as overdue only if all summaries agree. A summary is a quick checksum of the state's
+  // metadata, which the full hash covers too. So if the summaries differ, the hashes must differ as well, and need no
+  // separate alarm.
   const bool is_hash_confirmed = Compare(hashes, is_overdue && !is_anyone_hashing && summaries.size() == 1);
   if (is_hash_confirmed && !std::exchange(has_passed_, true)) ++passed_;
   if (start_.is_set() && (is_hash_confirmed || (is_summary_confirmed && hashes.size() <= 1))) {

@@ -30,11 +30,11 @@ class CorruptionCheck {
 
   // Called once, when the member has caught up after its start.
   void OnCaughtUp();
-  // Called right after the kCheckState command at `index` was applied, within the driver's loop iteration.
+  // Called right after the kCheckState command at `index` was applied, in the same event loop iteration.
   void OnCheckApplied(Index index);
   void OnReport(NodeId source, const proto::StateReport& report);
 
-  // Returns the number of checks in which a majority of the voters confirmed this member's full hash.
+  // Returns the number of checks in which a majority of the voters reported the same full state hash as this member.
   uint64_t passed() const { return passed_; }
 
  private:
@@ -54,8 +54,8 @@ class CorruptionCheck {
   void SendReport();
 
   void Evaluate(bool is_overdue);
-  // Raises alarms if the members have reported different values. Returns true if a majority of the voters has reported
-  // the same value as this member.
+  // Raises CORRUPT alarms if the members have reported different hashes or checksums. Returns true if a majority of the
+  // voters has reported the same one as this member.
   bool Compare(const Groups& groups, bool is_overdue);
   void RaiseAlarm(uint64_t member, const Groups& groups);
 
@@ -70,7 +70,8 @@ class CorruptionCheck {
   std::set<uint64_t> accused_;
   bool has_passed_ = false;
 
-  // Holds each member's latest report, which may arrive before this member has applied the check.
+  // Holds each member's latest hash report. A report may arrive before this member has applied the kCheckState command
+  // that it belongs to.
   std::map<NodeId, Report> reports_;
   int64_t credit_micros_;  // Hashing may take this much more time before it must pause.
   int64_t credited_at_micros_;

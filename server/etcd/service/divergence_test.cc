@@ -1,4 +1,4 @@
-// Tests that replicas never differ silently: the cluster version, the corruption check and lease ids.
+// Tests the safeguards against replicas diverging unnoticed: the cluster version, the corruption check and lease ids.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -235,7 +235,8 @@ TEST_F(DivergenceTest, LeaseIdsDoNotDependOnTheReplicatedState) {
   etcdserverpb::LeaseGrantResponse granted;
   ASSERT_EQ(Call(1, "Lease/LeaseGrant", grant, &granted), "");
   EXPECT_GT(granted.id(), 0);
-  // SpreadLeaseId(1) is the id that the replicated state would choose, and would choose again after a rollback.
+  // The id must not be SpreadLeaseId(1). The state machine would choose that id itself, and would reuse it after a
+  // restore had rolled the state back.
   EXPECT_NE(granted.id(), kvsm::SpreadLeaseId(1));
   std::set<int64_t> ids = {granted.id()};
   for (int i = 0; i < 3; ++i) {

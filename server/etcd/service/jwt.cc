@@ -94,7 +94,7 @@ std::optional<Jwt::Claims> ReadClaims(const nlohmann::json& json, int64_t now_se
   // Some issuers write every number as a float.
   if (revision->get<double>() < 0 || revision->get<double>() >= 0x1p63) return std::nullopt;
   Jwt::Claims claims{user->get<std::string>(), revision->get<uint64_t>()};
-  // The id is a string, because many JSON libraries round 64-bit numbers.
+  // The cluster id is encoded as a string, because many JSON libraries round 64-bit numbers.
   const auto cluster = json.find("lockstep_cluster");
   if (cluster != json.end() &&
       !(cluster->is_string() && absl::SimpleAtoi(cluster->get<std::string>(), &claims.cluster_id))) {
@@ -205,7 +205,7 @@ std::optional<Jwt::Claims> Jwt::Verify(std::string_view token, int64_t now_secon
   const auto body = Decode(token.substr(first + 1, last - first - 1));
   if (!header.has_value() || !body.has_value()) return std::nullopt;
   const auto header_json = nlohmann::json::parse(*header, nullptr, /*allow_exceptions=*/false);
-  // The key is valid for one algorithm only, so a token that names another one is refused.
+  // Refuse a token whose header names any algorithm but the configured one, because the key is valid only for that one.
   if (!header_json.is_object() || !header_json.contains("alg") || header_json.at("alg") != method_) return std::nullopt;
   return ReadClaims(nlohmann::json::parse(*body, nullptr, /*allow_exceptions=*/false), now_seconds);
 }

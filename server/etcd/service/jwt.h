@@ -58,7 +58,7 @@ class Jwt {
 
   std::string method_;
   Family family_ = Family::kHmac;
-  const EVP_MD* digest_ = nullptr;  // The digest is null if the key type implies it.
+  const EVP_MD* digest_ = nullptr;  // The hash algorithm is null if the key type determines it (EdDSA).
   int64_t ttl_seconds_ = 0;
   bool can_sign_ = false;
   std::unique_ptr<EVP_PKEY, End> key_;

@@ -26,8 +26,8 @@ namespace lockstep::kv {
 std::unique_ptr<runtime::StateMachine> MakeStore();
 
 struct StoreOptions {
-  // The store frees overwritten and deleted values once they are this many revisions old. Zero leaves that to Compact.
-  // Give all members the same value.
+  // The store frees overwritten and deleted values once they are this many revisions old. With zero, only Compact frees
+  // them. Give all members the same value.
   int64_t history_revisions = 1000;
 };
 std::unique_ptr<runtime::StateMachine> MakeStore(const StoreOptions& options);

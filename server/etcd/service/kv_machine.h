@@ -36,7 +36,7 @@ class KvMachine final : public StateMachine, private DurableMachine {
   // Returns the current state, which OnRestored replaces. Call it only on the node's event loop thread.
   const std::shared_ptr<kvsm::Machine>& state() const { return state_; }
   const kvsm::Storage& storage() const { return *storage_; }
-  // Returns the number of calls of OnRestored, which identifies the current state.
+  // Returns how often OnRestored has been called. Callers compare this count to detect that state() was replaced.
   uint64_t restores() const { return restores_; }
 
   // Returns the size of the state in its storage engine.
@@ -62,15 +62,15 @@ class KvMachine final : public StateMachine, private DurableMachine {
   // Reports every change that a command makes to the znodes to `observer`, even after a snapshot has been restored.
   // `replaced` is called when a snapshot has replaced the state. Either argument may be null.
   void SetZnodeObserver(znodes::Observer* observer, std::function<void()> replaced);
-  // Makes the machine compact by itself, so that it keeps at least `revisions` revisions and at most a tenth more. The
-  // result depends only on the commands, so all replicas need the same limit. Zero turns this off. Requires: the state
-  // is in memory.
+  // Makes the state machine compact its history automatically, so that it keeps at least `revisions` revisions and at
+  // most a tenth more. The compactions are part of applying commands, so all replicas need the same limit. Zero turns
+  // this off. Requires: the state is in memory.
   void SetHistoryLimit(int64_t revisions) { history_limit_ = revisions; }
-  // Sets how much long-running work is done in one loop iteration, in the units of kvsm::Work.
+  // Sets the length of a time slice: how many kvsm::Work units a long operation may use in one event loop iteration.
   void SetSlice(uint64_t units);
 
-  // Does a bounded amount of garbage collection: it frees compacted versions, and states that a snapshot has replaced.
-  // Returns false if there is no garbage.
+  // Does a bounded amount of garbage collection. It frees compacted versions, and old copies of the store that a
+  // snapshot has replaced. Returns false if there is no garbage.
   bool Collect();
 
  private:
@@ -82,7 +82,8 @@ class KvMachine final : public StateMachine, private DurableMachine {
   std::string checkpoint_form() const override { return storage_->checkpoint_form(); }
   std::function<absl::StatusOr<Copied>()> Copy() override;
   absl::Status RestoreFiles(LogPosition last, const Checkpoint& files, std::vector<Note>& notes) override;
-  // Opens the persistent state in `storage`, for OnRestored to adopt. Returns {0, 0} if there is none.
+  // Opens the persistent state in `storage`, which the next OnRestored makes current. Returns its log position, or {0,
+  // 0} if `storage` holds no state.
   absl::StatusOr<LogPosition> Find(kvsm::Storage& storage, std::vector<Note>& notes);
   static absl::Status Keep(kvsm::Machine& machine, LogPosition last, std::span<const Note> notes);
 
@@ -91,7 +92,7 @@ class KvMachine final : public StateMachine, private DurableMachine {
 
   void EnforceHistoryLimit();
 
-  // Destroys the states that snapshots have replaced, once nothing reads them. Returns false if there are none.
+  // Destroys the old stores that snapshots have replaced, once nothing reads them. Returns false if there are none.
   bool EndOld();
 
   std::shared_ptr<kvsm::Storage> storage_;
@@ -107,7 +108,7 @@ class KvMachine final : public StateMachine, private DurableMachine {
   std::shared_ptr<kvsm::Machine> state_;
   uint64_t restores_ = 0;
   std::shared_ptr<kvsm::Machine> restored_;          // Holds the new state from Restore until OnRestored.
-  std::shared_ptr<kvsm::Storage> restored_storage_;  // Holds the storage of `restored_`, if that state has its own.
+  std::shared_ptr<kvsm::Storage> restored_storage_;  // Holds the storage of `restored_`, unless it uses `storage_`.
   Retired<kvsm::Storage> retired_;
   std::vector<std::shared_ptr<kvsm::Machine>> old_;
 };

@@ -46,8 +46,8 @@ void LeaderDuties::Expire() {
   expiring_ = true;
   submitter_.Submit({}, kvsm::CommandKind::kExpireLeases, "", [this](const RpcStatus& status, const kvsm::Reply&) {
     expiring_ = false;
-    // One command expires only a bounded number of ZooKeeper sessions, but a member's crash can leave thousands. If
-    // more are due, submit the next command without waiting for the next tick.
+    // One command expires only a bounded number of ZooKeeper sessions, but thousands may time out after a member
+    // crashes. If more are due, submit the next command without waiting for the next tick.
     const kvsm::Machine& machine = *machine_.state();
     const bool is_behind = status.ok() && machine.znodes() != nullptr && machine.HasExpired(machine.log_millis());
     if (is_behind && has_begun()) tick_.Set(0, [this] { Tick(); });

@@ -18,7 +18,7 @@ struct LongWrite {
   std::optional<kvsm::PinnedRevision> pinned;
   kvsm::CommandKind kind = kvsm::CommandKind::kTxn;
   kvsm::Reply reply;
-  SharedBytes kept;  // Holds the body of `reply`.
+  SharedBytes kept;  // Owns the bytes that `reply.body` points to.
   std::optional<kvsm::WriteResponse> response;
 };
 
@@ -30,8 +30,8 @@ void Respond(ServiceContext& context, const std::shared_ptr<LongWrite>& write) {
   const std::shared_ptr<kvsm::Machine>& keys = context.machine.state();
   const kvsm::Revision first = write->response->first_revision();
   if (first != kvsm::kNewest && write->pinned->machine() != keys) {
-    // A snapshot has replaced the state. If the new state lacks the revision, the client gets a timeout, as for any
-    // write whose outcome is unknown.
+    // A snapshot has replaced the store since the write was submitted. If the new store has compacted the revision that
+    // the response must read, the client gets a timeout, as for any write whose outcome is unknown.
     if (first < keys->compact_revision()) return Refuse(*write->call, kvsm::Error::kTimeout);
     write->pinned.emplace(keys, first);
   }
@@ -81,7 +81,7 @@ bool WriteAndReadLater(ServiceContext& context, const std::shared_ptr<const etcd
   const auto write = std::make_shared<LongWrite>();
   write->call = call;
   write->request = request;
-  // Pin the current revision now, because a compaction may immediately follow the command.
+  // Pin the current revision now, so that the response can still be read if a compaction directly follows the write.
   write->pinned.emplace(context.machine.state(), context.keys().revision());
   const auto written = [&context, write](const RpcStatus& status, const kvsm::Reply& reply, const SharedBytes& kept) {
     if (!status.ok()) return write->call->Finish(status);

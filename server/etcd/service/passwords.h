@@ -19,8 +19,8 @@ bool CanBeHashed(const std::string& password);
 // Returns the hash, or an empty string if this system has no bcrypt. Each increment of `cost` doubles the time, and 10
 // takes about 50 ms. Requires: CanBeHashed(password).
 std::string HashPassword(const std::string& password, int cost, const Salt& salt);
-// Returns true if `password` matches `hash`. Like bcrypt in etcd, it compares only the first 72 bytes, so users who got
-// a longer password from an older etcd can log in.
+// Returns true if `password` matches `hash`. Like bcrypt in etcd, it compares only the first 72 bytes, so users who set
+// a longer password in an older etcd can still log in.
 bool IsPassword(const std::string& password, const std::string& hash);
 // Returns true if `text` has the form of a bcrypt hash.
 bool IsBcryptHash(const std::string& text);

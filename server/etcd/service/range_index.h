@@ -1,7 +1,7 @@
 // RangeIndex maps key ranges to values, and finds the ranges that contain a key.
 //
 // It is an interval tree: a treap ordered by range start, in which each node records the greatest range end in its
-// subtree. The priorities are pseudo-random and the same in every run. A lookup takes O(log(ranges) + matches).
+// subtree. The treap's priorities are pseudo-random but deterministic. A lookup takes O(log(ranges) + matches).
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_RANGE_INDEX_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_RANGE_INDEX_H_
 

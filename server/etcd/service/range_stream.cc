@@ -54,7 +54,7 @@ void RangeStream::ScheduleStep() {
 
 bool RangeStream::Step(const kvsm::Slice& slice) {
   is_step_scheduled_ = false;
-  // Under backpressure, OnProgress resumes the stream once the client has received some data.
+  // Pause while too many bytes are unsent. OnProgress resumes the stream once the client has received some data.
   if (query_ == nullptr || call_->unsent_bytes() >= context_.options.Threshold(kUnsentBytesMax)) return false;
   const bool more = query_->Step(slice);
   if (query_->error() != Error::kNone) {

@@ -15,7 +15,7 @@ namespace {
 using kvsm::CommandKind;
 using kvsm::Error;
 
-// A response up to this size never waits for the budget.
+// A response up to this size is built at once, even if the memory budget for responses is exhausted.
 constexpr size_t kSmallBytes = 64 << 10;
 // The budget polls the transports at this interval, because they do not report when a response has been sent.
 constexpr int64_t kPollMicros = 5000;

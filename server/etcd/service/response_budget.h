@@ -36,23 +36,23 @@ class ResponseBudget {
   ResponseBudget(Clock& clock, Scheduler& scheduler, SliceScheduler& slices, const ServiceOptions& options);
 
   size_t limit() const { return limit_; }
-  // Returns the size that the reply to a write may have now.
+  // Returns the maximum size in bytes that the budget currently allows for the reply to a write.
   size_t WriteRoom() const;
-  // Returns how much of the time slice `slice` a new read may use at once. A read that needs more must continue through
-  // Build. While the budget is exhausted, the result is only long enough for a small response.
+  // Returns the part of the time slice `slice` that a new read may use immediately. A read that needs more time must
+  // continue through Build. While the memory budget is exhausted, the part is only long enough for a small response.
   kvsm::Slice FirstSlice(const kvsm::Slice& slice) const;
 
   // Response describes a response that is built over several event loop iterations.
   struct Response {
-    std::shared_ptr<kvsm::Machine> keys;  // The response is read from this state.
+    std::shared_ptr<kvsm::Machine> keys;  // The response is read from this key-value store.
     std::shared_ptr<RpcCall> call;
-    SliceScheduler::Step step;      // Continues the response, and finishes the call at its end.
+    SliceScheduler::Step step;      // Builds more of the response, and finishes the call once it is complete.
     std::function<size_t()> bytes;  // Returns the memory that the response takes so far.
     std::function<void()> give_up;  // Finishes the call with an error.
   };
   // Runs `response.step` in later loop iterations, whenever the budget allows it.
   void Build(Response response);
-  // Counts the bytes that were just sent on `call` until its client has received them.
+  // Counts the bytes that were just sent on `call` against the budget, until the client has received them.
   void CountUnsent(const std::shared_ptr<RpcCall>& call);
   // Returns `reply` unchanged, and counts its size against the budget until all copies of the result are destroyed.
   SharedBytes Count(SharedBytes reply);
@@ -81,7 +81,7 @@ class ResponseBudget {
   void Resume(uint64_t id);
   bool Step(uint64_t id, const kvsm::Slice& slice);
   void End(uint64_t id);
-  // Updates the unsent bytes, and resumes or fails paused responses.
+  // Recounts the bytes that clients have not received yet, and resumes or fails paused responses.
   void Poll();
 
   Clock& clock_;

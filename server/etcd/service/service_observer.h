@@ -21,10 +21,10 @@ class ServiceObserver {
   virtual void OnClusterVersion(uint32_t /*version*/, bool /*is_downgraded*/) {}
   // Called when a corruption check finds states that differ, before the alarm is raised.
   virtual void OnStatesDiffer(const std::string& /*description*/) {}
-  // Called when the first user or role appears in the state, before any response depends on it. The observer must
-  // record this durably, and the server must set ServiceOptions::had_users at every later start.
+  // Called when the first user or role appears in the store, before any response that depends on it is sent. The
+  // observer must record this durably, and the server must set ServiceOptions::had_users at every later start.
   virtual void OnHasUsers() {}
-  // Called when the state first has znodes. The observer must then keep releases without ZooKeeper support from
+  // Called when the store first contains znodes. The observer must then prevent releases without ZooKeeper support from
   // opening the data directory.
   virtual void OnHasZnodes() {}
   // Called once if the log holds a command that this release does not know. Nothing more is applied, and the server

@@ -24,22 +24,22 @@ namespace lockstep::runtime {
 
 class SliceScheduler {
  public:
-  // Work counts as long once it has used this many slices.
+  // A request counts as long-running once it has used this many time slices.
   static constexpr int kLongSlices = 8;
-  // Returns the length of a pause in microseconds, which is about the duration of a slice.
+  // Returns how many microseconds long-running work pauses between time slices. That is about one time slice.
   static int64_t PauseMicrosOf(const kvsm::Work& work) { return static_cast<int64_t>(work.slice() / 2); }
 
   SliceScheduler(Scheduler& scheduler, const KvMachine& machine)
       : machine_(machine), next_iteration_(scheduler), run_timer_(scheduler) {}
 
-  // Returns the slice of this event loop iteration, which all callers share. The reference is valid until the iteration
-  // ends.
+  // Returns the time slice of this event loop iteration, which all callers share. The reference is valid until the
+  // iteration ends.
   const kvsm::Slice& Now();
-  // Works until the slice is over. Returns true if work remains.
+  // A Step does part of a request's work, until the time slice expires. It returns true if work remains.
   using Step = std::function<bool(const kvsm::Slice& slice)>;
   // Runs `step` in later event loop iterations until it returns false. `keys` is the store that `step` reads, by
-  // default the current one. That store is kept alive, and its work counter measures the slices, even if a snapshot
-  // replaces it.
+  // default the current one. Even if a snapshot replaces that store, it is kept alive, and its work counter still
+  // determines when the time slices of `step` expire.
   void Later(std::shared_ptr<kvsm::Machine> keys, Step step);
   void Later(Step step) { Later(machine_.state(), std::move(step)); }
 
@@ -49,19 +49,19 @@ class SliceScheduler {
   struct Waiting {
     std::shared_ptr<kvsm::Machine> counted;
     Step step;
-    int slices = 0;  // Counts the slices used so far, up to kLongSlices.
+    int slices = 0;  // Counts the time slices that this request has used, up to kLongSlices.
   };
 
   void RunSlice();
   int64_t PauseMicros();
 
   const KvMachine& machine_;
-  std::shared_ptr<kvsm::Machine> counted_;  // The current slice, `now_`, uses this store's work counter.
+  std::shared_ptr<kvsm::Machine> counted_;  // This store's work counter measures the time slice `now_`.
   std::optional<kvsm::Slice> now_;
   std::deque<Waiting> waiting_;
-  size_t long_ = 0;              // Counts the items in `waiting_` that have used kLongSlices slices.
-  kvsm::Revision revision_ = 0;  // Holds the store's revision after the last slice.
-  int pauses_left_ = 0;  // Counts down the pauses since other clients were last active. At 0, work stops pausing.
+  size_t long_ = 0;              // Counts the requests in `waiting_` that have used kLongSlices time slices.
+  kvsm::Revision revision_ = 0;  // Holds the store's revision after the last time slice, to detect new writes.
+  int pauses_left_ = 0;          // Long work pauses this many more times. Activity of other clients resets the count.
   Timer next_iteration_;
   Timer run_timer_;
 };

@@ -11,7 +11,7 @@ namespace {
 
 class SliceSchedulerTest : public testing::Test {
  protected:
-  // Starts work on the current state that would take a thousand slices.
+  // Starts a request on the current store that would take a thousand time slices.
   void BeginLongWork() {
     turns.Later([this, &work = machine.state()->work(),
                  left = 1000 * kvsm::Work::kSliceDefault](const kvsm::Slice& slice) mutable {
@@ -20,7 +20,7 @@ class SliceSchedulerTest : public testing::Test {
       return left > 0;
     });
   }
-  // Returns the length of the pause before the next slice.
+  // Returns the length of the pause before the next time slice.
   int64_t NextPause() {
     const int64_t begun = clock.now_micros();
     EXPECT_TRUE(clock.RunUntil([this, before = slices] { return slices > before; }));

@@ -1,4 +1,4 @@
-// Tests that znodes survive restarts, crashes, snapshots, checkpoints and backups, on both engines.
+// Tests that znodes survive restarts, crashes, snapshots, checkpoints and backups, with the memory and disk engines.
 #include <memory>
 #include <string>
 #include <utility>
@@ -36,7 +36,7 @@ class ChangedPaths final : public znodes::Observer {
   std::vector<std::string> paths;
 };
 
-// Each test applies its commands to a machine on disk and to one in memory, which serves as the reference.
+// Each test applies its commands to a disk-backed state machine and to an in-memory one, which serves as the reference.
 class ZnodeStorageTest : public testing::Test {
  protected:
   static constexpr int kNodes = 40;
@@ -88,8 +88,8 @@ class ZnodeStorageTest : public testing::Test {
     return text.value_or("");
   }
   static std::string ImageOf(KvMachine& machine) { return TextOf(*machine.Freeze()); }
-  // Compares both snapshots and backups. The disk engine builds a snapshot from its stored rows, but a backup from the
-  // znode tree in memory.
+  // Expects the two state machines to produce equal snapshots and equal backups. Both are checked because the disk
+  // engine builds a snapshot from its stored rows, but a backup from the znode tree in memory.
   void ExpectSameState() {
     EXPECT_TRUE(ImageOf(*disk_) == ImageOf(memory_));
     EXPECT_TRUE(EtcdBackupOf(*disk_) == EtcdBackupOf(memory_));
@@ -270,7 +270,7 @@ TEST_F(ZnodeStorageTest, ARestoreRefusesDamagedZnodesAndAnOverflowingZxid) {
   const absl::Status too_far = RestoreBackup(*memory_.Freeze(), RestoredImage::kRevisionMax - 10, restored);
   EXPECT_THAT(std::string(too_far.message()), testing::HasSubstr("would raise zxid"));
 
-  // Renaming one node puts the rows out of order.
+  // Renaming one znode in the snapshot breaks the sort order of its rows.
   image[image.find("p17")] = '~';
   TextSource damaged(image);
   RestoredImage staged(damaged, {}, /*bump_revision=*/0, {});
