@@ -162,7 +162,8 @@ void GatewayCall::SendPieces(std::vector<std::string> pieces) {
   // would not learn the outcome of its write.
   const bool is_short = buffered_response_bytes() == 0 && bytes <= kServiceBytes;
   if (!is_short && !charge_.Admits(bytes)) {
-    // Tell the service in a later task that the call has ended, because the service's code is still on the call stack.
+    // Notify the service in a later task that the call has ended, because the service's code is still on the call
+    // stack.
     scheduler_.RunAfter(0, [self = shared_from_this()] {
       if (self->stream_ != nullptr) self->stream_->OnEnded();
       self->stream_.reset();

@@ -82,8 +82,8 @@ class KvMachine final : public StateMachine, private DurableMachine {
   std::string checkpoint_form() const override { return storage_->checkpoint_form(); }
   std::function<absl::StatusOr<Copied>()> Copy() override;
   absl::Status RestoreFiles(LogPosition last, const Checkpoint& files, std::vector<Note>& notes) override;
-  // Opens the persistent state in `storage`, which the next OnRestored makes current. Returns its log position, or {0,
-  // 0} if `storage` holds no state.
+  // Opens the persistent state in `storage`, which the next OnRestored makes current. Returns its log position, or
+  // {0, 0} if `storage` holds no state.
   absl::StatusOr<LogPosition> Find(kvsm::Storage& storage, std::vector<Note>& notes);
   static absl::Status Keep(kvsm::Machine& machine, LogPosition last, std::span<const Note> notes);
 
