@@ -135,7 +135,8 @@ bool Fits(const ResultJson& json) {
   }
 }
 
-// Throws std::invalid_argument if `json`, which is the field `name`, does not have exactly the shape of `value`.
+// Decodes `json` into `value`. Throws std::invalid_argument, which names the field `name`, if the JSON does not have
+// exactly the fields and types of `value`.
 template <typename T>
 void DecodeValue(const ResultJson& json, const char* name, T& value) {
   const auto require = [](bool condition, const char* field, const char* problem) {
@@ -228,7 +229,7 @@ int ReplaceFile(const std::filesystem::path& path, std::string_view bytes) {
   return error;
 }
 
-// Reads the file into `bytes`, and stops soon after exceeding kResultBytesMax. Returns 0 or an errno value.
+// Reads the file into `bytes`, but stops once it has read more than kResultBytesMax. Returns 0 or an errno value.
 int ReadBounded(const std::string& path, std::string& bytes) {
   const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (file < 0) return errno;

@@ -1,4 +1,5 @@
-// These functions read and write the result file of a shard. docs/formats.md specifies the format.
+// These functions read and write the result file of a shard (one process's share of the seeds of a fuzzing
+// campaign). docs/formats.md specifies the format.
 #ifndef LOCKSTEP_CLI_CAMPAIGN_FILE_H_
 #define LOCKSTEP_CLI_CAMPAIGN_FILE_H_
 

@@ -37,7 +37,8 @@ std::vector<std::string> ResultFilesAt(const std::string& path, Problems& proble
   return files;
 }
 
-// Groups `files` by compatible plans, and returns the first file of the largest group. `files` must not be empty.
+// Groups `files` so that the files in a group have the same build and campaign options, and returns the first file
+// of the largest group. `files` must not be empty.
 const ShardFile& ReferenceFile(const std::vector<ShardFile>& files) {
   std::vector<std::pair<const ShardFile*, size_t>> campaigns;
   for (const ShardFile& file : files) {

@@ -1,4 +1,5 @@
-// A CampaignPlan says which runs a campaign consists of, and how they are divided into shards.
+// A CampaignPlan says which simulator runs a fuzzing campaign consists of, and how their seeds are divided into
+// shards, which separate processes can run.
 #ifndef LOCKSTEP_CLI_CAMPAIGN_PLAN_H_
 #define LOCKSTEP_CLI_CAMPAIGN_PLAN_H_
 
@@ -14,8 +15,8 @@ inline constexpr uint64_t kSeedsPerTimedShard = 1'000'000'000;
 
 struct CampaignPlan {
   // These fields describe the program that runs the campaign. Of them, only `build` must match in all shards.
-  std::string build;    // The program's fingerprint is written as 16 hexadecimal digits.
-  std::string version;  // The version of a user's program includes the name of the executable.
+  std::string build;    // Holds the program's fingerprint as 16 hexadecimal digits.
+  std::string version;  // For a user's own simulator, the version includes the name of the executable.
   std::string command;  // Holds the command name by which the program was started.
   bool is_own = false;  // This is true for a user's own simulator program, which has no --stack flag.
 

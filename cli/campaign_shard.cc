@@ -114,7 +114,7 @@ class ShardRun {
   }
 
   // Returns the shard's violation of `property` that takes the fewest steps. It is either `candidate` or a failure
-  // found before the shard was resumed. A trace file is written for `candidate` only if it is the shorter one.
+  // found before the shard was resumed. A trace file is written for `candidate` only if it takes fewer steps.
   const RecordedFailure& Smallest(const std::string& property, const sim::CampaignFailure& candidate) {
     const FailureGroup* const earlier = start_.tally.FailuresOf(property);
     if (earlier != nullptr && earlier->smallest.violation.step <= candidate.result.violation->step) {

@@ -19,7 +19,7 @@ namespace lockstep::cli {
 
 // Parses the value of --faults. The result is in the order of the fault table.
 absl::StatusOr<std::vector<sim::Fault>> ParseFaults(const std::string& text, sim::Stack stack);
-// Returns the canonical value of --faults for a result of ParseFaults.
+// Formats a list that ParseFaults has returned as the canonical value of --faults.
 std::string FaultsText(const std::vector<sim::Fault>& faults, sim::Stack stack);
 
 // Returns a plan with the fields that describe `program`, and default options.
@@ -41,9 +41,9 @@ struct ShardOptions {
   std::function<void(const Progress&)> progress;
 };
 
-// Continues the shard from `start`, a result of OpenShard, until the shard is finished or `stop` is set. The traces
-// that a result names are written before the result is returned or passed to `checkpoint`. The callbacks run in the
-// calling thread.
+// Continues the shard from `start`, which OpenShard has returned, until the shard is finished or `stop` is set. The
+// trace files that a ShardResult refers to are written before it is returned or passed to `checkpoint`. The callbacks
+// run in the calling thread.
 ShardResult RunShard(const Program& program, const ShardResult& start, const ShardOptions& options,
                      const std::atomic<bool>& stop);
 

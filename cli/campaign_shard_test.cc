@@ -32,7 +32,8 @@ constexpr uint64_t kFirstSeed = 100;
 constexpr uint64_t kSeedCount = 40;
 constexpr char kHostileText[] = "</script><b a=\"1\">&amp; ]]> \x01\nnext line";
 
-// Returns the result of a real run, and adds a fake violation for some seeds. Several seeds tie for the fewest steps.
+// Returns the result of a real simulator run, with a fake violation added for some seeds. Several of those seeds
+// fail after the same, lowest number of steps.
 sim::RunResult PlantedResult(uint64_t seed) {
   static const std::vector<sim::RunResult> results = [] {
     std::vector<sim::RunResult> all;

@@ -33,7 +33,9 @@ class Pace {
 
  private:
   std::vector<PaceSample> samples_;
-  double interval_ = 0.5;  // Steps are counted when runs end, so a shorter interval would show only noise.
+  // Samples are this many seconds apart. Steps are counted only when a run ends, so a shorter interval would show only
+  // noise.
+  double interval_ = 0.5;
 };
 
 // FailureGroup describes the runs that violated one property.
@@ -59,7 +61,7 @@ struct Tally {
 
   // Returns true if the coverage tables of this tally and of `other` have the same rows.
   bool HasRowsOf(const Tally& other) const;
-  // Adds runs whose seeds come after those of this tally. Requires HasRowsOf(later).
+  // Adds the totals of `later`, whose seeds must come after those of this tally. Requires HasRowsOf(later).
   void Add(const Tally& later);
   // Returns the failures of `property`, or null if there are none.
   const FailureGroup* FailuresOf(const std::string& property) const;
@@ -84,8 +86,9 @@ struct ShardResult {
 struct CampaignSummary {
   CampaignPlan plan;
   Tally tally;
-  std::optional<uint32_t> shard;   // The index is set if the summary covers only one of several shards.
-  std::optional<SeedRange> range;  // The range is set if some seeds were run and they are consecutive.
+  std::optional<uint32_t> shard;  // The index is set if the summary covers only one of several shards.
+  // This is set if at least one seed has run and the seeds that have run are consecutive.
+  std::optional<SeedRange> range;
   // These lists hold the indexes of shards, in ascending order.
   std::vector<uint32_t> missing;     // These shards have no result file.
   std::vector<uint32_t> unfinished;  // These shards were interrupted, or are still running.

@@ -12,8 +12,8 @@ namespace lockstep::cli {
 // Returns, for example, "3 seeds (4, 9, 17); the smallest is seed 9, with 120 steps".
 std::string GroupLine(const FailureGroup& group);
 
-// Returns one line for each kind of shard that has seeds left, such as "Missing shards (of 8): 2-3,7". The result is
-// empty if the summary covers a single shard.
+// Lists the shards that have seeds left, with one line for each reason, such as "Missing shards (of 8): 2-3,7". The
+// result is empty if the summary covers a single shard.
 std::string ShardGaps(const CampaignSummary& summary);
 
 // Returns the report for a terminal of `width` columns.

@@ -158,8 +158,8 @@ class FileCheck {
     for (const Reading& doubt : doubts) {
       if (doubt.overturns == (holds ? Reading::Overturns::kViolation : Reading::Overturns::kPass)) continue;
       const absl::StatusOr<Verdict> other = judge(doubt);
-      // An interpretation under which the file is malformed is not plausible. If the check of an interpretation is
-      // undecided, a pass becomes ambiguous, but a violation stands.
+      // Skip an interpretation under which the file is malformed, because it is not plausible. If the check of this
+      // interpretation is undecided, a passing verdict becomes "ambiguous", but a violation is still reported.
       if (!other.ok() || *other == verdict || (*other == Verdict::kUnknown && !holds)) continue;
       out_.deciding_options = {doubt.other_option, doubt.option};
       return Withhold("ambiguous", absl::StrCat("this file is ambiguous: ", doubt.words, " it is ", Words(verdict),

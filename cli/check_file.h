@@ -16,7 +16,7 @@ namespace lockstep::cli {
 
 struct FileCheckOptions {
   linearizability::format::ReadOptions read;
-  linearizability::CheckOptions check;  // The semantics in these options are taken from the file.
+  linearizability::CheckOptions check;  // The `semantics` field is overridden by what the history file specifies.
   std::optional<linearizability::transactions::Consistency> consistency;
   const linearizability::declared::DeclaredModel* model = nullptr;  // Null selects the built-in models.
   double seconds = 0;                                               // Limits the time of the check; 0 means no limit.

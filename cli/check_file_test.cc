@@ -261,7 +261,7 @@ std::vector<std::string> Spellings(const format::HistoryFile& file) {
   return spellings;
 }
 
-// In Jepsen's formats a new process takes over after an operation of unknown outcome.
+// Gives each client a new process id after every operation of unknown outcome, as Jepsen's formats require.
 lin::History WithFreshProcesses(const lin::History& history) {
   std::vector<lin::OperationId> ids(history.size());
   std::iota(ids.begin(), ids.end(), 0u);

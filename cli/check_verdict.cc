@@ -18,7 +18,7 @@ std::string Duration(double seconds) {
   return seconds < 0.0995 ? absl::StrFormat("%.2g ms", seconds * 1e3) : absl::StrFormat("%.2f s", seconds);
 }
 
-// Indents each line. A long line, such as a read of a hundred elements, is shortened to its two ends.
+// Indents each line. A long line, such as a read of a hundred elements, is shortened by omitting its middle.
 std::string Indented(std::string_view text) {
   constexpr size_t kShownMax = 240;
   constexpr size_t kEnd = 100;

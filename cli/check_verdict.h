@@ -30,7 +30,7 @@ struct FileVerdict {
   std::string format;
   std::string model;
   std::string consistency;  // The consistency level is set only for histories of transactions.
-  std::string engine;       // Names the algorithm that decided. It is empty for a user-defined model.
+  std::string engine;       // Names the algorithm that produced the verdict. It is empty for a user-defined model.
   size_t keys = 0;
   linearizability::report::Basis basis;
   std::vector<std::string> assumed;
@@ -52,7 +52,8 @@ std::string Timing(const FileVerdict& verdict);
 struct TextOptions {
   size_t name_width = 0;
   bool color = false;
-  bool is_one_of_many = false;  // If true, a passing verdict omits its assumptions.
+  // If true, several files are being checked, and a passing verdict omits its assumptions.
+  bool is_one_of_many = false;
 };
 std::string AsText(const FileVerdict& verdict, const TextOptions& options);
 

@@ -1,4 +1,5 @@
-// The verb `coverage` reports which operation outcomes, actions and faults a range of seeds reaches.
+// The subcommand `coverage` simulates a range of seeds, and reports which operation outcomes, actions and faults
+// occurred.
 
 #include <algorithm>
 #include <cstdint>

@@ -1,4 +1,4 @@
-// This program runs the verb `fuzz` for every value of --stack (the layers that a simulated server runs).
+// This program runs the subcommand `fuzz` for every value of --stack (the layers that a simulated server runs).
 #include "cli/fuzz_program.h"
 #include "sim/member/run.h"
 

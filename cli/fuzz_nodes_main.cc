@@ -1,4 +1,4 @@
-// This program runs the verb `fuzz` for --stack=core, --stack=full and --stack=service only.
+// This program runs the subcommand `fuzz` for --stack=core, --stack=full and --stack=service only.
 #include "cli/fuzz_program.h"
 #include "sim/disk_runner.h"
 

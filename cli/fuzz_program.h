@@ -1,5 +1,5 @@
-// This header holds the main function of the programs that offer only the verb `fuzz`. They exist so that
-// `./run fuzz` need not build the other verbs, or the code for other values of --stack.
+// This header holds the main function of the programs that offer only the subcommand `fuzz`. They exist so that
+// `./run fuzz` need not build the other subcommands, or the code for other values of --stack.
 #ifndef LOCKSTEP_CLI_FUZZ_PROGRAM_H_
 #define LOCKSTEP_CLI_FUZZ_PROGRAM_H_
 

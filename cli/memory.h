@@ -1,4 +1,4 @@
-// MemoryAllowed determines how much memory a verb may use on this machine.
+// MemoryAllowed determines how much memory a subcommand may use on this computer.
 #ifndef LOCKSTEP_CLI_MEMORY_H_
 #define LOCKSTEP_CLI_MEMORY_H_
 

@@ -1,4 +1,5 @@
-// The verb `merge` combines the result files of a campaign's shards into the report that one process would have given.
+// The subcommand `merge` combines the result files of a fuzzing campaign's shards. Its report is the one that a
+// single process would have produced for all seeds.
 
 #include <cstdio>
 #include <string>

@@ -19,7 +19,7 @@ std::string OperationRow(std::string_view words);
 
 class OperationCounts {
  public:
-  // Returns a wrapper of `run` that counts its operations. This object must outlive the wrapper.
+  // Returns a wrapper of `run` that counts each run's client operations. This object must outlive the wrapper.
   sim::Runner Counting(sim::Runner run);
   CoverageSection Section() const;
 

@@ -32,7 +32,8 @@ constexpr const char* kIsolationHelp =
     "  --call-timeout=SECONDS  A call of your code that takes longer counts as an endless loop (default: 3)\n"
     "  --in-process            Run in this process instead, for a debugger, a leak checker or coverage\n";
 
-// Removes the flags that all verbs share from `arguments`. Returns false if the timeout is not a positive number.
+// Removes the flags that all subcommands share from `arguments`, and stores their values in `options`. Returns false
+// if the timeout is not a positive number.
 bool TakeIsolationFlags(std::vector<char*>& arguments, FuzzOptions& options) {
   std::vector<char*> rest = {arguments.front()};
   for (size_t i = 1; i < arguments.size(); ++i) {
@@ -61,7 +62,8 @@ Runner RunnerFor(std::string_view verb, const Runner& run, const FuzzOptions& op
   return cli::Isolated(run, {{options.call_timeout_seconds, output}, /*lowers_limit_after_hang=*/verb == "shrink"});
 }
 
-// If the directory cannot be created, writing the trace fails and says so.
+// Creates the directory `wanted`, or a new one if `wanted` is empty, and returns its path. Errors are ignored here,
+// because writing the trace then fails and reports them.
 std::string MakeTraceDirectory(const std::string& wanted) {
   std::error_code error;
   if (!wanted.empty()) {

@@ -23,7 +23,7 @@
 
 namespace lockstep::sim {
 
-// Runs the verb that the arguments name, and returns the program's exit status.
+// Runs the subcommand that the arguments name, and returns the program's exit status.
 int MainWith(int argc, char** argv, const Runner& run);
 
 template <std::derived_from<ModelledApplication> Own>
@@ -34,11 +34,13 @@ int Main(int argc, char** argv, const Own& application) {
 struct FuzzOptions {
   uint64_t start_seed = 1;
   uint64_t seeds = 1000;
-  uint32_t jobs = 0;  // This many seeds run in parallel; 0 means one for each core.
+  uint32_t jobs = 0;  // This many seeds run in parallel; 0 means one for each CPU core.
   // This is the directory for the trace of a failure. If it is empty, a new one is created in
   // $TEST_UNDECLARED_OUTPUTS_DIR, or else in the temporary directory.
   std::string output;
-  std::string program;  // If set to the path of a program that calls Main, a failure report lists commands for it.
+  // If this is the path of a program that calls Main, a failure report lists commands that use that program to
+  // reproduce the failure.
+  std::string program;
   // If true, the seeds run in this process, for a debugger, a leak checker or coverage. A crash then ends the process.
   bool in_process = false;
   // A call of your code that computes or sleeps for longer than this counts as an endless loop.

@@ -1,4 +1,4 @@
-// Program describes the executable that runs a verb: `lockstep`, or a user's own simulator (own_program.h).
+// Program describes the executable that runs a subcommand: `lockstep`, or a user's own simulator (own_program.h).
 #ifndef LOCKSTEP_CLI_PROGRAM_H_
 #define LOCKSTEP_CLI_PROGRAM_H_
 
@@ -12,7 +12,8 @@ namespace lockstep::cli {
 struct Program {
   std::string command;    // Holds the shell command that started the program.
   sim::Program recorder;  // The recorder runs scenarios and identifies the program in traces.
-  // This is true for a user's own simulator, which runs one application. `lockstep` selects one with --stack.
+  // This is true for a user's own simulator, which always simulates the same application. It is false for
+  // `lockstep`, where --stack selects what to simulate.
   bool is_own = false;
 };
 

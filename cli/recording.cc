@@ -1,4 +1,4 @@
-// The verb `recording` saves the recording of a running or stopped member.
+// The subcommand `recording` copies the recording of a running or stopped cluster member into one file.
 
 #include <algorithm>
 #include <cstdint>

@@ -39,7 +39,7 @@ class KeyNames {
 
   const RecordingCheckOptions& options_;
   std::map<uint64_t, std::string> names_;
-  std::set<uint64_t> read_for_;  // Lists the clusters for which the key names have been hashed already.
+  std::set<uint64_t> read_for_;  // Lists the clusters for which the key names have already been hashed.
 };
 
 std::string Describe(const sim::AnswersReport& report, const linearizability::Contradiction& found, KeyNames& names) {

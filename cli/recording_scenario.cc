@@ -18,7 +18,8 @@ namespace {
 constexpr std::chrono::seconds kShrinkTimeout(20);
 constexpr size_t kStoryLinesMax = 40;
 
-// WindowCollector collects the timeline and the schedule of a time window.
+// WindowCollector collects two things for a time window: the human-readable timeline, and the events from which
+// the scenario file is generated.
 class WindowCollector final : public sim::IncidentObserver {
  public:
   WindowCollector(const sim::Incident& incident, int64_t micros, int64_t length_micros)

@@ -1,4 +1,4 @@
-// This file declares the verbs for simulated runs, which `lockstep` shares with the simulators of users' applications.
+// This file declares the subcommands for simulator runs, which `lockstep` shares with users' own simulator programs.
 #ifndef LOCKSTEP_CLI_RUN_VERBS_H_
 #define LOCKSTEP_CLI_RUN_VERBS_H_
 

@@ -10,8 +10,8 @@
 
 namespace lockstep::traces {
 
-// Returns a one-byte hash of the kinds of a step's effects and of the main fields of the state. It detects a different
-// result with probability 255/256. Cost: O(effects).
+// Returns a one-byte hash of a step's result: the types of its effects, and the main fields of the state `after`. It
+// detects a different result with probability 255/256. Cost: O(effects).
 uint8_t StepCheck(const State& after, const EffectSink& effects);
 
 // Returns a fingerprint of the whole state except the log entries. Cost: O(members + open requests).

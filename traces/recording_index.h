@@ -12,7 +12,7 @@
 
 namespace lockstep::traces {
 
-// A RingFile is one of the rotating files of a recording. Damaged bytes belong to the ring file before them.
+// A RingFile is one of the rotating files of a recording. Unreadable bytes count as part of the preceding ring file.
 struct RingFile {
   RecordingPiece piece;
   proto::Recording header;  // The header is empty for damaged bytes at the start of a recording.

@@ -69,8 +69,8 @@ RecordingReader RecordingReader::OfPieces(std::vector<RecordingPiece> pieces) {
 absl::StatusOr<bool> RecordingReader::Next(proto::Record* record) {
   absl::StatusOr<bool> read = ReadHere(record);
   if (read.ok() || absl::IsNotFound(read.status())) return read;
-  // After an error, reading resumes at the next ring file. The search for it starts at `scan_from_`, because reading
-  // an incomplete record may have consumed the beginning of that file.
+  // After an error, reading resumes at the next of the concatenated rotating files. The search for it starts at
+  // `scan_from_`, because reading an incomplete record may have consumed the beginning of that file.
   const uint64_t end = offset_;
   const bool more = SkipToNextFile(scan_from_);
   if (absl::IsOutOfRange(read.status())) return read;
@@ -108,7 +108,8 @@ absl::StatusOr<bool> RecordingReader::ReadHere(proto::Record* record) {
   return true;
 }
 
-// Rewinds to the start of the line, part of which the caller has already read, and verifies it.
+// Verifies the format's first line (magic string and version). Rewinds first, because the caller has already read a
+// part of that line.
 absl::Status RecordingReader::ReadFirstLine() {
   const std::string expected = FirstLine();
   in_.clear();

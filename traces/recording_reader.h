@@ -28,7 +28,7 @@ absl::StatusOr<std::vector<std::string>> RecordingFiles(const std::string& path)
 // Returns true if `path` is a node's recording, rather than a trace of a simulated run or some other file.
 bool IsRecording(const std::string& path);
 
-// A RecordingPiece is a range of bytes in a file. The range holds one or more ring files.
+// A RecordingPiece is a range of bytes in a file. The range holds one or more of a recording's rotating files.
 struct RecordingPiece {
   std::string file;
   uint64_t begin = 0;
@@ -53,8 +53,8 @@ class RecordingReader {
  private:
   absl::StatusOr<bool> ReadHere(proto::Record* record);
   absl::Status ReadFirstLine();
-  // Advances to the next ring file. Returns true if it begins in the open file, at or after offset `from`. Otherwise
-  // returns false, and reading continues with the next of `files_`.
+  // Advances to the next rotating file of the recording. Returns true if that one is concatenated in the open file, at
+  // or after offset `from`. Otherwise returns false, and reading continues with the next of `files_`.
   bool SkipToNextFile(uint64_t from);
   bool OpenNext();
   std::string Read(size_t bytes);

@@ -32,7 +32,8 @@ std::string ReadAt(std::ifstream& in, uint64_t offset, size_t size) {
   return bytes;
 }
 
-// Returns the offset of the next ring file at or after `offset`. A saved recording concatenates several of them.
+// A saved recording is a concatenation of rotating files (ring files). Returns the offset of the first one that begins
+// at or after `offset`.
 std::optional<uint64_t> FindRingFile(std::ifstream& in, uint64_t offset) {
   constexpr size_t kScanBytes = 1 << 16;
   for (;; offset += kScanBytes) {
@@ -85,7 +86,7 @@ class Extractor {
       return absl::UnimplementedError(
           absl::StrCat(path, " has a format version above 1: use the program that wrote it"));
     }
-    // A crash can leave a file that is shorter than its first line.
+    // A prefix of the expected first line is not damage, because a crash can truncate the file within that line.
     if (!kSharedRecordingLine.starts_with(line)) Damage(path, 0, "this is not the first line of a shared recording");
     for (std::optional<uint64_t> begin = FindRingFile(in, 0); begin.has_value();) {
       begin = ReadFrames(in, path, *begin + kSharedRecordingLine.size());
@@ -227,7 +228,7 @@ class Extractor {
 bool IsSharedRecording(const std::string& path) {
   const auto files = RecordingFiles(path);
   return files.ok() && std::ranges::any_of(*files, [](const std::string& file) {
-           // A pipe can be read only once.
+           // Skip anything but regular files, because probing a pipe would consume its data.
            if (std::error_code error; !std::filesystem::is_regular_file(file, error)) return false;
            std::ifstream in(file, std::ios::binary);
            return ReadAt(in, 0, kSharedRecordingMagic.size()) == kSharedRecordingMagic;

@@ -14,7 +14,8 @@
 
 namespace lockstep::traces {
 
-// Returns true if one of the files that RecordingFiles finds at `path` is a shared recording.
+// Returns true if one of the files that RecordingFiles finds at `path` is a shared recording, which holds all Raft
+// groups of one process.
 bool IsSharedRecording(const std::string& path);
 
 struct ExtractedGroup {

@@ -21,15 +21,19 @@ inline constexpr std::string_view kSharedRecordingLine = "lockstep shared record
 inline constexpr uint32_t kSharedFrameBytesMax = 2 * kRecordBytesMax;
 
 enum class SharedEntryKind : uint8_t {
-  kStep = 1,  // The entry holds the step's check byte (recording_digest.h) and its Input (core.proto).
+  // The entry holds a one-byte hash of the step's result (StepCheck in recording_digest.h) and the step's Input
+  // (core.proto).
+  kStep = 1,
   // The entry holds a Record (trace.proto) with a header, a state or an annotation (Note). An annotation for group 0
   // applies to all groups.
   kRecord = 2,
   // The entry holds three uint64 LE: the Unix time in milliseconds, and the high and low words of the state's digest.
   kDigest = 3,
-  // The remaining kinds are compact forms of kStep for the steps of idle groups. The check byte is followed by varints:
-  // the input's time and its error bound; for a message, the number and incarnation of its source and of its
-  // destination, and its term; and the fields of its body in the order of core/message.h.
+  // The remaining kinds are compact forms of kStep for the steps of idle groups. The one-byte hash of the step's result
+  // is followed by these varints:
+  // - the input's time and its error bound;
+  // - for a message, the number and incarnation of its source and of its destination, and its term;
+  // - the fields of the message's body, in the order of core/message.h.
   kHeartbeatTimeout = 4,
   kHeartbeat = 5,
   kHeartbeatReply = 6,

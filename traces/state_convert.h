@@ -1,4 +1,4 @@
-// These functions convert the core's complete state to and from its protobuf form in a recording.
+// These functions convert the Raft core's complete state to and from its protobuf form in a recording.
 //
 // FromProto(ToProto(state)) == state for every state of a node. FromProto does not trust its input: it rejects sizes
 // and positions that would make the core read outside its log. It does not check that the state is reachable.

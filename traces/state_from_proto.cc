@@ -123,7 +123,7 @@ IncomingSnapshot Get(const proto::IncomingSnapshot& from) {
           from.installing()};
 }
 
-// Checks that the log has every position that the core will look up.
+// Checks that the log contains every index that the Raft core will look up.
 absl::Status CheckPlaces(const State& state) {
   const Index last = state.log.last_index();
   if (state.id.number == 0) return Cannot("a node without a number");

@@ -1,4 +1,4 @@
-// The crash handler is the signal handler of a worker process. It prints the stack before the process dies.
+// The crash handler is the signal handler of a worker process. It prints a stack trace before the process dies.
 #ifndef LOCKSTEP_CLI_ISOLATION_CRASH_HANDLER_H_
 #define LOCKSTEP_CLI_ISOLATION_CRASH_HANDLER_H_
 

@@ -25,8 +25,8 @@ namespace lockstep::cli {
 
 namespace {
 
-// One call into user code may draw at most this many random numbers. Rejection sampling would otherwise never end
-// when a shrunk trace returns 0 for every draw.
+// One call into user code may draw at most this many random numbers. Shrinking can replace all random numbers with
+// 0, and a rejection sampling loop in user code would then never end.
 constexpr uint64_t kDrawsPerCallMax = 1 << 22;
 constexpr double kLoweredSecondsMin = 0.1;
 
@@ -35,8 +35,8 @@ bool HasTestFailed() {
   return GoogleTestHasNonfatalFailure() || GoogleTestHasFatalFailure();
 }
 
-// LastCall is the state of a run when its latest call into user code began. It is stored in shared memory
-// (WorkerChannel::note), so that it can be read after the worker has died.
+// LastCall describes a simulator run at the start of its latest call into user code. It is stored in shared memory
+// (WorkerChannel::note), so that it can be read after the worker process has died.
 struct LastCall {
   bool is_running;
   NodeId node;
@@ -89,7 +89,7 @@ class WorkerRun final : private sim::Choices::Source, private sim::UserCallListe
     Note(world);
   }
 
-  // Calls into user code can nest: if simulated time passes during one call, other nodes run and make their own.
+  // Calls into user code can nest: if simulated time passes during one call, other nodes run and call user code too.
   void OnLeave(const sim::World& world) override {
     calls_.pop_back();
     if (!calls_.empty()) return Note(world);
@@ -123,7 +123,7 @@ class WorkerRun final : private sim::Choices::Source, private sim::UserCallListe
 };
 
 // Returns the result of a run whose worker crashed or stalled. The violation's text contains nothing that depends on
-// the machine or on the timeouts, because a replay compares that text with the recorded one.
+// the computer or on the timeouts, because a replay compares that text with the recorded one.
 sim::RunResult ResultOfLostRun(const WorkerEnd& end) {
   LastCall last;
   std::memcpy(&last, end.note.data(), sizeof(last));

@@ -1,4 +1,4 @@
-// Isolated moves each run of a Runner into a worker process of its own.
+// Isolated wraps a Runner so that each simulator run executes in a separate worker process.
 //
 // A crash or an endless loop in a user's state machine then becomes a violation like any other. The caller's Choices
 // and Observer see the run up to that point, so it can be recorded, replayed and shrunk without special cases.
@@ -20,10 +20,10 @@ struct IsolationOptions {
 
 // Returns a runner that gives the results of `run`, except that a run may also violate
 //   NoCrashProp:          its process died;
-//   CallsReturnProp:      it stalled (worker_process.h), or made millions of draws within one call;
+//   CallsReturnProp:      it stalled (worker_process.h), or drew millions of random numbers in one call of user code;
 //   TestExpectationsProp: a GoogleTest expectation failed within it, which the test would otherwise not notice.
-// Changes that a run makes to the memory of the process are lost. Only runs of whole nodes are isolated, because the
-// other stacks run no user code.
+// Changes that a run makes to the memory of the process are lost. Only simulations of whole nodes (--stack=full) are
+// isolated, because the other kinds of simulation run no user code.
 sim::Runner Isolated(sim::Runner run, const IsolationOptions& options);
 
 }  // namespace lockstep::cli

@@ -12,7 +12,8 @@
 namespace lockstep::cli {
 namespace {
 
-// A message consists of a tag, its length as a varint, and its bytes. A draw has only a tag and its bound as a varint.
+// A message consists of a tag, its length as a varint, and its bytes. The message for a random draw has only a tag
+// and, as a varint, the upper bound of the random number.
 enum Tag : char { kDraw, kStart, kCrash, kStep, kMessage, kFault, kCut, kClient, kHealed, kResult };
 constexpr uint64_t kMessageBytesMax = 256 << 20;
 

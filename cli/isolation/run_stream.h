@@ -19,7 +19,7 @@
 
 namespace lockstep::cli {
 
-// RunWriter encodes a run. It supports only runs of the full node stack.
+// RunWriter encodes a simulator run. It supports only simulations of whole nodes (--stack=full).
 class RunWriter final : public sim::Observer {
  public:
   explicit RunWriter(std::function<void(std::string_view)> send) : send_(std::move(send)) {}

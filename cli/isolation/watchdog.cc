@@ -14,7 +14,8 @@
 namespace lockstep::cli {
 
 Watchdog::Usage Watchdog::ReadUsage() const {
-  // These are positions of fields in /proc/PID/stat. They count from the command name, because it may contain spaces.
+  // These are positions of fields in /proc/PID/stat. They are counted from the end of the command name, because that
+  // name may contain spaces.
   constexpr size_t kState = 1, kUserTicks = 12, kSystemTicks = 13, kResidentPages = 22;
   std::string line;
   std::getline(std::ifstream(absl::StrCat("/proc/", pid_, "/stat")), line, '\0');

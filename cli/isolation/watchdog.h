@@ -15,9 +15,9 @@ class Watchdog {
       : pid_(pid), seconds_max_(seconds_max), growth_bytes_max_(growth_bytes_max) {}
 
   // Returns true if, since `progress` last changed, the process has computed or slept for too long or has allocated too
-  // much. `waited_seconds` is how long the caller has been waiting for the process since the previous call.
+  // much memory. `waited_seconds` is how long the caller has been waiting for the process since the previous call.
   bool HasStalled(uint64_t progress, double waited_seconds);
-  // Returns the longest time without progress that was followed by progress.
+  // Returns the length of the longest pause after which the process made progress again.
   double longest_pause_seconds() const { return longest_pause_seconds_; }
 
  private:
@@ -26,7 +26,8 @@ class Watchdog {
     double cpu_seconds = 0;
     uint64_t resident_bytes = 0;
   };
-  // Without /proc, the process appears to sleep, so the limit applies to wall time.
+  // Reads the process's usage from /proc. If /proc is unavailable, the process is reported as sleeping, so the time
+  // limit applies to wall time.
   Usage ReadUsage() const;
 
   const pid_t pid_;

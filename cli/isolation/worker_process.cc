@@ -90,7 +90,7 @@ class WorkerPipe {
   int read_end() const { return ends_[0]; }
   int write_end() const { return ends_[1]; }
   void CloseWriteEnd() { Close(ends_[1]); }
-  // Passes one chunk of the available bytes to `take`, or returns false if there are none. Closes the pipe at its end.
+  // Passes one chunk of the available bytes to `take`, or returns false if there are none. Closes the pipe on EOF.
   bool ReadSome(absl::FunctionRef<void(std::string_view)> take) {
     if (ends_[0] < 0) return false;
     std::array<char, 64 << 10> piece;
@@ -175,13 +175,14 @@ class Worker {
   [[noreturn]] void Work(pid_t caller, absl::FunctionRef<void(WorkerChannel&)> work) noexcept {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != caller) _exit(EXIT_FAILURE);
-    // Terminals and job schedulers send these signals to every process of a job, and that must not look like a crash of
-    // the run. The caller decides whether to finish the run, and the worker dies with the caller.
+    // Ignore the signals that terminals and job schedulers send to every process of a job, so that they do not look
+    // like a crash of the simulator run. The parent decides whether to finish the run, and the worker dies with the
+    // parent.
     std::signal(SIGINT, SIG_IGN);
     std::signal(SIGTERM, SIG_IGN);
     if (errors_.write_end() >= 0) dup2(errors_.write_end(), STDERR_FILENO);
     InstallCrashHandler(shared_->signal, options_.output != WorkerOutput::kDiscard);
-    // The caller's exit handlers and static destructors must not run here.
+    // The exit handlers and static destructors inherited from the parent process must not run in the worker.
     on_exit([](int status, void*) { _exit(status); }, nullptr);
     WorkerChannel channel(*shared_, stream_.write_end());
     work(channel);

@@ -61,7 +61,7 @@ struct WorkerEnd {
 
   Kind kind = Kind::kReturned;
   std::string crash;   // If the worker crashed, this says how, for example "crashed with SIGABRT (...)".
-  std::string output;  // After a crash or stall, the output ends with the worker's stack.
+  std::string output;  // After a crash or stall, the output ends with the worker's stack trace.
   std::string note;
   double longest_pause_seconds = 0;  // Holds the longest time without progress from which the worker recovered.
 };

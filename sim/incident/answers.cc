@@ -19,8 +19,8 @@ namespace {
 using linearizability::RevisionedAnswer;
 namespace proto = traces::proto;
 
-// If the offset between a member's wall clock and its monotonic clock changes by more than this, the wall clock was
-// set. Smaller changes come from rounding to milliseconds.
+// If the offset between a member's wall clock and its monotonic clock changes by more than this, the wall clock is
+// assumed to have been adjusted. Smaller changes come from rounding to milliseconds.
 constexpr int64_t kClockSetMicros = 5'000;
 
 const char* InWords(uint32_t kind) {
@@ -74,7 +74,7 @@ class Stream {
   int at_ = 0;
   const proto::Told* response_ = nullptr;
   proto::Recording header_;
-  int64_t wall_offset_ = 0;  // Adding this to the member's clock gives Unix time.
+  int64_t wall_offset_ = 0;  // Adding this to the member's monotonic clock gives Unix time.
 };
 
 RevisionedAnswer AnswerOf(const Stream& stream, uint32_t server) {

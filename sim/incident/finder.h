@@ -1,5 +1,5 @@
-// Finder selects the most interesting time in an incident: that of the first violation or replay difference, or else
-// that of the longest outage, or else the end.
+// Finder selects the most interesting time in an incident. That is the time of the first violation, or of the first
+// difference between replay and recording. Failing that, it is the time of the longest outage, or else the end.
 #ifndef LOCKSTEP_SIM_INCIDENT_FINDER_H_
 #define LOCKSTEP_SIM_INCIDENT_FINDER_H_
 

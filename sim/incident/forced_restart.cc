@@ -23,7 +23,7 @@ std::optional<ForcedRestart> ForcedRestarts::Take(const Happened& happened) {
 
   Cluster& former = clusters_[before];
   former.is_abandoned = true;
-  // The forced start appends one entry, which tells the state machine of the new membership.
+  // Exclude the one entry that --force-new-cluster appends to notify the state machine of the new membership.
   const Index last = state.log.last_index() - 1;
   ForcedRestart restart{state.id, recorded.time_micros, before, last, last, former.committed_index};
   // This log diverges at the first index where the former cluster committed an entry with a different term.

@@ -1,4 +1,5 @@
-// Recognizes a restart with --force-new-cluster in a member's recording, and works out what it lost.
+// Recognizes a restart with --force-new-cluster in a member's recording, and determines which committed entries
+// the restart lost.
 #ifndef LOCKSTEP_SIM_INCIDENT_FORCED_RESTART_H_
 #define LOCKSTEP_SIM_INCIDENT_FORCED_RESTART_H_
 
@@ -25,7 +26,7 @@ struct ForcedRestart {
 
 class ForcedRestarts {
  public:
-  // Processes the next event of the incident. Returns a value if that event is a forced restart.
+  // Processes the next event of the incident. Returns a value if that event is a restart with --force-new-cluster.
   std::optional<ForcedRestart> Take(const Happened& happened);
 
   // Returns true if some member of `cluster` has been restarted with --force-new-cluster.

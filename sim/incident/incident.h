@@ -93,7 +93,7 @@ class Incident {
 
   std::unique_ptr<std::vector<Member>> members_;  // The address must be stable, because Order refers to it.
   std::vector<Checks> checks_;
-  std::map<uint64_t, spec::ClusterFacts> facts_;  // The key is the cluster id, which --force-new-cluster changes.
+  std::map<uint64_t, spec::ClusterFacts> facts_;  // The map is keyed by cluster id, which --force-new-cluster changes.
   IncidentObserver* observer_ = nullptr;
   IncidentTotals totals_;
 };

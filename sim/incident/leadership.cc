@@ -12,8 +12,8 @@ namespace proto = traces::proto;
 // A crash loses at most this much of the end of a recording, because the last records were not written yet.
 constexpr int64_t kLostTailMicros = 2'000'000;
 
-// Returns the message that the step received, if it is of the node's current term and is not a vote request. Otherwise
-// returns null.
+// Returns the message that the step received, if it belongs to the node's current term and is not a vote request.
+// Otherwise returns null.
 const Message* ReceivedInTerm(const Happened& happened) {
   if (happened.moment.kind != RecordedEventKind::kStep) return nullptr;
   const auto* receive = std::get_if<input::Receive>(&happened.moment.input.event);
@@ -65,8 +65,8 @@ const Pause* Leadership::Take(const Happened& happened) {
   const bool stands_in = follows && (leader_view == nullptr || !leader_view->is_recorded);
   if (stands_in && state.current_term == term_ && now_ - contact_micros_ > timeout_micros_) {
     // After a pause or a partition, a follower receives old messages, possibly from a leader that has since died.
-    // They arrive in one burst, so only messages that keep arriving prove that the leader is alive. A follower does
-    // not otherwise use `answered_micros`, so the leader's slot there stores the time of the first message.
+    // They arrive in one burst, so only messages that keep arriving prove that the leader is alive. The time of the
+    // first message is kept in `answered_micros[leader]`, which is otherwise unused for a follower.
     int64_t& first = view.answered_micros[state.leader];
     if (first <= contact_micros_ || now_ - first > timeout_micros_) first = now_;
     follows = now_ - first >= timeout_micros_ / 2;
@@ -134,7 +134,8 @@ void Leadership::TakeLeader(const Happened& happened, View& view) {
           /*is_from_leader=*/true);
 }
 
-// Records the first event that may have ended the leader's service. Later contact with a majority clears it.
+// Records the first event that may have stopped the leader from serving, as the suspected cause of an outage. The
+// suspicion is cleared if the leader later hears from a majority.
 void Leadership::Suspect(const Happened& happened) {
   const RecordedEvent& recorded = happened.moment;
   const bool is_step = recorded.kind == RecordedEventKind::kStep;

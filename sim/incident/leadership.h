@@ -44,7 +44,7 @@ struct Pause {
   int64_t heard_micros = 0;       // The old leader last heard from a majority at this time.
   int64_t campaign_micros = 0;    // The new leader asked for votes at this time.
   int64_t elected_micros = 0;     // The new leader won the election at this time.
-  int64_t commit_micros = 0;      // Service resumed, or the recordings end, at this time.
+  int64_t commit_micros = 0;      // Service resumed at this time. If it never did, this is the end of the recordings.
   OutageCause cause = OutageCause::kUnknown;
   // If this is false, the election is not recorded, and campaign_micros and elected_micros equal heard_micros.
   bool has_election = false;
@@ -59,7 +59,7 @@ class Leadership {
   const Pause* Take(const Happened& happened);
   // Returns the outage that is still in progress, or null. Call it after the last event.
   const Pause* Finish();
-  // Forgets the terms of the former cluster, because a member was forced into a new one.
+  // Forgets the terms of the former cluster. Call it when a member has been restarted with --force-new-cluster.
   void BeginNewCluster();
 
   const std::vector<Reign>& reigns() const { return reigns_; }
@@ -77,7 +77,7 @@ class Leadership {
     int64_t campaign_micros = 0, elected_micros = 0;
     Term elected_term = 0;
     std::map<NodeId, int64_t> answered_micros;  // Maps each member to the time of its last response to this leader.
-    // Lists when the member was down or paused since a leader last heard from a majority.
+    // Lists the intervals in which the member was down or paused, since the last time a leader heard from a majority.
     std::vector<Absence> absences;
   };
 

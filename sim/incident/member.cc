@@ -13,13 +13,14 @@
 namespace lockstep::sim {
 namespace {
 
-// If the offset between a member's wall clock and its monotonic clock changes by more than this, the wall clock was
-// set. Smaller changes come from rounding to milliseconds.
+// If the offset between a member's wall clock and its monotonic clock changes by more than this, the wall clock is
+// assumed to have been adjusted. Smaller changes come from rounding to milliseconds.
 constexpr int64_t kClockSetMicros = 5'000;
 
-// Returns true if the wall time of a batch of inputs can be taken as the time of its last step. A batch without a state
-// digest was closed when a later Note record was written, and has that record's wall time. That time is used only if
-// the steps have no timestamps of their own, as is the case for a simulated core without the runtime.
+// Returns true if the wall time stored in a batch of inputs can be taken as the time of the batch's last step. That is
+// so if the batch has a state digest. A batch without one was written together with a later annotation (a Note record),
+// and has the annotation's wall time. That time is used only if the steps have no timestamps, as in a simulation of the
+// Raft core without the runtime.
 bool HasWallTime(const traces::proto::Inputs& inputs) {
   if (inputs.inputs().empty() || inputs.wall_millis() == 0) return false;
   return inputs.digest_high() != 0 || inputs.digest_low() != 0 || inputs.inputs().rbegin()->now_micros() == 0;

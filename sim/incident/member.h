@@ -1,7 +1,8 @@
 // Member replays the recording of one cluster member.
 //
-// The recording has the core's inputs. This program's core executes them step by step, and each result is compared with
-// the recorded one. Corruption and gaps are reported, and the replay resumes at the next complete state.
+// The recording holds the inputs of the member's Raft core. The Raft core in this program executes them step by step,
+// and each result is compared with the recorded one. Corruption and gaps are reported, and the replay resumes at the
+// next point where the recording holds the node's complete state.
 #ifndef LOCKSTEP_SIM_INCIDENT_MEMBER_H_
 #define LOCKSTEP_SIM_INCIDENT_MEMBER_H_
 
@@ -23,10 +24,10 @@ namespace lockstep::sim {
 
 // RecordedEventKind says what happened in a RecordedEvent, which is one event in a member's recording.
 enum class RecordedEventKind : uint8_t {
-  kStep,    // The core processes `input`.
-  kStart,   // The node starts. Take sets its state.
+  kStep,    // The Raft core processes `input`.
+  kStart,   // The node starts. Member::Take loads its recorded initial state.
   kResume,  // The replay resumes from a complete state after a gap.
-  kNote,    // The runtime recorded an event outside the core, such as a shutdown, in `note`.
+  kNote,    // `note` holds an event that the runtime recorded outside the Raft core, such as a shutdown.
   kLost,    // The file is corrupt or truncated here, as `words` describes.
   kEnd,
 };
@@ -37,14 +38,14 @@ struct RecordedEvent {
   Input input;
   traces::proto::Note note;
   std::string words;
-  bool is_whole = false;   // This is true for a kStart if no earlier step is missing.
-  bool is_damage = false;  // This is true for a kLost if more may be missing than a crash explains.
+  bool is_whole = false;   // For kStart, this is true if no earlier step is missing from the recording.
+  bool is_damage = false;  // For kLost, this is true if more data may be missing than a crash would lose.
   // These two fields describe the member's current process, and are set for every kind of event.
   uint64_t cluster = 0;
   int64_t election_timeout_micros = 0;  // The timeout is 0 if the recording does not state it.
 };
 
-// A Difference describes where the replayed core differs from the recording.
+// A Difference describes where the replay of the Raft core differs from the recording.
 struct Difference {
   uint64_t first_step = 0;  // The difference arose between this step and `last_step`, counted from the node's start.
   uint64_t last_step = 0;

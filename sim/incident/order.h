@@ -1,7 +1,7 @@
 // Order merges the events of several members by timestamp, but never puts the receipt of a message before its send.
 //
-// Messages are identified by their content. A receipt without a recorded send is still emitted, and counted, if the
-// sender's recording has a gap or if no member could advance otherwise.
+// Messages are identified by their content. A receipt without a recorded send is emitted anyway if the sender's
+// recording has a gap, or if the merge would otherwise be stuck. Such receipts are counted.
 #ifndef LOCKSTEP_SIM_INCIDENT_ORDER_H_
 #define LOCKSTEP_SIM_INCIDENT_ORDER_H_
 

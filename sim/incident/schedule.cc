@@ -14,8 +14,8 @@ namespace lockstep::sim {
 namespace {
 
 constexpr uint32_t kServersOfAFile = 7;
-// An exported scenario reproduces elections and logs, and needs few client requests. It keeps this many, and after
-// that one per kRequestMicros.
+// An exported scenario reproduces elections and logs, and needs few client requests. It keeps the first kRequestsMin
+// requests, and after that one request per kRequestMicros.
 constexpr uint64_t kRequestsMin = 100;
 constexpr int64_t kRequestMicros = 10'000;
 // This id stands for a disk write that is not in any recording.
@@ -38,8 +38,8 @@ uint32_t ServerOf(const Directive& directive) {
   return directive.verb == Verb::kDeliver ? directive.nodes[1] : directive.nodes[0];
 }
 
-// Moves each crash directive back to just after its node's last event. A recording reveals a crash only at the node's
-// next start, so the directive is first written there.
+// Moves each crash directive back to just after its node's last event before the crash. A recording reveals a crash
+// only when the node restarts, so the directive was initially placed at the restart.
 void MoveCrashes(std::vector<Directive>& lines) {
   for (size_t i = 0; i < lines.size(); ++i) {
     if (lines[i].verb != Verb::kCrash) continue;
@@ -141,7 +141,7 @@ Event Schedule::Named(const Event& event) {
 // Sets up the initial cluster. It does nothing until some member knows the configuration.
 void Schedule::Begin() {
   const State* newest = nullptr;
-  const State* led = nullptr;  // Points to the state with the latest term that has a known leader.
+  const State* led = nullptr;  // Among the members that know a leader, this is the state with the highest term.
   for (const Member& member : incident_.members()) {
     const State& state = member.state();
     if (state.id == kNoNode || state.configuration().voters.empty()) continue;
@@ -172,7 +172,7 @@ void Schedule::Begin() {
 void Schedule::BeginServer(Server& server, const State& state) {
   server.has_begun = true;
   // A server whose recording begins late may already have entries from after the start of the interval. In that case
-  // its state cannot serve as its initial state.
+  // the recorded state cannot be used as the server's initial state in the scenario.
   if (state.log.last_term() <= term_) server.state = state;
   transcriber_.OnStart({0, Named(state.id), DurableState(), state, EffectSink()});
   milestones_.Started(server.number);
@@ -198,8 +198,8 @@ void Schedule::OnMoment(const Happened& happened) {
   } else if (recorded.kind == RecordedEventKind::kStep) {
     TakeStep(happened);
   }
-  // OnFinding is called before OnMoment for the same step. So if there is a finding, this event caused it, and the
-  // scenario ends here.
+  // OnFinding is called before OnMoment for the same step. So if a violation has been recorded, the current event
+  // caused it, and the scenario ends here.
   is_over_ = finding_.has_value();
 }
 
@@ -227,8 +227,8 @@ void Schedule::TakeStep(const Happened& happened) {
   transcriber_.OnStep({0, 0, node, input, happened.effects, happened.effects.size(), happened.state});
 }
 
-// If the send of a reply was not recorded, its sender crashed before it recorded the request. This function then
-// reconstructs the request and delivers it first.
+// Adds the delivery of `message` to the scenario. If it is a reply whose sending was not recorded, then its sender
+// crashed before it could record the request. In that case, the request is reconstructed and delivered first.
 void Schedule::TakeMessage(const Message& message, const Happened& happened) {
   transcriber_.OnMessage({0, MessageFate::kDelivered, ++arrivals_, message});
   if (sent_.contains(FingerprintOf(message).low)) return;
@@ -245,7 +245,7 @@ void Schedule::TakeMessage(const Message& message, const Happened& happened) {
   const NodeId node = question.dest;
   const Input arrives{input::Receive{std::move(question)}, {}};
   const Input written{input::WriteDone{kUnrecorded}, {}};
-  EffectSink promise;  // The reply waits for the disk.
+  EffectSink promise;  // The reply is sent only after this disk write completes.
   promise.Add(effect::SaveVote{kUnrecorded, 0, kNoNode});
   transcriber_.OnStep({0, 0, node, arrives, promise, promise.size(), happened.state});
   transcriber_.OnStep({0, 0, node, written, EffectSink(), 0, happened.state});
@@ -326,7 +326,7 @@ void Schedule::FindBrokenProperty(const Script& script) {
 // Adds an `expect leader` line after each line that elects a leader.
 Script Schedule::WithExpectations(const Script& script) const {
   Milestones milestones;
-  std::vector<size_t> before;  // Holds the number of milestones before each line.
+  std::vector<size_t> before;  // Holds, for each line, how many events `milestones` had recorded before it ran.
   if (!Play(script, &milestones, [&](const Directive&) { before.push_back(milestones.all().size()); }).ok())
     return script;
   before.push_back(milestones.all().size());

@@ -60,11 +60,11 @@ class Schedule final : public IncidentObserver {
   void OnMoment(const Happened& happened) override;
   void OnFinding(const Finding& finding) override;
 
-  // Returns the scenario, minimized within the budget of `options`. Call it after the incident has run. Returns
-  // NotFound if the interval has no events, and FailedPrecondition, with both outcomes, if the simulator's outcome
-  // differs.
+  // Returns the scenario, minimized within the budget of `options`. Call it after Incident::Run. Returns NotFound if
+  // the interval has no events. Returns FailedPrecondition, with both outcomes in the message, if the scenario's
+  // outcome in the simulator differs from the recorded one.
   absl::StatusOr<Script> Write(const ShrinkOptions& options);
-  // These return the incident's first finding, and the property that the scenario violates because of it.
+  // These return the first violation found in the recordings, and the property that the scenario violates as a result.
   const std::optional<Finding>& finding() const { return finding_; }
   const std::string& broken() const { return broken_; }
   int64_t from_micros() const { return from_micros_; }
@@ -84,7 +84,7 @@ class Schedule final : public IncidentObserver {
   void TakeMessage(const Message& message, const Happened& happened);
   bool IsOneOfMany(const Happened& happened);
   Server& ServerOf(NodeId id);
-  // These translate real node ids to the scenario's.
+  // These replace the node ids of the real cluster with the ids that the scenario uses.
   NodeId Named(NodeId id);
   Event Named(const Event& event);
 
@@ -100,7 +100,7 @@ class Schedule final : public IncidentObserver {
   const int64_t until_micros_;
   Transcriber transcriber_;
   bool has_begun_ = false;
-  bool is_over_ = false;                // Becomes true once the violating step is transcribed.
+  bool is_over_ = false;  // Becomes true once the step that violates a property has been added to the scenario.
   std::map<uint32_t, Server> servers_;  // The key is the member's number in the real cluster.
   uint32_t founders_ = 0;
   uint32_t learners_ = 0;
@@ -116,7 +116,8 @@ class Schedule final : public IncidentObserver {
   std::string broken_;
 };
 
-// Schedules tries ever shorter intervals around a given time, and keeps the longest one that the simulator reproduces.
+// Schedules exports scenarios for ever shorter intervals around a given time. It keeps the longest interval whose
+// outcome the simulator reproduces.
 class Schedules final : public IncidentObserver {
  public:
   Schedules(const Incident& incident, int64_t micros, int64_t length_micros);

@@ -43,7 +43,7 @@ class Story final : public IncidentObserver {
   struct View {
     NodeId id;
     int64_t last_micros = 0;   // Holds the time of the member's last event.
-    NodeId heard;              // The member last heard from this leader.
+    NodeId heard;              // This is the leader from which the member last received a message.
     int64_t heard_micros = 0;  // The member last heard from a leader at this time.
     int64_t campaign_micros = 0;
     size_t open_proposals = 0;

@@ -65,7 +65,7 @@ void Window::TakeStep(const Happened& happened, int64_t time_micros) {
   }
 }
 
-// A finding is reported after its step has run, but before OnMoment is called for that step.
+// This is called after the violating step has been replayed, but before OnMoment is called for that step.
 void Window::OnFinding(const Finding& finding) {
   if (violation_.has_value() || finding.time_micros < from_micros_ || finding.time_micros > until_micros_) return;
   violation_ =

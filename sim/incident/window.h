@@ -33,7 +33,7 @@ class Window final : public IncidentObserver {
   const int64_t until_micros_;
   Recorder recorder_;
   std::unordered_map<uint64_t, uint64_t> messages_;  // Holds the sent messages, keyed by content.
-  // Maps each member whose recording has broken off to the time of its last event.
+  // Maps each member whose recording has ended abruptly to the time of its last event.
   std::map<NodeId, int64_t> silent_;
   uint64_t last_message_ = 0;
   uint64_t steps_ = 0;

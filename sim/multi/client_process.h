@@ -44,7 +44,7 @@ class ClientProcess final : private runtime::Entropy {
  public:
   // `context` outlives this object.
   explicit ClientProcess(Context& context);
-  // Ends the program without closing its sessions. The outcome of its pending operations is unknown.
+  // Ends the simulated client process without closing its sessions. The outcome of its pending operations is unknown.
   ~ClientProcess() override;
 
   client::MultiCaller& caller() { return *caller_; }

@@ -44,7 +44,8 @@ struct Context {
   std::map<GroupId, GroupRecord> groups;
   std::vector<NodeId> processes;  // Holds the current id of each server's process. Server n is at index n - 1.
   uint64_t processes_started = 0;
-  // This is false once a process runs on an older copy of its directory, which breaks the assumptions of Raft.
+  // If false, replicas' steps are no longer checked. It becomes false once a process has been restarted on an outdated
+  // copy of its disk, because that breaks the assumptions of Raft.
   bool checks_steps = true;
 };
 

@@ -1,5 +1,5 @@
-// This file lists the coverage goals: situations that a campaign of multi-group simulation runs must reach.
-// Counters::service counts them.
+// This file lists the coverage goals: situations that a fuzzing campaign of the multi-group simulation must reach.
+// The field Counters::service counts how often each goal is reached.
 #ifndef LOCKSTEP_SIM_MULTI_GOALS_H_
 #define LOCKSTEP_SIM_MULTI_GOALS_H_
 

@@ -22,7 +22,7 @@ inline constexpr char kRegistersKind[] = "registers";
 inline constexpr char kThreadedRegistersKind[] = "registers on a worker";
 inline constexpr char kObjectsKind[] = "objects";
 
-// Returns the name of a register or of an object.
+// Returns the name of the register or stored object with the number `key`.
 inline std::string KeyName(uint32_t key) { return "key" + std::to_string(key); }
 
 struct ReplicaRecord {
@@ -52,7 +52,8 @@ struct GroupRecord {
   spec::RefinementChecker refinement;
   absl::flat_hash_set<uint64_t> sent;  // Holds the fingerprints of the messages that the replicas have sent.
   History history{0};
-  std::map<Index, std::string> executed;  // Holds the commands that a register group has executed, by log index.
+  // For a group that stores registers, holds the executed commands by log index.
+  std::map<Index, std::string> executed;
 };
 
 }  // namespace lockstep::sim::multi

@@ -43,7 +43,7 @@ struct Host::Program {
 
   ProcessChecker checker;
   std::set<GroupId> removing;
-  std::set<GroupId> thrown;  // The machines of these groups have thrown an exception.
+  std::set<GroupId> thrown;  // The state machines of these groups have thrown an exception.
   bool is_shutting_down = false;
   runtime::DiskFaults no_faults;
   std::vector<Mounted> mounted;
@@ -144,8 +144,8 @@ void Host::StartSoon(int64_t delay_micros) {
   });
 }
 
-// A process is configured with the ids that the other processes have when it starts. It learns later ids from its
-// peers.
+// A process is configured with the ids that the other processes have when it starts. If one of those ids changes
+// later, the process learns the new id from its peers.
 runtime::GroupSetOptions Host::MakeOptions() const {
   runtime::GroupSetOptions options = context_.tuning.process;
   options.id = id();

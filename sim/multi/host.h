@@ -1,4 +1,4 @@
-// Host is one simulated machine, with its disk and a supervisor that restarts its process.
+// Host is one simulated server, with its disk and a supervisor that restarts its process.
 #ifndef LOCKSTEP_SIM_MULTI_HOST_H_
 #define LOCKSTEP_SIM_MULTI_HOST_H_
 
@@ -25,12 +25,12 @@ class Host {
   uint32_t number() const { return number_; }
   NodeId id() const { return context_.processes[number_ - 1]; }
   runtime::MemoryDisk& disk() { return *disk_; }
-  // Returns null while the machine has no process.
+  // Returns null while no process exists on this host.
   Process* process() { return process_.get(); }
   // groups() and placement() return null unless the process is running.
   runtime::GroupSet* groups();
   runtime::Placement* placement();
-  // Returns the replica of `group` if it has a driver that has not stopped, and null otherwise.
+  // Returns this host's replica of `group` if that replica is running, and null otherwise.
   runtime::Group* FindWorking(GroupId group);
 
   // ---- The operator's actions.
@@ -38,7 +38,8 @@ class Host {
   // Runs `action` in a task of the process. `done` runs later, outside the process, with the status that the action has
   // passed to its completion, or with Unavailable if the process is not running or ends before that.
   void Call(std::function<void(runtime::Completion)> action, runtime::Completion done);
-  // Returns the running process's view of a disk for backups, which has no faults.
+  // Makes the backup disk `disk` accessible to the running process, and returns its files. No faults are injected
+  // there.
   runtime::Files& Mount(std::shared_ptr<runtime::MemoryDisk> disk);
   // Crash and Shutdown require that the host has a process.
   void Crash();
@@ -75,7 +76,7 @@ class Host {
   std::unique_ptr<Process> process_;
   std::unique_ptr<Program> program_;
   runtime::Timer start_timer_;
-  runtime::Timer restart_timer_;  // The operator restarts a process in which a replica has stopped.
+  runtime::Timer restart_timer_;  // After a replica has failed, this timer restarts the process, as an operator would.
 };
 
 // Server n is at index n - 1.

@@ -36,7 +36,8 @@ class Registers final : public runtime::StateMachine {
                     absl::StrCat("entry ", command.index, " was not proposed to this group: ", text.substr(0, 60)));
     }
   }
-  // A missing key is not an error, because a client could not distinguish its NotFound from that of a missing group.
+  // A missing key reads as an empty string. Returning NotFound would be ambiguous, because a client also receives
+  // NotFound when the group does not exist.
   absl::StatusOr<std::string> Lookup(std::string_view query) override { return map_.Lookup(query).value_or(""); }
   std::unique_ptr<runtime::SnapshotSource> Freeze() override { return map_.Freeze(); }
   absl::Status Restore(runtime::SnapshotSource& source) override { return map_.Restore(source); }
@@ -49,7 +50,7 @@ class Registers final : public runtime::StateMachine {
   runtime::MapMachine map_;
 };
 
-// This wrapper reports applied commands to the group's monitor, and injects exceptions.
+// This wrapper reports applied commands to the group's Raft property monitor, and injects exceptions.
 class MonitoredMachine final : public CheckedMachine, private runtime::ForwardingMachine {
  public:
   MonitoredMachine(Context& context, const Process& process, GroupRecord& group, NodeId id,

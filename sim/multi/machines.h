@@ -19,19 +19,20 @@ namespace lockstep::sim::multi {
 // This is the message of the exceptions that the fault `machine-exception` injects.
 inline constexpr char kInjectedException[] = "an injected exception";
 
-// A register group is a MapMachine. Each value has a number that is unique in the run, and names the group that it was
-// written to. The value 0 is the empty string, which a register has at first.
+// Encodes a value for a group that stores registers in a MapMachine. The text contains the number `value`, which is
+// unique within the simulator run, and the id of the group that it is written to. The value 0 is encoded as the empty
+// string, which is the initial value of every register.
 std::string EncodeRegisterValue(uint64_t value, GroupId group, size_t padding_bytes);
 // Returns the number in a result of EncodeRegisterValue, or nullopt if `text` is malformed.
 std::optional<uint64_t> DecodeRegisterValue(std::string_view text);
 
 class CheckedMachine : public runtime::ReplicaMachine {
  public:
-  // Returns the object store's replica, or null for a register group.
+  // Returns the object store's replica, or null if the group stores registers.
   virtual runtime::objects::ObjectReplica* objects() = 0;
 };
 
-// Creates the machine for `replica.kind`. The arguments outlive it.
+// Creates the state machine for `replica.kind`. The arguments must outlive it.
 absl::StatusOr<std::unique_ptr<CheckedMachine>> MakeCheckedMachine(Context& context, const Process& process,
                                                                    const runtime::ReplicaContext& replica);
 

@@ -97,7 +97,7 @@ void Nemesis::InjectDiskFaults() {
   if (Host* host = Victim(Fault::kSyncFailure)) {
     host->process()->FailSyncsUntil(world_.now + context_.DrawDuration() / 4);
   }
-  // A short run has few files that bit rot can damage, so each interval makes several attempts.
+  // A short run has few files that bit rot can damage, so each round of fault injection makes several attempts.
   for (int chance = 0; chance < 4; ++chance) {
     if (world_.Strikes(Fault::kDamagedBlock)) DamageFile();
   }
@@ -107,8 +107,8 @@ void Nemesis::InjectDiskFaults() {
   }
 }
 
-// Flips a bit in a pack file or a snapshot. Only a replica whose whole log is committed is damaged, because each
-// of its chunks has then also been stored by another replica.
+// Flips a bit in a snapshot or in a pack file (which holds the data chunks of objects). Only a replica whose whole log
+// is committed is damaged, because each of its chunks has then also been stored by another replica.
 void Nemesis::DamageFile() {
   Host& host = hosts_[context_.tuning.rotting_server - 1];
   GroupRecord* const group = PickGroup();

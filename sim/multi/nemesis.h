@@ -1,4 +1,4 @@
-// Nemesis schedules the faults and the operator's procedures.
+// Nemesis schedules the faults and the simulated operator's procedures, such as moving a replica.
 #ifndef LOCKSTEP_SIM_MULTI_NEMESIS_H_
 #define LOCKSTEP_SIM_MULTI_NEMESIS_H_
 
@@ -32,11 +32,12 @@ class Nemesis {
 
  private:
   void Tick();
-  // Draws whether to inject `fault`. If so, returns a random host that has a process, and otherwise null.
+  // Decides at random whether to inject `fault`. If so, returns a random host that has a process, and otherwise null.
   Host* Victim(Fault fault);
   // Returns a random group that clients may use, or null if there is none.
   GroupRecord* PickGroup();
-  // Draws whether to inject `fault`. If so, returns the host of a random group's leader, and otherwise null.
+  // Decides at random whether to inject `fault`. If so, returns the host of a random group's leader. Otherwise
+  // returns null.
   Host* Leader(Fault fault);
   void Cut(Fault fault, LinkSet links);
   void InjectNetworkFaults();

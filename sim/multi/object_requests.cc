@@ -8,7 +8,7 @@
 
 namespace lockstep::sim::multi {
 
-// An object's bytes begin with its unique value, so that no two objects have the same length and checksum.
+// An object's data begins with a unique number, so that no two objects have the same length and checksum.
 const ObjectRequests::Content& ObjectRequests::MakeContent(const Operation& operation) {
   const Command& command = operation.command();
   std::string bytes;

@@ -1,4 +1,4 @@
-// ObjectRequests carries out operations on object groups, and checks every byte that a client reads.
+// ObjectRequests carries out operations on groups that store objects, and checks every byte that a client reads.
 //
 // The linearizability check treats each object as a register, whose value is a number that identifies the object's
 // content. A deleted object has the value 0.
@@ -51,7 +51,7 @@ class ObjectRequests {
   std::map<std::pair<uint64_t, uint32_t>, Content> contents_;  // The key is the length and the checksum.
 };
 
-// All empty objects have this register value. All other objects have higher values.
+// In the linearizability history, every empty object has this value. All other objects have higher values.
 inline constexpr uint64_t kEmptyObject = 1;
 
 }  // namespace lockstep::sim::multi

@@ -200,7 +200,8 @@ bool Operator::WipeServer() {
 
 // ---- Backups.
 
-// The restored group's history begins with writes of the values that the backup must hold.
+// Begins the linearizability history of the group `restored` with one write per key. Each write has the value that
+// the key had in `origin` at log index `index`, which is the value that the backup must hold.
 void Operator::SeedRestoredHistory(const GroupRecord& origin, Index index, GroupRecord& restored) {
   runtime::MapMachine model;
   std::vector<std::string> replies;
@@ -215,7 +216,7 @@ void Operator::SeedRestoredHistory(const GroupRecord& origin, Index index, Group
   }
 }
 
-// Object groups refuse backups, because their snapshots do not hold their data.
+// Groups that store objects refuse backups, because their snapshots do not contain the objects' data.
 bool Operator::BackUpAndRestore() {
   Procedure* const source =
       PickIdle([](const GroupRecord& any) { return IsServing(any) && !any.stores_objects() && !any.is_restored; });
@@ -297,7 +298,7 @@ void Operator::ReuseDestroyedId(Procedure& procedure) {
   });
 }
 
-// Simulates a start script that creates its groups at every start, and so reuses the id of a removed replica.
+// Simulates a startup script that creates its groups every time it runs, and so reuses the id of a removed replica.
 void Operator::ReuseRemovedId(Procedure& procedure, NodeId founder) {
   const GroupRecord& group = procedure.group();
   const auto reuse = [&group](Host& host, runtime::Completion done) {

@@ -29,19 +29,20 @@ class Operator {
   bool MoveReplica();
   bool BackUpAndRestore();
   bool MakeMistake();
-  // Gives a random server an empty disk and its process the next incarnation.
+  // Replaces a random server's disk with an empty one. The server's process restarts with the next incarnation number.
   bool WipeServer();
   // Begins to replace the lost replicas of the groups that have no procedure in progress.
   void ReplaceLostReplicas();
 
-  // Returns true if `group` can survive losing the data of `replica`, and no procedure is about to change that.
+  // Returns true if `group` can survive losing the data of `replica`, and no operator procedure is about to change
+  // that.
   bool CanLose(const GroupRecord& group, NodeId replica) const;
-  // Describes a step that has not been completed, or returns nullopt if no work is left.
+  // Describes an unfinished step of the operator's procedures, or returns nullopt if no work is left.
   std::optional<std::string> DescribePending() const;
 
  private:
   Procedure& AddGroup(const std::string& kind);
-  // Returns a random procedure that is idle and whose group satisfies `condition`, or null.
+  // Returns the Procedure of a random group that satisfies `condition` and has no steps queued, or null.
   Procedure* PickIdle(const std::function<bool(const GroupRecord&)>& condition);
   // Returns the servers without a voter of `group`.
   std::vector<uint32_t> FindFreeServers(const GroupRecord& group) const;

@@ -1,4 +1,4 @@
-// Procedure is the queue of an operator's steps on one group. Procedures of different groups run side by side.
+// Procedure is the queue of an operator's steps on one group. Procedures of different groups run concurrently.
 #ifndef LOCKSTEP_SIM_MULTI_PROCEDURE_H_
 #define LOCKSTEP_SIM_MULTI_PROCEDURE_H_
 
@@ -23,14 +23,14 @@ class Procedure : public StepQueue {
  public:
   // An action runs in a task of the host's process, and calls the completion once.
   using Action = std::function<void(Host&, runtime::Completion)>;
-  // A replica's id is known only once the step that creates it has run.
+  // A FutureId receives the id of a new replica, which is known only once the step that creates the replica has run.
   using FutureId = std::shared_ptr<NodeId>;
 
   // The arguments outlive this object.
   Procedure(Context& context, Hosts& hosts, GroupRecord& group);
 
   GroupRecord& group() { return group_; }
-  // Returns the servers that the procedure in progress calls, or an empty set if the queue is idle.
+  // Returns the servers to which the current procedure sends requests, or an empty set if no steps are queued.
   ServerSet servers() const { return is_idle() ? 0 : servers_; }
 
   // ---- Each of the following appends steps.
@@ -48,7 +48,7 @@ class Procedure : public StepQueue {
   void Join(const FutureId& replica);
   // Removes a replica from the group.
   void Leave(NodeId replica);
-  // Lets Placement replace one member by another.
+  // Replaces the member `from` with `to`, using runtime::Placement.
   void Move(NodeId from, const FutureId& to);
   // Deletes a replica from its process, unless that process's disk has been lost.
   void Delete(NodeId replica, runtime::Removal removal);

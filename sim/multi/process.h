@@ -23,7 +23,8 @@
 
 namespace lockstep::sim::multi {
 
-// Returns the path on a server's MemoryDisk of `directory`, which may be empty, on one of the process's disks.
+// Returns the path of `directory` on the simulated disk `disk`. All disks of a server are stored in one MemoryDisk.
+// `directory` may be empty.
 std::string PathOn(const Tuning& tuning, runtime::DiskRole disk, const std::string& directory);
 std::string DirectoryOfReplica(const Tuning& tuning, runtime::DiskRole disk, GroupId group, NodeId replica);
 
@@ -52,7 +53,7 @@ class Process final : public runtime::ReplicaDisks, public runtime::Entropy {
   void SlowDiskUntil(int64_t micros) { slow_until_ = micros; }
   // Writes and background work that begin before the time `micros` do not complete before it.
   void StallDiskUntil(int64_t micros) { stalled_until_ = micros; }
-  // Stalls only the workers of one replica until `micros`: those of its state machine, its snapshots and its data.
+  // Stalls only one replica's background work (for its state machine, snapshots and bulk data) until `micros`.
   void StallReplicaUntil(GroupId group, int64_t micros) { replicas_stalled_until_[group] = micros; }
   // Makes one or both disks almost full until the time `micros`. A restart of the process also ends this fault.
   void FillDiskUntil(int64_t micros);
@@ -63,10 +64,10 @@ class Process final : public runtime::ReplicaDisks, public runtime::Entropy {
   bool has_had_io_error() const { return has_had_io_error_; }
   bool has_had_full_disk() const { return has_had_full_disk_; }
 
-  // Kills the process and breaks its connections. Call this before destroying what runs in it.
+  // Kills the process and breaks its connections. Call this before destroying the objects that run in the process.
   void BeginTeardown();
-  // Call this after destroying what ran in the process. It returns the disk as the process left it, with its unsynced
-  // writes.
+  // Call this after destroying the objects that ran in the process. It returns the disk as the process left it, with
+  // its unsynced writes.
   std::shared_ptr<runtime::MemoryDisk> EndTeardown();
 
   // ---- ReplicaDisks and Entropy.
@@ -99,7 +100,8 @@ class Process final : public runtime::ReplicaDisks, public runtime::Entropy {
   bool is_starting_ = true;
   bool has_had_io_error_ = false;
   bool has_had_full_disk_ = false;
-  uint64_t operations_until_death_ = 0;  // Zero disables this countdown.
+  // The process dies after this many more file operations. Zero disables the countdown.
+  uint64_t operations_until_death_ = 0;
   int64_t slow_until_ = 0;
   int64_t stalled_until_ = 0;
   std::map<GroupId, int64_t> replicas_stalled_until_;

@@ -11,8 +11,9 @@
 namespace lockstep::sim::multi {
 namespace {
 
-// The limit on concurrent snapshot transfers counts as violated after this many rounds (see OnSnapshotChunk) in a
-// short time. Fewer are tolerated, because a chunk may still be in flight when its group's transfer is suspended.
+// The limit on concurrent snapshot transfers counts as violated after this many rounds in a short time. A round ends
+// when more groups than the limit have each stored a snapshot chunk. Fewer rounds are tolerated, because a chunk may
+// still be in flight when its group's transfer is suspended.
 constexpr size_t kRoundsMax = 4;
 
 }  // namespace
@@ -43,8 +44,8 @@ void ProcessChecker::OnStep(GroupRecord& group, NodeId replica, const Input& inp
     if (std::holds_alternative<effect::StoreSnapshotChunk>(effect)) OnSnapshotChunk(group, replica);
   }
   if (const auto* installed = std::get_if<input::SnapshotInstalled>(&input.event)) {
-    // Discount one round (see OnSnapshotChunk). The next group starts its transfer when this one ends, which can
-    // complete a round although the two transfers never overlapped.
+    // The next group starts its snapshot transfer when this one ends, so the two can look concurrent although they
+    // never overlapped. To compensate, forget the latest suspected overlap (a "round"; see OnSnapshotChunk).
     if (!round_ends_.empty()) round_ends_.pop_back();
     if (installed->ok) context_.Reach(Goal::kSnapshotInstalled);
   }
@@ -73,8 +74,8 @@ void ProcessChecker::AfterTask(runtime::GroupSet& groups) {
   stepped_.clear();
 }
 
-// Tracks the shared log's garbage collection through its statistics. A rewrite is in progress from the first
-// copied record until a commit releases a segment and copies nothing more.
+// Tracks the shared log's garbage collection, which copies live records out of old segments. A collection counts as
+// in progress from the first copied record until a log sync releases a segment and copies nothing more.
 void ProcessChecker::ObserveLog(runtime::GroupSet& groups) {
   const runtime::SharedLogStats before = std::exchange(log_, groups.log().stats());
   if (log_.syncs == before.syncs) return;
@@ -121,8 +122,8 @@ void ProcessChecker::ObserveObjects(runtime::GroupSet& groups) {
   process_.cleanups().collects_packs = collects;
 }
 
-// Checks that no chunk is missing unless an injected fault explains it. Without this check, a repair from a peer
-// would mask a bug that loses chunks.
+// Checks that no chunk of object data is missing unless an injected fault explains it. Without this check, a repair
+// from a peer would mask a bug that loses chunks.
 void ProcessChecker::CheckChunks(const GroupRecord& group, const State& state,
                                  const runtime::objects::ObjectReplica& objects) {
   const bool may_lack = group.replicas.at(state.id).is_damaged || process_.has_had_io_error() || was_full_;

@@ -17,7 +17,7 @@
 
 namespace lockstep::sim::multi {
 
-// Returns the replica of an object group if it is running, and null otherwise.
+// Returns the object store of this process's replica of `group` if that replica is running, and null otherwise.
 runtime::objects::ObjectReplica* FindObjects(runtime::GroupSet& groups, GroupId group);
 
 class ProcessChecker {
@@ -42,7 +42,8 @@ class ProcessChecker {
   Context& context_;
   Process& process_;
   const bool& was_full_;
-  std::set<GroupId> round_;  // These groups have stored a chunk of a snapshot in the current round.
+  // These groups have stored a snapshot chunk since the set last exceeded the limit on concurrent transfers.
+  std::set<GroupId> round_;
   std::vector<int64_t> round_ends_;
   std::set<GroupId> stepped_;  // These groups have taken a step in the current task.
   // The following fields hold the statistics as of the end of the previous task.

@@ -15,11 +15,12 @@
 namespace lockstep::sim::multi {
 namespace {
 
-// Other groups must serve within this many election timeouts while one group is stalled.
+// While one group is stalled, the other groups must serve requests within this many election timeouts.
 constexpr int64_t kStallTimeouts = 60;
 // A leader records its followers' acknowledged positions about once a second, so this wait covers one such update.
 constexpr int64_t kAcknowledgementsRecordedMicros = 1'200'000;
-// In a replica with bit rot, one bit is flipped in every this many bytes of each pack.
+// To simulate bit rot in a replica, one bit is flipped at intervals of this many bytes in each of its object data
+// files.
 constexpr size_t kRotStride = 37;
 
 bool ContainsEntry(std::string_view bytes, const runtime::DataReference& entry) {
@@ -109,7 +110,7 @@ std::string Recovery::FindLaggard() {
   return "";
 }
 
-// The leaders are balanced if no single transfer would make their numbers more even.
+// The leaders are balanced if no single leadership transfer would spread them more evenly over the servers.
 std::string Recovery::FindImbalance() {
   std::map<uint32_t, int> led;
   std::map<const GroupRecord*, uint32_t> leader_of;
@@ -153,8 +154,8 @@ bool Recovery::Serve() {
 
 // ---- Objects and space.
 
-// Objects are replaced so often that random bit rot seldom hits one that survives. This phase damages all of a
-// replica's chunks, and leaves their repair either to a scrub or to the reads that follow.
+// Objects are overwritten so often that random bit rot seldom hits one that is still in use later. This phase therefore
+// damages all of a replica's object chunks, and leaves their repair either to a scrub or to the reads that follow.
 bool Recovery::RepairRottenPacks() {
   if (!context_.has_fault(Fault::kDamagedBlock)) return true;
   Host& host = hosts_[context_.tuning.rotting_server - 1];
@@ -206,7 +207,8 @@ absl::Status Recovery::Scrub(Host& host, const GroupRecord& group, uint64_t pass
   return absl::OkStatus();
 }
 
-// A stale read makes this replica use its own copy, and repair it if need be.
+// Reads the object with a stale read, which makes this replica use its local copy and repair that copy if it is
+// damaged.
 void Recovery::ReadLocally(Host& host, const GroupRecord& group, uint32_t key, runtime::Completion done) {
   runtime::Group* const replica = host.FindWorking(group.id);
   // The operator may have replaced a damaged replica meanwhile.
@@ -287,7 +289,7 @@ bool Recovery::ServeBesideStalledGroup() {
   return Finish("FailureIsolated", stall_micros);
 }
 
-// ---- An older copy.
+// ---- Rolling a disk back to an older copy.
 
 // Rolls a server's disk back to `copy`, and checks that its outdated replicas stop. Replicas that were leaders
 // before the rollback are exempt, because only a leader records what the other replicas have acknowledged.
@@ -307,8 +309,8 @@ bool Recovery::RefuseOlderCopy(const OlderCopy& copy) {
   host.ReplaceDisk(copy.disk);
   while (!world_.failed() && host.groups() == nullptr) run_next_task_();
   if (world_.failed()) return false;
-  // Skip small groups, and groups in which the rolled-back replica is the only voter of its old configuration. Such
-  // a replica elects itself before any peer can detect the rollback.
+  // Skip groups with fewer than three voters. Also skip groups in which the rolled-back replica is the only voter of
+  // its old configuration, because such a replica elects itself before any peer can detect the rollback.
   std::vector<GroupRecord*> unaffected = context_.OpenGroups();
   std::erase_if(unaffected, [&host](const GroupRecord* group) {
     const runtime::Group* const replica = host.FindWorking(group->id);

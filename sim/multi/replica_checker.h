@@ -15,7 +15,7 @@ namespace lockstep::sim::multi {
 
 class ReplicaChecker final : public runtime::NodeObserver, private runtime::MessageSender {
  public:
-  // These callbacks pass the replica's steps and its stop to the Host, which runs its own checks on them.
+  // These callbacks notify the Host when the replica takes a step or stops, so that the Host can run its own checks.
   struct Events {
     std::function<void(const Input&, const EffectSink&)> stepped;
     std::function<void(const absl::Status&)> stopped;

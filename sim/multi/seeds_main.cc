@@ -1,6 +1,6 @@
-// Runs seeds of the multi stack without the rest of `lockstep`, which takes much longer to build.
+// Runs seeds of the multi-group simulation without the rest of `lockstep`, which takes much longer to build.
 //
-//     seeds FIRST COUNT    prints each violation, and then how many runs have reached each goal
+//     seeds FIRST COUNT    prints each violation, and then how many runs have reached each coverage goal
 //     seeds SEED           prints the log of one run
 //
 // The exit status is 0 without a violation, 1 with one, and 2 for wrong arguments.

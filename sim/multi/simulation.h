@@ -1,5 +1,5 @@
-// This file has the run loop of the multi stack, which simulates processes that host many groups, their operator and
-// their clients.
+// This file has the main loop of the multi-group simulation (--stack=multi). It simulates processes that host many
+// Raft groups, their operator and their clients.
 #ifndef LOCKSTEP_SIM_MULTI_SIMULATION_H_
 #define LOCKSTEP_SIM_MULTI_SIMULATION_H_
 

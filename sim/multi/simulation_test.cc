@@ -14,7 +14,7 @@ std::string Text(const RunResult& result) {
   return result.violation.has_value() ? result.violation->property + ": " + result.violation->evidence : "";
 }
 
-// An observer makes the run format its log, which must not change the run.
+// The replay has an observer, which makes the simulation format its log messages. That must not change the result.
 TEST(MultiSimulationTest, ARecordedRunReplaysExactly) {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     const Scenario scenario = DrawScenario(seed, {.stack = Stack::kMulti});

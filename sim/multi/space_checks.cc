@@ -12,7 +12,8 @@ namespace {
 
 using runtime::DiskRole;
 
-// These are generous bounds on the size of an entry's record without its command, and of a group's other records.
+// These are generous bounds on the size of one entry's log record without its command, and on the total size of a
+// group's log records other than entries.
 constexpr uint64_t kEntryRecordBytes = 64;
 constexpr uint64_t kGroupRecordBytes = 512;
 // The shared log may have this many segments beyond its live data. The bound allows for two segments of tolerated
@@ -38,7 +39,7 @@ std::string FindOversizedLog(const Context& context, Host& host) {
       live_bytes += kEntryRecordBytes + (group.stores_objects() ? 0 : log.At(index).bytes);
     }
   }
-  // Segments grow for large commits, so the bound uses the size of the largest segment.
+  // A large batch of writes can make a segment larger than usual, so the bound uses the size of the largest segment.
   const std::string directory = PathOn(context.tuning, DiskRole::kLog, "shared-log");
   uint64_t segment_bytes = 0;
   for (const std::string& path : FilesAt(host.disk(), directory)) {

@@ -15,7 +15,7 @@ namespace lockstep::sim::multi {
 std::string FindOversizedLog(const Context& context, Host& host);
 // Checks that no file or directory of a removed replica remains.
 std::string FindLeftovers(const Context& context, Host& host);
-// Checks that object groups take almost no space on the data disk. Requires: all objects have been deleted.
+// Checks that groups that store objects take almost no space on the data disk. Requires: all objects have been deleted.
 std::string FindUnreturnedPacks(const Context& context, Host& host);
 
 }  // namespace lockstep::sim::multi

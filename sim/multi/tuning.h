@@ -18,7 +18,7 @@ namespace lockstep::sim::multi {
 
 inline constexpr uint32_t kObjectBytesMax = 1500;
 
-// A run draws these parameters at its start, in addition to its Scenario.
+// Each simulator run chooses these parameters at random when it starts, in addition to its Scenario.
 struct Tuning {
   runtime::GroupSetOptions process;  // Each host adds its own identity and the addresses to these options.
   runtime::PlacementOptions placement;
@@ -28,8 +28,9 @@ struct Tuning {
 
   uint32_t first_groups = 1;      // The operator creates this many groups at the start.
   uint32_t object_group_ppm = 0;  // This is the probability that a new group stores objects.
-  bool has_data_disk = false;     // If true, bulk data has its own disk, which can be full by itself.
-  uint32_t rotting_server = 1;    // Only this server's files are damaged, so that every chunk keeps an intact copy.
+  // If true, bulk data has a separate disk, which can fill up independently of the log's disk.
+  bool has_data_disk = false;
+  uint32_t rotting_server = 1;  // Only this server's files are damaged, so that every chunk keeps an intact copy.
   Completions completions = Completions::kImmediate;
 };
 

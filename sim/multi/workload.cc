@@ -9,13 +9,13 @@ namespace lockstep::sim::multi {
 namespace {
 
 constexpr uint32_t kClientsPerProcess = 4;
-// Values are this many times larger than in the other simulations, so that commits span disk sectors and the log
+// Values are this many times larger than in the other simulations, so that log writes span disk sectors and the log
 // fills many segments.
 constexpr uint32_t kPaddingFactor = 3;
 
 }  // namespace
 
-// The scenario's number of clients is meant for one group, so this workload adds two more.
+// The scenario's number of clients is meant for one group, so this workload adds two more clients.
 Workload::Workload(Context& context)
     : context_(context), world_(context.world), objects_(context), next_client_(world_.scenario.clients + 2) {
   for (uint32_t client = 0; client < next_client_; client += kClientsPerProcess) {

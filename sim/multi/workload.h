@@ -23,7 +23,7 @@ class Workload {
   explicit Workload(Context& context);
 
   void Start();
-  // Lets each client finish its operation, and begin no other.
+  // Lets each client finish its current operation, and prevents it from beginning another.
   void Stop() { is_stopped_ = true; }
   bool is_quiet() const { return busy_clients_ == 0; }
   // Kills a client's program, and starts it again.

@@ -9,7 +9,8 @@
 namespace lockstep::linearizability {
 namespace {
 
-// This many steps per access let the frontier algorithm (frontier.h) finish a history in which it rarely branches.
+// The frontier algorithm (frontier.h) gets at least this many steps per register operation. That is enough to finish a
+// history in which it rarely branches.
 constexpr uint64_t kStepsPerAccess = 8;
 
 }  // namespace

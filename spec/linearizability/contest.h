@@ -1,12 +1,12 @@
 // Contest checks one independent part of a history by running several algorithms (engines) in alternating time slices.
 //
 // Which engine is fastest depends on the history. For a register, the frontier algorithm (frontier.h) restarts with a
-// larger slice each time, which at most doubles its work. The search (search.h) and, for all other models, the state
-// frontier (state_frontier.h) resume where they stopped. The first result wins. An engine that runs out of memory
+// longer time slice each time, which at most doubles its work. The search (search.h) and, for all other models, the
+// state frontier (state_frontier.h) resume where they stopped. The first result wins. An engine that runs out of memory
 // drops out.
 //
 // The result is a function of the history, the semantics and the budget. See witness.h and zones.h for cases that need
-// no search, and conflict.h for evidence.
+// no search, and conflict.h for the evidence of a violation.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_CONTEST_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_CONTEST_H_
 
@@ -31,13 +31,13 @@ class Contest {
  public:
   enum class Engine : uint8_t { kFrontier, kStateFrontier, kSearch };
 
-  // If `model` is null, it is created on demand. `accesses` is empty unless the component is a register. `history`,
-  // `semantics` and `ids` must outlive this object. Requires: MakeModel succeeds.
+  // If `model` is null, it is created on demand. `accesses` is empty unless the operations `ids` act on one register.
+  // `history`, `semantics` and `ids` must outlive this object. Requires: MakeModel succeeds.
   Contest(const History& history, const Semantics& semantics, std::span<const OperationId> ids,
           std::unique_ptr<Model> model, std::span<const Access> accesses, bool want_order, Meter* meter);
 
-  // Runs each engine for about `steps` steps. If `steps` is 0, runs only one pass of the register frontier algorithm.
-  // Returns true if there is a result or if all engines have dropped out.
+  // Runs each algorithm for about `steps` steps. If `steps` is 0, runs only one pass of the register frontier
+  // algorithm. Returns true if there is a result, or if every algorithm has given up.
   bool Advance(uint64_t steps);
 
   // Returns the result. If no engine has one yet, the decision is kExhausted, and `event` shows how far into the
@@ -57,7 +57,8 @@ class Contest {
   Meter* const meter_;
   std::unique_ptr<Model> model_;
 
-  MeteredVector<Access> accesses_;  // The accesses are cleared once the register frontier algorithm has dropped out.
+  // This is cleared once the register frontier algorithm turns out to be inapplicable.
+  MeteredVector<Access> accesses_;
   const bool want_order_;
 
   bool others_started_ = false;

@@ -23,7 +23,7 @@ Answer CheckCalls(std::span<const Call> calls, std::span<const uint32_t> alike, 
       }
       if (!search || !search->Advance(steps)) continue;
       // The search has found the history not linearizable, but cannot say where it fails. The state frontier algorithm
-      // gets one more slice to find the first impossible event.
+      // gets one more time slice to find the first impossible event.
       if (search->answer().decision == Decision::kNotLinearizable && frontier && frontier->Advance(8 * steps) &&
           frontier->answer().decision == Decision::kNotLinearizable) {
         return frontier->answer();

@@ -13,7 +13,8 @@ namespace lockstep::linearizability {
 namespace {
 
 constexpr OperationId kNone = UINT32_MAX;
-constexpr Position kAfterAll = kNever - 1;  // A dequeue that never happens is invoked at this position.
+// An element that is never dequeued counts as dequeued at this position, after all events.
+constexpr Position kAfterAll = kNever - 1;
 
 // An Element holds the enqueue and the dequeue of one queue element, with their intervals.
 struct Element {
@@ -183,7 +184,8 @@ class QueueCheck {
   }
 
   bool Refute(std::vector<OperationId> ids) {
-    // A valid conflict includes every operation on its elements that begins before its latest completion.
+    // Extend the evidence `ids` with every operation on the same queue elements that begins before the latest
+    // completion in `ids`. The evidence is not valid without those operations.
     Position end = 0;
     absl::flat_hash_set<Value> elements;
     for (const OperationId id : ids) {

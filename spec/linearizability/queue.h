@@ -10,8 +10,9 @@
 
 namespace lockstep::linearizability {
 
-// `ids` are the relevant operations of one queue, ascending. Returns an order or a conflict. Returns kInapplicable if
-// an element is nil or is enqueued twice, or if a dequeue succeeded without a recorded result.
+// `ids` are the relevant operations of one queue, in ascending order. Returns a linearization, or a set of operations
+// that has none. Returns kInapplicable if an element is nil or is enqueued twice, or if a dequeue succeeded without a
+// recorded result.
 Answer CheckQueue(const History& history, std::span<const OperationId> ids, bool want_order);
 
 }  // namespace lockstep::linearizability

@@ -111,7 +111,7 @@ void RevisionCheck::Release(const RevisionedAnswer& answer) {
     return;
   }
   if (before > last_) {
-    // The changes between the two revisions were not recorded.
+    // The changes after revision `last_`, up to revision `before`, were not recorded.
     last_ = known_from_ = before;
     changes_.clear();
   }

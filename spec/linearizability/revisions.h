@@ -26,7 +26,7 @@ namespace lockstep::linearizability {
 
 // Identifies a response in reports.
 struct AnswerName {
-  uint32_t server = 0;  // This server sent the response, and its clock measured the times.
+  uint32_t server = 0;  // This server sent the response, and its clock measured the request's begin and end.
   uint32_t kind = 0;    // The caller defines the meaning of `kind`.
   int64_t begin_micros = 0;
   int64_t end_micros = 0;
@@ -45,8 +45,8 @@ struct KeyFact {
   std::vector<uint64_t> ranges = {};  // Lists some ranges that are known to contain the key.
 };
 
-// A RangeFact is the contents of a key range according to a read-only response. `range` is the range's id. If a key
-// has the same id, the range contains that key.
+// A RangeFact is the contents of a key range according to a read-only response. `range` identifies the range. If that
+// number is also the id of a key, the range is known to contain that key.
 struct RangeFact {
   uint64_t range = 0;
   uint64_t count = 0;          // The range holds this many keys.
@@ -74,13 +74,14 @@ struct RevisionOptions {
   size_t keys_max = size_t{4} << 20;        // At most this many keys are tracked. Evicted keys are only partly checked.
   // At most this many responses are buffered while they wait for the responses of lower revisions.
   size_t waiting_max = size_t{1} << 20;
-  size_t changes_max = size_t{256} << 10;  // The responses of this many recent changes are remembered.
+  // The checker remembers the responses that created this many of the latest revisions.
+  size_t changes_max = size_t{256} << 10;
 };
 
 struct RevisionTotals {
   uint64_t answers = 0;
   uint64_t changes = 0;         // Counts the responses that created a revision.
-  uint64_t facts = 0;           // Counts the key and range facts that were compared.
+  uint64_t facts = 0;           // Counts the key states and range contents from responses that were checked.
   uint64_t late = 0;            // Counts the responses whose revision was too old to compare.
   uint64_t forgotten = 0;       // Counts how often keys were evicted.
   uint64_t contradictions = 0;  // Counts all contradictions that were found.
@@ -104,7 +105,8 @@ class RevisionCheck {
  private:
   // Known holds the known state of a key, and the response that established it.
   struct Known {
-    // Holds the revision of the key's last change or, for an absent key, the last revision known to lack it.
+    // Holds the revision of the key's last change or, for an absent key, the last revision at which it is known to be
+    // absent.
     int64_t revision = 0;
     bool exists = false;
     uint32_t value = 0;

@@ -128,8 +128,8 @@ bool HoldsWith(const char* property, StateView view, const Local& replacement) {
   return FindProperty(property)->state(view);
 }
 
-// Node 1 starts to install the leader's snapshot and then votes for node 3. The vote's completion implies that the
-// installation, which was queued before it, is also on disk, although node 1 has not been notified yet.
+// Node 1 starts to install the leader's snapshot and then votes for node 3. Once the vote is on disk, the snapshot is
+// on disk too, because its write was queued first. Node 1 has not yet been notified that the installation is complete.
 void InstallWithoutNotification(Schedule& schedule, uint32_t leader) {
   schedule.Take(leader, "Applied");
   schedule.Take(leader, "SnapshotTaken");

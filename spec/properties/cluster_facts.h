@@ -47,7 +47,7 @@ class ClusterFacts {
 
   std::map<Term, Leader> leaders_;
   std::map<std::pair<NodeId, Term>, NodeId> votes_;
-  // Holds the terms of the committed entries. Entries before its base are unknown.
+  // Holds the terms of the committed entries. Entries before the first index that it covers are unknown.
   TermRuns terms_;
   std::vector<uint32_t> contents_;       // Holds a hash of each committed entry.
   std::map<Term, LogPosition> commits_;  // Maps each term to the last entry that its leader committed.

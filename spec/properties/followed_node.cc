@@ -130,7 +130,8 @@ std::optional<Violation> FollowedNode::Restarted(const State& state, bool is_who
   NodeShadow& shadow = node();
   const DiskView disk{state.current_term, state.voted_for, state.snapshot, state.log};
   const DurableVote vote = shadow.disk.vote();
-  // A committed entry on this disk must survive, whatever the node wrote after its last recorded step.
+  // A committed entry that was on the node's disk must survive the restart, whatever the node wrote after its last
+  // recorded step.
   const Index kept = std::min(shadow.commit_index, shadow.disk.log().last_index());
   const Term term = shadow.log.TermAt(kept);
   if (is_whole) {

@@ -66,7 +66,8 @@ class Matcher final : public format::CustomFunctions {
   const std::string& function(uint32_t index) const { return *functions_[index]; }
 
  private:
-  // Drops the rules in which a single name would match a whole record whose fields were not recognized.
+  // If the event's value is a whole input or output record whose fields were not recognized, drops the rules whose
+  // pattern is a single variable. Such a pattern would bind the variable to the entire record.
   void DropScalarPatterns(const Event& event, Pattern Rule::*pattern, RuleCall& call) const {
     if (!event.value_is_record) return;
     std::erase_if(call.fitting,
@@ -108,8 +109,8 @@ Finding CheckComponent(const DeclaredModel& model, Component& component, Meter& 
   return relaxed.decision == Decision::kLinearizable ? guessed : relaxed;
 }
 
-// Checks all components in alternating slices, so that a slow one cannot use up the budget before a violation in
-// another is found.
+// Checks all components (independent groups of operations) in alternating time slices, so that a slow one cannot use up
+// the budget before a violation in another is found.
 Finding CheckComponents(const DeclaredModel& model, std::vector<Component> open, Meter& meter) {
   Finding overall{Decision::kLinearizable};
   for (uint64_t steps_per_call = 256; !open.empty() && !meter.exhausted(); steps_per_call *= 4) {

@@ -13,7 +13,7 @@ using format::Data;
 using format::Datum;
 using format::Event;
 
-// Returns the text of a value. A declared model uses this text to represent a collection as a scalar.
+// Returns the text of a value. A user-defined model uses this text to represent a collection as a scalar.
 std::string DatumText(const Data& data, uint32_t index) {
   const Datum& datum = data[index];
   switch (datum.kind) {

@@ -33,7 +33,7 @@ Scalar ValueOf(const format::Data& data, uint32_t index);
 struct Pattern {
   enum class Kind : uint8_t { kAnything, kName, kConstant, kList, kMap };
   Kind kind = Kind::kAnything;
-  size_t local = 0;               // A kName pattern binds the local with this index.
+  size_t local = 0;               // A kName pattern binds the local variable with this index.
   Scalar constant;                // A kConstant pattern matches this value.
   std::vector<Pattern> parts;     // Only kList and kMap patterns have parts.
   std::vector<std::string> keys;  // A kMap pattern has a field name for each part.
@@ -50,7 +50,7 @@ struct Rule {
   Pattern request_pattern;
   bool is_done = true;  // Is true for an `ok` rule and false for a `fail` rule.
   Pattern response_pattern;
-  size_t first_response_local = 0;  // The response binds the locals from this index on.
+  size_t first_response_local = 0;  // The response pattern binds the local variables from this index on.
   size_t locals = 0;
   std::vector<Line> lines;
 };
@@ -71,7 +71,7 @@ void ForEachPart(const Line& line, const Visit& visit) {
 inline constexpr size_t kProcessLocal = 0;
 inline constexpr size_t kKeyLocal = 1;
 
-// A Fitting is a rule that matches an operation, with the values bound to the rule's locals.
+// A Fitting is a rule that matches an operation, with the values bound to the rule's local variables.
 struct Fitting {
   size_t rule = 0;
   std::vector<Scalar> locals;
@@ -97,7 +97,7 @@ class DeclaredModel {
   // Returns true if the model has a `fail` rule for the function.
   bool HasFailureRule(std::string_view function) const;
 
-  // Returns true if some rule mentions this local, which is kProcessLocal or kKeyLocal.
+  // Returns true if some rule mentions the local variable `local`, which is kProcessLocal or kKeyLocal.
   bool Uses(size_t local) const;
 
   const format::Source& source() const { return *source_; }

@@ -145,7 +145,7 @@ TEST(DeclaredTest, LongExpressionsDoNotNest) {
 }
 
 TEST(DeclaredTest, StatesShareMemoryAndKeepToTheBudget) {
-  // All keys share the counter n, so they form a single component.
+  // All keys share the counter n, so they cannot be checked separately.
   const Source model = Source::FromText("model", "state v[k] = nil, n = 0\nwrite [k x] -> ok\n  v[k] = x\n  n += 1\n");
   std::string writes;
   for (int i = 0; i < 4000; ++i) writes += Do(1, "write", "[" + std::to_string(i) + " 1]");

@@ -1,4 +1,4 @@
-// This file defines the syntax tree and the evaluator for the expressions of a declared model.
+// This file defines the syntax tree and the evaluator for the expressions of a user-defined model (declared_model.h).
 //
 //     or and not   == != < <= > >=   + - *   numbers, 'text', nil, true, false, names, balance[account]
 //

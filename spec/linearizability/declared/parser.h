@@ -55,7 +55,8 @@ class Parser {
   size_t at_ = 0;
   size_t depth_ = 0;  // Counts the brackets that are currently open.
   absl::Status status_;
-  std::vector<std::string> locals_;  // Names the current rule's locals: process, key and the names in its head.
+  // Names the current rule's local variables: process, key and those in its request and response patterns.
+  std::vector<std::string> locals_;
 };
 
 }  // namespace lockstep::linearizability::declared

@@ -166,7 +166,7 @@ std::optional<size_t> RuleMachine::BindNames(const Line& line, Run& run) {
       if (!name && part.kind == Kind::kLocal && IsUnknown(run.locals[part.number])) name = part.number;
     });
     if (!name.has_value() || line.target.has_value()) return name;
-    if (!IsUnknown(Peek(line.value, run))) return std::nullopt;  // The condition does not depend on the name.
+    if (!IsUnknown(Peek(line.value, run))) return std::nullopt;  // The condition does not depend on this variable.
     if (!Solve(line.value, run)) return name;
   }
 }
@@ -222,7 +222,8 @@ bool RuleMachine::IsShadowed(const RuleCall& call, size_t index, const std::vect
 }
 
 // Returns the values to try for a variable of a missing response. A model without arithmetic can only compare values.
-// With k variables to guess, it then suffices to try each constant, its k neighbors on each side, and k new strings.
+// With k variables to guess, it then suffices to try each constant, the k integers on each side of each numeric
+// constant, and k strings that occur nowhere else.
 const std::vector<Scalar>& RuleMachine::Candidates() {
   if (!candidates_.empty()) return candidates_;
   constexpr int64_t kNeighborsMax = 4;

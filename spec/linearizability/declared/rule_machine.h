@@ -37,7 +37,7 @@ enum class Guessing : uint8_t {
 
 class RuleMachine final : public Model {
  public:
-  // Operation ids are indices into `calls`. All arguments must outlive the machine.
+  // Operation ids are indices into `calls`. All arguments must outlive this object.
   RuleMachine(const DeclaredModel& model, std::span<const RuleCall* const> calls, Guessing guessing, Meter& meter);
 
   State Initial() const override { return {StateStore::kInitial}; }
@@ -58,13 +58,14 @@ class RuleMachine final : public Model {
     std::vector<Scalar> locals;
     StateId state = StateStore::kInitial;
     size_t line = 0;
-    bool is_certain = true;     // Becomes false once a condition holds only because of a wildcard.
-    bool is_tentative = false;  // The run depends on a guess, so an error only rules out that guess.
+    // Becomes false once a condition is true only because an unknown value is assumed to satisfy it.
+    bool is_certain = true;
+    bool is_tentative = false;  // If true, this execution uses a guessed value, so an error only rules out that guess.
   };
 
   void ApplyAnswered(const RuleCall& call, StateId state, State& outcomes);
   void ApplyUnanswered(const RuleCall& call, size_t index, StateId state, State& outcomes);
-  // Executes one line. Returns false if the rule does not hold.
+  // Executes one line of the rule. Returns false if the rule does not apply in this state.
   bool Step(const Rule& rule, Run& run);
   bool Finish(const Rule& rule, Run& run);
   // Binds the variables of the missing response that the equation in `line` determines. Returns a variable that `line`

@@ -1,4 +1,4 @@
-// A Scalar is a value in the state, the requests or the responses of a declared model.
+// A Scalar is a value in the state, the requests or the responses of a user-defined model (declared_model.h).
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_SCALAR_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_SCALAR_H_
 

@@ -3,7 +3,7 @@
 namespace lockstep::linearizability::declared {
 namespace {
 
-// These sizes include the containers' overhead and spare capacity.
+// These are estimates of the memory per element, including the containers' overhead and spare capacity.
 constexpr size_t kNodeBytes = 96;
 constexpr size_t kEntryBytes = 96;
 

@@ -1,4 +1,4 @@
-// Stores the states of a declared model as persistent, hash-consed trees.
+// Stores the states of a user-defined model (declared_model.h) as persistent, hash-consed trees.
 //
 // An assignment creates O(log n) nodes and shares the rest with the previous state. Equal states have equal ids.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_DECLARED_STATE_STORE_H_
@@ -25,9 +25,9 @@ class StateStore {
  public:
   static constexpr StateId kInitial = 0;  // In this state, every variable has its initial value.
 
-  // Returns null if the slot has its initial value.
+  // Returns the value of the variable or element `slot` in `state`, or null if it has its initial value.
   const Scalar* Find(StateId state, const Slot& slot) const;
-  // Returns the state in which the slot holds *value, or its initial value if `value` is null.
+  // Returns `state` with the variable or element `slot` set to *value, or to its initial value if `value` is null.
   StateId With(StateId state, const Slot& slot, const Scalar* value);
 
   // Returns an estimate of the memory in use, which only grows.

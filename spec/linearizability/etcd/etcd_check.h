@@ -1,7 +1,7 @@
-// Decides whether the operations of a report of etcd's robustness tests are linearizable.
+// Decides whether the operations in a report written by etcd's robustness tests are linearizable.
 //
-// The model has revisions, versions, leases, limits and reads at past revisions. It starts as a new etcd does: empty,
-// at revision 1. Leases end only when they are revoked.
+// The model has revisions, versions, leases, range limits and reads at past revisions. It starts as a new etcd does:
+// empty, at revision 1. Leases end only when they are revoked.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_ETCD_ETCD_CHECK_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_ETCD_ETCD_CHECK_H_
 

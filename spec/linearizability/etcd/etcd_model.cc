@@ -23,7 +23,7 @@ bool Writes(const std::vector<EtcdStep>& steps) {
   return std::ranges::any_of(steps, [](const EtcdStep& step) { return step.kind != EtcdStep::Kind::kRange; });
 }
 
-// Numbers the distinct values of one kind. The numbers follow the order of the values.
+// A Dictionary assigns consecutive numbers to distinct values, in ascending order of the values.
 template <typename T>
 class Dictionary {
  public:
@@ -129,8 +129,8 @@ class EtcdModel final : public Model {
     return !claimed_.contains(revision) && (revision <= last_revision_ || lacks_revision_);
   }
 
-  // Returns false if some response shows a write at the current revision that the store does not have. This prunes a
-  // wrong order at once, instead of when the search reaches that response.
+  // Returns false if some response shows that a key was written at the current revision, but the model's store has no
+  // such write. This prunes a wrong order at once, instead of when the search reaches that response.
   bool FitsObservation() {
     const auto seen = seen_at_.find(store_.revision);
     if (seen == seen_at_.end()) return true;

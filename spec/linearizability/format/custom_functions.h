@@ -19,8 +19,9 @@ class CustomFunctions {
  public:
   virtual ~CustomFunctions() = default;
 
-  // Records an invocation and returns a number that identifies it. With --independent, `event.key` and `event.value`
-  // already point to the two halves of the pair. Errors: InvalidArgument with the position in `source`.
+  // Records an invocation and returns a number that identifies it. With --independent, each value in the file is a
+  // [key value] pair, which has already been split into `event.key` and `event.value`.
+  // Errors: InvalidArgument with the position in `source`.
   virtual absl::StatusOr<uint32_t> Invoke(const Source& source, const Data& data, const Event& event) = 0;
 
   // Records the `ok` or `fail` event that completes `call`. Errors: as for Invoke.

@@ -76,7 +76,7 @@ struct EtcdReport {
   IgnoredInput ignored;
 };
 
-// Returns true if the JSON object at `begin` is an operation of such a report.
+// Returns true if the JSON object at `begin` is an operation from a report of etcd's robustness tests.
 bool IsEtcdRecord(const Source& source, size_t begin);
 
 // Appends the operations in `source` to `report`. Of the options, only ignored_fields applies.

@@ -87,7 +87,7 @@ std::optional<long double> ExactTime(const Datum& datum) {
   return static_cast<long double>(absl::ToUnixNanos(time));
 }
 
-// Sets the timestamp that HTML reports display. The order of events comes from the exact times instead.
+// Sets the timestamp that HTML reports display. It does not affect the order of events, which uses the `exact` times.
 void SetShownTime(const Datum& datum, long double exact, Event* event) {
   if (ParseTime(datum, &event->time, &event->time_has_fraction)) return;
   event->time_has_fraction = false;
@@ -236,7 +236,7 @@ class RecordParser {
     lacks_end_ = end == kAbsent;
     const std::optional<long double> end_time = IsNull(end) ? std::nullopt : ExactTime(data_[end]);
     if (!IsNull(end) && !end_time) return source_.Expected(data_[end].offset, "when the operation ended, as a number");
-    // Programs write 0 or -1 for an operation that never returned.
+    // Programs write an end time of 0 or -1 for an operation that never returned.
     if (!end_time || (*end_time < *begin_time && *end_time <= 0)) {
       record->completion.type = Event::Type::kInfo;
       if (IsSet(output_index_)) Report("output of an operation that has no end time");
@@ -250,7 +250,8 @@ class RecordParser {
 
   // Sets the event's outcome from an error or status field. An error that is not understood leaves the outcome unknown.
   void ApplyError(uint32_t error, Event* event) {
-    if (IsNull(error) || (data_[error].kind != Kind::kMap && !IsSet(error))) return;  // Go marshals errors as {}.
+    // An empty object counts as an error, because Go marshals errors as {}.
+    if (IsNull(error) || (data_[error].kind != Kind::kMap && !IsSet(error))) return;
     const std::string word = Normalized(data_[error].text);
     if (IsOneOf(word, {"ok", "success", "none", "nil", "<nil>", "null", "noerror"})) return;
     if (kind_ == OperationKind::kRead && IsOneOf(word, {"errnokey", "nokey", "notfound", "keynotfound"})) {

@@ -1,7 +1,7 @@
 // Interprets one record of the `intervals` format, whose field names differ from program to program.
 //
-// Every field is used, known to be irrelevant, reported as ignored, or refused. A field is refused if it may hold an
-// argument, a result or an end time that the record otherwise lacks. FORMATS.md lists the names.
+// Every field is used, known to be irrelevant, reported as ignored, or refused. An unknown field is refused if the
+// record lacks an argument, a result or an end time, and the field might hold it. FORMATS.md lists the known names.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_INTERVAL_RECORD_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_INTERVAL_RECORD_H_
 

@@ -37,7 +37,7 @@ using MinHeap = std::priority_queue<T, std::vector<T>, std::greater<>>;
 // A lane is a sequence of one client's operations that do not overlap. Client assigns each operation to the
 // lowest-numbered lane that has no operation in progress.
 struct Client {
-  bool is_sequential = true;  // The client has an id, and no two of its operations properly overlap.
+  bool is_sequential = true;  // Is true if the client has an id and its operations overlap at most in their end points.
   const Interval* previous = nullptr;
   MinHeap<std::pair<long double, uint32_t>> busy;  // Orders the busy lanes by the end of their last operation.
   MinHeap<uint32_t> idle;
@@ -55,8 +55,9 @@ struct Client {
   }
 };
 
-// Assigns each operation to a lane of its client. Returns true if a sequential client begins an operation exactly when
-// its previous one ends. Requires: `intervals` are sorted by their begin time.
+// Assigns each operation to a lane (a sequence of non-overlapping operations) of its client. Returns true if a
+// sequential client begins an operation exactly when its previous one ends. Requires: `intervals` are sorted by their
+// begin time.
 bool AssignLanes(Ties ties, std::vector<Interval>& intervals, std::vector<Client>& clients) {
   for (const Interval& interval : intervals) {
     Client& client = clients[interval.client];
@@ -137,7 +138,7 @@ absl::Status ReadIntervals(const Source& source, size_t begin, EventTaker& taker
     Event& event = index % 2 == 0 ? record.invocation : record.completion;
     event.line = interval.line;
     event.lane = interval.lane;
-    event.process_told = true;  // Lanes stand in for missing client ids.
+    event.process_told = true;  // If the record has no client id, its lane number serves as one.
     if (absl::Status added = taker.Add(data, event); !added.ok()) return added;
   }
   return absl::OkStatus();

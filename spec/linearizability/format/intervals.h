@@ -16,7 +16,7 @@
 
 namespace lockstep::linearizability::format {
 
-// Returns true if the JSON object at `begin` is such a record.
+// Returns true if the JSON object at `begin` is a record of a whole operation with its begin and end time.
 bool IsInterval(const Source& source, size_t begin);
 
 // Reads a sequence or an array of records. Sets *has_ties, if given, when a sequential client begins an operation at

@@ -17,7 +17,8 @@ bool IsGzip(std::string_view bytes) { return bytes.substr(0, 2) == "\x1f\x8b"; }
 
 enum class Utf16 : uint8_t { kNo, kLittle, kBig };
 
-// Detects UTF-16 by its byte-order mark, or else by zero bytes: a history's first two characters are below U+0100.
+// Detects UTF-16 by its byte-order mark, or else by zero bytes. A history's first two characters are below U+0100, so
+// in UTF-16 each of them has one zero byte.
 Utf16 Utf16Of(std::string_view bytes) {
   if (bytes.substr(0, 2) == "\xff\xfe") return Utf16::kLittle;
   if (bytes.substr(0, 2) == "\xfe\xff") return Utf16::kBig;

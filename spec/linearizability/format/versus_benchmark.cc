@@ -1,8 +1,8 @@
 // `./run bench versus` compares this checker with another one on histories that are hard in different ways.
 //
-// $OTHER_CHECKER names a program, such as a small wrapper around Porcupine, that checks the NDJSON history
-// (format/FORMATS.md) in its argument. Its reported time is the run time of its process minus that for an empty
-// history.
+// $OTHER_CHECKER names a program, such as a small wrapper around Porcupine, that checks the NDJSON history file
+// (format/FORMATS.md) named by its argument. The time reported for that program is the run time of its process, minus
+// its run time on an empty history.
 
 #include <unistd.h>
 

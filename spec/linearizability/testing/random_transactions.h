@@ -16,7 +16,7 @@ struct TransactionShape {
   uint32_t keys = 2;             // This many keys are in use at one time.
   uint32_t writes_per_key = 32;  // A key is replaced by a new one after this many writes.
   uint32_t steps_max = 4;
-  uint32_t stale_snapshot_percent = 0;  // This share of the transactions reads an earlier state.
+  uint32_t stale_snapshot_percent = 0;  // This percentage of the transactions reads from an outdated snapshot.
   uint32_t stale_read_percent = 0;      // This share of the individual reads sees an earlier state.
   uint32_t unknown_percent = 0;         // This share of the transactions has an unknown outcome. Half of them commit.
   uint32_t dirty_percent = 0;           // This share of the transactions commits but reports a failure.

@@ -12,7 +12,8 @@
 namespace lockstep::linearizability::transactions {
 namespace {
 
-using Cycle = std::vector<Edge>;  // A Cycle has only transactions as nodes, and no junctions (graph.h).
+// All nodes of a Cycle are transactions. The auxiliary nodes (junctions) of graph.h are left out.
+using Cycle = std::vector<Edge>;
 constexpr uint32_t kNone = UINT32_MAX;
 
 // Once a cycle is known, the search for a shorter one of the same kind follows at most this many arcs.
@@ -85,7 +86,7 @@ std::vector<uint32_t> Components(const Adjacency& graph) {
 class ShapeSearch {
  public:
   // The search uses only the edges whose indices are in `candidates`. Nodes numbered `transactions` or higher are
-  // junctions (graph.h).
+  // auxiliary nodes (junctions; see graph.h).
   ShapeSearch(const Graph& graph, const std::vector<uint32_t>& candidates, size_t transactions, const Shape& shape)
       : graph_(graph),
         transactions_(transactions),
@@ -106,8 +107,8 @@ class ShapeSearch {
   // Returns the shortest matching cycle found, or an empty one if there is none. Sets *is_shortest unless the search
   // stopped at kArcsMax.
   Cycle Run(bool* is_shortest) {
-    // A search starts only at a node whose goal state has an incoming arc. If the goal is the start state 0, that
-    // state must lie on a cycle of the product graph.
+    // A search starts at a transaction only if the product node (transaction, goal state) has an incoming arc. If the
+    // goal is the start state 0, that node must lie on a cycle of the product graph.
     std::vector<uint32_t> viable = goal_ == 0 ? Components(product_) : std::vector<uint32_t>(product_.size(), kNone);
     for (uint32_t point = 0; goal_ != 0 && point < product_.size(); ++point) {
       for (const Adjacency::Arc& arc : product_.ArcsOf(point)) viable[arc.to] = 0;
@@ -162,7 +163,8 @@ class ShapeSearch {
         walk.push_back(edge);
       }
     }
-    // A closed walk may visit one transaction in two automaton states. The walk's first loop is then a shorter cycle.
+    // The closed walk may visit one transaction twice, in different automaton states. Keep only the part between the
+    // first repeated visits, which is a simple cycle and is shorter.
     absl::flat_hash_map<Node, ptrdiff_t> left_at;
     for (ptrdiff_t i = 0; true; ++i) {
       left_at[walk[static_cast<size_t>(i)].from] = i;

@@ -12,8 +12,8 @@
 
 namespace lockstep::linearizability::transactions {
 
-// Nodes below History::size() are transactions. The others are junctions, which stand for an edge from each of their
-// predecessors to each of their successors and keep the number of edges linear.
+// Nodes below History::size() are transactions. The others are auxiliary nodes, called junctions. A junction stands for
+// an edge from each of its predecessors to each of its successors, which keeps the number of edges linear.
 using Node = uint32_t;
 
 enum class EdgeKind : uint8_t {

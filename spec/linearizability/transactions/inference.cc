@@ -12,7 +12,8 @@
 namespace lockstep::linearizability::transactions {
 namespace {
 
-constexpr OperationId kNobody = UINT32_MAX;  // This also stands for the writer of a key's initial version.
+// kNobody means no transaction. It is also the writer of a key's initial version.
+constexpr OperationId kNobody = UINT32_MAX;
 
 struct Write {
   OperationId transaction = 0;
@@ -184,7 +185,8 @@ class Inference {
     }
   }
 
-  // Checks that each element was appended once, after the earlier appends of its transaction.
+  // Returns the write of each element of the list that `read` saw. Checks that each element appears once, and after the
+  // elements that the same transaction appended earlier.
   std::vector<const Write*> ResolveElements(Key key, const Read& read) {
     std::vector<const Write*> elements;
     for (const Value item : ItemsOf(read.result)) {

@@ -23,7 +23,7 @@ struct Chain {
   std::vector<OperationId> readers;  // These transactions read the chain's last version.
 };
 
-// UnorderedChains holds the chains of one key whose relative order no read reveals.
+// UnorderedChains holds one key's runs of consecutive versions (chains) whose relative order no read reveals.
 struct UnorderedChains {
   Key key = 0;
   std::vector<Chain> chains;
@@ -32,8 +32,8 @@ struct UnorderedChains {
 struct Dependencies {
   // If this is not empty, it explains why no dependencies can be inferred, and the other fields are meaningless.
   std::string obstacle;
-  // Holds one anomaly of each kind that shows without a dependency cycle, such as an aborted read. The graph is built
-  // only if there is no such anomaly.
+  // Holds one anomaly of each kind that is detectable without a dependency cycle, such as an aborted read. The graph is
+  // built only if there is no such anomaly.
   std::vector<Anomaly> anomalies;
   // Is true for each operation that succeeded, or whose outcome is unknown and one of whose writes was read.
   std::vector<bool> committed;

@@ -19,8 +19,8 @@ namespace {
 
 using Result = VersionOrder::Result;
 
-// Names the anomalies of a graph that has a cycle. Those that need no real-time edge are the more serious ones.
-// `untimed_edges` is the number of edges before the real-time edges were added.
+// Returns the anomalies of a graph that has a cycle. Cycles without real-time edges are more serious, so they are
+// preferred. `untimed_edges` is the number of edges before the real-time edges were added.
 std::vector<Anomaly> NameCycles(const History& history, Dependencies& dependencies, size_t untimed_edges,
                                 Consistency level, Meter& meter) {
   if (level != Consistency::kStrictSerializable) return FindCycles(history, dependencies.graph, level);
@@ -152,8 +152,8 @@ absl::StatusOr<TransactionResult> CheckTransactions(const History& history, cons
     for (const OperationId id : ids) result.check.conflict.push_back({id});
   } else if (result.check.verdict == Verdict::kLinearizable && level == Consistency::kStrictSerializable &&
              history.has_log_indices()) {
-    // Check runs here only to report whether the order of the system's log indices explains the history. It determines
-    // that before it searches, so it needs no search budget.
+    // Check() is called here only to report whether the history is linearizable in the order of its recorded log
+    // indices. It determines that before it searches, so it needs no search budget.
     rest.budget.steps = 0;
     rest.want_orders = rest.want_minimal_conflict = false;
     const absl::StatusOr<CheckResult> witness = Check(history, rest);

@@ -1,5 +1,6 @@
-// Measures transaction histories from EDN text to verdict, and queues from a History to verdict. `peak_MB` is the peak
-// of the process and includes the text, so run one benchmark at a time to read it.
+// Measures the time to parse and check transaction histories in EDN, and the time to check parsed queue histories.
+// `peak_MB` is the peak memory of the whole process and includes the EDN text. It is meaningful only if one benchmark
+// is run at a time.
 
 #include <fstream>
 #include <string>

@@ -136,8 +136,8 @@ class Solver {
     }
   }
 
-  // Orders each pair of chains for which the opposite order would close a cycle, and repeats until nothing changes. If
-  // the result is kUndecided, open_ holds the pairs whose order must be guessed.
+  // Orders each pair of chains (runs of consecutive versions) for which the opposite order would close a cycle, and
+  // repeats until nothing changes. If the result is kUndecided, open_ holds the pairs whose order must be guessed.
   Result Propagate() {
     while (!meter_.exhausted()) {
       if (!Sort()) return Result::kCycle;
