@@ -272,6 +272,32 @@ TEST(RecoveryTest, ANewDatabaseSurvivesALossOfPower) {
   EXPECT_EQ(host.last, 1u);
 }
 
+// Sync must wait for its own flush, even if an earlier flush of other column families is still pending.
+TEST(RecoveryTest, ASyncCoversWritesBehindAPendingFlush) {
+  // Each pair of bits selects the tables that one of the three commits writes.
+  for (uint64_t variant = 0; variant < 1 << (3 * kTables); ++variant) {
+    SCOPED_TRACE(variant);
+    Host host(variant + 1);
+    ASSERT_EQ(host.Start(), absl::OkStatus());
+    const auto commit = [&](Index index, size_t bytes) {
+      for (size_t table = 0; table < kTables; ++table) {
+        const bool is_selected = (variant >> ((index - 1) * kTables + table) & 1) != 0;
+        if (is_selected) host.tables->Put(table, "key", std::string(bytes, '.'));
+      }
+      return host.tables->Commit({index, 1}, {});
+    };
+    ASSERT_EQ(commit(1, 1), absl::OkStatus());
+    ASSERT_EQ(host.tables->Sync()(), absl::OkStatus());
+    ASSERT_EQ(commit(2, 30'000), absl::OkStatus());  // This write is large enough to start a flush.
+    ASSERT_EQ(commit(3, 1), absl::OkStatus());
+    ASSERT_EQ(host.tables->Sync()(), absl::OkStatus());
+    host.End();
+    host.disk.Crash([] { return false; });
+    ASSERT_EQ(host.Start(), absl::OkStatus());
+    ASSERT_EQ(host.last, 3u);
+  }
+}
+
 // A restore that fails on a full disk is retried. The retry may replace a state that is committed but not yet durable.
 TEST(RecoveryTest, ARestoreThatMeetsAFullDiskCanBeRepeatedOrLost) {
   for (uint64_t room = 0; room < 16'000 && !HasFailure(); room += 500) {
