@@ -57,7 +57,10 @@ class BackgroundCall final {
 struct BackgroundWork final : rocksdb::EventListener {
   explicit BackgroundWork(std::shared_ptr<DeferringFileSystem> files) : disk(std::move(files)) {}
 
-  void OnMemTableSealed(const rocksdb::MemTableInfo&) override { sealed_bytes = written_bytes.load(); }
+  void OnMemTableSealed(const rocksdb::MemTableInfo&) override {
+    sealed_bytes = written_bytes.load();
+    ++sealed_memtables;
+  }
   void OnTableFileCreationStarted(const rocksdb::TableFileCreationBriefInfo& table) override {
     if (table.reason == rocksdb::TableFileCreationReason::kFlush) disk->ExpectFlush(table.file_path);
   }
@@ -94,6 +97,7 @@ struct BackgroundWork final : rocksdb::EventListener {
   std::atomic<bool> compaction_lacks_space = false;
   std::atomic<bool> is_level0_changed = true;
   std::atomic<uint64_t> level0_files = 0;
+  std::atomic<uint64_t> sealed_memtables = 0;  // Counts the memtables that have been closed for writes, to be flushed.
   // These members count the bytes of write batches. `written_bytes` is the total, `sealed_bytes` was the total when the
   // last flush started, and `flushed_bytes` is the part that finished flushes have stored.
   std::atomic<uint64_t> written_bytes = 0;

@@ -212,6 +212,8 @@ class StateFiles final {
   // earlier processes.
   void Accept();
   absl::Status Flush();
+  // Blocks until all earlier writes are in table files, even while the disk is full.
+  rocksdb::Status FlushMemtables();
   // Returns the `status` of a flush if it is OK or reports a full disk, and otherwise ends the process. Any other flush
   // error leaves the database read-only, and an idle leader would never notice that.
   absl::Status CheckFlushed(absl::Status status) const;

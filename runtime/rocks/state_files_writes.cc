@@ -44,13 +44,26 @@ absl::Status StateFiles::Flush() {
   const auto is_refused = [&] { return disk_->refusals() != refusals; };
   // If an earlier flush is still running, wait for it and then start a new one, because it does not cover later writes.
   if (flush != nullptr && !flush->Wait(is_refused)) return ToStatus(rocksdb::Status::NoSpace());
-  flush = std::make_unique<BackgroundCall>(options_.environment, [this] {
-    rocksdb::FlushOptions options;
-    options.allow_write_stall = true;
-    return db_->Flush(options, families_);
-  });
+  flush = std::make_unique<BackgroundCall>(options_.environment, [this] { return FlushMemtables(); });
   if (!flush->Wait(is_refused)) return ToStatus(rocksdb::Status::NoSpace());
   return ToStatus(flush->status().ok() ? disk_->Retry() : flush->status());
+}
+
+// In RocksDB 8 and later, an atomic flush can return as soon as an earlier flush has finished, because it pairs the
+// column families with the wrong memtable ids. This function therefore verifies the result, and repeats the call. Each
+// call finishes at least the oldest pending flush, so the loop ends.
+rocksdb::Status StateFiles::FlushMemtables() {
+  rocksdb::FlushOptions options;
+  options.allow_write_stall = true;
+  const uint64_t sealed_before = background_->sealed_memtables;
+  while (true) {
+    if (rocksdb::Status status = db_->Flush(options, families_); !status.ok()) return status;
+    // Flushes are atomic and finish in order. If any memtable that was sealed during this call has been flushed, then
+    // so have all writes from before the call. The order of the next two reads can only underestimate the progress.
+    const uint64_t sealed_since = background_->sealed_memtables - sealed_before;
+    const uint64_t pending = SumOf(rocksdb::DB::Properties::kNumImmutableMemTable);
+    if (pending == 0 || pending < sealed_since) return rocksdb::Status::OK();
+  }
 }
 
 absl::Status StateFiles::space() const {

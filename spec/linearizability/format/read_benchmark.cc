@@ -52,7 +52,7 @@ std::string InJson(const HistoryFile& file) {
 void ReadAll(benchmark::State& state, const std::string& text) {
   const Source source = Source::FromText("generated", text);
   for (auto _ : state) {
-    const auto file = ReadHistory(source);
+    auto file = ReadHistory(source);
     if (!file.ok() || file->history.size() != kOperations) state.SkipWithError("not what was written");
     benchmark::DoNotOptimize(file);
   }
