@@ -118,7 +118,8 @@ check_seeds() {
   build_targets "//tests/proof:$program"
   echo "Again: ./run prove --seeds=$count --start-seed=$first$([[ $# -gt 1 ]] || echo " --stack=$1")"
   for stack in "$@"; do
-    # shellcheck disable=SC2086  # spec_steps takes no stack, so the empty word must vanish.
+    # The program for the stack "spec" takes no stack argument. The unquoted expansion then yields no argument at all.
+    # shellcheck disable=SC2086
     "$root/bazel-bin/tests/proof/$program" ${stack#spec} "$first" "$count" || exit
   done | checker "${options[@]}"
 }
