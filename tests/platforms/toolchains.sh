@@ -35,7 +35,7 @@ check_clang() {
 # The programs are cross-compiled against Debian's arm64 libraries, and the simulator runs under QEMU.
 check_aarch64() {
   local sysroot="$PWD/sysroot" packages
-  install_debian g++-aarch64-linux-gnu mmdebstrap qemu-user
+  install_debian g++-aarch64-linux-gnu lld mmdebstrap qemu-user
   packages="$(grep -E '^(lib|zlib)' "$root/third_party/packages.txt" | grep -v boost | paste -sd ,)"
   mmdebstrap --variant=extract --arch=arm64 "--include=$packages" bookworm "$sysroot"
   local libraries="$sysroot/usr/lib/aarch64-linux-gnu"
@@ -52,8 +52,9 @@ check_aarch64() {
   mkdir bin
   printf '%s\n' '#!/bin/sh' "/bin/uname \"\$@\" | sed s/$(uname -m)/aarch64/" >bin/uname
   chmod +x bin/uname
-  build_programs --repo_env={CC=aarch64-linux-gnu-gcc,"PATH=$PWD/bin:$PATH"} --{,host_}cpu=aarch64 --define=precompiled=off \
-    --{repo,action}_env="CPLUS_INCLUDE_PATH=$PWD/include" "--linkopt=-L$PWD/libraries"
+  build_programs --repo_env={CC=aarch64-linux-gnu-gcc,"PATH=$PWD/bin:$PATH"} --{,host_}cpu=aarch64 \
+    --define=precompiled=off --{repo,action}_env="CPLUS_INCLUDE_PATH=$PWD/include" \
+    --linkopt={-fuse-ld=lld,"-L$PWD/libraries"}
   expect_same_runs qemu-aarch64 -L /usr/aarch64-linux-gnu -E "LD_LIBRARY_PATH=$PWD/libraries" bazel-bin/cli/lockstep
 }
 
