@@ -14,7 +14,7 @@ constexpr uint64_t kWireTypeMask = 7, kWireTypeVarint = 0, kWireTypeBytes = 2;
 constexpr uint64_t kReplyTag = proto::PeerMessage::kReplyFieldNumber << 3 | kWireTypeBytes;
 constexpr uint64_t kBodyTag = proto::PeerReply::kBodyFieldNumber << 3 | kWireTypeBytes;
 
-// Returns the encoding of a PeerMessage with this reply, up to the first byte of the body.
+// Returns the start of a serialized PeerMessage that carries `reply`: everything that precedes the reply's body.
 std::string EncodeHead(const proto::PeerReply& reply, size_t body_bytes) {
   std::string fields = reply.SerializeAsString();
   AppendVarint(fields, kBodyTag);

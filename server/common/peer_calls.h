@@ -17,14 +17,14 @@ namespace lockstep::runtime {
 
 // A LeaderRequest is either a command to append to the Raft log or, if `method` is not empty, an RPC for the leader.
 struct LeaderRequest {
-  uint32_t kind = 0;  // The client protocol defines the kinds of commands.
+  uint32_t kind = 0;  // Identifies the type of command. The client protocol, such as etcd's, defines the values.
   std::string method;
   std::string body;
   // For an RPC, `user` is the authenticated caller, and `user_since` is the revision of the auth state (users and
   // roles) at which that user logged in. For a command, both values are encoded in `body` instead.
   std::string user = {};
   uint64_t user_since = 0;
-  // Limits the size of the reply body that the requesting node accepts; 0 means unspecified.
+  // The requesting node accepts a reply body of at most this many bytes; 0 means unspecified.
   uint64_t reply_bytes_max = 0;
 };
 

@@ -22,7 +22,7 @@ class PeerCallsTest : public testing::Test, public SideChannel {
   }
   void Send(NodeId /*peer*/, std::string bytes) override { sent.push_back(std::move(bytes)); }
   void Reply() { calls.Reply({kPeer, 9, kStart}, {.status = {RpcCode::kOk, "words"}, .body = SharedBytes(body)}); }
-  // Returns the test's reply as protobuf itself serializes it, which is the encoding that earlier releases sent.
+  // Returns the test's reply in protobuf's standard serialization, which is what earlier releases sent to peers.
   std::string Encoded() const {
     proto::PeerMessage message;
     message.mutable_reply()->set_id(9);

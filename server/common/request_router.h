@@ -29,7 +29,7 @@ namespace lockstep::runtime {
 
 class RequestRouter {
  public:
-  // `response` is valid during the call.
+  // A CallDone receives the result of an RPC. `response` is valid only until the callback returns.
   using CallDone = std::function<void(const RpcStatus& status, std::string_view response)>;
   // Runs the RPC method that `request` names on this node. The router uses it if this node is the leader.
   using LocalCall = std::function<void(const LeaderRequest& request, CallDone done)>;
@@ -56,7 +56,7 @@ class RequestRouter {
   struct Options {
     int64_t timeout_micros = 0;
     Pieces::Limits limits = {Pieces::kPieceBytes, Pieces::kUnfinishedBytesMax};
-    size_t batch_max = 1000;  // One loop iteration retries or fails at most this many requests.
+    size_t batch_max = 1000;  // One event loop iteration retries or fails at most this many requests.
     RequestErrorStatus status_of = nullptr;
   };
 
@@ -119,7 +119,7 @@ class RequestRouter {
 
   uint64_t last_id_ = 0;
   std::map<uint64_t, Open> open_;
-  // The deadlines are in ascending order, since all requests have the same timeout.
+  // Holds each request's deadline and id. The deadlines ascend, since all requests have the same timeout.
   std::deque<std::pair<int64_t, uint64_t>> deadlines_;
   std::vector<uint64_t> waiting_;
   uint64_t failed_ = 0;

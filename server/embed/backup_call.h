@@ -1,4 +1,4 @@
-// Writes a backup to a file, on the dispatcher's file thread.
+// Writes a backup of the store to a file. The file I/O runs on a background thread (Dispatcher::file_thread).
 #ifndef LOCKSTEP_SERVER_EMBED_BACKUP_CALL_H_
 #define LOCKSTEP_SERVER_EMBED_BACKUP_CALL_H_
 

@@ -152,8 +152,8 @@ class Client {
   }
   Future<GetResponse> LeaderAsync(std::string name, Timeout timeout = {});
 
-  // Waits until election `name` has a leader whose key's `mod_revision` differs from `known_revision`. To follow an
-  // election, pass the `mod_revision` of the previous result.
+  // Waits until election `name` has a leader whose key's `mod_revision` differs from `known_revision`. To wait for the
+  // next change of the leader or its value, pass the `mod_revision` of the previous result.
   Result<Record> WaitForLeader(std::string name, int64_t known_revision = 0, Timeout timeout = {}) {
     return WaitForLeaderAsync(std::move(name), known_revision, timeout).Get();
   }
@@ -194,7 +194,8 @@ class Client {
   explicit Client(std::shared_ptr<internal::Dispatcher> dispatcher);
 
   const std::shared_ptr<internal::Dispatcher> dispatcher_;
-  std::unique_ptr<internal::RemoteLoop> remote_;  // The pointer is null for the client of a Server.
+  // Runs the connections to a remote cluster. It is null for the in-process client of a Server.
+  std::unique_ptr<internal::RemoteLoop> remote_;
 };
 
 }  // namespace lockstep::kv

@@ -32,7 +32,7 @@ void Dispatcher::Detach(const absl::Status& why) {
   loop_thread_ = std::thread::id();
   callback_thread_.PostAll(finished_);
   if (core_ != nullptr) std::exchange(core_, nullptr)->Close(why);
-  // Also refuse the jobs that are currently running: after a disk failure, the server calls Detach from within a job.
+  // Fail the running jobs as well as the queued ones: after a disk failure, the server calls Detach from within a job.
   refused.insert(refused.end(), running_.begin(), running_.end());
   running_.clear();
   for (const std::shared_ptr<Job>& job : refused) {

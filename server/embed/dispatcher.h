@@ -25,7 +25,8 @@ namespace lockstep::kv::internal {
 
 struct CallTraits {
   size_t bytes = 0;  // The call counts as this many bytes against the size limit for all unfinished calls.
-  // If true, Future::Get keeps waiting even if the event loop is stalled, because a timeout would lose the result.
+  // If true, Future::Get waits past the deadline even if the event loop is stalled. Giving up would lose a result that
+  // the user must receive, such as the events of a watch.
   bool must_deliver = false;
   // If true, the limits on unfinished calls do not apply to this call, because refusing it would end a watch or leave a
   // lock held.
@@ -34,7 +35,7 @@ struct CallTraits {
 
 class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
  public:
-  // A new call is refused if the unfinished calls would exceed these limits.
+  // A new call is refused if the number or the total size of unfinished calls would exceed these limits.
   static constexpr size_t kOpenCallsMax = 65'536;
   static constexpr size_t kOpenBytesMax = 256 << 20;
 
@@ -55,12 +56,12 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
   Future<T> Call(Timeout timeout, CallTraits traits, Start start);
   // Runs `work` on the loop, or drops it if the loop has ended.
   void Post(std::function<void(ClientCore&)> work);
-  // Returns the loop's monotonic time in microseconds, or kNever if it has ended.
+  // Returns the event loop's monotonic time in microseconds, or kNever if the loop has ended.
   int64_t now() const;
 
   TaskThread& callback_thread() { return callback_thread_; }
   TaskThread& file_thread() { return file_thread_; }
-  // Waits for the remaining callbacks. Call it after Detach.
+  // Waits until the user's remaining callbacks have run. Call it after Detach.
   void FinishThreads();
 
  private:
@@ -155,8 +156,9 @@ class Dispatcher::CallJob final : public Job,
   const std::shared_ptr<Dispatcher> dispatcher_;
   const CallTraits traits_;
   Start start_;
-  std::shared_ptr<CallJob> self_;      // Keeps this job alive while the ClientCore runs the call.
-  std::atomic<bool> is_open_ = false;  // The flag is atomic because a backup finishes on the file thread.
+  std::shared_ptr<CallJob> self_;  // Keeps this job alive while the ClientCore runs the call.
+  // The flag is atomic because a Backup call completes on the file I/O thread, not on the event loop.
+  std::atomic<bool> is_open_ = false;
   std::weak_ptr<Activity> activity_;
 };
 

@@ -26,8 +26,8 @@ class FutureStateBase {
   virtual ~FutureStateBase() = default;
 
   bool is_ready() const;
-  // Waits for the result. Returns false if the call is long past its deadline, which means that the thread that runs it
-  // is stalled.
+  // Waits for the result. Returns false if there is still no result well after the call's deadline, which means that
+  // the event loop thread is stalled.
   bool Wait();
   // Arranges for ScheduleCallback to be called once the result is ready.
   void ExpectCallback();
@@ -54,7 +54,8 @@ struct FutureState : FutureStateBase {
 
 }  // namespace internal
 
-// Call either Get or Then, and only once. Dropping a future does not stop its call.
+// A Future delivers the result of one call. Call either Get or Then, and only once. Destroying a Future does not cancel
+// the call.
 template <typename T>
 class [[nodiscard]] Future {
  public:

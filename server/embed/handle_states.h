@@ -43,7 +43,7 @@ struct WatchState : HandleState {
 struct LeaseState : HandleState, std::enable_shared_from_this<LeaseState> {
   using HandleState::HandleState;
 
-  // Returns the callbacks by which the loop updates this state.
+  // Returns the callbacks through which the event loop reports renewals and the loss of the lease to this object.
   LeaseEvents Events();
   bool is_alive() const { return dispatcher->now() < expiry_micros; }
   void OnLost(std::function<void(const absl::Status&)> callback);

@@ -48,7 +48,7 @@ class Watcher {
   std::shared_ptr<internal::WatchState> state_;
 };
 
-// Renews a lease in the background. The destructor stops the renewals, and the lease then expires.
+// LeaseHandle renews a lease in the background. The destructor stops the renewals, and the lease then expires.
 class LeaseHandle {
  public:
   explicit LeaseHandle(std::shared_ptr<internal::LeaseState> state);

@@ -54,11 +54,12 @@ class Server {
   // DeadlineExceeded; if the member has stopped, the error that says why.
   absl::Status WaitUntilReady(Timeout timeout = {});
 
-  // The next two methods return the URL at which the member listens, with the actual port, or an empty string.
+  // The next two methods return the URLs at which the member listens, with the port number that was actually bound.
+  // They return an empty string if there is no such listener.
   std::string client_url() const;
   std::string metrics_url() const;
-  // The next two methods return the HOST:PORT at which the member serves ZooKeeper's clients, with the actual port, or
-  // an empty string.
+  // The next two methods return the HOST:PORT at which the member serves ZooKeeper's clients, with the port number that
+  // was actually bound. They return an empty string if there is no such listener.
   std::string zookeeper_address() const;
   std::string secure_zookeeper_address() const;
   // Returns the metrics in Prometheus's text format.

@@ -20,8 +20,8 @@ absl::Status ServerStopped() { return absl::CancelledError("the server has been 
   while (true) pause();
 }
 
-// Returns `address` with the port of `bound`. The host stays as it was given, because a certificate may be valid only
-// for that name.
+// Returns `address` with its port replaced by that of `bound`, the listener's actual address. The host stays as it was
+// configured, because a TLS certificate may be valid only for that name.
 std::string WithBoundPort(const std::string& address, const std::string& bound) {
   return bound.empty() ? "" : address.substr(0, address.rfind(':')) + bound.substr(bound.rfind(':'));
 }
@@ -47,8 +47,8 @@ absl::StatusOr<std::shared_ptr<ServerLoop>> ServerLoop::Create(const ServerOptio
 ServerLoop::ServerLoop(const ServerOptions& options, runtime::Settings settings, runtime::LogLevel level)
     : options_(options),
       settings_(std::move(settings)),
-      // Logging stops once Halt has been called. Some of the server's threads never end after Halt, so they may outlive
-      // the objects that the user's log callback uses.
+      // Logging stops once a disk engine failure has halted the server (see Halt). Some of the server's threads then
+      // never end, so they may outlive the objects that the user's log callback uses.
       log_(level, options.log == nullptr ? runtime::LogLines::Output() : [this](std::string_view line) {
         if (!is_halted_) options_.log(line);
       }),

@@ -41,7 +41,7 @@ struct ServerOptions {
   std::string cluster_token = "etcd-cluster";
   // If true, the member joins a running cluster, to which Client::AddLearner has added it.
   bool join_existing = false;
-  // With `ca_file`, members verify each other's certificates.
+  // If `peer_tls.ca_file` is set, members verify each other's certificates.
   TlsOptions peer_tls = {};
   std::chrono::milliseconds election_timeout = std::chrono::milliseconds(250);
 
@@ -65,7 +65,7 @@ struct ServerOptions {
   // ---- Storage.
 
   StorageEngine storage_engine = StorageEngine::kMemory;
-  uint64_t cache_bytes = uint64_t{512} << 20;  // Only the disk engine has a cache.
+  uint64_t cache_bytes = uint64_t{512} << 20;  // Sets the size of the disk engine's cache. The memory engine has none.
   // Writes are refused once the keys and their history take this many bytes.
   int64_t quota_bytes = int64_t{2} << 30;
   // The leader automatically compacts the key history so that about this many revisions remain, or 1,000 while at least
@@ -101,7 +101,7 @@ struct ServerOptions {
 
 namespace internal {
 
-// Errors: InvalidArgument, which names the option.
+// Converts `options` to the member's settings. Errors: InvalidArgument, which names the invalid option.
 absl::StatusOr<runtime::Settings> MakeSettings(const ServerOptions& options);
 
 }  // namespace internal

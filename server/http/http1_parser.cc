@@ -18,7 +18,8 @@ namespace http = boost::beast::http;
 using BeastText = boost::beast::string_view;
 using BeastError = boost::beast::error_code;
 
-// This constant limits a chunk's size line, and the last chunk together with the trailers. Beast has no such limit.
+// This constant limits the bytes in the size line of an HTTP chunk, and in the last chunk together with the trailers.
+// Boost.Beast has no such limit.
 constexpr size_t kChunkFramingBytesMax = 4096;
 constexpr int kHttp11 = 11;
 

@@ -11,7 +11,7 @@
 namespace lockstep::runtime {
 
 struct Http1Request {
-  HttpRequest request;  // The request's body and its `encrypted` flag are not set.
+  HttpRequest request;  // InterpretRequest fills in everything except the body and the `encrypted` flag.
   bool expects_continue = false;
   std::string upgrade_response;  // Holds the complete 101 response if request.is_websocket is true.
 };

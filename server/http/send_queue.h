@@ -22,7 +22,7 @@ class SendQueue {
   // Returns the number of bytes that have not been read.
   size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
-  // Returns the memory that the queue holds.
+  // Returns the number of bytes of memory that the queue has allocated.
   size_t capacity() const { return sealed_capacity_ + (tail_.empty() ? 0 : tail_.capacity()); }
 
  private:

@@ -49,7 +49,7 @@ class WebSocketReader {
   // unusable after an error.
   absl::StatusOr<std::optional<Message>> Read(std::string_view& input);
 
-  // Returns the memory that an incomplete message holds.
+  // Returns the number of bytes of memory allocated for the partly received message.
   size_t capacity() const { return data_.capacity(); }
 
  private:

@@ -157,7 +157,8 @@ void Caller::SetAlarm() {
 }
 
 void Caller::OnAlarm() {
-  // The loop terminates, because OnAlarm either ends a call or moves the call's next timeout to a later time.
+  // The loop below terminates, because each call's OnAlarm either ends that call or moves its next timeout to a later
+  // time.
   const int64_t micros = now();
   while (!alarms_.empty() && alarms_.begin()->first <= micros) calls_.at(alarms_.begin()->second)->OnAlarm();
   SetAlarm();

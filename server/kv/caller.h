@@ -82,7 +82,7 @@ class Activity {
 
 class Caller {
  public:
-  // `response` is valid only during the callback, and only if the status is OK.
+  // A CallDone receives the result of an RPC. `response` is valid only during the callback, and only on success.
   using CallDone = std::function<void(const Failure& failure, std::string_view response)>;
   // A Retry callback receives OK when the next attempt may start, or the error of a login that has failed permanently.
   using Retry = std::function<void(const absl::Status&)>;

@@ -41,7 +41,7 @@ class CallerTest : public testing::Test {
     std::vector<std::string>& requests_;
   };
 
-  // Nothing listens at the first endpoint.
+  // Sets up the scripted server. Nothing listens at the client's first endpoint, so the client has to fail over.
   CallerTest() {
     for (const char* name : {"/etcdserverpb.KV/Put", "/etcdserverpb.KV/Range", "/etcdserverpb.Watch/Watch",
                              "/etcdserverpb.Maintenance/Snapshot"}) {

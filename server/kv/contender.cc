@@ -10,7 +10,8 @@ namespace {
 
 KeyRange KeysOfLock(const std::string& name) { return KeyRange::Prefix(name + "/"); }
 
-// Returns true if the keys must be read again: the watch has either seen an event or missed events that were compacted.
+// Returns true if the lock's keys must be read again after a watch has ended with status `watched`. That is so if the
+// watch saw an event, or missed events because they were compacted.
 bool MayHaveChanged(const absl::Status& watched) { return watched.ok() || absl::IsOutOfRange(watched); }
 
 }  // namespace
@@ -89,7 +90,7 @@ void Contender::OnChecked(const TxnResponse& response) {
   if (!owns && !request_.waits) {
     return Abort(absl::FailedPreconditionError(absl::StrCat("'", request_.name, "' is held by another client")));
   }
-  // Check the lease first, because it may have expired while this response was in transit.
+  // Check that this contender's lease is still valid, because it may have expired while the response was in transit.
   if (caller_.now() >= expiry_micros_) return OnKeyLost(absl::DeadlineExceededError("the lease has expired"));
   watch_ = AwaitEvent(caller_, owns ? ownership_.key : earlier->records[0].key,
                       {.start_revision = response.revision + 1, .skip_puts = true},

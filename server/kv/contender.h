@@ -43,7 +43,7 @@ class Contender final : public Activity, public std::enable_shared_from_this<Con
   // `events.lost` is called only after `acquired` has reported a success.
   Contender(Caller& caller, LockRequest request, LeaseEvents events, int64_t deadline, Done<Ownership> acquired);
 
-  // Errors: FailedPrecondition if the lock has been lost or released before.
+  // Releases the lock. Errors: FailedPrecondition if the lock has already been lost or released.
   void Release(int64_t deadline, Done<Empty> done);
 
  private:
@@ -65,7 +65,7 @@ class Contender final : public Activity, public std::enable_shared_from_this<Con
   const LockRequest request_;
   const LeaseEvents events_;
   const int64_t deadline_;
-  Done<Ownership> acquired_;  // The callback is null once it has been called.
+  Done<Ownership> acquired_;  // Reports the result of acquiring the lock, and is null afterwards.
   Ownership ownership_;
   int64_t expiry_micros_ = 0;
   std::shared_ptr<LeaseKeeper> keeper_;

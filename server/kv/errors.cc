@@ -41,7 +41,7 @@ bool IsRefusal(const RpcStatus& status) {
 }
 
 bool IsTransient(const RpcStatus& status) {
-  // etcd passes Go's context errors on with the code kUnknown.
+  // etcd reports Go's context errors, such as an expired deadline, with the gRPC code kUnknown.
   return status.code == RpcCode::kUnavailable || status.code == RpcCode::kDeadlineExceeded ||
          status.code == RpcCode::kCancelled || status.text.starts_with("context ") ||
          IsAnyError(status, {Error::kTooManyRequests, Error::kNotSupportedForLearner, Error::kNoLeader});

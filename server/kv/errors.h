@@ -17,7 +17,7 @@ bool IsError(std::string_view text, kvsm::Error error);
 bool IsRefusal(const runtime::RpcStatus& status);
 // Returns true if the same request may succeed later, or on another member.
 bool IsTransient(const runtime::RpcStatus& status);
-// Returns true if the same request may succeed with a new token.
+// Returns true if the same request may succeed after the client has logged in again for a new auth token.
 bool NeedsLogin(const runtime::RpcStatus& status);
 
 // Converts the `cancel_reason` of a watch to a gRPC status.

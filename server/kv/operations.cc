@@ -60,7 +60,8 @@ Failure LeaseNotFound() { return {absl::NotFoundError(std::string(kvsm::InfoOf(k
 
 bool FailedWith(const absl::Status& status, kvsm::Error error) { return IsError(std::string(status.message()), error); }
 
-// Runs the steps of EnableAuth from `step` on. Other members may run them at the same time.
+// Runs the RPCs of EnableAuth from number `step` on: add the user root, add the role root, grant the role, and enable
+// authentication. Other members may run the same RPCs concurrently.
 void RunAuthSteps(Caller& caller, int step, const std::string& password, int64_t deadline, Done<Empty> done) {
   const auto next = [&caller, step, password, deadline, done](const Result<Empty>& result) {
     const bool is_done = result.ok() || FailedWith(result.status(), kvsm::Error::kUserAlreadyExist) ||
@@ -189,7 +190,7 @@ void RevokeLease(Caller& caller, LeaseId lease, int64_t deadline, Done<Empty> do
   request.set_id(lease);
   InvokeForEffect(caller, {"/etcdserverpb.Lease/LeaseRevoke", kRepeatable}, request, deadline,
                   [done = std::move(done)](Result<Empty> result) {
-                    // If the lease is not found, an earlier attempt of this call may have revoked it.
+                    // NotFound counts as success if an earlier attempt of this call may have revoked the lease.
                     const bool is_revoked = absl::IsNotFound(result.status()) && result.outcome() == Outcome::kUnknown;
                     is_revoked ? done(Empty()) : done(std::move(result));
                   });

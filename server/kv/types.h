@@ -77,7 +77,7 @@ struct RangeOptions {
   bool serializable = false;  // See GetOptions.
   bool keys_only = false;
   bool count_only = false;
-  // These bounds are inclusive filters, and zero turns one off.
+  // The next four fields filter keys by revision. Each bound is inclusive, and zero means no bound.
   int64_t min_mod_revision = 0;
   int64_t max_mod_revision = 0;
   int64_t min_create_revision = 0;

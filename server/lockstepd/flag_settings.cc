@@ -200,7 +200,7 @@ absl::Status ReadQuota(const FlagValues& flags, Settings& settings) {
 }
 
 absl::Status ReadResponseLimit(const FlagValues& flags, Settings& settings) {
-  // The response limit must exceed the request limit, so that any single key can be read.
+  // The maximum response size must exceed the maximum request size, so that any key that was written can be read.
   const uint64_t least = settings.request_bytes_max + 1024;
   constexpr uint64_t kMost = kResponseBytesLimit;
   const uint64_t bytes = flags.Number("max-response-bytes");
@@ -312,7 +312,7 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags) {
   if (absl::Status status = ReadStorage(flags, settings); !status.ok()) return status;
   if (absl::Status status = ReadTlsVersion(flags, settings); !status.ok()) return status;
   settings.auth_token = flags.Text("auth-token");
-  // As in etcd, invalid values fall back to the defaults.
+  // As in etcd, an invalid --auth-token-ttl or --bcrypt-cost falls back to the default.
   const uint64_t seconds = flags.Number("auth-token-ttl");
   settings.auth_token_ttl_seconds = seconds == 0 ? 300 : static_cast<int64_t>(std::min(seconds, kTokenSecondsMax));
   const uint64_t cost = flags.Number("bcrypt-cost");

@@ -50,7 +50,7 @@ class ProcessTest : public testing::Test {
 
 TEST_F(ProcessTest, NotifiesSystemdWhenReadyAndStopping) { ExpectServes(); }
 
-// The daemon also stops while it waits for a cluster that does not respond.
+// SIGTERM stops the daemon even while it is still waiting to join a cluster that does not respond.
 TEST_F(ProcessTest, StopsDuringStartup) {
   StartedDaemon daemon(directory_, nullptr, {"--initial-cluster-state=existing"});
   daemon.AwaitCatchesSignals();
@@ -80,7 +80,7 @@ TEST_F(ProcessTest, ReportsAFileSizeLimit) {
 TEST_F(ProcessTest, ReportsADirectoryThatCannotBeListedOrLocked) {
   ExpectServes();
   ExpectRefuses("data/member/log: cannot list: Cannot allocate memory", [] {
-    setenv("LSAN_OPTIONS", "detect_leaks=0", 1);  // LeakSanitizer also lists directories.
+    setenv("LSAN_OPTIONS", "detect_leaks=0", 1);  // LeakSanitizer would fail, because it lists directories too.
     if (!DenyCalls({SYS_getdents64}, ENOMEM)) _exit(126);
   });
   ExpectRefuses("data: cannot lock the directory: No locks available", [] {
@@ -99,7 +99,7 @@ TEST_F(ProcessTest, ReportsAnUnreadableDirectory) {
   });
 }
 
-// The files are private under any umask, and world-readable files from an earlier release are corrected.
+// The daemon's files are private under any umask, and it restricts world-readable files that an earlier release left.
 TEST_F(ProcessTest, FilesAreAccessibleOnlyToTheirOwner) {
   const auto expect_private = [this] {
     for (const auto& entry : std::filesystem::recursive_directory_iterator(directory_ + "/data")) {

@@ -78,8 +78,8 @@ absl::Status ReadSessionTimeouts(const FlagValues& flags, zookeeper::Options& op
 
 absl::Status ReadZooKeeperRequestLimit(const FlagValues& flags, Settings& settings) {
   constexpr uint64_t kLeast = 1024;
-  // The upper limit is half of a peer message. A request shares its log entry with other requests, and the whole
-  // entry must fit into one message.
+  // A ZooKeeper request may be at most half as large as the largest message between members. It shares its log entry
+  // with other requests, and the whole entry must fit into one such message.
   constexpr uint64_t kMost = FrameLimits{}.payload_bytes_max / 2;
   const uint64_t bytes = flags.Number("zookeeper-max-request-bytes");
   if (bytes < kLeast || bytes > kMost) {
@@ -100,7 +100,7 @@ absl::Status ReadFourLetterWords(const FlagValues& flags, zookeeper::Options& op
   return status.ok() ? status : BadZooKeeperFlag("zookeeper-4lw-commands-whitelist", std::string(status.message()));
 }
 
-// The error does not repeat the value, which may be a password.
+// Reads --zookeeper-super-digest. The error message omits an invalid value, because it may be a password.
 absl::Status ReadSuperDigest(const FlagValues& flags, zookeeper::Options& options) {
   constexpr size_t kSha1Bytes = 20;
   options.super_digest = flags.Text("zookeeper-super-digest");

@@ -139,7 +139,8 @@ std::unique_ptr<OpenRpc> LocalChannel::Open(const RpcRequest& request, RpcHandle
 }
 
 void LocalChannel::Deliver() {
-  // One task delivers at most this many messages and statuses, because the server runs on the same thread.
+  // One event loop task delivers at most this many messages and statuses, so that the server, which shares the thread,
+  // is not starved.
   constexpr int kDeliveriesPerTask = 1024;
   for (int i = 0; i < kDeliveriesPerTask && !ready_.empty(); ++i) {
     Call& call = *ready_.front();

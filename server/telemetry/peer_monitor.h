@@ -37,8 +37,8 @@ class PeerMonitor {
                   const std::map<NodeId, Durations>& round_trips) const;
 
  private:
-  // A member connects to a peer only when it has something to send, so the state of a peer is unknown after a lost
-  // connection.
+  // Reach says whether a peer is reachable. After a lost connection this is unknown, because a member reconnects only
+  // when it has something to send.
   enum class Reach : uint8_t { kUnknown, kUp, kDown };
   struct Peer {
     Reach reach = Reach::kUnknown;

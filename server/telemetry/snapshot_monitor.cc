@@ -22,7 +22,8 @@ void SnapshotMonitor::OnStep(const Input& input, const EffectSink& effects) {
     }
     const auto* const send = std::get_if<effect::Send>(&effect);
     const auto* const chunk = send == nullptr ? nullptr : std::get_if<InstallSnapshot>(&send->message.body);
-    // Log only the first chunk. Skip a snapshot that is still being created, whose size is still reported as 0.
+    // Log an outgoing snapshot once, at its first chunk. Skip a snapshot that is still being created, whose size is
+    // reported as 0.
     if (chunk == nullptr || chunk->offset != 0 || chunk->total_bytes == 0) continue;
     seldom_.Info("a member is sent a snapshot",
                  {{"member", name_of_(send->message.dest)}, {"bytes", absl::StrCat(chunk->total_bytes)}});

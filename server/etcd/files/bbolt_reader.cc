@@ -42,7 +42,7 @@ BboltInput BboltInput::Of(std::string_view bytes) {
 }
 
 bool BboltReader::IsOne(std::string_view bytes) {
-  // Either of the two headers may be damaged, so one valid header is enough.
+  // Either of the file's two meta pages may be damaged, so one valid meta page is enough.
   if (PageBytesAt(bytes, 0) != 0) return true;
   for (size_t size = kPageBytesMin; size <= kPageBytesMax; size *= 2) {
     if (PageBytesAt(bytes, size) == size) return true;

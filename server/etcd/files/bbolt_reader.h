@@ -33,7 +33,7 @@ struct BboltInput {
 
 class BboltReader {
  public:
-  // A node of the tree (a page with its overflow pages) that is larger than this is refused.
+  // The reader refuses a B+tree node (a page with its overflow pages) of more than this many bytes.
   static constexpr uint64_t kNodeBytesMax = 256 << 20;
 
   // Iterates over one tree. The views that key() and value() return are valid until the next call of Next().
@@ -77,7 +77,7 @@ class BboltReader {
     absl::Status status_;
   };
 
-  // IsOne needs at most this many bytes from the beginning of a file.
+  // IsOne needs at most this many bytes from the beginning of a file to recognize it as a bbolt file.
   static constexpr size_t kProbeBytes = (1 << 20) + 512;
   // Returns true if `bytes` begin like a bbolt file.
   static bool IsOne(std::string_view bytes);

@@ -90,7 +90,7 @@ RC_GTEST_PROP(Bbolt, WhatIsWrittenIsRead, ()) {
   RC_ASSERT(Read(reader->Bucket("another"), none).ok() && none.empty());
 }
 
-// For any input, the reader terminates, stays within bounds, and names the page in its error.
+// For any damage to the file, the reader terminates and stays within bounds, and its error gives the page number.
 RC_GTEST_PROP(Bbolt, DamageIsReportedWithItsPage, ()) {
   std::string file = WriteFile(DrawBuckets());
   const int hits = *rc::gen::inRange(1, 8);
@@ -139,7 +139,7 @@ TEST(BboltTest, EachKindOfDamageIsReported) {
   file[page(leaf) + 16 + LoadLittle<uint32_t>(&whole[page(leaf) + 16 + 4])] = '9';
   EXPECT_EQ(DamageOf(file), "page 4: entry 1 is out of order");
 
-  // The root of the tree is its last page, a branch. Make it refer to itself.
+  // The file's last page is the root of the B+tree, a branch page. Make it its own child, which creates a cycle.
   const uint64_t branch = whole.size() / kBboltPageBytes - 1;
   file = whole;
   StoreLittle<uint64_t>(&file[page(branch) + 16 + 8], branch);

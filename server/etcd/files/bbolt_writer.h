@@ -19,7 +19,7 @@
 namespace lockstep::runtime {
 
 inline constexpr size_t kBboltPageBytes = 4096;
-inline constexpr uint64_t kBboltFirstPage = 3;  // This page follows the two headers and the empty free list.
+inline constexpr uint64_t kBboltFirstPage = 3;  // Pages 0 to 2 are the two meta pages and the empty free list.
 
 // Returns the contents of the pages before kBboltFirstPage: the two meta pages and the free list. The file has `pages`
 // pages in total, and its root tree starts at page `root`.

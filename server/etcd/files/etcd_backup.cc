@@ -201,7 +201,7 @@ bool EtcdBackup::ForZnodes(std::unique_ptr<kvsm::ZnodeReader>& rows, kvsm::Engin
   return false;
 }
 
-// Leases are visited in the byte order of their keys, in which negative ids come last.
+// Visits the leases in the byte order of their bbolt keys. These are big-endian lease ids, so negative ids come last.
 bool EtcdBackup::ForLeases(const kvsm::Slice& slice,
                            absl::FunctionRef<void(std::string_view, std::string_view)> visit) {
   for (; !slice.is_over(); machine_->work().Spend(1)) {
@@ -291,7 +291,7 @@ void EtcdBackup::PlanBase(const kvsm::Slice& slice) {
     }
   }
   if (window_end_.has_value()) return BeginWindow(*window_end_, Part::kPlanBase);
-  // Prepare the writing pass. WriteBase will find the index empty, and will refill it from the lowest revision.
+  // Layout planning has emptied the in-memory index. Make WriteBase refill it, starting from the lowest revision.
   if (!is_whole) window_end_ = Place();
   part_ = Part::kPlanChanges;
 }
@@ -323,7 +323,7 @@ bool EtcdBackup::ForChanges(const kvsm::Slice& slice, Visit visit) {
     more = slice.is_over();
     return !more;
   });
-  if (!more) next_change_ = {compacted_, 0};  // Rewind for the second pass.
+  if (!more) next_change_ = {compacted_, 0};  // Rewind after the layout pass, for the pass that writes the pages.
   return more;
 }
 

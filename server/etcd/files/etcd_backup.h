@@ -27,7 +27,7 @@ namespace lockstep::runtime {
 
 class EtcdBackup final : public SnapshotSource {
  public:
-  // An index of this size holds about two million keys of 30 bytes.
+  // At this size, the in-memory index from revisions to keys holds about two million keys of 30 bytes each.
   static constexpr size_t kIndexBytesDefault = 128 << 20;
 
   // Backs up the state as it is now. The in-memory index from revisions to keys uses at most about `index_bytes_max`.
@@ -63,7 +63,7 @@ class EtcdBackup final : public SnapshotSource {
   struct Indexed {
     Place place() const { return {revision, sub}; }
     std::string_view key() const { return {key_data.get(), key_bytes}; }
-    // Returns the memory that the entry takes.
+    // Returns the number of bytes of memory that this index entry uses.
     size_t bytes() const;
     bool operator<(const Indexed& other) const { return place() < other.place(); }
 
@@ -109,7 +109,7 @@ class EtcdBackup final : public SnapshotSource {
   void WriteFront();
 
   const std::shared_ptr<kvsm::Machine> machine_;
-  const kvsm::Revision compacted_;  // The revision is 0 if nothing has been compacted.
+  const kvsm::Revision compacted_;  // Holds the revision of the last compaction, or 0 if there was none.
   const kvsm::Revision last_;
   const int64_t log_millis_;
   const size_t index_bytes_max_;

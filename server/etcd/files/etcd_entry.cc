@@ -83,7 +83,8 @@ void ApplyEtcdEntry(const proto::EtcdEntry& entry, const HashPasswordOf& hash, k
   if (command.has_delete_range()) return change_keys(CommandKind::kDeleteRange, command.delete_range());
   if (command.has_txn()) return change_keys(CommandKind::kTxn, command.txn());
   if (command.has_lease_revoke()) return change_keys(CommandKind::kLeaseRevoke, command.lease_revoke());
-  // etcd authorized compactions, lease grants and alarms before it logged them, so they are not checked again.
+  // etcd checks permissions for compactions, lease grants and alarms before it appends them to its Raft log, so they
+  // are applied here without another check.
   const kvsm::Asker anybody = machine.auth().enabled() ? kvsm::Asker::Member() : kvsm::Asker();
   if (command.has_compaction()) return apply(anybody, CommandKind::kCompact, command.compaction());
   if (command.has_lease_grant()) return apply(anybody, CommandKind::kLeaseGrant, command.lease_grant());

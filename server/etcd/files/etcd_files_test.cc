@@ -297,8 +297,8 @@ std::string SnapshotRecord(uint64_t index, uint64_t term, uint32_t& crc) {
   return Record(5, snapshot.SerializeAsString(), crc);
 }
 
-// Builds a WAL with entries 1 to 6 of term 2, followed by the record that `last` makes. Returns its entries after index
-// `after`.
+// Builds a WAL with entries 1 to 6 of term 2, followed by the record that `last` returns. Returns, as text, the entries
+// above index `after` that EtcdLog reads from that WAL.
 template <typename MakeRecord>
 std::string TakenAfter(uint64_t after, MakeRecord last) {
   uint32_t crc = 0;

@@ -103,8 +103,8 @@ absl::Status EtcdLog::TakeEntry(const proto::EtcdLogRecord& record) {
   proto::EtcdEntry entry;
   if (!entry.ParseFromString(record.data())) return absl::DataLossError("the entry cannot be parsed");
   if (entry.index() <= after_) {
-    // etcd's database already contains this entry, so do not collect it. Also drop the entries collected so far: they
-    // have higher indexes, so Raft truncated them when it appended this one.
+    // etcd has already applied this log index to its database, so skip the entry. Also drop the entries read so far:
+    // they have higher indexes, so Raft truncated them when it appended this one.
     entries_.clear();
     return absl::OkStatus();
   }

@@ -132,7 +132,8 @@ absl::Status EtcdState::ReadAuth() {
     if (!user.options().no_password()) added.set_password_hash(user.password());
     *added.mutable_roles() = user.roles();
     std::sort(added.mutable_roles()->begin(), added.mutable_roles()->end());
-    // Invalidate the user's tokens from before this auth revision, because the old cluster issued them.
+    // Invalidate the user's auth tokens from before this auth revision, because the cluster that was backed up issued
+    // them.
     added.set_since(auth.revision());
     return true;
   });
@@ -158,7 +159,7 @@ absl::Status EtcdState::ParseVersion(std::string_view place, std::string_view re
   const uint64_t sub = etcd::LoadBig(place.substr(9));
   version = {};
   const bool is_one = revision > 0 && sub <= std::numeric_limits<uint32_t>::max() && ParseKeyValue(record, version);
-  // `etcdutl snapshot restore --bump-revision` marks a revision with an entry that has no key.
+  // `etcdutl snapshot restore --bump-revision` records the raised revision as a key-value record with an empty key.
   if (is_one && version.key.empty()) {
     version.mod_revision = revision;
     return absl::OkStatus();

@@ -61,16 +61,16 @@ class EtcdState final : public SnapshotSource {
   // Appends the next row of the znode bucket to the snapshot data in `image`. After the last row, it sets `part_` to
   // the phase that writes the keys.
   absl::Status AppendZnodeRow(std::string& image);
-  // Parses an entry of the "key" bucket.
+  // Parses an entry of etcd's "key" bucket. `place` is its bbolt key (a revision), and `record` is its value.
   absl::Status ParseVersion(std::string_view place, std::string_view record, kvsm::VersionView& version) const;
   void Append(kvsm::VersionView version, bool is_base, std::string& image) const;
 
-  std::string database_;  // The string is empty unless the database was passed as a string.
+  std::string database_;  // Holds the database file if Open received it as a string, and is otherwise empty.
   std::optional<BboltReader> file_;
   uint64_t log_index_ = 0;
   kvsm::proto::SnapshotHead head_;
   absl::btree_map<int64_t, std::pair<int64_t, int64_t>>
-      leases_;           // Maps an id to the TTL and the remaining time, in seconds.
+      leases_;           // Maps a lease id to the lease's TTL and remaining time, in seconds.
   LatestVersions base_;  // Holds the newest version of each key as of the compacted revision.
   // Lists the keys that are attached to a lease that no longer exists, each with the revision and sub-revision of the
   // version that names the lease. etcd never expires such keys, so the converted snapshot stores them without a lease.

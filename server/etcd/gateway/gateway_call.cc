@@ -104,7 +104,7 @@ void GatewayCall::ParseRequests(std::string text) {
         }
         const RpcStatus status{RpcCode::kInvalidArgument, std::string(parsed->status().message())};
         Abort(status);
-        // A malformed body is reported in the unary error format, even for a streaming method.
+        // Report a malformed request body in the JSON error format of unary calls, even for a streaming method.
         if (!is_websocket_) Write(HttpStatusOf(status.code), ErrorJson(status), false);
       });
 }
@@ -126,7 +126,8 @@ void GatewayCall::DeliverRequests() {
       ParseRequests(*std::move(message));
     } else {
       if (stream_ != nullptr && !std::exchange(is_half_closed_, true)) stream_->OnHalfClosed();
-      // Discard surplus WebSocket messages. The client's Close frame is seen only after all earlier messages are read.
+      // Discard WebSocket messages that arrive after the call's last request. Left unread, they would block the
+      // client's Close frame behind them.
       if (!is_websocket_ || !reply_->TakeMessage().has_value()) break;
     }
   }

@@ -45,7 +45,7 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   void ParseRequests(std::string text);
   void ConvertResponse();
 
-  // Schedules Advance, which must not run within a call from the service.
+  // Schedules Advance as a separate task, because it must not run while the gRPC service is calling this object.
   void AdvanceSoon();
   void Advance();
   void DeliverRequests();
@@ -73,7 +73,7 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   bool is_websocket_ = false;
 
   RequestQueue requests_;
-  // Holds the size of the text that is being parsed, or of the unary request that the service is working on.
+  // Holds the byte size of the JSON that is being parsed, or of the unary request that the service is working on.
   size_t request_bytes_ = 0;
   bool is_parsing_ = false;
   bool expects_input_ = false;  // If true, more requests may come from the WebSocket.

@@ -119,7 +119,7 @@ struct HttpCode {
   std::string_view text;
 };
 
-// The table is indexed by gRPC code, and matches etcd's gateway.
+// Maps a gRPC status code to its HTTP status, as etcd's gateway does. The table is indexed by the gRPC code.
 HttpCode HttpCodeOf(RpcCode code) {
   static constexpr HttpCode kCodes[] = {{200, "OK"},
                                         {408, "Request Timeout"},

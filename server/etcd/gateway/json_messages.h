@@ -22,7 +22,7 @@ class RequestQueue {
   // Removes the first request. The result is valid as long as the queue is. Requires: !empty().
   std::string_view Pop();
   bool empty() const { return next_ == ends_.size(); }
-  // Returns the memory that the queue holds.
+  // Returns the number of bytes of memory that the queue has allocated.
   size_t capacity() const { return bytes_.capacity() + ends_.capacity() * sizeof(uint32_t); }
 
  private:

@@ -24,8 +24,8 @@ using etcdserverpb::TxnResponse;
 using traces::proto::KeyFact;
 using traces::proto::Told;
 
-// These constants limit how much is recorded about one response. They keep the recorded history small, but leave
-// enough to detect consistency violations.
+// These constants limit the number of keys, ranges and prefixes that are recorded for one response. They keep the
+// recorded history small, but leave enough to detect consistency violations.
 constexpr int kFactsMax = 64;
 
 constexpr int kRangesMax = 4;

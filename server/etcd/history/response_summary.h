@@ -20,7 +20,7 @@ class SaltedHash {
  public:
   explicit SaltedHash(std::string_view salt);
   uint64_t OfKey(std::string_view key) const;
-  // Returns the hash of a value, which is never 0.
+  // Returns the salted hash of a key's value. The hash is never 0.
   uint32_t OfValue(std::string_view value) const;
 
  private:

@@ -21,7 +21,7 @@
 namespace lockstep::runtime {
 
 struct SpillOptions {
-  // If `files` is null, nothing is spilled and all versions stay in memory.
+  // If `files` is null, the sort writes no temporary file, and keeps all key versions in memory.
   Files* files = nullptr;
   // Names the spill file. The file is unlinked as soon as it is open, so several sorts may use the same name.
   std::string path;

@@ -29,7 +29,8 @@ struct RestorePlan {
 
   // Holds the SHA-256 of the restored state, in hexadecimal. Members form a cluster only if their digests are equal.
   std::string digest;
-  // `revision` is that of the restored state, and includes `bump_revision`. Error messages show both numbers.
+  // `revision` is the store's revision after the restore, including the increase by `bump_revision` (--bump-revision).
+  // Both numbers are kept for error messages.
   int64_t revision = 0;
   int64_t bump_revision = 0;
 
@@ -50,7 +51,7 @@ std::string InitialClusterOf(const std::vector<RestoredMember>& members);
 // EncodePlan and DecodePlan convert a plan to and from checksummed JSON, which is used in the plan's file and in
 // messages between members.
 std::string EncodePlan(const RestorePlan& plan);
-// Errors: DataLoss if `text` is not a plan of this version.
+// Errors: DataLoss if `text` is not a RestorePlan in the format version that this release uses.
 absl::StatusOr<RestorePlan> DecodePlan(std::string_view text);
 
 }  // namespace lockstep::runtime

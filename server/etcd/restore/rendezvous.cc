@@ -119,8 +119,8 @@ void Rendezvous::Adopt(Founding next) {
   }
   if (status.ok()) founding_ = std::move(next);
   has_ended_ = !status.ok() || plan_.founding.formed;
-  // Delay `done` so that the last broadcast can arrive. Otherwise the peers would learn of the agreement only
-  // later, by connecting under the final cluster id.
+  // Delay `done`, so that this member's last broadcast can reach the peers first. Otherwise they would learn of the
+  // agreement only later, by connecting to this member under the new cluster id.
   if (has_ended_) done_timer_.Set(kBroadcastMicros, [this, status] { options_.done(status); });
 }
 

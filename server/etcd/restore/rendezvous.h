@@ -53,12 +53,14 @@ class Rendezvous final : private PeersObserver {
   absl::Status status() const;
 
  private:
-  // Called when a peer has accepted a connection from `probe_` under the final cluster id.
+  // Called when a peer has accepted a connection under the newly agreed cluster id, which proves that the peer has
+  // finished the agreement.
   void OnConnected(NodeId peer, Channel channel) override;
   std::unique_ptr<Peers> MakePeers(uint64_t cluster, PeersObserver* observer) const;
   void Broadcast();
   void Receive(NodeId source, std::string_view bytes);
-  // Returns FailedPrecondition if this member and the one with plan `other` cannot be in one cluster.
+  // Returns FailedPrecondition if this member's RestorePlan and a peer's (`other`) differ so that the two members
+  // cannot form one cluster.
   absl::Status Compare(const RestorePlan& other) const;
   // Saves the bootstrap state `next` durably, and then makes it the current state.
   void Adopt(Founding next);
@@ -73,7 +75,8 @@ class Rendezvous final : private PeersObserver {
   std::map<NodeId, absl::Status> conflicts_;
   bool has_ended_ = false;
   std::unique_ptr<Peers> peers_;
-  std::unique_ptr<Peers> probe_;  // Connects under the final cluster id, and does not listen.
+  // Dials peers under the new cluster id, to detect those that have finished. It does not listen.
+  std::unique_ptr<Peers> probe_;
   Timer broadcast_timer_;
   Timer done_timer_;
 };

@@ -19,7 +19,8 @@ namespace {
 
 constexpr const char* kNodeDirectory = "member";
 constexpr uint64_t kPlanBytesMax = 1 << 20;
-// The restore writes only three log records. The node allocates segments of its usual size when it starts.
+// A small WAL segment suffices, because the restore writes only three log records. The node allocates segments of its
+// usual size when it starts.
 constexpr uint64_t kSegmentBytes = 64 << 10;
 
 // The log of a restored node starts after this position, so a member that joins later always receives a snapshot.

@@ -38,7 +38,7 @@ using BytesWritten = std::function<void(uint64_t bytes)>;
 // Marks the data directory as being restored, and deletes what an earlier attempt left in the staging directory.
 absl::Status BeginRestore(Files& files);
 
-// Returns the options for sorts that spill to the restore directory.
+// Returns options that make an external sort write its temporary file to kRestoreDirectory.
 SpillOptions SpillToRestoreDirectory(Files& files);
 
 // Writes the state in `backup` as a snapshot to the staging directory, then saves `plan` durably and returns it. The

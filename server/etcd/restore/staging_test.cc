@@ -25,7 +25,7 @@ namespace {
 
 const std::vector<RestoredMember> kOneMember = {{"m1", {"http://one:2380"}}};
 
-// Lets the first `operation` disk changes succeed and fails all later ones, as if the process had died at that point.
+// DieAt simulates a crash: the first `operation` writes, syncs and directory changes succeed, and all later ones fail.
 class DieAt final : public DiskFaults {
  public:
   explicit DieAt(int operation) : left_(operation) {}

@@ -77,7 +77,7 @@ const Access::Row& Access::RowOf(std::string_view name) {
       {"/v3electionpb.Election/Observe", Requirement::kUser, kReadsKeys},
       {"/v3electionpb.Election/Resign", Requirement::kUser},
       {"/etcdserverpb.Cluster/MemberList", Requirement::kUser},
-      // The leader checks membership changes again.
+      // The leader checks the caller's role a second time before it changes the membership.
       {"/etcdserverpb.Cluster/MemberAdd", Requirement::kRoot},
       {"/etcdserverpb.Cluster/MemberRemove", Requirement::kRoot},
       {"/etcdserverpb.Cluster/MemberUpdate", Requirement::kRoot},
@@ -161,8 +161,8 @@ Asker Access::Of(const RpcCall& call) {
   return asker;
 }
 
-// Returns the principal for this member's own commands. While authentication is disabled, they carry no principal,
-// because members of older releases do not support one.
+// Returns the identity under which this member proposes its own commands. While authentication is disabled, they carry
+// no identity, because members of older releases do not support one.
 Asker Access::Own() const { return auth().enabled() ? Asker::Member() : Asker(); }
 
 // ---- Extending the lifetime of auth tokens that are in use.
@@ -208,7 +208,8 @@ Error Access::CheckCaller(const RpcCall& call, const Row& row) {
 bool Access::AdmitsNow(const RpcCall& call, const Row& row) {
   if (IsHeldBack(row)) return false;
   const bool has_token = !call.metadata().token.empty();
-  if (has_token && !auth().enabled()) return false;  // This member may not have applied AuthEnable yet.
+  // Wait before judging the token: this member may lag and not have applied AuthEnable yet.
+  if (has_token && !auth().enabled()) return false;
   Asker asker;
   return (!has_token || Identify(call, asker) == Error::kNone) && CheckCaller(call, row) == Error::kNone;
 }
@@ -221,7 +222,8 @@ void Access::AdmitLater(std::shared_ptr<RpcCall> call, const Row& row, std::func
     return;
   }
   reads_.Await([this, call = std::move(call), &row, done = std::move(done)](const RpcStatus&) {
-    // Ignore the status. If this member could not catch up, the caller is checked against the state that it has.
+    // Ignore the status of the read barrier. If this member could not catch up with the leader, check the caller
+    // against its possibly stale users and roles.
     if (!call->ended()) done(CheckCaller(*call, row));
   });
 }

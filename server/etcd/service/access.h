@@ -57,7 +57,8 @@ class Access {
 
   // Sets `asker` to the principal of `call`. Errors: kInvalidAuthToken.
   kvsm::Error Identify(const RpcCall& call, kvsm::Asker& asker);
-  // Returns the principal of a call that has passed Guard. It is anonymous if the token has expired since then.
+  // Returns the authenticated identity of a call that has passed the access check (Guard). The identity is anonymous if
+  // the call's token has expired since then.
   kvsm::Asker Of(const RpcCall& call);
   // Returns the principal for commands that this member proposes on its own behalf.
   kvsm::Asker Own() const;
@@ -90,7 +91,8 @@ class Access {
   void ReleaseParked();
   // Checks the caller's rights against this member's current users and roles. Returns kNone if the call is allowed.
   kvsm::Error CheckCaller(const RpcCall& call, const Row& row);
-  // Returns true if the call is allowed without waiting. False is not a refusal: AdmitLater must then decide.
+  // Returns true if the caller passes the access check right now. If it returns false, the call is not refused yet:
+  // AdmitLater checks it again once this member has caught up.
   bool AdmitsNow(const RpcCall& call, const Row& row);
   // Waits until the state is up to date, and calls `done` with the reason for refusal, or kNone if the call is allowed.
   void AdmitLater(std::shared_ptr<RpcCall> call, const Row& row, std::function<void(kvsm::Error error)> done);

@@ -73,8 +73,8 @@ void ClusterVersions::AwaitVersion(uint32_t version, int64_t deadline_micros, st
     if (!status.ok()) return call->Finish(status);
     const uint32_t current = context_.keys().cluster_version();
     if (current >= version) return then();
-    // An election may have used up the waiting time, so one last attempt follows the deadline. That attempt has
-    // `deadline_micros` set to 0.
+    // A leader election may have used up the time allowed for the cluster version to rise, so the version is checked
+    // once more after the deadline. `deadline_micros` is 0 for that last check.
     if (deadline_micros == 0) return call->Finish(VersionTooLow(version, current));
     const bool is_late = context_.clock.ReadMonotonic().micros >= deadline_micros;
     context_.scheduler.RunAfter(context_.options.election_timeout_micros / (is_late ? 2 : kPollsPerElectionTimeout),

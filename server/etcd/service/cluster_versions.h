@@ -47,7 +47,7 @@ class ClusterVersions {
   void Propose(uint32_t version, bool is_downgraded, Submitter::Done done);
 
   ServiceContext& context_;
-  // Holds the version and the downgrade flag that were last reported to the side channel and the observer.
+  // Holds the cluster version and the downgrade flag that were last passed to the SideChannel and the ServiceObserver.
   std::pair<uint32_t, bool> announced_;
   bool is_proposing_ = false;
   Timer announce_;

@@ -63,9 +63,10 @@ class CorruptionCheck {
 
   ServiceContext& context_;
 
-  // The next five fields describe the latest check that this member has applied.
+  // The next five fields describe the corruption check started by the last kCheckState command that this member
+  // applied.
   proto::StateReport own_;
-  std::optional<kvsm::StateHasher> hasher_;  // The hasher is empty once the hash is complete.
+  std::optional<kvsm::StateHasher> hasher_;  // Hashes this member's state, and is empty once it has finished.
   std::shared_ptr<kvsm::Machine> hashed_;
   std::set<uint64_t> accused_;
   bool has_passed_ = false;

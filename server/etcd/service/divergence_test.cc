@@ -77,7 +77,8 @@ class DivergenceTest : public testing::Test, public ServiceObserver {
     std::string reply;
     cluster_.mutable_keys(node).Apply(kvsm::EncodeCommand(kind, 0, request.SerializeAsString()), reply);
   }
-  // Gives one member a different value under the same key and revision, so that only the full hash differs.
+  // Gives member `corrupt` a different value under the same key and revision. Its full state hash then differs from the
+  // others', but its quick checksum of the metadata does not.
   void CorruptValue(uint32_t corrupt) {
     for (uint32_t node = 1; node <= 3; ++node)
       Corrupt(node, CommandKind::kPut, PutOf("k", node == corrupt ? "x" : "y"));

@@ -10,7 +10,8 @@ constexpr int64_t kFirstStepMicros = 1000;
 constexpr int64_t kPauseMicrosMin = 400;
 constexpr int64_t kPauseMicrosMax = 20'000;
 constexpr int64_t kPausePerStep = 5;
-constexpr int64_t kBusyMicros = 20'000;  // The member counts as busy for this long after a write.
+// The member counts as busy for this long after a write, and then collects garbage more slowly.
+constexpr int64_t kBusyMicros = 20'000;
 
 }  // namespace
 

@@ -30,13 +30,14 @@ class Jwt {
   };
   struct Claims {
     std::string user;
-    uint64_t revision = 0;  // Holds the revision of kvsm::Auth at the time of the login.
+    uint64_t revision = 0;  // Holds the revision of the users and roles (kvsm::Auth) at the time of the login.
     // Identifies the cluster that issued the token, or is 0 if the token names none. A restored cluster has a new id
-    // and refuses the old cluster's tokens, whose auth revisions would otherwise recur.
+    // and refuses the old cluster's tokens. That matters because a restore rolls the auth revision back, so an old
+    // token could otherwise become valid again.
     uint64_t cluster_id = 0;
   };
 
-  // Errors: InvalidArgument.
+  // Creates a signer and verifier. Errors: InvalidArgument if the algorithm or the keys are unusable.
   static absl::StatusOr<std::shared_ptr<const Jwt>> Make(const Keys& keys);
 
   bool can_sign() const { return can_sign_; }

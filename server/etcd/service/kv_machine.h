@@ -20,7 +20,7 @@ class KvMachine final : public StateMachine, private DurableMachine {
   // If `storage` is null, the state is kept in memory.
   explicit KvMachine(std::shared_ptr<kvsm::Storage> storage = nullptr);
 
-  // Commands and replies are those of kvsm/command.h.
+  // kvsm/command.h defines the encoding of the commands and their replies.
   void Apply(std::span<const Command> commands, std::vector<std::string>& replies) override;
   size_t ApplySome(std::span<const Command> commands, std::vector<std::string>& replies) override;
   std::function<void()> Prefetch(std::span<const Command> commands) override;
@@ -39,7 +39,7 @@ class KvMachine final : public StateMachine, private DurableMachine {
   // Returns how often OnRestored has been called. Callers compare this count to detect that state() was replaced.
   uint64_t restores() const { return restores_; }
 
-  // Returns the size of the state in its storage engine.
+  // Returns the number of bytes that the state occupies in its storage engine.
   int64_t stored_bytes() const {
     const int64_t bytes = storage_->stored_bytes();
     return bytes > 0 ? bytes : state_->bytes();

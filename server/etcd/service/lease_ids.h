@@ -16,7 +16,7 @@ class LeaseIds {
  public:
   void Seed(uint64_t random) { seed_ = random; }
 
-  // Returns a positive id.
+  // Returns a new lease id, which is always positive.
   kvsm::LeaseId Next() {
     // Multiplying by kSeedSpread keeps similar seeds from producing overlapping sequences of ids.
     const kvsm::LeaseId id = kvsm::SpreadLeaseId(seed_ * kSeedSpread + ++drawn_);

@@ -9,7 +9,8 @@
 
 namespace lockstep::runtime {
 
-// Builds the response from `reply` over several loop iterations and sends it. `kept` owns the body of `reply`.
+// Builds the response from `reply` over several event loop iterations and sends it. `kept` owns the bytes that
+// `reply.body` points to.
 void ReplyInSlices(ServiceContext& context, kvsm::CommandKind kind, const kvsm::Reply& reply, const SharedBytes& kept,
                    const std::shared_ptr<RpcCall>& call);
 

@@ -15,12 +15,14 @@ namespace {
 using kvsm::CommandKind;
 using kvsm::Error;
 
-// A response up to this size is built at once, even if the memory budget for responses is exhausted.
+// A response of up to this many bytes is built immediately, even if the memory budget for responses is exhausted.
 constexpr size_t kSmallBytes = 64 << 10;
-// The budget polls the transports at this interval, because they do not report when a response has been sent.
+// ResponseBudget polls each call's count of unsent bytes at this interval, because the transports do not report when a
+// response has been sent.
 constexpr int64_t kPollMicros = 5000;
 
-// Converts a size to units of kvsm::Work. One unit copies at most about a kilobyte.
+// Returns the cost of copying `bytes` bytes in work units (kvsm::Work), which measure time slices. One unit is about a
+// kilobyte.
 uint64_t UnitsOf(size_t bytes) { return std::max<uint64_t>(1, bytes >> 10); }
 
 RpcStatus Explained(Error error, const std::string& explanation) {

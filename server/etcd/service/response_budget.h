@@ -39,7 +39,8 @@ class ResponseBudget {
   // Returns the maximum size in bytes that the budget currently allows for the reply to a write.
   size_t WriteRoom() const;
   // Returns the part of the time slice `slice` that a new read may use immediately. A read that needs more time must
-  // continue through Build. While the memory budget is exhausted, the part is only long enough for a small response.
+  // continue through Build. While the memory budget is exhausted, the result allows only enough time to build a small
+  // response.
   kvsm::Slice FirstSlice(const kvsm::Slice& slice) const;
 
   // Response describes a response that is built over several event loop iterations.
@@ -47,7 +48,7 @@ class ResponseBudget {
     std::shared_ptr<kvsm::Machine> keys;  // The response is read from this key-value store.
     std::shared_ptr<RpcCall> call;
     SliceScheduler::Step step;      // Builds more of the response, and finishes the call once it is complete.
-    std::function<size_t()> bytes;  // Returns the memory that the response takes so far.
+    std::function<size_t()> bytes;  // Returns the current memory use of the partial response.
     std::function<void()> give_up;  // Finishes the call with an error.
   };
   // Runs `response.step` in later loop iterations, whenever the budget allows it.
@@ -57,11 +58,12 @@ class ResponseBudget {
   // Returns `reply` unchanged, and counts its size against the budget until all copies of the result are destroyed.
   SharedBytes Count(SharedBytes reply);
 
-  // Returns the status of a read that needs more than limit() bytes.
+  // Returns the error for a read whose response would be larger than limit() bytes.
   RpcStatus TooLarge() const;
-  // Returns the status of a read that has waited too long for the budget.
+  // Returns the error for a read that has waited too long for other responses to free memory.
   RpcStatus Exhausted() const;
-  // Returns the status of a write that was applied, but whose response is not sent. It says what the write did.
+  // Returns the error for a write that was applied, but whose response is too large to send. The error message says
+  // what the write did.
   static RpcStatus Omitted(kvsm::CommandKind kind, const kvsm::Reply& reply, size_t limit);
 
  private:

@@ -1,4 +1,5 @@
-// Tests the limit on one response and the budget for all of them, on a cluster of three nodes.
+// Tests, on a cluster of three nodes, the limit on the size in bytes of one response, and the memory budget that all of
+// a member's unsent responses share.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -24,7 +25,8 @@ constexpr char kRange[] = "/etcdserverpb.KV/Range";
 constexpr char kTxn[] = "/etcdserverpb.KV/Txn";
 constexpr int kKeys = 100;
 constexpr size_t kValueBytes = 10'000;
-constexpr size_t kLimit = 1'500'000;  // A response may hold one copy of all keys, but not two.
+// This many bytes fit a response that holds all keys and values once, but not twice.
+constexpr size_t kLimit = 1'500'000;
 
 class ResponseBudgetTest : public testing::Test {
  protected:
@@ -53,7 +55,7 @@ class ResponseBudgetTest : public testing::Test {
     for (int i = 0; i < times; ++i) *txn.add_success()->mutable_request_range() = all;
     return txn;
   }
-  // Starts reads of all keys, for clients that do not receive their responses yet.
+  // Starts `count` reads of all keys. Their flow-control windows are closed, so the responses stay unsent.
   std::vector<std::shared_ptr<MemoryRpc>> BeginReads(int count) {
     std::vector<std::shared_ptr<MemoryRpc>> calls;
     for (int i = 0; i < count; ++i) {

@@ -26,7 +26,8 @@ class SliceScheduler {
  public:
   // A request counts as long-running once it has used this many time slices.
   static constexpr int kLongSlices = 8;
-  // Returns how many microseconds long-running work pauses between time slices. That is about one time slice.
+  // Returns how many microseconds long-running work pauses between time slices. A pause is about as long as a time
+  // slice.
   static int64_t PauseMicrosOf(const kvsm::Work& work) { return static_cast<int64_t>(work.slice() / 2); }
 
   SliceScheduler(Scheduler& scheduler, const KvMachine& machine)
@@ -56,12 +57,14 @@ class SliceScheduler {
   int64_t PauseMicros();
 
   const KvMachine& machine_;
-  std::shared_ptr<kvsm::Machine> counted_;  // This store's work counter measures the time slice `now_`.
+  // The current time slice, `now_`, is measured in units of work done on this store.
+  std::shared_ptr<kvsm::Machine> counted_;
   std::optional<kvsm::Slice> now_;
   std::deque<Waiting> waiting_;
   size_t long_ = 0;              // Counts the requests in `waiting_` that have used kLongSlices time slices.
   kvsm::Revision revision_ = 0;  // Holds the store's revision after the last time slice, to detect new writes.
-  int pauses_left_ = 0;          // Long work pauses this many more times. Activity of other clients resets the count.
+  // Long-running requests pause after this many more time slices. Activity of other clients refills the count.
+  int pauses_left_ = 0;
   Timer next_iteration_;
   Timer run_timer_;
 };

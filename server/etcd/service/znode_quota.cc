@@ -10,8 +10,8 @@ namespace lockstep::runtime {
 void ZnodeQuota::OnApplied() {
   const kvsm::Machine& machine = context_.keys();
   if (machine.znodes() == nullptr) return;
-  // Raise the alarm only if the znodes have grown. As with keys, an alarm that an operator has disarmed then stays off
-  // until the next write that adds data.
+  // Raise the NOSPACE alarm only if the znodes' total size has grown. An alarm that an operator has disarmed then stays
+  // off until the next write that adds data, as it does for etcd's keys.
   const int64_t bytes = machine.znodes()->statistics().bytes;
   const bool has_grown = std::exchange(znode_bytes_, bytes) < bytes;
   const int64_t quota = context_.options.quota_bytes;

@@ -24,7 +24,7 @@ using kvsm::CommandKind;
 using kvsm::ZnodeData;
 using kvsm::ZnodeWriter;
 
-// Collects the paths of the changes that it observes.
+// ChangedPaths records the path of each znode that changes.
 class ChangedPaths final : public znodes::Observer {
  public:
   bool OnBatch(const znodes::BatchHeader&) override { return false; }
