@@ -25,7 +25,7 @@ constexpr char kRange[] = "/etcdserverpb.KV/Range";
 constexpr char kTxn[] = "/etcdserverpb.KV/Txn";
 constexpr int kKeys = 100;
 constexpr size_t kValueBytes = 10'000;
-// This many bytes fit a response that holds all keys and values once, but not twice.
+// At this limit in bytes, a response can hold all keys and values once, but not twice.
 constexpr size_t kLimit = 1'500'000;
 
 class ResponseBudgetTest : public testing::Test {

@@ -63,7 +63,7 @@ class SliceScheduler {
   std::deque<Waiting> waiting_;
   size_t long_ = 0;              // Counts the requests in `waiting_` that have used kLongSlices time slices.
   kvsm::Revision revision_ = 0;  // Holds the store's revision after the last time slice, to detect new writes.
-  // Long-running requests pause after this many more time slices. Activity of other clients refills the count.
+  // Counts the pauses that long-running requests still take between time slices. Other clients' activity refills it.
   int pauses_left_ = 0;
   Timer next_iteration_;
   Timer run_timer_;
