@@ -30,9 +30,11 @@ class Conversation {
 
   virtual ~Conversation() = default;
 
-  // Generates a random operation, number `sequence` of `client`. Requires: the client has no pending operation.
+  // Generates a random operation for `client`. `sequence` is its number among that client's operations.
+  // Requires: the client has no pending operation.
   virtual Asked Begin(uint32_t client, uint64_t sequence, Wish wish) = 0;
-  // Reports the result from `node`, which is kNoNode if no node responded. An impossible response fails the run.
+  // Reports the result of the client's pending operation. `node` is the responding node, or kNoNode if none
+  // responded. An impossible response fails the simulation run.
   virtual void End(uint32_t client, Answer answer, uint64_t result, NodeId node) = 0;
   // Ends the run. Pending operations get an unknown outcome.
   virtual void Finish() = 0;

@@ -14,7 +14,7 @@ namespace lockstep::sim {
 
 class DiskStall {
  public:
-  // Pass this as `until` for a permanent stall.
+  // Pass this time to Begin to stall the disk permanently.
   static constexpr int64_t kForGood = std::numeric_limits<int64_t>::max() / 4;
 
   // `number` identifies the server, which must call End whenever it handles an EventKind::kDiskAnswers event.
@@ -30,12 +30,12 @@ class DiskStall {
   }
   int64_t until() const { return until_; }
   bool active() const { return world_.now < until_; }
-  // If the disk is stalled, holds back the completion `event` and returns true.
+  // If the disk is stalled, queues the I/O completion `event` until the stall ends, and returns true.
   bool Keeps(const QueuedEvent& event) {
     if (active()) kept_.push_back(event);
     return active();
   }
-  // Releases the held completions in order, unless another stall has begun.
+  // Delivers the I/O completions that the stall has delayed, in order, unless another stall has begun.
   void End() {
     if (active()) return;
     std::vector<QueuedEvent> events;

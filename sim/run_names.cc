@@ -1,4 +1,5 @@
-// This file names a run's actions for reports and traces, and sums the counters of runs.
+// This file names a simulation run's actions (the inputs of the Raft core) for reports and traces, and sums the
+// counters of several runs.
 #include <type_traits>
 #include <utility>
 

@@ -1,5 +1,5 @@
-// Allocates huge pages for the tables that a search accesses randomly. With small pages, about every second lookup
-// would miss the TLB.
+// Allocates huge pages for the tables that the state-space search accesses randomly. With small pages, about
+// every second lookup would miss the TLB.
 #ifndef LOCKSTEP_SIM_EXPLORE_LARGE_PAGES_H_
 #define LOCKSTEP_SIM_EXPLORE_LARGE_PAGES_H_
 

@@ -56,7 +56,8 @@ class ClientScheduler final : public runtime::Scheduler {
   std::vector<runtime::TaskId> due_;
 };
 
-// A server may advertise its client address with a suffix. ClientNetwork removes that suffix before it connects.
+// A server may advertise an alias of its client address: the address followed by StackWires::kAliasSuffix.
+// ClientNetwork removes that suffix before it connects.
 class ClientNetwork final : public runtime::Network {
  public:
   ClientNetwork(World& world, runtime::Network& inner) : world_(world), inner_(inner) {}
@@ -172,8 +173,8 @@ void CallingClients::RestartAny() {
   });
 }
 
-// Issues a stale read, and checks only that the call meets its deadline. The returned value is not checked, and the
-// nodes themselves check that they may serve the read.
+// Issues a stale read, and checks only that the call meets its deadline. The returned value is not checked.
+// Whether a node was allowed to serve the read is checked separately, on the simulated node.
 void CallingClients::ReadStale(Process& process, uint32_t key) {
   const int64_t timeout = world_.choices.Between(1, world_.scenario.request_timeout_micros);
   const auto check = [this, deadline = world_.now + timeout](const lockstep::Answer&) {

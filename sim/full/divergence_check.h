@@ -21,9 +21,9 @@ class DivergenceCheck {
  public:
   explicit DivergenceCheck(World& world);
 
-  // Returns the source that `node` should use instead of `source`; on the seemingly diverged server, it may append a
-  // byte. `must_be_true` is called at the end of the data. It returns true if the data may be for a snapshot or a
-  // backup, and so must not be altered.
+  // Returns the snapshot source that `node` should read instead of `source`. On the server chosen to appear
+  // diverged, the result may append one byte to the data. `must_be_true` is called at the end of the data. It returns
+  // true if the data may be for a snapshot or a backup, and so must not be altered.
   std::unique_ptr<runtime::SnapshotSource> Wrap(NodeId node, std::unique_ptr<runtime::SnapshotSource> source,
                                                 std::function<bool()> must_be_true);
 

@@ -30,7 +30,7 @@ class DurableMonitor final : public runtime::DurableMachine {
     if (status.ok()) Reach(last.index);
     return status;
   }
-  // Reports the index of the last commit, because a sync makes exactly that state durable.
+  // Calls `reached` with the log index of the last commit, because a sync makes exactly that state durable.
   std::function<absl::Status()> Sync() override {
     Reach(last_);
     return machine_.Sync();

@@ -17,7 +17,7 @@ class EmbedderFaults {
   EmbedderFaults(World& world, Application& application, ClusterChecks& checks, const std::vector<StackNode*>& nodes)
       : world_(world), application_(application), checks_(checks), nodes_(nodes) {}
 
-  // Injects random faults. The fault injector (Nemesis) calls this once per Scenario::fault_interval_micros.
+  // Injects random faults. The simulator's Nemesis calls this once per Scenario::fault_interval_micros.
   void Strike();
 
  private:

@@ -43,7 +43,7 @@ enum class NodeGoal : uint8_t {
   kSessionClosed,
 };
 
-// The names are in the order of the enumeration.
+// These are the names of the coverage goals, in the order of the NodeGoal enumeration.
 inline constexpr auto kNodeGoalNames = std::to_array<const char*>({
     "refused before bootstrap",
     "clean shutdown",

@@ -22,8 +22,8 @@ void LogTimeCheck::OnApplied(NodeId node, LogPosition last, int64_t millis) {
   if (millis > highest_millis_) CheckRate(node, last.term, millis);
 }
 
-// Checks that log timestamps never decrease as the log index grows. All nodes share one table by index, so the check
-// also holds across nodes, restarts and snapshots.
+// Checks that log timestamps never decrease as the log index grows. The timestamps of all nodes go into one table,
+// keyed by log index, so the check also holds across nodes, restarts and snapshots.
 void LogTimeCheck::CheckMonotonic(NodeId node, Index index, int64_t millis) {
   const auto at = times_.try_emplace(index, millis).first;
   const auto differs = [&](const auto& other) {

@@ -25,8 +25,9 @@ class MemberOperator {
   // group's callbacks.
   MemberOperator(World& world, const Servers& servers, runtime::Group& group, std::function<bool()> ended);
 
-  // Requests the first step of `change`, unless the result would have no live majority. If a removal is followed by an
-  // addition, as when a lost disk is replaced, the addition is requested when the removal is done.
+  // Requests the first member change in `change`, unless the resulting configuration would have no live majority.
+  // If a removal is followed by an addition, as when a lost disk is replaced, the addition is requested when the
+  // removal is done.
   void Change(const ConfigurationChange& change);
   // Calls AddMember for `node` with `address`, which may be a wrong address.
   void Add(NodeId node, const std::string& address);
@@ -35,7 +36,8 @@ class MemberOperator {
   size_t open_requests() const { return open_.size(); }
 
  private:
-  // A Check receives the answer to a change, and, if it succeeded, the configurations before and after it.
+  // A Check receives the answer to a membership change. If the change succeeded, it also receives the
+  // configurations before and after the change.
   using Check = std::function<void(const runtime::Answer&, const Configuration* before, const Configuration* after)>;
 
   void Promote(NodeId node);
@@ -52,7 +54,7 @@ class MemberOperator {
   std::set<uint64_t> open_;
   uint64_t last_request_ = 0;
   Index configuration_index_ = 0;  // Holds the log index of the configuration as of the latest step.
-  // These times are readings of the node's own clock.
+  // The times in the following fields are readings of the node's own clock, not the simulation's true time.
   int64_t stepped_micros_ = 0;
   std::map<NodeId, int64_t> heard_micros_;
   std::multimap<NodeId, int64_t> removals_;  // Maps a node to the times of its pending Remove calls, oldest first.

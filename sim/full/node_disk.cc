@@ -13,7 +13,7 @@ void StackNode::LosePower() {
   if (!world_.Strikes(Fault::kLoseUnsynced)) return;
   const bool torn = world_.Strikes(Fault::kTornWrite);
   if (torn) TearBesideVote();
-  // Each sector survives with this probability, in eighths.
+  // Each unsynced disk sector survives the power loss with probability `odds` / 8.
   const uint64_t odds = torn ? 1 + world_.choices.Below(7) : 0;
   uint64_t lost = 0, kept = 0;
   disk_.Crash([&] {

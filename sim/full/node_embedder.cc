@@ -12,14 +12,15 @@ namespace lockstep::sim {
 
 // ---- Options -------------------------------------------------------------------------------------------
 
-// Sets the options that the run's faults exercise. The limits are small enough for a run to reach them.
+// Sets the group options that this run's injected faults exercise. Limits, such as the size of the apply backlog,
+// are small enough for a short run to reach them.
 void StackNode::AddEmbedderOptions(runtime::GroupOptions& options) const {
   const Scenario& scenario = world_.scenario;
   if (stalls_machines()) {
     options.driver.apply_timeout_micros = scenario.election_timeout_micros;
     options.driver.backlog_entries_max = uint64_t{4} << scenario.seed % 4;
-    // `derives_lease` is safe only if no clock drifts or jumps by a tenth of the election timeout. That is true of
-    // these runs.
+    // `derives_lease` is safe only if no clock drifts or jumps by a tenth of the election timeout. Runs that inject
+    // state machine stalls meet that condition.
     options.derives_lease = true;
   }
   if (scenario.fault_ppm[Fault::kDivergence] != 0) {

@@ -1,5 +1,5 @@
-// Tests that simulations of whole nodes reach the runtime code around runtime::Driver, and that the simulator's checks
-// of that code can fail.
+// Tests that simulations of whole nodes meet their coverage goals for the runtime code outside runtime::Driver,
+// and that the simulator's checks of that code can report a violation.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -77,7 +77,7 @@ TEST(SuspendTest, LeasesAreSafeIfTheLeadersClockCountsTheSuspend) {
   EXPECT_EQ(ViolationsOfSuspends(140'000, false), "");
 }
 
-// This test shows a limitation that all leases have, and that the manual documents.
+// This test shows a documented limitation of all leases: they are unsafe if the leader's clock stops.
 TEST(SuspendTest, ALeaseOutlivesItsTermIfTheLeadersClockStops) {
   EXPECT_NE(ViolationsOfSuspends(140'000, true).find("OneActsAsLeaderProp"), std::string::npos);
 }

@@ -81,8 +81,8 @@ void StackNode::Machine::OnRestored() {
 std::function<void()> StackNode::Machine::Prefetch(std::span<const runtime::Command> commands) {
   CheckAlone("Prefetch");
   std::function<void()> work = inner_.Prefetch(commands);
-  // A durable state machine that loads its whole state at startup has nothing to prefetch, so the wrapper sometimes
-  // adds a dummy prefetch.
+  // A durable state machine that loads its whole state at startup has nothing to prefetch. To exercise the node's
+  // prefetching code anyway, this wrapper sometimes adds a dummy prefetch.
   const bool pretends = work == nullptr && durable() != nullptr && commands.front().index % 4 == 0;
   return pretends ? [] {} : std::move(work);
 }

@@ -2,8 +2,9 @@
 //
 // The check saves the state of the leader's rollback detector (runtime/group/bootstrap/rollback_detector.h), and
 // restarts the detector from it. On a separate network, that detector then connects to the detector of a node that
-// runs on the older copy. That node must refuse to continue if it lacks committed entries that it has acknowledged. It
-// never joins the simulated cluster, because it violates Raft's assumptions about disks until it is detected.
+// runs on the older copy. That node must refuse to continue if it lacks committed entries that it has acknowledged.
+// The node never joins the simulated cluster, because a rolled-back disk violates Raft's assumptions until the
+// rollback is detected.
 #ifndef LOCKSTEP_SIM_FULL_OLDER_COPY_H_
 #define LOCKSTEP_SIM_FULL_OLDER_COPY_H_
 

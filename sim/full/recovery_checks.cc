@@ -16,7 +16,7 @@ namespace {
 
 using runtime::MachineKind;
 
-// The power loss that interrupts a procedure occurs within this many file-modifying operations.
+// A recovery procedure makes at most this many file-modifying operations before a power loss interrupts it.
 constexpr uint64_t kInterruptionsMax = 80;
 
 std::string Problem(std::string_view what, const absl::Status& status) {

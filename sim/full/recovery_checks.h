@@ -1,6 +1,6 @@
 // These functions check the procedures by which an embedding program recovers or migrates its data. Each runs
 // production nodes on copies of the disks (solo_node.h), interrupts the procedure once by a power loss, and repeats it.
-// `seed` varies the circumstances. Each returns a description of the violation, or an empty string.
+// `seed` seeds their random choices. Each returns a description of the violation, or an empty string.
 #ifndef LOCKSTEP_SIM_FULL_RECOVERY_CHECKS_H_
 #define LOCKSTEP_SIM_FULL_RECOVERY_CHECKS_H_
 
@@ -25,7 +25,8 @@ std::string CheckDurableTakeover(Application& application, const runtime::Memory
                                  const runtime::LogIdentity& identity, uint32_t version, uint64_t seed);
 
 // Checks the migration of a state machine that first runs without sessions and is later wrapped in a SessionMachine.
-// The existing data directory and cluster must refuse the wrapped version, and a backup must carry the state over.
+// The wrapped state machine must be refused by the existing data directory and by the existing cluster. Restoring a
+// backup must migrate the state to it.
 std::string CheckAddingSessions(uint64_t seed);
 
 }  // namespace lockstep::sim

@@ -65,7 +65,7 @@ SoloNode::~SoloNode() {
 absl::Status SoloNode::Start(const runtime::GroupOptions& options, const MachineMaker& make, runtime::MachineKind kind,
                              uint32_t version) {
   try {
-    // These process ids cannot collide with those of the servers, which start at 2^48.
+    // These process ids cannot collide with the simulated servers' process ids, which start at 2^48.
     plain_ = make({disk_, faults_, laboratory_.clock, ++laboratory_.processes, [this] { return faults_.has_ended(); },
                    [this] { faults_.End(); }});
     if (plain_ == nullptr) return absl::UnimplementedError("the application has no such machine");

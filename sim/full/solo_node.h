@@ -50,7 +50,7 @@ void CutPower(runtime::MemoryDisk& disk, uint64_t seed);
 // Returns the options of a node in an experiment. The node does not bootstrap a cluster.
 runtime::GroupOptions SoloOptions(runtime::ClusterId cluster, NodeId id);
 
-// Laboratory holds what the nodes of one experiment share.
+// Laboratory holds the environment that the SoloNodes of one experiment share, such as their clock.
 struct Laboratory {
   explicit Laboratory(uint64_t seed) : entropy(seed) {}
 
@@ -70,7 +70,8 @@ class SoloNode {
   SoloNode(Laboratory& laboratory, runtime::MemoryDisk& disk, uint64_t operations = EndingFaults::kNever);
   ~SoloNode();
 
-  // Opens and starts the group; call it once. With sessions, `version` is the cluster version that the node supports.
+  // Opens and starts the group; call it once. If the state machine is wrapped in a SessionMachine, `version` is the
+  // cluster version that the node supports.
   absl::Status Start(const runtime::GroupOptions& options, const MachineMaker& make, runtime::MachineKind kind,
                      uint32_t version = 0);
   // Runs the experiment until `done` returns true. Returns DeadlineExceeded on a timeout, or the reason why the process

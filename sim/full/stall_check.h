@@ -1,4 +1,4 @@
-// StallCheck checks what one process does while its state machine does not keep up (the fault `apply-stall`).
+// StallCheck checks how a node behaves while its state machine is stalled by the injected fault `apply-stall`.
 //
 // The liveness phase checks that a stalled leader transfers its leadership, by stalling a state machine permanently.
 #ifndef LOCKSTEP_SIM_FULL_STALL_CHECK_H_
@@ -17,7 +17,7 @@ namespace lockstep::sim {
 
 class StallCheck {
  public:
-  // Condition describes the process at one step.
+  // Condition says which injected faults affect the process at one step of its Raft core.
   struct Condition {
     bool is_machine_held = false;  // An injected stall keeps the state machine's thread from running work that is due.
     bool is_disk_held = false;

@@ -23,7 +23,7 @@ class Strangers {
   Strangers(World& world, runtime::MemoryNetwork& network, const std::vector<StackNode*>& nodes);
   ~Strangers();
 
-  // Corrects the earlier misconfigured addresses, and chooses the one that is wrong during this fault interval.
+  // Corrects the addresses that earlier calls misconfigured, and chooses an address to be wrong until the next call.
   void Strike();
   // Runs a task of a foreign node.
   void Handle(const QueuedEvent& event);

@@ -54,7 +54,7 @@ class ReplayedMachine final : public runtime::StateMachine {
   runtime::FileDataStore store_;
 };
 
-// Held is the part of the state that a disk holds: the snapshot's content, and the commands after it.
+// Held is the replicated state found on a disk: the snapshot's content, and the logged commands after it.
 struct Held {
   std::string snapshot;
   std::vector<std::string> commands;
@@ -137,7 +137,7 @@ std::string CheckSurvivor(runtime::MemoryDisk disk, const runtime::LogIdentity& 
   runtime::MemoryDisk copy = disk.Durable();
   const auto held = Read(copy, options);
   if (!held.ok()) return absl::StrCat("its disk cannot be read: ", std::string(held.status().message()));
-  if (held->term == 0) return "";  // The node has never heard from another node.
+  if (held->term == 0) return "";  // The node has never been contacted by another node.
   ++options.identity.cluster;
   options.former = {identity.cluster, {kLast}};
   runtime::MemoryClock clock;

@@ -36,7 +36,7 @@ const char* InWords(uint32_t kind) {
   }
 }
 
-// Stream iterates over the client responses in one recording.
+// Stream iterates over the responses to clients that one member's recording holds.
 class Stream {
  public:
   explicit Stream(std::vector<traces::RecordingPiece> pieces)

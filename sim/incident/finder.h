@@ -12,7 +12,7 @@
 
 namespace lockstep::sim {
 
-// Finder forwards all events to a Story, which detects the outages.
+// Finder forwards all events to a Story (the writer of incident reports), which detects the outages.
 class Finder final : public IncidentObserver {
  public:
   explicit Finder(Story& story) : story_(story) {}

@@ -9,7 +9,7 @@ namespace {
 
 namespace proto = traces::proto;
 
-// A crash loses at most this much of the end of a recording, because the last records were not written yet.
+// A crash loses at most this many microseconds at the end of a recording: the records that were not written yet.
 constexpr int64_t kLostTailMicros = 2'000'000;
 
 // Returns the message that the step received, if it belongs to the node's current term and is not a vote request.

@@ -72,7 +72,7 @@ class Leadership {
   };
   struct View {
     NodeId id;
-    bool is_recorded = false;  // This is true if no restart or gap precedes the member's next event.
+    bool is_recorded = false;  // This is true if no restart or recording gap precedes the member's next event.
     int64_t last_micros = 0;
     int64_t campaign_micros = 0, elected_micros = 0;
     Term elected_term = 0;

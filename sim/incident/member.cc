@@ -17,10 +17,11 @@ namespace {
 // assumed to have been adjusted. Smaller changes come from rounding to milliseconds.
 constexpr int64_t kClockSetMicros = 5'000;
 
-// Returns true if the wall time stored in a batch of inputs can be taken as the time of the batch's last step. That is
-// so if the batch has a state digest. A batch without one was written together with a later annotation (a Note record),
-// and has the annotation's wall time. That time is used only if the steps have no timestamps, as in a simulation of the
-// Raft core without the runtime.
+// Returns true if the wall time stored in a batch of inputs can be taken as the time of the batch's last step.
+//
+// That is the case if the batch has a state digest. A batch without a digest was written together with a later
+// annotation (a Note record), and has that annotation's wall time. The annotation's time is used only if the steps
+// have no timestamps, as in a simulation of the Raft core without the runtime.
 bool HasWallTime(const traces::proto::Inputs& inputs) {
   if (inputs.inputs().empty() || inputs.wall_millis() == 0) return false;
   return inputs.digest_high() != 0 || inputs.digest_low() != 0 || inputs.inputs().rbegin()->now_micros() == 0;
@@ -107,7 +108,7 @@ bool Member::ReadRecord() {
       if (std::llabs(offset - wall_offset_) > kClockSetMicros) wall_offset_ = offset;
     }
   }
-  return false;  // Other records, including those of later versions, produce no event.
+  return false;  // Other record types, including those of later format versions, produce no event.
 }
 
 void Member::TakeHeader() {
@@ -121,7 +122,8 @@ void Member::TakeState(const traces::proto::State& from) {
   if (!state.ok()) return Lose(absl::StrCat(reader_.Place(), ": ", std::string(state.status().message())));
   const bool goes_on = !is_lost_ && !is_stopped_ && state->start == state_.start && file_.steps() == step_;
   if (goes_on) {
-    // The same process has started a new file. The state at the start of that file must equal the replayed state.
+    // The same process has started a new recording file. The node state at the start of that file must equal the
+    // replayed state.
     if (*state == state_) return;
     pending_ = Difference{step_, step_, WallMicros(file_.now_micros()),
                           "the recorded complete state differs from the replayed one"};

@@ -100,7 +100,7 @@ class Member {
   RecordedEvent next_, taken_;
 
   State state_;
-  std::optional<State> coming_;  // Holds the state that the next kStart or kResume sets.
+  std::optional<State> coming_;  // Holds the node state that the next kStart or kResume event loads.
   uint64_t coming_step_ = 0;
   traces::proto::Recording file_;  // Holds the Recording message of the latest file header.
   EffectSink effects_;

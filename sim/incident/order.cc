@@ -22,8 +22,8 @@ const Member* Order::Find(NodeId id) const {
   return nullptr;
 }
 
-// Returns true if the event `recorded` receives a message that its sender has not sent yet. Sets `*message` to the
-// message's key, or to 0 if the event receives no message from a recorded member.
+// Returns true if the event `recorded` receives a message whose send has not been replayed yet. Sets `*message` to
+// the message's key, or to 0 if the event receives no message from a recorded member.
 bool Order::IsEarly(const RecordedEvent& recorded, uint64_t* message) const {
   *message = 0;
   if (recorded.kind != RecordedEventKind::kStep) return false;

@@ -22,8 +22,8 @@ class Order {
 
   // Returns the index of the member whose event comes next, or nothing after all recordings have ended.
   std::optional<size_t> Next();
-  // Reports that member `at` has taken a step. The step's messages can be received now, or after the disk write that
-  // they wait for.
+  // Reports that the member with index `at` has taken a Raft step. The messages that the step sends count as in flight
+  // from now on, or, if they wait for a disk write, from the completion of that write.
   void Sent(size_t at);
 
   // Returns the number of messages between these members whose send was not recorded.

@@ -18,9 +18,9 @@ constexpr uint32_t kServersOfAFile = 7;
 // requests, and after that one request per kRequestMicros.
 constexpr uint64_t kRequestsMin = 100;
 constexpr int64_t kRequestMicros = 10'000;
-// This id stands for a disk write that is not in any recording.
+// This id stands for a disk write that no recording contains, but that the exported scenario needs.
 constexpr WriteId kUnrecorded = UINT64_MAX;
-// The shortest interval that Schedules tries is the requested length divided by this number.
+// The shortest time interval that Schedules tries to export is the requested interval divided by this number.
 constexpr int64_t kShortest = 8;
 
 Directive Line(Verb verb, uint32_t node, uint64_t number = 0, std::string word = "") {
@@ -32,7 +32,7 @@ Directive Line(Verb verb, uint32_t node, uint64_t number = 0, std::string word =
   return directive;
 }
 
-// Returns the server that the directive affects.
+// Returns the server that the directive (one line of a scenario file) affects.
 uint32_t ServerOf(const Directive& directive) {
   if (directive.nodes.empty()) return 0;
   return directive.verb == Verb::kDeliver ? directive.nodes[1] : directive.nodes[0];

@@ -129,8 +129,8 @@ class Schedules final : public IncidentObserver {
     Script script;
     const Schedule& schedule;
   };
-  // Returns the scenario of the longest reproducible interval. If there is none, returns the error of Schedule::Write
-  // for the full interval.
+  // Returns the scenario of the longest time interval whose outcome the simulator reproduces. If there is none,
+  // returns the error of Schedule::Write for the full interval.
   absl::StatusOr<Written> Write(const ShrinkOptions& options);
 
  private:

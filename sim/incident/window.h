@@ -1,4 +1,4 @@
-// Window converts an interval of an incident into trace records, for the viewer and the printer.
+// Window converts a time interval of an incident into trace records, for the trace viewer and the trace printer.
 #ifndef LOCKSTEP_SIM_INCIDENT_WINDOW_H_
 #define LOCKSTEP_SIM_INCIDENT_WINDOW_H_
 
@@ -22,7 +22,7 @@ class Window final : public IncidentObserver {
 
   void OnMoment(const Happened& happened) override;
   void OnFinding(const Finding& finding) override;
-  // Emits the final record, with the first violation if that occurred within the interval.
+  // Emits the final trace record. It includes the first violation, if that occurred within the time interval.
   void End();
 
  private:

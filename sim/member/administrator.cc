@@ -17,7 +17,7 @@ namespace {
 
 namespace pb = etcdserverpb;
 
-// The user and the role both have this name.
+// This is the name of both the user and the role that the administrator creates and changes.
 constexpr const char* kVisitor = "visitor";
 
 template <typename Request>
@@ -115,7 +115,8 @@ void Administrator::Maintain(const Host& host) {
           host, {"/etcdserverpb.Maintenance/MoveLeader", "/v3/maintenance/transfer-leadership"}, request);
     }
     case 5: {
-      // The update must stay within one cluster, because another cluster may have the same member id with another URL.
+      // The member update must stay within one cluster, because another cluster may have the same member id with
+      // another URL.
       if (other == nullptr || other->cluster() != host.cluster()) return;
       pb::MemberUpdateRequest request;
       request.set_id(other_id);

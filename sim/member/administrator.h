@@ -27,7 +27,7 @@ class Administrator {
   void Act(const Host& host);
 
  private:
-  // Makes a call whose response needs no check besides those of Api.
+  // Makes a call and ignores its response. Api still checks for internal errors and malformed responses.
   template <typename Response>
   void Send(const Host& host, const Method& method, const google::protobuf::Message& request) {
     api_.Call<Response>(host, kRoot, method, request, [](const auto&, const auto&) {});

@@ -1,7 +1,8 @@
 // Api makes calls to the client ports of simulated members: as gRPC, or as JSON over HTTP/1.1, HTTP/2 or a WebSocket.
 //
-// Most unary calls of a user to one address share a gRPC connection. A user logs in when a response asks for it. The
-// run fails if a call ends with an internal error other than an injected I/O error, or if its response is malformed.
+// Most unary calls of a user to one address share a gRPC connection. A user logs in when a call fails for lack of a
+// valid auth token. The simulation run fails if a call ends with an internal error other than an injected I/O error,
+// or if its response is malformed.
 #ifndef LOCKSTEP_SIM_MEMBER_API_H_
 #define LOCKSTEP_SIM_MEMBER_API_H_
 

@@ -43,8 +43,8 @@ void AuthClients::Enable() {
   Grant(kWriter, kRegistersBegin, kRegistersEnd);
   Grant(kGuest, kSecret, "");
   procedure_.Do([this, clusters] {
-    // If a new cluster was created meanwhile, it may have inherited only some of the users and permissions above. The
-    // next call of Change then starts over.
+    // If a restore or --force-new-cluster has created a new cluster meanwhile, it may have inherited only some of the
+    // users and permissions above. The next call of Change then starts over.
     if (context_.clusters.size() != clusters) {
       stage_ = Stage::kOpen;
       return;

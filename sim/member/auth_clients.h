@@ -31,7 +31,7 @@ class AuthClients {
 
   // The first call enables authentication, and a later call revokes the guest user's permission.
   void Change();
-  // Stops the probes.
+  // Stops sending the requests that the members must refuse.
   void Stop() { is_stopped_ = true; }
 
  private:

@@ -15,10 +15,10 @@ namespace {
 
 constexpr int64_t kRefusalTimeoutMicros = 1'000'000;
 constexpr int64_t kFloodMicros = 400'000;
-// This flood is long enough for the member to evict the connection.
+// A flood of requests that lasts this long makes the member evict the connection.
 constexpr int64_t kLongFloodMicros = 2'500'000;
 constexpr uint32_t kFloodStreams = 48;
-// Two such uploads nearly fill a connection's share of the client buffer budget.
+// Two request bodies of this size nearly fill a connection's share of the client buffer budget.
 constexpr size_t kUploadBytes = 30'000;
 
 std::string GrpcFrame(const std::string& message) {
@@ -174,7 +174,7 @@ void SendUnfinishedRequests(Context& context, Api& api, const Host& host) {
                 .body = std::string(kUploadBytes, ' '),
                 .keeps_sending = true,
                 .unread_copies = 1};
-  // These numbers of connections fill half of the budget's shared pool, three quarters of it, and all of it.
+  // 11, 16 and 24 connections fill half, three quarters and all of the client buffer budget's shared pool.
   Flood(context, api, host, std::move(call), context.Pick<int64_t>({11, 16, 24}));
 }
 

@@ -33,7 +33,7 @@ namespace lockstep::sim::member {
 struct ClusterRecord {
   uint32_t number = 0;  // Clusters are numbered from 0 in the order of their creation.
   uint64_t id = 0;      // The id is 0 until a member has started.
-  // The cluster must hold all writes of `parent` up to `inherited_revision`.
+  // If this cluster was created from `parent`, it must hold all of the parent's writes up to `inherited_revision`.
   const ClusterRecord* parent = nullptr;
   int64_t inherited_revision = 0;
   // The cluster must start with the znodes that `parent` had at this zxid or later, or with `imported_znodes` if set.
@@ -71,7 +71,7 @@ struct Tuning {
   uint64_t slice_units = 0;  // If not 0, this overrides the work budget of one time slice (kvsm::Work::slice).
 };
 
-// Each member may buffer this much for its clients.
+// Each member may use this many bytes for the buffers of its client connections.
 inline constexpr uint64_t kClientBufferBytes = 1 << 20;
 
 struct Context {
@@ -90,7 +90,7 @@ struct Context {
 
   World& world;
   const Tuning tuning;
-  TaskList tasks;  // Runs the clients, the operator and the faults.
+  TaskList tasks;  // Schedules the tasks of the clients, the operator and the fault injection.
   StackWires wires;
   // The operator manages only the newest cluster, which is the last element. Members of older clusters keep running.
   std::deque<ClusterRecord> clusters;

@@ -19,7 +19,8 @@ class Fleet {
   }
 
   Host& operator[](uint32_t number) { return hosts_[number - 1]; }
-  // Returns an extra host that only creates a data directory of a foreign cluster. It has no connections or faults.
+  // Returns an extra host, which exists only to create a data directory of a foreign cluster. It has no network
+  // connections, and no faults are injected into it.
   Host& stranger() { return hosts_.back(); }
   std::deque<Host>& all() { return hosts_; }
 

@@ -73,7 +73,7 @@ enum class Goal : uint8_t {
   kStalledClientPaused,
 };
 
-// The names are in the order of the enumeration.
+// These are the names of the coverage goals, in the order of the enumeration above.
 inline constexpr auto kOwnGoalNames = std::to_array<const char*>({
     "cluster recovered",
     "gRPC response",
@@ -136,7 +136,7 @@ inline constexpr auto kOwnGoalNames = std::to_array<const char*>({
 });
 static_assert(kOwnGoalNames.size() == static_cast<size_t>(Goal::kStalledClientPaused) + 1);
 
-// The goals of the ZooKeeper clients are counted after those above.
+// This lists the names of all coverage goals: those above, followed by those of the ZooKeeper clients.
 inline constexpr auto kGoalNames = [] {
   std::array<const char*, kOwnGoalNames.size() + zk::kGoalNames.size()> names{};
   std::ranges::copy(zk::kGoalNames, std::ranges::copy(kOwnGoalNames, names.begin()).out);

@@ -43,7 +43,8 @@ class Host {
     kRefusal,  // The member may exit for any reason, and must not become ready.
   };
 
-  // A Guest is a part of the program that embeds the member. It is destroyed with the process, before the server is.
+  // A Guest is application code that embeds the member and runs in its process. When the process ends, the Guest is
+  // destroyed before the server.
   class Guest {
    public:
     virtual ~Guest() = default;
@@ -53,9 +54,10 @@ class Host {
   Host(Context& context, uint32_t number);
   ~Host();
 
-  // ---- The operator's actions. None may be called within a task of a server.
+  // ---- The operator's actions. None may be called from code that runs in a simulated server's process.
 
-  // Kills the process, empties the disk, and starts a member of `cluster`. With a backup, it first runs the restore.
+  // Kills the process, empties the disk, and starts a member of `cluster`. If `backup` is set, the host first runs
+  // the restore command on it.
   void Install(ClusterRecord& cluster, CommandLine line, std::optional<Backup> backup = std::nullopt);
   // Kills the process and empties the disk.
   void Retire();
@@ -66,9 +68,9 @@ class Host {
   // The supervisor restarts the member after Crash or Shutdown. Both require can_be_stopped().
   void Crash();
   void Shutdown();
-  // Damages the directory before the next start. After two failed starts the damage is undone.
+  // Damages the data directory before the next start. After two failed starts the damage is undone.
   void DamageNextStart(DamageMaker make) { next_damage_ = std::move(make); }
-  // The supervisor does not restart a member that has exited as expected.
+  // Sets whether the member is expected to exit, and why. The supervisor does not restart it after an expected exit.
   void Expect(Expectation expectation) { expectation_ = expectation; }
   // Changes to the command line apply from the next start on.
   CommandLine& command_line() { return line_; }
@@ -88,7 +90,7 @@ class Host {
 
   std::optional<int64_t> next_due() const;
   void RunNextTask();
-  // Destroys the process if it has died or exited. Call it after every task of the run.
+  // Destroys the process if it has died or exited. Call it after every scheduler task of the simulation.
   void Reap();
 
   // ---- Status.

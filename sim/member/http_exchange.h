@@ -35,7 +35,7 @@ struct HttpCall {
 struct HttpResult {
   int status = 0;  // The status is 0 until the headers arrive, and 200 for an accepted WebSocket.
   std::map<std::string, std::string> headers;  // HTTP/2's trailers are included.
-  std::string body;                            // Each message of a WebSocket is one line.
+  std::string body;                            // For a WebSocket, the body has one line per received message.
   int close_code = 0;                          // Holds the status code of a WebSocket's Close frame.
   bool is_complete = false;
   std::string error;  // Says why the response will never be complete.

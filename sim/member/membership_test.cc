@@ -1,4 +1,5 @@
-// These regression tests take whole servers through one membership change, one task at a time.
+// These regression tests simulate whole servers during one membership change. They run one scheduler task at a
+// time, so that they can inject a fault at an exact point.
 #include <gtest/gtest.h>
 
 #include <cstdint>

@@ -26,7 +26,8 @@ HttpCall PageRequest(Context& context, const Host& host, std::string target) {
           .target = std::move(target)};
 }
 
-// Calls a health check. A load balancer sends clients to a member that passes, so such a member must not be behind.
+// Calls a health check. A load balancer sends clients to any member that passes it, so a member that lags behind the
+// cluster must not pass.
 void CheckHealth(Context& context, Api& api, const Host& host) {
   const char* const target =
       context.Pick<const char*>({"/health", "/readyz", "/readyz?verbose", "/readyz/linearizable_read"});

@@ -85,7 +85,7 @@ void Nemesis::InjectNetworkFaults() {
 }
 
 // Hosts with an embedding program (Host::Guest) are never paused, because that program's calls would miss their
-// deadlines. A pause may continue after Heal has been called.
+// deadlines. A pause may continue after Heal has ended the other faults.
 void Nemesis::MaybePause(Fault fault) {
   if (!world_.Strikes(fault)) return;
   const Host* const host = fleet_.Pick(

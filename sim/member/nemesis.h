@@ -27,7 +27,7 @@ class Nemesis {
   void Tick();
   void InjectNetworkFaults();
   void InjectProcessFaults();
-  // Draws whether to pause or suspend a process. `fault` is kPause or kSuspend.
+  // Decides at random whether to pause or suspend a process. `fault` is kPause or kSuspend.
   void MaybePause(Fault fault);
   void MaybeSetWallClock();
   void InjectDirectoryFaults();

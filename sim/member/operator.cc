@@ -25,14 +25,15 @@ constexpr Method kMemberPromote{"/etcdserverpb.Cluster/MemberPromote", "/v3/clus
 constexpr Method kSnapshot{"/etcdserverpb.Maintenance/Snapshot", "/v3/maintenance/snapshot",
                            Method::Kind::kWholeStream};
 
-// This wait is long enough for a restored member to log which peers it is waiting for. It does so twice per second.
+// A restored member logs twice per second which peers it is waiting for. This wait is long enough for it to do so.
 constexpr int64_t kRefusalReportMicros = 1'200'000;
-// If the operator starts a member before running `member add`, the addition follows within this time. This is twice as
-// long as a joining member waits to appear in the member list before it exits.
+// If the operator starts a member before running `member add`, that command follows within this time. A joining
+// member exits if it does not appear in the member list within half of this time.
 constexpr int64_t kLateAdditionMicrosMax = 5'000'000;
 constexpr size_t kMembersMax = 5;
 constexpr size_t kClustersMax = 3;
-// This wait is long enough for a leader to sample its peers' acknowledged log positions. It does so once per second.
+// Once per second, a leader records the log positions that its peers have acknowledged, in order to detect disk
+// rollbacks. This wait is long enough for it to do so.
 constexpr int64_t kPositionSampleMicros = 1'200'000;
 
 bool HasStored(const Host& host, const NodeSet& voters) {
@@ -320,7 +321,7 @@ void Operator::ForceNewCluster() {
   if (successor != survivor) Add(*successor);
 }
 
-// ---- An older copy.
+// ---- Restarting a member on an older copy of its data directory.
 
 void Operator::CopyDirectory() {
   Host* const host = fleet_.Pick([this](const Host& any) { return fleet_.IsMember(any) && any.is_ready(); });

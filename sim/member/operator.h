@@ -31,7 +31,7 @@ class Operator {
   void Restore();
   void ForceNewCluster();
 
-  // Keeps a copy of a member's directory.
+  // Saves a copy of a member's data directory, on which TryOlderCopy later restarts that member.
   void CopyDirectory();
   // Appends steps that restart a member on the copy made by CopyDirectory, and check that the member refuses to run.
   // That is guaranteed only if a member that has seen the newer state is reachable, so call this after the faults have
@@ -61,7 +61,8 @@ class Operator {
   void ImportFromZooKeeper(const std::vector<uint32_t>& servers);
   // Restores the newest cluster's members, each from its element of `backups`, and waits until they are ready.
   void InstallRestored(const std::vector<uint32_t>& servers, const std::vector<std::shared_ptr<const Backup>>& backups);
-  // Restores the last of `servers` with data or flags that differ from the other servers'. It must not become ready.
+  // Restores the last of `servers` with data or flags that differ from the other servers'. That server must not
+  // become ready.
   void InstallDifferently(const std::vector<uint32_t>& servers, const std::shared_ptr<const Backup>& backup);
   void CheckImportedKeys(const std::string& prefix, const std::map<std::string, std::string>& expected);
   // Waits until every member has been ready, and has stored a committed configuration of exactly these members.

@@ -81,8 +81,8 @@ Process::Process(Context& context, uint32_t server, std::shared_ptr<runtime::Mem
 void Process::DrawStartupFaults(bool rewrites_directory) {
   if (is_stranger()) return;
   Choices& choices = world_.choices;
-  // A plain start has only a few file operations. A start that switches the storage engine or restores a backup
-  // has hundreds, so it crashes with a higher probability.
+  // An ordinary process start has only a few file operations. A start that switches the storage engine or restores a
+  // backup has hundreds, so it is given a higher probability of crashing.
   const bool may_die = world_.faults_on && world_.scenario.fault_ppm[Fault::kCrashAtStartup] != 0;
   const bool dies = rewrites_directory && may_die ? choices.Below(3) != 0 : world_.Strikes(Fault::kCrashAtStartup);
   // Startup commits each of its phases by atomically replacing a small file. A third of the crashes happen just

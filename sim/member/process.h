@@ -36,10 +36,11 @@ class Process final : public runtime::MemberEnvironment, private runtime::DiskFa
 
   // ---- Faults.
 
-  // Decides at random whether the process finds its disk full, and whether it dies or has a stat call fail before
-  // EndStartup is called. Starts with `rewrites_directory` are rare, so they get a higher probability of dying.
+  // Chooses this process's startup faults at random: a full disk, and a crash or a failed stat call before EndStartup
+  // is called. Starts that rewrite the data directory are rare, so they get a higher probability of crashing.
   void DrawStartupFaults(bool rewrites_directory);
-  // Cancels the death and the stat failure drawn for the startup. The process may die at any later file operation.
+  // Cancels the crash and the stat failure that DrawStartupFaults chose. The process may still crash at any later
+  // file operation.
   void EndStartup();
   void SlowDiskUntil(int64_t micros) { slow_until_ = micros; }
   // Leaves the disk almost no free space until the time `micros`. A restart also ends this fault.
@@ -122,7 +123,7 @@ class Process final : public runtime::MemberEnvironment, private runtime::DiskFa
   bool has_exited_ = false;
   bool is_starting_ = true;
   bool has_failed_stat_ = false;
-  uint64_t operations_until_death_ = 0;  // Zero disables this countdown and the next two.
+  uint64_t operations_until_death_ = 0;  // This countdown and the next two are each disabled while they are 0.
   uint64_t replacements_until_death_ = 0;
   uint64_t stats_until_failure_ = 0;
   int64_t slow_until_ = 0;

@@ -15,7 +15,8 @@
 namespace lockstep::sim::member {
 namespace {
 
-// The backup stands in for etcd's database, which has the same format without the SHA-256 at the end.
+// Opens `backup` as if it were an etcd data directory. The backup's bytes serve as etcd's database file, which has
+// the same format except that it lacks the trailing SHA-256.
 absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenEtcdDirectory(const Backup& backup,
                                                                            const runtime::RestoreContext& context) {
   const std::string_view bytes(backup.bytes.data(), backup.bytes.size() - runtime::Sha256::kBytes);

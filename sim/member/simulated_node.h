@@ -1,4 +1,4 @@
-// Starts the Group of a simulated member, with the small limits of the run's scenario.
+// Starts the runtime::Group of a simulated member, with the small size limits that the run's scenario specifies.
 #ifndef LOCKSTEP_SIM_MEMBER_SIMULATED_NODE_H_
 #define LOCKSTEP_SIM_MEMBER_SIMULATED_NODE_H_
 

@@ -21,7 +21,7 @@
 namespace lockstep::sim::member {
 namespace {
 
-// A run fails if this many tasks run without time passing.
+// A simulation run fails if this many scheduler tasks run without simulated time advancing.
 constexpr uint64_t kTasksAtOneTimeMax = 200'000;
 
 std::string ImageOf(const Host& host) {
@@ -163,8 +163,8 @@ class Simulation {
         [this, &host, kind, key](Workload::Done done) { workload_.CallOnce(host, kind, key, std::move(done)); });
   }
 
-  // Appends the checks that the members serve clients again. Every key is read before anything overwrites it, so that
-  // a lost write is detected.
+  // Appends steps that check that the members serve clients again after the faults. Every key is read before anything
+  // overwrites it, so that a lost write is detected.
   void PlanService() {
     recovery_.Do([this] {
       workload_.Stop();

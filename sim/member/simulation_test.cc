@@ -51,8 +51,8 @@ TEST(MemberSimulationTest, ASecondVoterJoinsDespiteRestarts) {
   EXPECT_GT(joins, 0u);
 }
 
-// This is a regression test. A member whose full disk kept it from recording `has_users` or `has_log` would, after a
-// restart, serve the list of members without a login, or fail to notice that its log was gone.
+// This is a regression test. A full disk kept a member from storing its `has_users` or `has_log` flag. After a
+// restart, it then served the list of members without a login, or failed to notice that its log was missing.
 TEST(MemberSimulationTest, FlagsAreRecordedOnAFullDisk) {
   const Scenario scenario = DrawScenario(1, {.stack = Stack::kMember});
   Choices zeros = Choices::Replay({});

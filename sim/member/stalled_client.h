@@ -1,7 +1,8 @@
 // A stalled client pipelines requests on one connection, and never reads a response.
 //
-// MemoryNetwork has no flow control, so this client is its own Connection. What the member has written to it, plus the
-// requests that the member has read and not answered, must stay within kClientBufferBytes.
+// MemoryNetwork has no flow control, so this client implements the Connection interface itself. The bytes that the
+// member has written to it, plus the requests that the member has read and not answered, must stay within
+// kClientBufferBytes.
 #ifndef LOCKSTEP_SIM_MEMBER_STALLED_CLIENT_H_
 #define LOCKSTEP_SIM_MEMBER_STALLED_CLIENT_H_
 

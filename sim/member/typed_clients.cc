@@ -23,7 +23,7 @@ class TypedClients::Client final : public Host::Guest {
   const ClusterRecord& cluster() const { return client_.cluster; }
   bool is_closed() const { return is_closed_; }
 
-  // Ends the client as its destructor does in a real program.
+  // Shuts the client down in the same way as the real client's destructor does.
   void Shutdown() {
     if (std::exchange(is_closing_, true)) return;
     const absl::Status why = absl::CancelledError("the client has been destroyed");
@@ -99,7 +99,8 @@ void TypedClients::ConnectRemote() {
                                          context_.tasks, context_.tasks, std::move(endpoints), DrawCredentials()));
 }
 
-// Returns the credentials of root or of kWriter. Once authentication is enabled, kWriter may access only the registers.
+// Returns the credentials of root or of kWriter. Once authentication is enabled, kWriter may access only the keys
+// that the workload uses as registers.
 kv::Credentials TypedClients::DrawCredentials() {
   const char* const user = context_.world.choices.Below(4) == 3 ? kWriter : kRoot;
   return {user, user};

@@ -26,14 +26,15 @@ struct TypedLedger {
   std::weak_ptr<const int64_t> lock_expiry;
 };
 
-// TypedContext gives one typed client access to its cluster and to the run.
+// TypedContext gives one client of the typed C++ API access to its cluster and to the simulation's shared state.
 struct TypedContext {
   kv::internal::Caller& caller() const { return core->caller; }
   Choices& choices() const { return context.world.choices; }
   // Returns a key that no other kind of client uses.
   std::string Key(const std::string& name) const { return "t/" + std::to_string(cluster.number) + "/" + name; }
   int64_t DrawDeadline() const { return caller().now() + context.Pick<int64_t>({2'000'000, 300'000, 5'000}); }
-  // Returns true if the client's process has died. A dead process finishes its task, but its results are not checked.
+  // Returns true if the client's process has died. A dead process still finishes its current scheduler task, but the
+  // results that it sees are not checked.
   bool is_dead() const { return process != nullptr && process->is_dead(); }
   void Require(bool condition, const std::string& property, const std::string& evidence) const {
     if (!condition && !is_dead()) context.world.Fail(property, kNoNode, "typed client: " + evidence);

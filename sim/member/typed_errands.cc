@@ -35,7 +35,7 @@ void ReadNewestRegisters(const TypedContext& client, int64_t deadline) {
   api::Range(client.caller(), op, deadline, client.Track<kv::RangeResponse>("a range", deadline, check));
 }
 
-// The transaction reads its own write, whatever other clients do.
+// Runs a nested transaction, which must read its own write whatever other clients do.
 void RunNestedTxn(const TypedContext& client, int64_t deadline) {
   const std::string key = client.Key("scratch");
   const std::string other = client.Key("other");

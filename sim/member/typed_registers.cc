@@ -121,7 +121,7 @@ void TypedRegisters::TakeEvents(const std::weak_ptr<WatchStream>& watch) {
 void TypedRegisters::OnEvent(const kv::Event& event) {
   const int64_t revision = event.record.mod_revision;
   const uint64_t value = ValueOf(event.record.value);
-  // Revisions must strictly increase, because no two writes of registers share a revision.
+  // Revisions must strictly increase, because each write of a register key has its own revision.
   client_.Require(revision > watched_revision_, "WatchComplete",
                   absl::StrCat("revision ", revision, " follows revision ", watched_revision_));
   events_[watched_revision_ = revision] = value;

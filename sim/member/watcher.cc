@@ -23,7 +23,7 @@ std::string FindWrongEvent(const ClusterRecord& cluster, int64_t first,
   for (const etcdserverpb::WatchResponse& response : responses) {
     for (const mvccpb::Event& event : response.events()) {
       const int64_t revision = event.kv().mod_revision();
-      // Revisions must strictly increase, because no two writes of registers share a revision.
+      // Revisions must strictly increase, because each write of a register key has its own revision.
       if (revision <= last) return absl::StrCat("revision ", revision, " follows revision ", last);
       events[last = revision] = &event.kv();
     }

@@ -1,4 +1,4 @@
-// A watcher is a client that watches the registers of a cluster for a while, and checks the events.
+// A watcher is a client that watches the workload's keys in one cluster for a while, and checks the events.
 #ifndef LOCKSTEP_SIM_MEMBER_WATCHER_H_
 #define LOCKSTEP_SIM_MEMBER_WATCHER_H_
 

@@ -22,7 +22,7 @@ namespace lockstep::sim::member {
 inline constexpr Method kRange{"/etcdserverpb.KV/Range", "/v3/kv/range"};
 inline constexpr Method kPut{"/etcdserverpb.KV/Put", "/v3/kv/put"};
 inline constexpr Method kTxn{"/etcdserverpb.KV/Txn", "/v3/kv/txn"};
-// All registers lie in this range of keys.
+// All keys that the workload uses as registers lie in this range.
 inline constexpr const char* kRegistersBegin = "k/";
 inline constexpr const char* kRegistersEnd = "k0";
 
@@ -34,7 +34,7 @@ uint64_t ValueOf(const std::string& text);
 
 class Workload {
  public:
-  // The argument is true if the call has succeeded.
+  // A Done callback receives true if the call has succeeded.
   using Done = std::function<void(bool)>;
 
   // The arguments outlive this object.
@@ -46,14 +46,15 @@ class Workload {
 
   // Makes one call in addition to those of the regular clients. Only one such call may be pending.
   void CallOnce(const Host& host, OperationKind kind, uint32_t key, Done done);
-  // Reads and checks the keys that the cluster of `host` has inherited. Requires: it has a parent.
+  // Reads and checks the keys that the cluster of `host` has inherited from its parent cluster. Requires: the cluster
+  // was created by a restore or by --force-new-cluster.
   void ReadInherited(const Host& host, Done done);
 
   // Generates a random operation for an outside client, such as TypedRegisters, and adds its invocation to the history.
   // The operation gets a client number that no pending operation has.
   Command BeginGuest(ClusterRecord& cluster);
-  // Completes an operation of BeginGuest. `revision` is that of the write that the operation made or saw, or 0 if there
-  // is none.
+  // Completes an operation that BeginGuest has returned. `revision` is the revision of the write that the operation
+  // made or read, or 0 if there is none.
   void EndGuest(ClusterRecord& cluster, const Command& operation, Answer answer, uint64_t result, int64_t revision);
   // Encodes a register's integer value as the string that is stored under its key.
   std::string TextOf(uint64_t value) const;
@@ -68,7 +69,7 @@ class Workload {
   void Begin(ClusterRecord& cluster, Command& operation);
   void End(ClusterRecord& cluster, const Command& operation, Answer answer, uint64_t result, int64_t revision);
   void Invoke(const Host& host, Command operation, Done done);
-  // `revision` is that of the write that the operation made or saw, and 0 if there is none.
+  // `revision` is the revision of the write that the operation made or read, or 0 if there is none.
   void Complete(ClusterRecord& cluster, const Command& operation, const runtime::RpcStatus& status, uint64_t result,
                 int64_t revision);
   void CheckHeader(ClusterRecord& cluster, const etcdserverpb::ResponseHeader& header);

@@ -51,7 +51,7 @@ class ZooKeeperClients::Parts {
   }
 
  private:
-  // Progress is what the process on one host has applied.
+  // Progress records when the process on one host last applied a command, and how many snapshots it has restored.
   struct Progress {
     uint64_t process = 0;
     uint64_t restores = 0;
@@ -113,8 +113,8 @@ std::optional<zk::Target> ZooKeeperClients::Parts::PickTarget(const zk::Ledger* 
 }
 
 void ZooKeeperClients::Parts::BeforeApply(const Host& host, std::span<const runtime::Command> commands) {
-  // Some hosts' commands are ignored. A dead process has no effect, and a member that is expected to be refused
-  // does not have the cluster's state.
+  // The commands applied on some hosts are ignored. A dead process has no effect, and a member that is expected to
+  // exit without becoming ready does not have the cluster's state.
   if (world_.over || &host == &fleet_.stranger() || host.cluster() == nullptr || host.process()->is_dead() ||
       host.expectation() == Host::Expectation::kRefusal) {
     return;

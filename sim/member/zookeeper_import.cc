@@ -28,7 +28,7 @@ ZooKeeperImport DrawZooKeeperImport(Choices& choices, size_t servers) {
 }
 
 void DamageZooKeeperFiles(Choices& choices, zookeeper::files::ServerFiles& server) {
-  // These offsets lie within the first record of a log, however short its transaction is.
+  // These byte offsets lie within the first record of a ZooKeeper transaction log, however short that record is.
   constexpr int64_t kFirstOffset = 16;
   constexpr int64_t kLastOffset = 60;
   if (choices.Below(4) == 3) {

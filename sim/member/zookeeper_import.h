@@ -1,4 +1,5 @@
-// Draws the files of a stopped ZooKeeper ensemble for an import, and the znodes that the new cluster must start with.
+// Generates random files of a stopped ZooKeeper ensemble for an import, together with the znodes that the new
+// cluster must start with.
 #ifndef LOCKSTEP_SIM_MEMBER_ZOOKEEPER_IMPORT_H_
 #define LOCKSTEP_SIM_MEMBER_ZOOKEEPER_IMPORT_H_
 
@@ -19,7 +20,7 @@ struct ZooKeeperImport {
 
 ZooKeeperImport DrawZooKeeperImport(Choices& choices, size_t servers);
 
-// Damages the log, or leaves all of it out, so that the import must be refused.
+// Flips a bit in the server's transaction log, or removes all of its log files, so that the import must be refused.
 void DamageZooKeeperFiles(Choices& choices, zookeeper::files::ServerFiles& server);
 
 }  // namespace lockstep::sim::member

@@ -17,7 +17,8 @@
 
 namespace lockstep::sim::multi {
 
-// An Operation is one client request. Its group's history records it as pending from its construction until End.
+// An Operation is one client request. The linearizability history of its Raft group records it as pending from its
+// construction until End.
 class Operation {
  public:
   // `done` receives true if the operation has succeeded.

@@ -39,7 +39,7 @@ struct Context {
 
   World& world;
   const Tuning tuning;
-  TaskList tasks;  // Runs the clients, the operator and the faults.
+  TaskList tasks;  // Schedules the tasks of the clients, the operator and the fault injection.
   StackWires wires;
   std::map<GroupId, GroupRecord> groups;
   std::vector<NodeId> processes;  // Holds the current id of each server's process. Server n is at index n - 1.

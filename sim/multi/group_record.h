@@ -28,7 +28,7 @@ inline std::string KeyName(uint32_t key) { return "key" + std::to_string(key); }
 struct ReplicaRecord {
   bool has_started = false;  // The replica has run, so its creation is durable.
   bool may_go = false;       // An operator has begun to remove the replica from its group or its process.
-  bool is_removed = false;   // The replica's process has reported a durable tombstone.
+  bool is_removed = false;   // The replica's process has reported that its removal is durable.
   bool is_lost = false;      // The replica's data is gone or unusable, and an operator must replace it.
   bool is_damaged = false;   // A bit has been flipped in one of the replica's files.
   bool has_thrown = false;   // The replica's state machine has thrown an injected exception.

@@ -234,7 +234,7 @@ void Host::OnReplicaStopped(GroupRecord& group, NodeId replica, const absl::Stat
   context_.Log(number_, absl::StrCat("group ", group.id, ": ", ToString(replica), " fails: ", why.ToString()));
   if (!context_.checks_steps) return;
   ReplicaRecord& record = group.replicas[replica];
-  // A replica is expected to fail after an interrupted restore. The operator will repeat the restore.
+  // A replica is expected to fail if its restore from a backup was interrupted. The operator will repeat the restore.
   if (group.is_restored && !record.has_started && absl::IsFailedPrecondition(why)) return;
   const bool has_thrown = absl::StrContains(why.message(), kInjectedException);
   const bool is_full = is_starting && process_->has_had_full_disk() && absl::IsResourceExhausted(why);

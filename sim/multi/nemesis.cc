@@ -97,7 +97,7 @@ void Nemesis::InjectDiskFaults() {
   if (Host* host = Victim(Fault::kSyncFailure)) {
     host->process()->FailSyncsUntil(world_.now + context_.DrawDuration() / 4);
   }
-  // A short run has few files that bit rot can damage, so each round of fault injection makes several attempts.
+  // A short run seldom has a file that bit rot can damage, so each round of fault injection tries several times.
   for (int chance = 0; chance < 4; ++chance) {
     if (world_.Strikes(Fault::kDamagedBlock)) DamageFile();
   }

@@ -43,7 +43,7 @@ class ObjectRequests {
   client::ObjectCaller::Source MakeSource(const std::shared_ptr<Operation>& operation, const std::string& bytes);
   void OnWritten(Operation& operation, const ObjectWriteResult& result);
   void Get(ClientProcess& process, const std::shared_ptr<Operation>& operation, const ObjectRange& range);
-  // Ends a read, and returns the content that it has found, if any.
+  // Completes a read operation, and returns the content of the object that it has found, or null.
   const Content* EndRead(Operation& operation, const absl::StatusOr<ObjectInfo>& info);
 
   Context& context_;

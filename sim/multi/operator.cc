@@ -33,8 +33,8 @@ bool HasLostVoter(const GroupRecord& group) {
 
 }  // namespace
 
-// Adds a group. Every third id differs from the id 1 only in its high bits, to catch a transport or a log that
-// truncates group ids.
+// Adds a Raft group. Every third group gets an id whose low 56 bits equal 1, like those of the first group. This
+// detects a transport or a log that truncates group ids.
 Procedure& Operator::AddGroup(const std::string& kind) {
   const GroupId number = context_.groups.size() + 1;
   const GroupId id = number % 3 == 0 ? number << 56 | 1 : number;
@@ -264,7 +264,7 @@ bool Operator::BackUpAndRestore() {
   return true;
 }
 
-// ---- Mistakes.
+// ---- Operator mistakes.
 
 bool Operator::MakeMistake() {
   Procedure* const procedure = PickIdle([](const GroupRecord&) { return true; });

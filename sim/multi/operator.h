@@ -23,7 +23,7 @@ class Operator {
   // The arguments outlive this object.
   Operator(Context& context, Hosts& hosts) : context_(context), world_(context.world), hosts_(hosts) {}
 
-  // Each of the following begins a procedure on a random group, and returns false if no group is suitable.
+  // Each of the following begins an operator procedure on a random group, and returns false if no group is suitable.
   bool CreateGroup();
   bool DestroyGroup();
   bool MoveReplica();

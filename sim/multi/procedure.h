@@ -21,7 +21,7 @@ runtime::GroupSet::ReplicaDone StatusOfReplica(runtime::Completion done);
 
 class Procedure : public StepQueue {
  public:
-  // An action runs in a task of the host's process, and calls the completion once.
+  // An Action runs in a scheduler task of the host's process, and must call its runtime::Completion once.
   using Action = std::function<void(Host&, runtime::Completion)>;
   // A FutureId receives the id of a new replica, which is known only once the step that creates the replica has run.
   using FutureId = std::shared_ptr<NodeId>;

@@ -30,7 +30,8 @@ std::string DirectoryOfReplica(const Tuning& tuning, runtime::DiskRole disk, Gro
 
 class Process final : public runtime::ReplicaDisks, public runtime::Entropy {
  public:
-  // Cleanups says which kinds of cleanup are in progress. The fault `crash-at-cleanup` targets their file operations.
+  // Cleanups says which kinds of disk space reclamation are in progress. The fault `crash-at-cleanup` crashes the
+  // process during their file operations.
   struct Cleanups {
     bool rewrites_log = false;
     bool removes_replica = false;

@@ -12,8 +12,8 @@ namespace lockstep::sim::multi {
 namespace {
 
 // The limit on concurrent snapshot transfers counts as violated after this many rounds in a short time. A round ends
-// when more groups than the limit have each stored a snapshot chunk. Fewer rounds are tolerated, because a chunk may
-// still be in flight when its group's transfer is suspended.
+// each time that more groups than the limit allows have each stored a snapshot chunk. A few rounds are tolerated,
+// because a chunk may still be in flight when its group's transfer is suspended.
 constexpr size_t kRoundsMax = 4;
 
 }  // namespace
@@ -51,9 +51,9 @@ void ProcessChecker::OnStep(GroupRecord& group, NodeId replica, const Input& inp
   }
 }
 
-// Checks the limit on concurrent snapshot transfers, without relying on the transport's own count. A round ends when
-// more groups than the limit have each stored a chunk. Groups that are served one after another complete few rounds in
-// a short time, and groups that are served at once complete many.
+// Checks the limit on concurrent snapshot transfers, without relying on the transport's own count. The check counts
+// rounds: a round ends each time that more groups than the limit allows have each stored a snapshot chunk. Sequential
+// transfers complete few rounds in a short time, and concurrent transfers complete many.
 void ProcessChecker::OnSnapshotChunk(GroupRecord& group, NodeId replica) {
   const runtime::CatchUpOptions& limits = context_.tuning.process.catch_up;
   const int64_t now = context_.world.now;

@@ -42,10 +42,11 @@ class ProcessChecker {
   Context& context_;
   Process& process_;
   const bool& was_full_;
-  // These groups have stored a snapshot chunk since the set last exceeded the limit on concurrent transfers.
+  // This set collects the groups that have stored a snapshot chunk. It is cleared whenever its size exceeds the limit
+  // on concurrent snapshot transfers.
   std::set<GroupId> round_;
   std::vector<int64_t> round_ends_;
-  std::set<GroupId> stepped_;  // These groups have taken a step in the current task.
+  std::set<GroupId> stepped_;  // These groups have taken a Raft step in the current scheduler task.
   // The following fields hold the statistics as of the end of the previous task.
   runtime::SharedLogStats log_;
   runtime::MultiTransportStatistics transport_;

@@ -17,7 +17,8 @@ namespace {
 
 // While one group is stalled, the other groups must serve requests within this many election timeouts.
 constexpr int64_t kStallTimeouts = 60;
-// A leader records its followers' acknowledged positions about once a second, so this wait covers one such update.
+// About once a second, a leader records the log positions that its followers have acknowledged, in order to detect
+// disk rollbacks. This wait covers one such update.
 constexpr int64_t kAcknowledgementsRecordedMicros = 1'200'000;
 // To simulate bit rot in a replica, one bit is flipped at intervals of this many bytes in each of its object data
 // files.
@@ -170,7 +171,7 @@ bool Recovery::RepairRottenPacks() {
       for (size_t at = 0; at < host.disk().Content(path).size(); at += kRotStride) host.disk().Damage(path, at, 1);
     }
     if (world_.choices.Below(2) == 0) continue;
-    // A scrub pass that is in progress may already be past some damaged chunks, so one more is needed.
+    // A scrub pass that is in progress may already be past some damaged chunks, so wait for the following pass too.
     const uint64_t passes = FindObjects(*host.groups(), group->id)->status().scrub_passes + 2;
     steps_.Retry(absl::StrCat("group ", group->id, ": a scrub repairs all chunks"),
                  [=, this, &host](StepQueue::Done done) {

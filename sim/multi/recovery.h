@@ -34,7 +34,7 @@ class Recovery {
   bool Finish(const char* property) { return Finish(property, world_.scenario.liveness_bound_micros); }
   void Await(const std::string& what, Condition condition);
   void AwaitOnAllHosts(const std::string& what, std::string (*find)(const Context&, Host&));
-  // Returns a completion that ends the current attempt of a step, and records the attempt's error.
+  // Returns a callback that ends the current attempt of a step. It records any error, and calls `done`.
   runtime::Completion Conclude(StepQueue::Done done);
   void PlanWriteAndRead(GroupRecord& group);
 

@@ -75,8 +75,8 @@ void ReplicaChecker::OnStep(const Input& input, const State& state, const Effect
                            "received a message that no replica of the group has sent to it: " + ToString(message));
     }
   }
-  // Report every read to the monitor as dropped, so that it does not wait for a lease read to be served. The
-  // linearizability check of the clients' history verifies the results of reads instead.
+  // Report every read to the Raft property monitor as dropped, so that the monitor does not wait for a lease read to
+  // be served. The linearizability check of the clients' history verifies the results of reads instead.
   if (const auto* read = std::get_if<input::Read>(&input.event)) {
     group_.monitor.ReadDropped(world_.step, id_, read->request_id);
   }

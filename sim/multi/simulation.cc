@@ -9,7 +9,7 @@
 namespace lockstep::sim::multi {
 namespace {
 
-// A run fails if this many tasks run without time passing.
+// A simulation run fails if this many scheduler tasks run without simulated time advancing.
 constexpr uint64_t kTasksAtOneTimeMax = 200'000;
 
 class Simulation {

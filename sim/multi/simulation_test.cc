@@ -38,7 +38,7 @@ TEST(MultiSimulationTest, ARunEndsIfEveryDrawIsZero) {
   EXPECT_EQ(Text(Simulate(DrawScenario(1, {.stack = Stack::kMulti}), zeros)), "");
 }
 
-// The shrinker and --nodes can select cluster sizes that no seed generates.
+// The shrinker and --nodes can select cluster sizes that randomly generated scenarios never have.
 TEST(MultiSimulationTest, RunsOnEveryNumberOfServers) {
   for (const uint32_t servers : {1, 2, 7}) {
     for (uint64_t seed = 1; seed <= 4; ++seed) {

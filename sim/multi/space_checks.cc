@@ -16,8 +16,9 @@ using runtime::DiskRole;
 // group's log records other than entries.
 constexpr uint64_t kEntryRecordBytes = 64;
 constexpr uint64_t kGroupRecordBytes = 512;
-// The shared log may have this many segments beyond its live data. The bound allows for two segments of tolerated
-// garbage, for nearly empty segments (which the log counts as half full), and for the current and next segments.
+// The shared log may have this many segments beyond those that its live data needs. The bound allows for two
+// segments of tolerated garbage, for nearly empty segments (which the log counts as half full), and for the current
+// and next segments.
 constexpr uint64_t kExtraSegments = 6;
 
 uint64_t BytesAt(Host& host, const std::string& directory) {

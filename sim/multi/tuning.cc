@@ -16,8 +16,8 @@ runtime::ReplicaOptions DrawReplicaOptions(Choices& choices, const Scenario& sce
   runtime::ReplicaOptions replica;
   runtime::DriverOptions& driver = replica.driver;
   driver.core = scenario.options;
-  // A message must fit within the smallest limit on buffered outgoing bytes, and most snapshots should take several
-  // chunks.
+  // Messages are kept small enough to fit within the smallest limit on buffered outgoing bytes. Snapshot chunks are
+  // kept small enough that most snapshots need several.
   driver.core.append_bytes_max = std::min<uint64_t>(driver.core.append_bytes_max, 1024);
   driver.core.append_entries_max = std::min<uint32_t>(driver.core.append_entries_max, 32);
   driver.core.snapshot_chunk_bytes = std::clamp<uint32_t>(driver.core.snapshot_chunk_bytes / 4, 1, 1024);

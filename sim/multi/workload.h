@@ -36,7 +36,7 @@ class Workload {
   void DeleteObject(GroupRecord& group, uint32_t key, Done done);
 
   ObjectRequests& objects() { return objects_; }
-  // Checks the history of each group as a whole.
+  // Checks each group's complete operation history for linearizability.
   HistoryVerdict Finish();
 
  private:

@@ -114,8 +114,8 @@ absl::StatusOr<std::string> ExercisedMachine::Lookup(std::string_view query) {
   return answer;
 }
 
-// The snapshot source in `held_` can be dropped here. Sources must stay readable across a restore only for a durable
-// state machine, and those are not restored through this method.
+// The snapshot source in `held_` can be dropped here. Only a durable state machine must keep its snapshot sources
+// readable across a restore, and a durable state machine is not restored through this method.
 absl::Status ExercisedMachine::Restore(runtime::SnapshotSource& source) {
   held_.reset();
   return inner_.Restore(source);

@@ -46,7 +46,7 @@ class ExercisedMachine final : public runtime::ForwardingMachine {
   // wrongly keeps a view of an argument reads garbage that is the same in every run.
   class LentBytes {
    public:
-    // Makes room for `count` arguments of `bytes` in total.
+    // Reserves memory for `count` arguments whose sizes add up to `bytes`.
     void Reserve(size_t count, size_t bytes);
     std::string_view Lend(std::string_view bytes);
     void Overwrite();

@@ -65,15 +65,16 @@ class ModelJudge final : public Conversation, public SessionCodec {
   uint64_t DecodeLookup(bool, std::string_view reply) override { return NumberOf(reply); }
   // Removes the operation's number from the front of a command, and returns it.
   static Payload TakeNumber(std::string_view& command);
-  // Returns true if all nodes compare their states after this operation. Comparisons are frequent at first, when states
-  // are small, so that short runs find faults. They are rarer later, because each one ends a batch of commands.
+  // Returns true if all nodes compare their states after the operation `number`. Comparisons are frequent at first,
+  // when states are small, so that short runs find bugs. They are rarer later, because each one ends a batch of
+  // commands.
   static bool ComparesStates(Payload number) { return number % (number <= 16 ? 2 : 8) == 0; }
 
   // ---- Nodes ----
   void Apply(NodeId node, const Carried& carried);
   // Checks the application's invariant (ModelledApplication::WrongWith) on `machine`.
   void CheckInvariant(UserMachine& machine);
-  // Reports a violation by the user's state machine itself.
+  // Fails the run with a violation that the user's state machine has caused.
   void Fail(const char* property, NodeId node, std::string evidence);
 
  private:
@@ -120,7 +121,8 @@ class ModelJudge final : public Conversation, public SessionCodec {
   bool failed_ = false;
   uint32_t drawing_client_ = 0;
   StateImages images_;
-  // This replica is created at the first command. It is null if the application has no in-memory state machine.
+  // The BatchingReplica is created when the first command is applied. The pointer is null if the application has no
+  // in-memory state machine.
   std::optional<std::unique_ptr<BatchingReplica>> batching_;
 };
 

@@ -131,11 +131,11 @@ class ModelledApplication : public Application {
   std::string DescribeDifference(uint64_t here, uint64_t there) const final;
 
  private:
-  std::shared_ptr<ModelJudge> judge_;  // The judge is null before Join, so that copies share nothing.
+  std::shared_ptr<ModelJudge> judge_;  // This is null before Join, so that copies of the application share nothing.
   bool has_durable_machines_ = false;
 };
 
-// Runs scenarios with `application` on their nodes.
+// Returns a Runner that runs scenarios with a copy of `application` on the simulated nodes.
 template <std::derived_from<ModelledApplication> Own>
 Runner RunnerOf(const Own& application) {
   return RunnerWith([application](World& world) {

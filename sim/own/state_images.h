@@ -30,7 +30,7 @@ class StateImages {
  private:
   std::shared_ptr<std::string> copy_;
   std::map<uint64_t, std::string> images_;
-  std::deque<uint64_t> order_;  // The oldest images are dropped first.
+  std::deque<uint64_t> order_;  // Lists the stored states' hashes. The oldest state is dropped first.
   size_t bytes_ = 0;
 };
 

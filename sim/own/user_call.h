@@ -20,7 +20,7 @@ class World;
 struct UserCall {
   const char* function = "";
   NodeId node;  // The node is kNoNode for calls into the model and the workload.
-  // A call has at most one of these two arguments.
+  // At most one of `bytes` and `commands` is set. It holds the argument of the call.
   std::optional<std::string_view> bytes;
   std::span<const runtime::Command> commands;
 };
@@ -39,7 +39,8 @@ class UserCallListener {
 // Sets the listener for the runs of this thread. It may be null.
 void SetUserCallListener(UserCallListener* listener);
 
-// UserCallScope lives while a call runs. Destructors use it directly, because they cannot throw.
+// A UserCallScope exists while a call into the user's code runs. Destructors use it instead of CallUser, because
+// they cannot throw.
 class UserCallScope {
  public:
   UserCallScope(World& world, const UserCall& call);

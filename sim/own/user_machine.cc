@@ -9,7 +9,8 @@
 namespace lockstep::sim {
 namespace {
 
-// No state that a simulated run builds comes near these limits.
+// These limit the number of calls to one snapshot source, and the bytes that it yields. No state that a simulation
+// run builds comes near them.
 constexpr uint64_t kSourceCallsMax = 1 << 18;
 constexpr uint64_t kSourceBytesMax = 256 << 20;
 

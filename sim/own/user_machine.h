@@ -45,7 +45,7 @@ class UserMachine final : public runtime::ForwardingMachine, private runtime::Du
   ~UserMachine() override;
 
   const MachineContext& context() const { return context_; }
-  // Returns the user's own object.
+  // Returns the user's state machine without this wrapper.
   runtime::StateMachine& unwrapped() { return inner_; }
 
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override;

@@ -45,7 +45,7 @@ class Subdirectory final : public runtime::Files {
 
   runtime::MemoryFiles files_;
   const std::string root_;
-  // If set, completions go through its queue, which delays them in order.
+  // If this is set, completion callbacks pass through its background queue, which delays them but keeps their order.
   std::optional<runtime::MemoryFiles> completions_;
 };
 

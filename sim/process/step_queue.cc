@@ -26,7 +26,7 @@ void StepQueue::Retry(std::string what, Attempt attempt) {
 }
 
 void StepQueue::RunStep() {
-  // The attempt is copied, because it may finish, and so be removed, within this call.
+  // The function is copied, because its step may finish, and be removed from `steps_`, while the function runs.
   const Attempt attempt = steps_.front().attempt;
   attempt([this](bool is_done) {
     if (is_done) {

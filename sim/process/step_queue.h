@@ -14,7 +14,7 @@ namespace lockstep::sim {
 
 class StepQueue {
  public:
-  // An attempt calls this once, with true if it has succeeded.
+  // Each attempt at a step calls its Done callback once, with true if it has succeeded.
   using Done = std::function<void(bool)>;
   using Attempt = std::function<void(Done)>;
   using Log = std::function<void(const std::string&)>;

@@ -83,7 +83,7 @@ class Checker {
     }
   }
 
-  std::map<NodeId, proto::NodeState> before_;  // Holds each node's previous state since its last start.
+  std::map<NodeId, proto::NodeState> before_;  // Holds each node's previous state. A restart resets it.
   std::map<uint64_t, NodeId> leaders_;
   std::map<uint64_t, uint64_t> committed_terms_;  // This maps each committed index to its term.
   // Maps each term to the highest commit index of any node in that term.

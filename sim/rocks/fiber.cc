@@ -55,7 +55,7 @@ StackMemory TakeStack() {
   return StackMemory(stack);
 }
 
-// Side is the context on one side of a stack switch.
+// Side holds the registers and the stack of one party to a stack switch: the fiber, or the code that resumes it.
 struct Side {
   ucontext_t registers{};
   const void* stack = nullptr;

@@ -34,7 +34,7 @@ Rows RowsAfter(Index last) {
   return rows;
 }
 
-// A Host runs one process after another on one disk.
+// A Host simulates a computer. It runs one process after another, all on the same disk.
 class Host final : public runtime::DiskFaults {
  public:
   explicit Host(uint64_t seed) : choices(Choices::Seeded(seed)), process_id_(seed << 16) {}
@@ -94,8 +94,8 @@ class Host final : public runtime::DiskFaults {
   uint32_t crash_ppm = 0;
   uint32_t error_ppm = 0;
   uint64_t operations = 0;
-  uint64_t error_at = 0;  // The operation with this number fails; 0 means none.
-  uint64_t crash_at = 0;  // The process crashes at the operation with this number; 0 means never.
+  uint64_t error_at = 0;  // The disk operation with this number fails; 0 means none.
+  uint64_t crash_at = 0;  // The process crashes at the disk operation with this number; 0 means never.
   uint64_t capacity = UINT64_MAX;
   bool has_ended = false;
   bool has_failed = false;  // An operation of this process has failed with an I/O error.
@@ -274,7 +274,7 @@ TEST(RecoveryTest, ANewDatabaseSurvivesALossOfPower) {
 
 // Sync must wait for its own flush, even if an earlier flush of other column families is still pending.
 TEST(RecoveryTest, ASyncCoversWritesBehindAPendingFlush) {
-  // Each pair of bits selects the tables that one of the three commits writes.
+  // Each pair of bits in `variant` selects the tables that one of the three commits writes.
   for (uint64_t variant = 0; variant < 1 << (3 * kTables); ++variant) {
     SCOPED_TRACE(variant);
     Host host(variant + 1);
@@ -362,7 +362,7 @@ TEST(RecoveryTest, AMisreadCheckpointDoesNotReplaceTheState) {
   ASSERT_TRUE(copied.ok()) << copied.status();
   for (size_t part = 0; part < copied->files->parts().size(); ++part) {
     SCOPED_TRACE(copied->files->parts()[part].name);
-    // RocksDB 9 includes an empty write-ahead log, which has no bit to flip.
+    // In RocksDB 9, a checkpoint includes an empty write-ahead log, which has no bit to flip.
     if (copied->files->parts()[part].bytes == 0) continue;
     Host host(1);
     ASSERT_EQ(host.Start(), absl::OkStatus());

@@ -101,7 +101,7 @@ class SimulatedEnvironment final : public runtime::StorageEnvironment {
   std::unique_ptr<rocksdb::Env> MakeEnv(const std::shared_ptr<rocksdb::FileSystem>& files) override {
     return std::make_unique<SimulatedEnv>(files, threads_, clock_);
   }
-  // This is RocksDB's minimum, which forces it to close and reopen table files.
+  // This is the lowest limit on open files that RocksDB accepts. It forces RocksDB to close and reopen table files.
   int open_files_max() const override { return 20; }
   void LowerCompactionPriority() override {}
 

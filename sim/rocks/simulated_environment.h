@@ -14,8 +14,8 @@ namespace lockstep::sim {
 // Returns the files, threads and clock of one simulated process. All databases of the process share the result.
 std::shared_ptr<runtime::StorageEnvironment> MakeSimulatedEnvironment(const ServerDisk& disk);
 
-// Returns thresholds that are small enough for a short simulation to reach. `variant` is any number, and selects one
-// of several sets of values.
+// Returns storage engine thresholds, such as the size that triggers a flush, that are small enough for a short
+// simulation to reach. `variant` is any number, and selects one of several sets of values.
 runtime::StorageThresholds SimulatedThresholds(uint64_t variant);
 
 // Throws ProcessExit. This is the `failed` callback of a simulated storage engine.

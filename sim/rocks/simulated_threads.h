@@ -22,7 +22,7 @@ namespace lockstep::sim {
 
 class SimulatedThreads final : public std::enable_shared_from_this<SimulatedThreads> {
  public:
-  // Each of RocksDB's pools has one thread, as in production. A job of kNone has a thread of its own.
+  // Each of RocksDB's thread pools has one thread, as in production. A job in the pool kNone gets its own thread.
   enum class Pool : uint8_t { kNone, kCompactions, kFlushes };
 
   explicit SimulatedThreads(ServerDisk disk) : disk_(std::move(disk)) {}
@@ -49,8 +49,8 @@ class SimulatedThreads final : public std::enable_shared_from_this<SimulatedThre
   // In a job, lets other work run for the duration of one disk operation. Outside a job, it does nothing. The caller
   // must hold no lock.
   void AwaitDisk();
-  // Records that the disk has refused a write. If a wait outside a job then makes no progress, the process is killed.
-  // Without a refused write, such a wait is a deadlock and throws std::runtime_error.
+  // Records that a write has failed because the disk is full. If a wait outside a background job then makes no
+  // progress, the process is killed. Without a failed write, such a wait is a deadlock and throws std::runtime_error.
   void RecordFullDisk() { is_disk_full_ = true; }
 
  private:
@@ -76,7 +76,7 @@ class SimulatedThreads final : public std::enable_shared_from_this<SimulatedThre
   void RunTask(uint64_t id);
   void Run(Job& job);
   void Suspend(int64_t micros, Wakes wakes);
-  // Runs the job that is due first. If none is due by `deadline`, it advances the clock to `deadline` instead.
+  // Runs the job that is due first. If no job is due by `deadline`, advances the engine's clock to `deadline`.
   void BlockForeground(int64_t deadline);
   void RecordProgress();
 
@@ -87,7 +87,7 @@ class SimulatedThreads final : public std::enable_shared_from_this<SimulatedThre
   uint64_t last_id_ = 0;
   Job* running_ = nullptr;
   int64_t blocked_micros_ = 0;  // Code outside the jobs has waited this long without progress.
-  bool is_disk_full_ = false;   // A write has been refused since the last progress.
+  bool is_disk_full_ = false;   // The disk has refused a write since a wait last made progress.
 };
 
 }  // namespace lockstep::sim

@@ -45,12 +45,12 @@ class ClientCalls {
   // `request_bytes_max` is the servers' request limit, or 0 for their default.
   ClientCalls(World& world, uint64_t request_bytes_max, Servers& servers, Connections& connections, Judge& judge);
 
-  // ---- One operation. Open requires that the client has none pending.
+  // ---- A client's current operation. Open begins one, and requires that the client has none pending.
   void Open(uint32_t number, OperationKind kind, std::string words);
   // Begins a write that frees space under the storage quota. It does not count as progress for the liveness check.
   void OpenToMakeRoom(uint32_t number);
   void Close(uint32_t number, Answer answer, uint32_t server);
-  // Closes the operation with the answer that corresponds to `outcome`.
+  // Ends the client's pending operation with the Answer that corresponds to `outcome`.
   void Close(uint32_t number, const CallOutcome& outcome, uint32_t server);
   bool is_open(uint32_t number) const { return clients_[number].open; }
   const std::string& words(uint32_t number) const { return clients_[number].words; }
@@ -63,10 +63,10 @@ class ClientCalls {
 
   // Reports that a write did not get a successful response.
   void NotWritten(const Asked& asked, kvsm::CommandKind kind, const CallOutcome& outcome);
-  // Returns true if a write was rejected for the quota, and no client has started to free space.
+  // Returns true if a write was rejected for exceeding the storage quota, and no client has started to free space.
   bool wants_room() const { return wants_room_; }
   void MadeRoom() { room_made_ = true; }
-  // Reports that a put has succeeded.
+  // Reports that a put has succeeded, which shows that the store is within its storage quota.
   void FoundRoom();
 
   // Returns the newest revision that the client has seen.

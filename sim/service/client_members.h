@@ -47,7 +47,7 @@ class MemberClients final : public MemberPlans {
   void RemoveMember(uint32_t number);
   void PromoteMember(uint32_t number);
   void UpdateMember(uint32_t number);
-  // If the change is safe to request, records it and returns true.
+  // If the membership change is safe to request, records it and returns true.
   bool Planned(Plan plan);
   bool MayCome(const Plan& plan) const;
   template <typename Response, typename Request>

@@ -1,4 +1,4 @@
-// SpaceClients frees space and disarms the alarm when the quota is exceeded.
+// SpaceClients frees space and disarms the NOSPACE alarm when the storage quota is exceeded.
 #ifndef LOCKSTEP_SIM_SERVICE_CLIENT_SPACE_H_
 #define LOCKSTEP_SIM_SERVICE_CLIENT_SPACE_H_
 

@@ -63,7 +63,7 @@ void UserClients::ChangeUsers(uint32_t number) {
       method = "/etcdserverpb.Auth/AuthEnable";
       break;
     default: {
-      // The ranges are adjacent, so two permissions together can cover a request that neither covers alone.
+      // The key ranges are adjacent, so two permissions together can cover a request that neither covers alone.
       static constexpr std::pair<const char*, const char*> kRanges[] = {
           {"x", "x1"}, {"x1", "y"}, {"x", "y"}, {"p", "q"}};
       const auto& [key, end] = kRanges[choices.Below(4)];

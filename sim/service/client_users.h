@@ -25,7 +25,7 @@ class UserClients {
 
   void ChangeUsers(uint32_t number);
   void VisitAsGuest(uint32_t number);
-  // Logs in if the client has no token, and otherwise puts a key with it.
+  // Logs in as the guest user if the client has no auth token. Otherwise, puts a key using that token.
   void WriteAsGuest(uint32_t number);
   // Stops the client's watch.
   void Stop(uint32_t number);

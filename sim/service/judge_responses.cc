@@ -11,7 +11,7 @@ namespace {
 using kvsm::CommandKind;
 using kvsm::Error;
 
-// The limit does not count a response's header.
+// This is the largest size of a response's header, which the response size limit does not count.
 constexpr size_t kHeaderBytesMax = 46;
 
 // Returns the text by which a response-too-large error must describe the effect of the write in `entry`.

@@ -1,4 +1,5 @@
-// These functions measure the length of a run in events, which reflects how much a person has to read.
+// These functions measure the length of a simulation run as a number of events. That number reflects how much a
+// person has to read to understand the run.
 //
 // An event is something that a description of the run must mention: a client's operation, a timeout, the arrival of a
 // message, an operator's request, a disk failure, a crash or a restart. The normal work of disks and state machines,

@@ -27,7 +27,7 @@ void Context::Log(uint32_t server, std::string_view text) const {
   if (is_observed()) world.observer->OnLog(world.now, {server, 0}, text);
 }
 
-// The address starts with 0, because the simulated network (StackWires) treats such hosts as clients.
+// The IP address starts with 0, because the simulated network (StackWires) treats such hosts as clients.
 std::string Context::NewAddress(uint32_t client) {
   ++addresses;
   LOCKSTEP_CHECK(addresses < 1 << 16);

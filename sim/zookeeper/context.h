@@ -59,7 +59,7 @@ struct Context {
   runtime::Scheduler& tasks;
   runtime::MemoryNetwork& network;
   const zookeeper::Options& options;
-  const int64_t drift_ppm_max;  // The bound is 0 in a run without clock drift.
+  const int64_t drift_ppm_max;  // Bounds each member's clock drift. It is 0 in a run without drift.
   const size_t first_goal;      // The coverage goals are counted in Counters::service from this index on.
   // Returns the ZooKeeper port of a random member of the cluster of `ledger`, or of any cluster if `ledger` is null.
   const std::function<std::optional<Target>(const Ledger* ledger)> pick_target;

@@ -50,7 +50,7 @@ enum class Goal : uint8_t {
   kRecovered,
 };
 
-// The names are in the order of the enumeration.
+// These are the names of the coverage goals, in the order of the enumeration above.
 inline constexpr auto kGoalNames = std::to_array<const char*>({
     "zk: session opened",
     "zk: session moved",

@@ -159,12 +159,13 @@ void Judge::CheckEvents(const std::vector<Event>& expected, bool is_complete) {
 }
 
 void Judge::OnClosed() {
-  // The remaining events are not checked if a setWatches or auth request is unanswered. They depend on the zxid at
-  // which that request took effect, which is unknown.
+  // The watch events received since the last response are not checked if a setWatches or auth request is unanswered.
+  // They depend on the zxid at which that request took effect, which is unknown.
   const bool is_unknown =
       !pending_.empty() && (IsSetWatches(pending_.front().op) || pending_.front().op == OpCode::kAuth);
   if (events_.empty() || is_unknown) return;
-  // The check advances a copy, because a reconnect must restore the watches as they were at the last response.
+  // The events are checked on a copy of this judge, because checking them removes the triggered watches. A reconnect
+  // must restore the watches as they were at the last response.
   Judge ahead = *this;
   ahead.CheckEvents(ahead.AdvanceTo(events_.back().zxid), /*is_complete=*/false);
 }
@@ -200,7 +201,7 @@ void Judge::OnResponse(const Response& response) {
     context_.Reach(missed.empty() ? Goal::kWatchRestored : Goal::kWatchCaughtUp);
     expected.insert(expected.end(), missed.begin(), missed.end());
   }
-  // A closing session need not receive the events for its own ephemeral nodes.
+  // A closing session need not receive the watch events for the deletion of its own ephemeral nodes.
   CheckEvents(expected, /*is_complete=*/request.op != OpCode::kCloseSession);
   if (response.error == Error::kNoAuth) context_.Reach(Goal::kPermissionDenied);
   if (znodes::IsWrite(request.op)) return CheckWrite(request, decoded, response);

@@ -40,7 +40,7 @@ class Judge {
   // These return the zxid of the last response, and the watches that the connection had then.
   znodes::Zxid zxid() const { return zxid_; }
   const WatchTable& watches() const { return watches_; }
-  // Returns the time until which the responses guarantee that the session does not expire.
+  // Returns the time until which the session cannot expire, as guaranteed by the responses received so far.
   int64_t safe_until_micros() const { return safe_until_micros_; }
 
  private:

@@ -25,7 +25,7 @@
 
 namespace lockstep::sim::zk {
 
-// A Version is the result of one transaction.
+// A Version holds the model's znode tree after one transaction, and the watch events that the transaction caused.
 struct Version {
   znodes::model::Model tree;
   std::vector<znodes::model::Event> events;
@@ -93,7 +93,8 @@ class Ledger final : private znodes::Observer {
   WriteStream& Establish(const std::string& address, znodes::SessionId session);
   // Records that a response guarantees to the client that `session` does not expire before the given time.
   void Rely(znodes::SessionId session, int64_t until_micros);
-  // Records that a sequential create has returned `path` at `zxid`, and checks that its number is new.
+  // Records that a sequential create has returned `path` at `zxid`, and checks that the sequence number in `path` has
+  // not been used under that parent before.
   void RecordSequentialNode(std::string_view path, znodes::Zxid zxid);
 
   // ---- The history.

@@ -41,7 +41,7 @@ class StalledConnection final : public runtime::Connection {
   std::string peer_address() const override { return address_; }
 
  private:
-  // Runs one round of requests. A call to `handler_` may destroy this object, so it must be the last action.
+  // Runs one round of requests. A call to `handler_` may destroy this object, so that call must come last.
   void RunRound() {
     if (handler_ == nullptr) return;
     if (response_bytes_ > context_.options.buffer_bytes_max) {

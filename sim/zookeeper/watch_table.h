@@ -28,11 +28,12 @@ class WatchTable {
   };
 
   void Add(std::string_view path, Kind kind) { watches_.emplace(path, kind); }
-  // Adds the watch that `read` sets if it ends with `error`.
+  // Adds the watch, if any, that the request `read` sets when its response has the error code `error`.
   void AddFor(const znodes::Operation& read, znodes::Error error);
   // Executes addWatch, checkWatches or removeWatches, and returns the response's error.
   znodes::Error Change(const znodes::Operation& request);
-  // Executes setWatches on `tree`, and returns the events that the client has missed. These need no permission.
+  // Executes setWatches on `tree`, and returns the watch events that the client has missed. These events are not
+  // subject to ACL checks.
   std::vector<Event> Restore(const znodes::WatchSet& watches, const znodes::model::Model& tree);
   // Removes the one-shot watches that `event` triggers.
   Triggered Trigger(const znodes::model::Event& event);
