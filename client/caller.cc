@@ -177,8 +177,8 @@ void Caller::Pump() {
   }
 }
 
-// Sends the queued request `id`, or fails it if it cannot be sent. Returns false if the request has to wait for a
-// sequence number; the requests behind it in its queue must then wait too.
+// Sends the queued request `id`, or fails it if it cannot be sent. Returns false if the request has to wait for
+// a sequence number in the client's session; the requests behind it in its queue must then wait too.
 bool Caller::Begin(uint64_t id, Open& open, MemberConnection& connection) {
   if (open.kind == CallKind::kPropose && open.session != session_ && open.may_have_happened) {
     GiveUp(id, absl::NotFoundError("the request's session has ended"));
@@ -243,7 +243,7 @@ void Caller::Send(uint64_t call, MemberConnection& connection, CallKind kind, st
 
 void Caller::OnReply(const ClientReply& reply) {
   const auto attempt = attempts_.extract(reply.id);
-  if (attempt.empty()) return;  // The request has been resent or has completed.
+  if (attempt.empty()) return;  // The reply is stale: its request has since been resent or has completed.
   const uint64_t id = attempt.mapped().call;
   if (id == 0) {
     OnSession(reply);
@@ -291,7 +291,8 @@ void Caller::OnCommandDone(uint64_t id, Open& open, const ClientReply& reply) {
   auto inner = runtime::DecodeSessionReply(reply.bytes.view());
   if (inner.ok()) return End(id, {Outcome::kDone, absl::OkStatus(), *std::move(inner)});
   if (absl::IsNotFound(inner.status())) {
-    // The session no longer exists. This attempt had no effect, but earlier attempts may have taken effect.
+    // The session no longer exists on the server. This attempt to send the command had no effect, but earlier
+    // attempts may have taken effect.
     if (open.session == session_) session_ = 0;
     return Requeue(id, open, false);
   }
@@ -308,7 +309,8 @@ void Caller::RequeueAttempts(const std::function<bool(const Attempt&)>& which) {
     }
     at = attempts_.erase(at);
     if (attempt.call == 0) {
-      session_attempt_ = 0;  // If the abandoned attempt did create a session, that session will expire.
+      // This attempt was to open or end a session. If it did open one, that session will expire unused.
+      session_attempt_ = 0;
     } else {
       Requeue(attempt.call, open_.at(attempt.call), true);
     }

@@ -89,11 +89,11 @@ class Caller {
     int64_t end_micros = 0;
     runtime::SessionId session = 0;  // The session is set when the command is assigned a sequence number.
     uint64_t sequence = 0;
-    uint64_t attempt = 0;  // Identifies the attempt in flight, and is 0 while the request is queued.
+    uint64_t attempt = 0;  // Holds the id of the current attempt to send the request, or 0 while it is queued.
     bool may_have_happened = false;
   };
   struct Attempt {
-    uint64_t call = 0;  // Identifies the request, and is 0 for a command that opens or ends the session.
+    uint64_t call = 0;  // Holds the request's id, or 0 for a command that opens or ends the session.
     MemberConnection* connection = nullptr;
   };
 
@@ -146,8 +146,8 @@ class Caller {
   std::set<uint64_t> sequences_;    // Holds the sequence numbers of the commands that still await a reply.
 
   bool ending_ = false;
-  std::function<void()> closed_;  // This callback is set while Close waits for the leader.
-  absl::Status last_error_;       // A request that times out reports this most recent error.
+  std::function<void()> closed_;  // This callback is set while Close waits for the leader to end the session.
+  absl::Status last_error_;       // Holds the most recent error, which is reported for any request that times out.
   runtime::Timer pump_timer_;
   runtime::Timer backoff_timer_;
   runtime::Timer deadline_timer_;

@@ -313,7 +313,7 @@ class Load {
     });
   }
 
-  // All clients share these static members.
+  // All simulated clients share the longest list length seen so far, and the flag that stops the load.
   static uint64_t longest;
   static bool stopped;
 

@@ -38,8 +38,9 @@ class GroupClient;
 struct ClientTls {
   std::string certificate;
   std::string key;
-  std::string authority;  // This CA certificate signed the members' certificates and the client's.
-  std::string revoked;    // The CA's certificate revocation list is optional.
+  // This file holds the certificate of the CA that signed the members' and the client's certificates.
+  std::string authority;
+  std::string revoked;  // The CA's certificate revocation list is optional.
 };
 
 struct ClientOptions {
@@ -56,7 +57,8 @@ struct ClientOptions {
   // deduplicate this client's retries. The value must be at least `patience_micros`, the default request timeout.
   int64_t session_micros = 600'000'000;
   std::optional<ClientTls> tls;  // If unset, connections are not encrypted.
-  // If false, a member's certificate may have any name, but must be valid for the member's host.
+  // If false, a member's certificate need not carry the member's node name, but must be valid for the host name or
+  // IP address that the client connects to.
   bool checks_certificate_names = true;
 };
 

@@ -42,7 +42,7 @@ class MemberConnection {
   // is_up().
   virtual const runtime::ClientWelcome& welcome() const = 0;
   virtual const runtime::ClientMemberStatus& member_status() const = 0;
-  // Sends `call` with `prefix` in front of its bytes. Requires: is_up().
+  // Sends `call` to the member, with `prefix` prepended to the call's payload. Requires: is_up().
   virtual void Send(runtime::ClientCall call, std::string_view prefix) = 0;
 };
 

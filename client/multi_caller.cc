@@ -33,8 +33,8 @@ struct MultiCaller::Group {
       : id(group), call_id_offset(sent_calls), refusal_timer(scheduler) {}
 
   const uint64_t id;
-  // This offset is added to the group's call ids. An idle group can be evicted and later used again, and its new
-  // call ids must then differ from its earlier ones.
+  // This offset is added to the ids of the requests sent for this group. The client can evict an idle group and
+  // later use it again, and a late reply to an old request must then not match a new request.
   const uint64_t call_id_offset;
   std::unique_ptr<Caller> caller;
   // Both maps are keyed by process address. The Caller owns the connections.
@@ -287,7 +287,7 @@ void MultiCaller::ScheduleRefusal(Group& group) {
     const absl::Status refusal = FindRefusal(group);
     if (refusal.ok()) return;
     group.caller->FailPending(refusal);
-    ScheduleRefusal(group);  // The callbacks may have made new requests.
+    ScheduleRefusal(group);  // The failed requests' callbacks may have submitted new requests.
   });
 }
 

@@ -84,7 +84,7 @@ class MultiCaller {
   const MultiCallerOptions options_;
   const std::set<std::string> initial_addresses_;
   uint64_t cluster_ = 0;                                       // The cluster id is 0 until a process has been reached.
-  std::map<std::string, std::unique_ptr<Process>> processes_;  // The key is the address.
+  std::map<std::string, std::unique_ptr<Process>> processes_;  // The key is the server process's address.
   std::map<uint64_t, std::unique_ptr<Group>> groups_;
   uint64_t calls_ = 0;       // Counts the invocations of Call.
   uint64_t sent_calls_ = 0;  // Counts the calls sent to processes, including retries.

@@ -23,7 +23,7 @@ namespace {
 
 using Kind = runtime::ClientCallKind;
 
-// GroupsAndClient runs five processes, and a client that is given only the address of the first one.
+// GroupsAndClient runs five server processes, and a client that is given only the first server's address.
 class GroupsAndClient final : private runtime::LinkFaults {
  public:
   explicit GroupsAndClient(const MultiCallerOptions& options = {}, uint64_t seed = 1) : entropy(seed) {
@@ -215,7 +215,8 @@ TEST(MultiCallerTest, CommandsTakeEffectOnceInTheirOwnGroupWhileGroupsMove) {
   constexpr uint64_t kGroups = 6;
   std::map<Outcome, int> outcomes;
   for (uint64_t seed = 1; seed <= 20; ++seed) {
-    std::map<std::string, std::pair<uint64_t, Answer>> answers;  // Maps each word to its group and its answer.
+    // Maps each proposed command (a word) to the group that it was sent to and the answer.
+    std::map<std::string, std::pair<uint64_t, Answer>> answers;
     GroupsAndClient test({.caller = {.default_timeout_micros = 150'000, .window = 4}, .groups_max = 4}, seed);
     test.cut_ppm = 10'000;
     for (int step = 0; step < 600; ++step) {

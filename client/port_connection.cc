@@ -125,7 +125,7 @@ void PortConnection::End(const absl::Status& why) {
   if (connection_ == nullptr) return;
   stage_ = Stage::kIdle;
   welcome_ = {};
-  // Destroy the connection later, because this may run within one of its callbacks.
+  // Destroy the connection later, because this method may be running inside one of the connection's callbacks.
   ended_ = std::move(connection_);
   const int64_t delay = entropy_.DrawBetween(reconnect_micros_ / 2, reconnect_micros_);
   reconnect_micros_ = std::min(2 * reconnect_micros_, options_.reconnect_max_micros);

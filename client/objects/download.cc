@@ -77,8 +77,8 @@ class Download : public std::enable_shared_from_this<Download> {
     const bool is_final =
         answer.done() ? IsGone(answer, status) || absl::IsOutOfRange(status) : !absl::IsDataLoss(status);
     if (is_final || target_.options.read_attempts == 1) return done_(status);
-    // The leader knows the object but cannot read its data. Get the object's version from the leader with a Stat
-    // request, and then read that version from the other replicas.
+    // The leader has the object's metadata but cannot read its data. Get the object's version from the leader with a
+    // Stat request, and then read that version from the other replicas.
     route_ = Route::kReplicaRead;
     failures_ = 1;
     target_.Call(Route::kLeaderRead, format::EncodeStat(target_.key), [self = shared_from_this()](const Answer& stat) {
@@ -148,8 +148,8 @@ class Download : public std::enable_shared_from_this<Download> {
     }
   }
 
-  // Passes the received data to the sink in order, and sends reads until the window is full. Completes the
-  // download when all data is delivered or an error has occurred.
+  // Passes the received data to the sink in order, and sends reads until `window_chunks` are outstanding.
+  // Completes the download when all data is delivered or an error has occurred.
   void Pump() {
     if (is_pumping_) return;  // This is a reentrant call from the sink's completion callback.
     is_pumping_ = true;
@@ -201,7 +201,7 @@ class Download : public std::enable_shared_from_this<Download> {
   std::map<uint64_t, Piece> pieces_;  // Buffers the read replies that arrived out of order, by offset.
   uint32_t crc32c_ = 0;               // The checksum covers the bytes that the sink has received.
   Route route_ = Route::kLeaderRead;
-  uint64_t switches_ = 0;  // Counts the switches to another replica.
+  uint64_t switches_ = 0;  // Counts how often this download has switched to another replica.
   int failures_ = 0;       // Counts the replicas that have failed since a read last succeeded.
   absl::Status failure_;
   bool is_pumping_ = false;

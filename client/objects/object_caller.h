@@ -30,8 +30,9 @@ namespace lockstep::client {
 
 class ObjectCaller {
  public:
-  // A source fills `buffer`, and then calls `filled` with the number of bytes, within the call or later. A count below
-  // the buffer's size ends the object, and an error cancels the put. The buffer is valid as long as `filled` exists.
+  // A Source supplies the data of a put. It fills `buffer`, and then calls `filled` with the number of bytes,
+  // within the call or later. A count below the buffer's size marks the end of the object, and an error cancels
+  // the put. The buffer is valid as long as `filled` exists.
   using Source = std::function<void(std::span<char> buffer, std::function<void(absl::StatusOr<size_t>)> filled)>;
   // A sink receives the verified bytes in order, and calls `consumed` when it is ready for more, within the call or
   // later. An error cancels the get. The bytes are valid as long as `consumed` exists.

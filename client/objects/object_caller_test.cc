@@ -77,7 +77,8 @@ class ModelGroup final : public ObjectChannel {
   std::map<RequestKind, int> requests;
   size_t in_flight_max = 0;
   bool is_closed = false;
-  // If this hook returns an answer, that answer replaces the model's. Replica 0 is the leader.
+  // If this hook returns an answer, the fake group replies with it instead of its normal answer. Replica 0 is the
+  // leader.
   std::function<std::optional<Answer>(const ObjectRequest&, Route, int replica)> intercept;
 
  private:
@@ -177,7 +178,8 @@ class ObjectCallerTest : public testing::Test {
     return all;
   }
 
-  // Intercepts the `number`th request of `kind` from now on, and runs `action` in its place.
+  // Runs `action` on the `number`th request of `kind`, counted from now. If `action` returns an answer, that
+  // answer replaces the fake group's normal one.
   void OnRequest(RequestKind kind, int number, std::function<std::optional<Answer>(const ObjectRequest&)> action) {
     group_->intercept = [kind, number, action](const ObjectRequest& request, Route, int) mutable {
       return request.kind == kind && --number == 0 ? action(request) : std::nullopt;

@@ -12,8 +12,8 @@ void MultiCallerChannel::Call(uint64_t group, Route route, std::string request, 
   if (route == Route::kLeaderRead) kind = MultiCaller::CallKind::kReadLinearizable;
   if (route == Route::kReplicaRead) kind = MultiCaller::CallKind::kReadStale;
   auto translate = [done = std::move(done)](Answer answer) {
-    // NotFound here means an unknown group or an ended session. Change the code, so that the caller does not
-    // mistake it for a missing object.
+    // A NotFound error from the MultiCaller means an unknown group or an ended session. Convert it to Unavailable,
+    // so that the caller does not mistake it for a missing object.
     if (absl::IsNotFound(answer.why)) answer.why = absl::UnavailableError(answer.why.message());
     done(std::move(answer));
   };

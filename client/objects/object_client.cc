@@ -28,8 +28,8 @@ Result Refusal(absl::Status status) {
 // A Mailbox lets the client's thread run tasks on a thread that is blocked in an operation.
 class Mailbox {
  public:
-  // Tasks posted through a handle are dropped once the blocked thread has left the operation, which happens early if a
-  // source or sink throws.
+  // A Handle lets other threads post tasks to the mailbox. The tasks are dropped once the blocked thread has
+  // returned from the operation, which happens early if the user's source or sink callback throws.
   using Handle = std::weak_ptr<Mailbox>;
 
   static void Send(const Handle& handle, std::function<void()> task) {
@@ -55,7 +55,7 @@ class Mailbox {
   std::deque<std::function<void()>> tasks_;
 };
 
-// Returns a callback that runs `progress` on the blocked thread.
+// Returns a callback that runs `progress` on the user's thread, which is waiting in a blocking method.
 ObjectProgress Forward(const Mailbox::Handle& mailbox, const ObjectProgress* progress) {
   if (progress == nullptr) return nullptr;
   return [mailbox, progress](uint64_t bytes) { Mailbox::Send(mailbox, [progress, bytes] { (*progress)(bytes); }); };
@@ -141,7 +141,7 @@ class ObjectClient::Impl : public std::enable_shared_from_this<Impl> {
     return *std::move(result);
   }
 
-  // Post fails only if the client's status is an error, which Submit and Await have checked.
+  // Client::Post fails only if Client::status() is an error. Submit and Await have already ruled that out.
   void Post(std::function<void(client::MultiCaller&)> task) { client_.Post(std::move(task)).IgnoreError(); }
 
  private:

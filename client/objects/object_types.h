@@ -17,8 +17,9 @@ using ObjectInfo = runtime::objects::ObjectInfo;
 using ObjectPage = runtime::objects::ListReply;
 
 struct ObjectClientOptions {
-  // Objects are written and read in chunks of this size, from 1 byte to 2 MiB. A smaller object is written with a
-  // single command. An object has at most 2^18 chunks. Reads are cheapest with the chunk size that the writer used.
+  // Objects are written and read in chunks of this size, from 1 byte to 2 MiB. An object smaller than one chunk is
+  // written with a single command. An object has at most 2^18 chunks. Reads are cheapest with the chunk size that
+  // the writer used.
   size_t chunk_bytes = 1 << 20;
   // Each transfer has at most this many chunks (1 to 1024) in flight or in memory. Raise it for a
   // network with a long round trip.

@@ -9,7 +9,8 @@
 namespace lockstep::client {
 namespace {
 
-// A failed put waits only this long for the reply to its abort command, because the upload expires anyway.
+// A failed put waits only this long for the reply to its Abort command, because the group eventually discards an
+// abandoned upload anyway.
 constexpr int64_t kAbortTimeoutMicros = 1'000'000;
 
 // Converts the answer to a put's final command, which makes the object visible, into the result of the put.
@@ -37,7 +38,7 @@ class Upload : public std::enable_shared_from_this<Upload> {
         done_(std::move(done)),
         id_(target_.channel->DrawUploadId()) {}
 
-  // Sends chunks until the window is full. Commits or aborts the upload once no chunk is pending.
+  // Sends chunks until `window_chunks` are in flight. Commits or aborts the upload once no chunk is pending.
   void Pump() {
     if (is_pumping_) return;  // This is a reentrant call from the source's completion callback.
     is_pumping_ = true;

@@ -1,4 +1,5 @@
-// Tests the creation of groups and replicas, their bootstrap, and the detection of rolled-back disks.
+// Tests the creation and bootstrap of groups and replicas, and the detection of a disk that was rolled back to
+// an older copy.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

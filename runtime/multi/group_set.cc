@@ -49,7 +49,7 @@ struct GroupSet::Impl {
   ReplicaTable replicas;
   std::unique_ptr<ClientPort> client_port;
   Timer budget_timer;
-  // Holds the pending completions of PrepareShutdown, oldest first.
+  // Holds the callbacks of the PrepareShutdown calls that have not completed yet, oldest first.
   std::vector<Completion> awaiting_shutdown;
 };
 
@@ -140,7 +140,8 @@ void GroupSet::PrepareShutdown(Completion done) {
 
 void GroupSet::Flush() { impl_->directory.log->Flush(); }
 
-// Pending callbacks run during destruction and may call this object, so they run before any member is destroyed.
+// The callbacks of pending operations run during destruction and may call this object, so they run before any
+// data member is destroyed.
 GroupSet::~GroupSet() {
   impl_->client_port.reset();
   impl_->replicas.Close();

@@ -52,7 +52,7 @@ struct ReplicaStatus {
   std::string kind;
   ReplicaPhase phase = ReplicaPhase::kCreating;
   absl::Status failure;         // Holds the reason for kFailed, or the last error of a removal that is being retried.
-  NodeStatus node;              // The node's status is meaningful only in kRunning.
+  NodeStatus node;              // Holds the replica's Raft status. It is meaningful only in phase kRunning.
   uint64_t log_live_bytes = 0;  // Counts the bytes of the replica's live records in the shared log.
 };
 
@@ -67,7 +67,7 @@ struct GroupSetUsage {
 // Specifies whether RemoveReplica may remove a replica that is still a voter of its group.
 enum class Removal : uint8_t {
   kIfNotVoter,  // The removal of a running voter is refused.
-  kForced,      // Even a voter is removed. Its group sees this as a replica that has lost its disk.
+  kForced,      // Even a voter is removed. To its group, this looks as if the replica had lost its disk.
 };
 
 class GroupSet final {
@@ -105,8 +105,8 @@ class GroupSet final {
   // FoundersOn) must make the same call, and the group serves requests only once all of them have been up at the same
   // time.
   void CreateGroup(GroupId group, const std::string& kind, const Configuration& founders, ReplicaDone done);
-  // Creates an empty replica of an existing group. The replica stays idle until the leader adds its id
-  // (Group::AddMember).
+  // Creates an empty replica of an existing group. The replica stays idle until the group's leader adds it as a
+  // member (Group::AddMember).
   void AddReplica(GroupId group, const std::string& kind, ReplicaDone done);
   // Creates a new group whose only member is on this process, and whose state is that of a backup (Group::Backup).
   // `backup` must outlive the completion. A restore that fails or is interrupted can be repeated; one that has
@@ -155,7 +155,7 @@ class GroupSet final {
   const GroupSetOptions& options() const;
   // Returns the address at which this process listens for its peers.
   std::string address() const;
-  // Returns true if Open created the directory.
+  // Returns true if Open created the process's directory, and false if it opened an existing one.
   bool is_new() const;
   GroupSetUsage usage() const;
   // The log and the transport are exposed for their statistics. The transport also provides the addresses of other

@@ -38,7 +38,7 @@ struct ReplicaOptions {
 };
 
 struct GroupSetOptions {
-  // ---- Identity. The directory records the identity, and cannot be opened with a different one.
+  // ---- Identity. The process's directory records these ids, and cannot be opened with different ones.
 
   // The cluster id is a random non-zero number, the same on all processes.
   ClusterId cluster = 0;
@@ -54,7 +54,7 @@ struct GroupSetOptions {
   // Maps the ids of the other processes to their addresses. A process that is not listed is reached at the address that
   // Group::AddMember replicated, or at the address that it announces in its handshake.
   std::map<NodeId, std::string> addresses;
-  // GroupOptions describes these two certificate checks.
+  // These two flags control the checks of peers' TLS certificates. See the fields of the same names in GroupOptions.
   bool checks_certificate_names = true;
   bool checks_certificate_hosts = false;
 
@@ -72,10 +72,11 @@ struct GroupSetOptions {
   // free. A stuck group thus cannot starve the others, and a single busy group can use half of the budget. The
   // limits in `replica.driver` apply as well.
 
-  uint64_t requests_max = 200'000;           // Limits the number of pending requests.
-  uint64_t request_bytes_max = 512 << 20;    // Limits the total size of the pending requests.
-  uint64_t payload_cache_bytes = 32 << 20;   // Limits the recent commands cached for slow followers.
-  uint64_t client_buffer_bytes = 256 << 20;  // Limits the calls and replies buffered for clients.
+  uint64_t requests_max = 200'000;         // Limits the number of pending requests.
+  uint64_t request_bytes_max = 512 << 20;  // Limits the total size of the pending requests.
+  // Limits the size of the cache of recent commands, which serves slow followers.
+  uint64_t payload_cache_bytes = 32 << 20;
+  uint64_t client_buffer_bytes = 256 << 20;  // Limits the total size of the buffered client requests and replies.
   // If snapshots could release more than this many bytes from the shared log, the groups that would release the
   // most take a snapshot. This limit, plus the entries that each group retains after a snapshot, bounds the log's
   // size and the startup time. Zero disables the limit.
@@ -94,8 +95,8 @@ struct GroupSetOptions {
   // Limits the bytes of log entries and snapshots that are queued for sending, across all groups and peers. A
   // single command must not exceed this size.
   uint64_t send_bytes_max = 256 << 20;
-  uint64_t control_bytes_max = 16 << 20;  // Limits the queued bytes of all other messages, such as heartbeats.
-  // GroupOptions describes these three connection timeouts.
+  uint64_t control_bytes_max = 16 << 20;  // Limits the queued bytes of control messages, such as heartbeats and votes.
+  // These three timeouts apply to connections between processes. See the fields of the same names in GroupOptions.
   int64_t reconnect_min_micros = 20'000;
   int64_t reconnect_max_micros = 1'000'000;
   int64_t hello_timeout_micros = 2'000'000;

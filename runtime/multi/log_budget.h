@@ -14,7 +14,8 @@
 
 namespace lockstep::runtime {
 
-// At most this many groups are chosen at a time, so that snapshots do not occupy all workers for long.
+// At most this many groups are told to take a snapshot at a time, so that snapshots do not occupy all background
+// workers for long.
 inline constexpr size_t kBudgetSnapshotsMax = 64;
 
 struct ReleasableBytes {

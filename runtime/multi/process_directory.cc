@@ -135,8 +135,8 @@ absl::StatusOr<ProcessDirectory> OpenProcessDirectory(const GroupSetEnvironment&
         "mount or name that one; if it is lost, ",
         kRejoinAdvice));
   }
-  // Write each missing identity file. For an existing one, sync its directory, because an earlier process may have
-  // crashed before it did so.
+  // Write each missing identity file. If the file exists, sync its directory, because an earlier process may have
+  // crashed between creating the file and that sync.
   const std::string text = ProcessIdentityText(options);
   absl::Status status = *is_marked ? absl::OkStatus() : data->MakeDirectory("");
   if (status.ok()) status = *is_marked ? data->SyncDirectory("") : ReplaceFile(*data, "", kProcessIdentityName, text);

@@ -36,7 +36,7 @@ class ProcessDirectoryTest : public GroupSetFixture {
     }
   }
 
-  // Checks that `open` fails with `text`, and creates and removes no file.
+  // Checks that `open` fails with an error that contains `text`, and that it neither creates nor removes any file.
   void ExpectRefused(const std::function<absl::Status()>& open, const std::string& text) {
     const std::vector<std::string> paths = disks_[1].log.Paths();
     EXPECT_THAT(open().ToString(), testing::HasSubstr(text));

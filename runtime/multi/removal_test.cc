@@ -10,7 +10,8 @@ namespace {
 
 class RemovalTest : public GroupSetFixture {
  protected:
-  // Creates groups 1 and 2. Process 1 leads group 1, whose replica on process 3 has files on both disks.
+  // Creates groups 1 and 2. Process 1 leads group 1. That group's replica on process 3 has files on both the log
+  // disk and the data disk.
   void SetUp() override {
     StartAll();
     CreateGroups(1, 2);

@@ -20,7 +20,7 @@ ConfigurationEntry SoleVoter(NodeId id, Index index) {
   return entry;
 }
 
-// Writes the state in `backup` as the only snapshot in `files`, and returns its position. It blocks.
+// Writes the state in `backup` as the only snapshot in `files`, and returns the snapshot's log position. It blocks.
 absl::StatusOr<LogPosition> CopyBackupToSnapshot(Files& backup, MachineKind kind, Files& files,
                                                  const SnapshotStoreOptions& options, NodeId id) {
   auto opened = OpenBackup(backup, kind);

@@ -35,7 +35,7 @@ struct ReplicaHost {
   SharedResources& shared;
   // These two callbacks are called from within a Group, and must not call that Group.
   std::function<void(GroupId)> role_changed;
-  std::function<void(GroupId)> left_group;  // Reports that the replica has learned of its removal.
+  std::function<void(GroupId)> left_group;  // Reports that the replica has learned that it was removed from its group.
 };
 
 class Replica {

@@ -15,8 +15,8 @@ void ReplicaFiles::DropHeldWork() {
 
 void ReplicaFiles::RunInBackground(std::function<absl::Status()> work, Completion done) {
   if (queue_ == Queue::kOpen) return view_->RunInBackground(std::move(work), std::move(done));
-  // After Close, new work never runs. It is kept until DropHeldWork, because it may own an object that earlier
-  // work is still using.
+  // Background work that is submitted after Close never runs. It is kept until DropHeldWork rather than destroyed
+  // now, because its closure may own an object that earlier work is still using.
   if (queue_ == Queue::kHolding) held_.emplace_back(std::move(work), std::move(done));
 }
 

@@ -21,7 +21,8 @@ namespace lockstep::runtime {
 
 class ReplicaFiles final : public Files {
  public:
-  // Like the root, the subdirectory `lazy` is created with its first file. MakeDirectory does nothing for it.
+  // `lazy` names a subdirectory that, like the root, is created only when its first file is created. MakeDirectory
+  // does nothing for that subdirectory.
   explicit ReplicaFiles(std::unique_ptr<Files> view, std::string lazy = "")
       : view_(std::move(view)), lazy_(std::move(lazy)) {}
 

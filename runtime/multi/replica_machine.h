@@ -27,7 +27,7 @@ class Group;
 struct ReplicaContext {
   GroupId group = 0;
   NodeId id;         // Identifies the replica within its group.
-  std::string kind;  // The application chose this state machine type when it created the replica.
+  std::string kind;  // Names the type of state machine, as the application gave it when creating the replica.
   Clock& clock;
   Scheduler& scheduler;
   Entropy& entropy;
@@ -51,7 +51,8 @@ class ReplicaMachine {
   virtual StateMachine& machine() = 0;
   // Adjusts a copy of GroupSetOptions::replica before the replica starts.
   virtual void AdjustOptions(ReplicaOptions& /*options*/) {}
-  // Returns the snapshot store that the replica uses. A wrapper forwards to `store`, which outlives this object.
+  // Returns the snapshot store that the replica uses. An override may return a wrapper that forwards to `store`,
+  // which outlives this object.
   virtual SnapshotStore& WrapSnapshots(SnapshotStore& store) { return store; }
   // Reports that the replica has started. `group` is valid until OnStopping. The state machine can use
   // Group::SendNote to send messages to the other replicas without going through the Raft log.

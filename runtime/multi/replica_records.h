@@ -1,4 +1,5 @@
-// A replica stores its small records as metadata in the shared log. /docs/formats.md lists their keys.
+// This header declares the small persistent records of a replica, such as its descriptor. They are stored as
+// key-value metadata in the shared log, and /docs/formats.md lists their keys.
 #ifndef LOCKSTEP_RUNTIME_MULTI_REPLICA_RECORDS_H_
 #define LOCKSTEP_RUNTIME_MULTI_REPLICA_RECORDS_H_
 
@@ -40,7 +41,7 @@ class ReplicaRecords final : public GroupRecords {
   // Returns DataLoss, with the recorded reason, if the replica's disk was found to have been rolled back to an
   // older copy.
   absl::Status CheckNotRefused() const;
-  // Clears ReplicaDescriptor::is_restoring.
+  // Durably clears ReplicaDescriptor::is_restoring, to record that the restore from a backup has completed.
   void SaveRestored(Completion done);
 
   void SaveFounding(const FoundingRecord& record, Completion done) override;

@@ -30,7 +30,7 @@ class ReplicaTable {
 
   // `host` outlives this object. The table also calls `host.role_changed` when a replica starts or stops running.
   explicit ReplicaTable(const ReplicaHost& host);
-  // Stops all replicas and answers the pending completions. Their callbacks may call this object.
+  // Stops all replicas and runs the callbacks of the pending operations. Those callbacks may call this object.
   void Close();
 
   // Starts the replicas that the log holds, and deletes the leftover files of removed replicas. Returns any disk error.
@@ -65,8 +65,8 @@ class ReplicaTable {
     std::vector<ReplicaDone> awaiting_start;
     std::vector<Completion> awaiting_removal;
     bool is_releasing = false;  // StopReplica has been called and has not completed.
-    bool is_stopped = false;    // The replica no longer uses the log.
-    // The following members describe a removal.
+    bool is_stopped = false;    // The replica has stopped, and no longer uses the shared log.
+    // The following fields hold the state of the replica's removal.
     bool destroys = false;
     bool is_busy = false;  // A tombstone write or a file deletion is pending, or waits for its retry.
     bool has_no_files = false;

@@ -1,4 +1,5 @@
-// Tests what the groups of a process share: syncs, frames, the log's space and the cache.
+// Tests what the groups of a process share: disk syncs, network frames, space in the shared log, and the cache
+// of recent commands.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -47,7 +47,7 @@ class TickScheduler final : public Scheduler {
   };
   using Ticks = std::map<int64_t, Tick>;
   struct Slot {
-    TaskId id = 0;  // The id is 0 while the slot is free.
+    TaskId id = 0;  // The id is 0 while this element of `slots_` holds no task.
     Task task;
     Ticks::iterator tick;
     uint32_t previous = kNoSlot;

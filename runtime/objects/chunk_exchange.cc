@@ -14,12 +14,12 @@ constexpr std::string_view kNoteMagic = "on\x01";
 // A peer's request gets kTryAgain if this many requests are already being served.
 constexpr size_t kServingMax = 24;
 
-// A response has one Presence value for each entry of the request.
+// For each requested log entry, a response holds one Presence value, which says whether the entry's data follows.
 enum class Presence : uint8_t { kFollows = 1, kAbsent = 2, kTryAgain = 3 };
 
 std::string BeginNote(NoteKind kind) { return std::string(kNoteMagic) + static_cast<char>(kind); }
 
-// Builds the response to a request for `entries`. `packs` is null if no entry can be read now.
+// Builds the response to a peer's request for `entries`. `packs` is null if this replica cannot serve the request now.
 std::string MakeResponse(uint64_t id, const std::vector<DataReference>& entries, PackStore* packs) {
   std::string note = BeginNote(NoteKind::kResponse);
   AppendVarint(note, id);

@@ -30,14 +30,14 @@ enum class NoteKind : uint8_t {
   kResponse = 2,
   kDiskFull = 3,     // The sender's data disk is full. This message is repeated until the disk has room.
   kDiskHasRoom = 4,  // The sender's data disk is no longer full.
-  kAdvanceLog = 5,   // The sender needs a new log entry, in order to take another snapshot.
+  kAdvanceLog = 5,   // The sender asks the leader to append a log entry, so that the sender can take another snapshot.
 };
 
 class ChunkExchange {
  public:
   struct Callbacks {
     std::function<void(NodeId dest, std::string_view note)> send;
-    // Returns the other replicas, in the order in which they are to be asked.
+    // Returns the other replicas, in the order in which to ask them for chunks.
     std::function<std::vector<NodeId>()> peers;
     // Returns true once the PackStore is open.
     std::function<bool()> can_serve;

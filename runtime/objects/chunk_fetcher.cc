@@ -27,7 +27,7 @@ struct ChunkFetcher::Job {
   std::vector<DataReference> entries;
   Index snapshot = 0;
   Completion done;
-  size_t next = 0;  // The entries from this position on have not been requested.
+  size_t next = 0;  // The elements of `entries` from this index on have not been requested from peers yet.
   size_t requested_batches = 0;
   size_t arrived_batches = 0;
   size_t writing_batches = 0;
@@ -69,14 +69,14 @@ void ChunkFetcher::RequestBatch(const std::shared_ptr<Job>& job) {
   });
 }
 
-// All batches that arrived during the previous write share one sync.
+// Writes to disk all batches of fetched entries that arrived during the previous write, with a single sync.
 void ChunkFetcher::WriteArrived(const std::shared_ptr<Job>& job) {
   job->writing_batches = std::exchange(job->arrived_batches, 0);
   auto data = std::make_shared<const std::vector<Datum>>(std::exchange(job->arrived, {}));
   host_.writer.RunInBackground(
       [&host = host_, data] {
-        // Fetching continues until the free space falls to a quarter of `free_bytes_min`, the threshold for new
-        // writes. A replica can thus copy all the data of a peer whose disk has the same size.
+        // Client writes stop when the free space falls to `free_bytes_min`, but fetching continues down to a quarter of
+        // that. A replica can thus copy all the data of a peer whose disk has the same size.
         if (host.writer.FreeBytes() < host.options.free_bytes_min / 4 + BytesOf(*data)) {
           return absl::ResourceExhaustedError("the data disk is too full to fetch chunks from peers: add space");
         }

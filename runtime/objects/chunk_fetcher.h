@@ -21,7 +21,7 @@ class ChunkFetcher {
  public:
   using Repaired = DataStore::Repaired;
 
-  // `is_in_log` returns true if the log still has the entry at a position.
+  // `is_in_log` returns true if the Raft log still holds the entry at the given log position.
   ChunkFetcher(const ReplicaHost& host, ChunkExchange& exchange, std::function<bool(LogPosition)> is_in_log)
       : host_(host), exchange_(exchange), is_in_log_(std::move(is_in_log)) {}
 
@@ -57,7 +57,8 @@ class ChunkFetcher {
   const std::function<bool(LogPosition)> is_in_log_;
   Waiters repairs_;
   Waiters logged_repairs_;
-  std::optional<DataReference> lost_;  // The log needs this entry, and no replica has it.
+  // Identifies an entry that the Raft log still needs, but of which no replica has an intact copy.
+  std::optional<DataReference> lost_;
   uint64_t fetched_chunks_ = 0;
   uint64_t fetched_bytes_ = 0;
 };

@@ -22,7 +22,7 @@ namespace lockstep::runtime::objects {
 // are thread-safe.
 void PinAll(PackStore& packs, std::span<const DataReference> entries);
 void UnpinAll(PackStore& packs, std::span<const DataReference> entries);
-// Unpins entries in the background.
+// Unpins `entries` in the background, so that garbage collection may free them.
 void UnpinLater(const ReplicaHost& host, std::vector<DataReference> entries);
 
 class ChunkPins {
@@ -46,7 +46,8 @@ class ChunkPins {
   const ReplicaHost& host_;
   // Lists the removed chunks that are still pinned, sorted by the index of the command that removed each.
   std::deque<std::pair<Index, DataReference>> retired_;
-  std::set<Index> released_early_;  // ReleaseAllBut has unpinned these entries, which are still in the state.
+  // Holds the log indexes of the chunks that ReleaseAllBut has unpinned although the ObjectState still lists them.
+  std::set<Index> released_early_;
 };
 
 }  // namespace lockstep::runtime::objects

@@ -18,8 +18,8 @@
 
 namespace lockstep::runtime::objects {
 
-// Returns the part of a logged command that a SessionMachine passes to the state machine that it wraps, or an
-// empty string.
+// Returns a logged command without its session header, which is what a SessionMachine passes to the state
+// machine that it wraps. Returns an empty string if there is no such inner command.
 std::string_view InnerCommand(std::string_view logged);
 // Returns true if a logged command is a valid Chunk or Put with at least one byte of data.
 bool CarriesData(std::string_view logged);
@@ -41,9 +41,9 @@ class ChunkStore final : public DataStore {
   void MeasureSpace();
 
   bool is_open() const { return is_open_; }
-  // Returns true if the disk had less than `free_bytes_min` when it was last measured or written.
+  // Returns true if the data disk had less than `free_bytes_min` free at the last measurement or write.
   bool is_full() const { return is_full_; }
-  // Returns the lowest index of an entry that the log still refers to, or 0 if there is none.
+  // Returns the lowest log index among the stored entries that the Raft log still refers to, or 0 if there is none.
   Index oldest_held() const { return oldest_held_; }
 
  private:

@@ -1,4 +1,5 @@
-// Writes and reads the fields of this directory's formats: varints, checksums of four bytes, and strings with a length.
+// This header writes and reads the fields of the object store's binary formats: varints, 4-byte checksums and
+// length-prefixed strings.
 #ifndef LOCKSTEP_RUNTIME_OBJECTS_FIELDS_H_
 #define LOCKSTEP_RUNTIME_OBJECTS_FIELDS_H_
 

@@ -56,7 +56,7 @@ class ObjectFaultsTest : public ObjectCluster, public testing::WithParamInterfac
     }
   }
 
-  // Repeats an operation until its outcome is known.
+  // Puts or deletes a random object, and retries until the outcome is known.
   void Write() {
     const std::string key = absl::StrCat(entropy_.DrawBetween(0, kKeys - 1));
     const bool deletes = OneIn(3);

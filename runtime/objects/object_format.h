@@ -24,12 +24,12 @@ namespace lockstep::runtime::objects {
 inline constexpr size_t kKeyBytesMax = 1024;            // A key is any non-empty string of bytes up to this size.
 inline constexpr size_t kChunkBytesMax = 2 << 20;       // Limits the data of one Chunk or Put command.
 inline constexpr size_t kChunksPerObjectMax = 1 << 18;  // With chunks of 1 MiB, an object holds up to 256 GiB.
-inline constexpr size_t kUploadsMax = 4096;             // Limits the open uploads of a group.
-inline constexpr size_t kChunksPerGroupMax = 1 << 22;   // An empty object counts as one chunk.
+inline constexpr size_t kUploadsMax = 4096;             // Limits the number of unfinished uploads in a group.
+inline constexpr size_t kChunksPerGroupMax = 1 << 22;   // Limits a group's chunks. An empty object counts as one.
 inline constexpr size_t kReadBytesMax = 4 << 20;        // Limits the length of one Read query.
 inline constexpr size_t kListObjectsMax = 1000;         // Limits the objects that one List query returns.
 
-// The client chooses a random number for each upload. The first chunk that names it opens the upload.
+// The client chooses a random id for each upload. The first Chunk command with that id starts the upload.
 using UploadId = uint64_t;
 
 struct ObjectInfo {
@@ -85,7 +85,7 @@ std::string EncodeList(std::string_view prefix, std::string_view after, uint64_t
 
 struct ReadReply {
   ObjectInfo object;
-  uint32_t crc32c = 0;     // The checksum covers only `bytes`.
+  uint32_t crc32c = 0;     // The checksum covers only `bytes`, not the whole object.
   std::string_view bytes;  // The view points into the encoded reply.
 };
 

@@ -38,7 +38,7 @@ class ObjectMachine final : public StateMachine {
   const ObjectState& state() const { return state_; }
 
  private:
-  // Returns the object that a Stat or Read asks for, or the error to reply with.
+  // Returns the object that a Stat or Read query names, or the error to reply with.
   absl::StatusOr<ObjectTable::Row> Resolve(const ObjectRequest& query) const;
 
   const ReplicaHost& host_;

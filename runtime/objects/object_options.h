@@ -22,8 +22,8 @@ struct ObjectOptions {
   int64_t upload_timeout_micros = 600'000'000;
   // At this interval the replica checks whether maintenance, such as a snapshot or a scrub, is due.
   int64_t maintenance_micros = 1'000'000;
-  // The replica takes a snapshot this long after a change, plus one second for each MiB of its last snapshot. The space
-  // of deleted objects is reclaimed after that snapshot.
+  // The replica takes a snapshot this long after its state has changed, plus one second for each MiB of its last
+  // snapshot. The space of deleted objects is reclaimed after that snapshot.
   int64_t reclaim_micros = 5'000'000;
   // Log compaction is delayed by this long, so that slow followers can catch up. A follower that lags by more
   // needs a snapshot.

@@ -11,7 +11,8 @@
 namespace lockstep::runtime::objects {
 namespace {
 
-// The replies that are being assembled hold at most this much memory. Each reply is charged at least kReadBytesMin.
+// The Read replies that are being assembled use at most this much memory in total. Each reply counts as at least
+// kReadBytesMin bytes.
 constexpr uint64_t kRunningBytesMax = 16 << 20;
 constexpr uint64_t kReadBytesMin = 64 << 10;
 constexpr size_t kWaitingMax = 4096;
@@ -25,7 +26,7 @@ struct ObjectReader::Read {
   uint64_t end = 0;
   StateMachine::LookupDone done;
   std::span<const Chunk> chunks;
-  size_t next = 0;  // The chunks before this position are already in the reply.
+  size_t next = 0;  // Indexes the next chunk to read. The earlier chunks are already in the reply.
   std::string reply;
   uint32_t crc32c = 0;
 
@@ -86,7 +87,7 @@ void ObjectReader::Continue(const std::shared_ptr<Read>& read) {
       },
       host_.lifetime.Guard([this, read](const absl::Status& status) {
         if (!status.ok()) return OnUnreadable(read);
-        // The checksum is the last field before the data.
+        // Fill in the reply's checksum field, which directly precedes the object's data.
         StoreLittle(&read->reply[read->reply.size() - (read->end - read->begin) - sizeof(uint32_t)], read->crc32c);
         Finish(*read, std::move(read->reply));
       }));

@@ -19,7 +19,8 @@
 namespace lockstep::runtime::objects {
 namespace {
 
-// Only this many of the newest entries are expected in memory. The leader reads older ones in the background.
+// Only this many of the newest log entries are expected to be cached in memory. The leader reads older entries
+// from disk in the background.
 constexpr uint64_t kResidentEntries = 8;
 
 PackStoreOptions MakePackOptions(PackStoreOptions options, Entropy& entropy) {
@@ -136,8 +137,8 @@ class AssembledReplica final : public ObjectReplica {
     guard_.Tick();
     snapshots_->ReleaseUnused();
     reclaimer_->Tick();
-    // The scrubber pauses during a snapshot installation, because the store counts the chunks that are still being
-    // fetched as missing.
+    // The scrubber pauses during a snapshot installation, because the PackStore would report the chunks that are
+    // still being fetched as missing.
     if (!snapshots_->is_installing()) scrubber_->Tick();
   }
 
@@ -189,7 +190,8 @@ class AssembledReplica final : public ObjectReplica {
   ObjectMachine objects_;
   SessionMachine sessions_;
   SpaceGuard guard_;
-  std::optional<ObjectSnapshots> snapshots_;  // The snapshot wrapper is constructed before the store is opened.
+  // This wrapper of the snapshot store is constructed before the PackStore is opened.
+  std::optional<ObjectSnapshots> snapshots_;
   std::optional<Reclaimer> reclaimer_;
   std::optional<Scrubber> scrubber_;
   Group* group_ = nullptr;

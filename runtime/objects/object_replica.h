@@ -43,7 +43,7 @@ struct ObjectStatus {
 class ObjectReplica : public ReplicaMachine {
  public:
   virtual ObjectStatus status() const = 0;
-  // Begins a pass of the scrub, unless one is running.
+  // Starts a scrub, which verifies all chunks on the disk, unless one is already running.
   virtual void StartScrub() = 0;
 
   // ---- For tests and tools.
@@ -51,7 +51,7 @@ class ObjectReplica : public ReplicaMachine {
   // Returns the log entries that hold an object's chunks, in order of offset, or nullopt if this replica has no such
   // object. Each entry ends with its chunk's data.
   virtual std::optional<std::vector<DataReference>> EntriesOf(std::string_view key) const = 0;
-  // Returns null until the replica has opened its store.
+  // Returns the PackStore that holds the replica's chunks, or null until it has been opened.
   virtual const PackStore* packs() const = 0;
 };
 

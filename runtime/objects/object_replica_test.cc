@@ -143,7 +143,7 @@ TEST_F(ObjectReplicaTest, AReturningReplicaFetchesOnlyWhatItLacks) {
   MustPut("kept", 30 * kTestChunkBytes);
   MustPut("deleted", 9000);
   Settle();
-  // On process 3, only the log refers to these chunks, and no snapshot does.
+  // On process 3, the chunks of the next object are referenced only by the Raft log, and not by any snapshot.
   MustPut("logged", 5 * kTestChunkBytes);
   clock_.Advance(kSecond);
   LosePower(3);

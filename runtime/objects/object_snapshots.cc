@@ -8,9 +8,11 @@
 namespace lockstep::runtime::objects {
 namespace {
 
-// A busy group writes snapshots at no more than about 16 MB/s, however large they are.
+// Each snapshot is delayed in proportion to the previous one's size, so that a busy group writes snapshot data
+// at no more than about 16 MB/s on average.
 constexpr uint64_t kSnapshotBytesPerMicro = 16;
-// The chunks of a snapshot are kept for this many fetch timeouts after a peer's last request.
+// While a peer fetches a snapshot's chunks, they stay pinned for this many times `fetch_timeout_micros` after
+// the peer's last request.
 constexpr int64_t kKeptTimeouts = 4;
 
 }  // namespace

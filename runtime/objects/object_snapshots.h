@@ -72,7 +72,7 @@ class ObjectSnapshots final : public SnapshotStore {
   // Keeps the chunks of received snapshots pinned while those snapshots may be on the disk but the state machine has
   // not been restored from them. A restart would restore the newest of these snapshots.
   std::map<Index, Entries> received_;
-  // Keeps the chunks that a failed snapshot installation fetched pinned, so that a retry need not fetch them again.
+  // Pins the chunks that were fetched for a failed snapshot installation, so that a retry need not fetch them again.
   Entries fetched_;
   Index fetched_for_ = 0;
 };

@@ -25,8 +25,8 @@ struct Upload {
 
 class ObjectState {
  public:
-  // Changes lists the log entries that commands have added to the ObjectState's references, and those that they
-  // have removed.
+  // Changes lists the log entries that the ObjectState has started or stopped referring to as a result of applying
+  // commands.
   struct Changes {
     std::vector<DataReference> added;
     std::vector<DataReference> removed;
@@ -63,7 +63,7 @@ class ObjectState {
   ObjectTable objects_;
   Uploads uploads_;
   uint64_t object_bytes_ = 0;
-  uint64_t chunk_count_ = 0;  // kChunksPerGroupMax bounds this number.
+  uint64_t chunk_count_ = 0;  // Counts the group's chunks. It is at most kChunksPerGroupMax.
 };
 
 // Returns the error for a key that has no object.

@@ -182,7 +182,7 @@ TEST(ObjectStateTest, FollowsAModelAndAFrozenStateNeverChanges) {
     for (int step = 0; step < 1500; ++step) {
       const std::string key = absl::StrCat(entropy.DrawBetween(0, 2000));
       const std::string data(entropy.Draw() % 4, 'x');
-      // The table grows in the first rounds and shrinks in the last.
+      // Deletes become more likely with each round, so the set of objects first grows and then shrinks.
       if (entropy.DrawBetween(0, 9) < round) {
         EXPECT_EQ(log.Code(EncodeDelete(key)), model.erase(key) == 1 ? StatusCode::kOk : StatusCode::kNotFound);
       } else if (step % 50 == 0) {

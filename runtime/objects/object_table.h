@@ -24,7 +24,7 @@ struct Chunk {
   DataReference entry;
   uint64_t offset = 0;  // The chunk begins at this position within the object.
   uint32_t length = 0;
-  uint32_t crc32c = 0;  // The client computed this checksum.
+  uint32_t crc32c = 0;  // Holds the checksum of the chunk's data, as computed by the writing client.
 
   uint64_t end() const { return offset + length; }
 };
@@ -38,7 +38,8 @@ class ObjectTable {
  public:
   using Row = std::shared_ptr<const Object>;
   using Rows = std::vector<Row>;
-  using Frozen = std::vector<std::shared_ptr<const Rows>>;  // No page is empty.
+  // A Frozen is an immutable view of the table: a list of non-empty pages.
+  using Frozen = std::vector<std::shared_ptr<const Rows>>;
 
   ObjectTable() = default;
   ObjectTable(ObjectTable&&) = default;

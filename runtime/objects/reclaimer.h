@@ -51,9 +51,10 @@ class Reclaimer {
   ChunkExchange& exchange_;
   const int64_t started_micros_;
   int64_t expired_micros_;  // This replica last proposed an Expire command at this time.
-  // Holds the time since which there are applied entries that no snapshot covers.
+  // Holds the time of the first applied change that no snapshot covers yet.
   std::optional<int64_t> changed_micros_;
-  std::optional<int64_t> stuck_micros_;  // The log has held data that a snapshot covers since this time.
+  // Holds the time since which the log has kept entries that a snapshot covers and that should have been compacted.
+  std::optional<int64_t> stuck_micros_;
   // If the log stays uncompacted for this long after a snapshot, a new entry is requested to trigger another
   // snapshot. The timeout doubles after each attempt.
   int64_t stuck_timeout_micros_ = 0;

@@ -22,7 +22,7 @@ struct ReplicaHost {
   // files. Read-only work runs on the background queue of `reader`, so that it does not delay log writes.
   Files& writer;
   Files& reader;
-  // This lifetime guards all callbacks, and ends when the replica stops.
+  // All callbacks are guarded by this Lifetime, so that none runs after the replica has stopped.
   const Lifetime& lifetime;
 
   int64_t NowMicros() const { return clock.ReadMonotonic().micros; }

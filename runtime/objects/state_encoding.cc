@@ -15,7 +15,7 @@ constexpr size_t kPieceBytes = 1 << 20;
 
 enum class RecordKind : uint8_t { kEnd = 0, kUpload = 1, kObject = 2 };
 
-// Appends a record that consists of `head` and `chunks`.
+// Appends one snapshot record to `to`: its size, its kind, the encoded fields in `head`, and the list of chunks.
 void AppendRecord(std::string& to, RecordKind kind, std::string_view head, const std::vector<Chunk>& chunks) {
   const size_t start = to.size();
   AppendLittle(to, uint32_t{0});
@@ -30,7 +30,8 @@ void AppendRecord(std::string& to, RecordKind kind, std::string_view head, const
   StoreLittle(&to[start], static_cast<uint32_t>(to.size() - start - sizeof(uint32_t)));
 }
 
-// Reads the rest of a record. Returns nullopt unless it consists of valid chunks in ascending order.
+// Reads the list of chunks that ends a snapshot record. Returns nullopt unless the chunks are valid and in
+// ascending order.
 std::optional<std::vector<Chunk>> TakeChunks(FieldReader& reader) {
   std::vector<Chunk> chunks;
   uint64_t end = 0;
@@ -170,7 +171,7 @@ absl::StatusOr<ObjectState> ObjectState::Restore(SnapshotSource& source) {
       state.Insert(std::move(object), none);
     } else {
       if (kind != static_cast<uint64_t>(RecordKind::kEnd) || !reader.done()) return MalformedSnapshot();
-      // Reading to the end also verifies the image's trailer.
+      // Reading to the end also verifies the trailer of the enclosing snapshot image.
       const auto rest = records.Take(1);
       if (!rest.ok()) return rest.status();
       if (!rest->empty()) return MalformedSnapshot();

@@ -14,7 +14,7 @@ namespace {
 
 constexpr char kNoteVersion = 1;
 constexpr size_t kNoteHeaderBytes = 9;
-// A peer's report of its leader count stays valid for this many balancing rounds.
+// A peer's report of how many groups it leads stays valid for this many balancing rounds.
 constexpr uint64_t kReportRounds = 2;
 // This process requests the leadership of a group at most once in this many balancing rounds, so that a transfer
 // that fails or is undone is not retried immediately.

@@ -43,7 +43,7 @@ class LeaderBalancer {
   using Candidates = std::map<NodeId, std::vector<GroupId>>;
   struct Report {
     uint64_t leaders = 0;
-    uint64_t round = 0;  // Holds this process's balancing round at the time the report arrived.
+    uint64_t round = 0;  // Holds the number of the local balancing round in which the peer's report arrived.
   };
 
   void ScheduleRound();
@@ -64,8 +64,9 @@ class LeaderBalancer {
   PlacementStats stats_;
   uint64_t round_ = 0;
   std::map<NodeId, Report> reports_;
-  std::map<GroupId, uint64_t> requested_;  // Maps each group to the round in which it was last requested.
-  std::set<GroupId> giving_;               // Holds the groups whose outgoing leadership transfer is pending.
+  // Maps each group to the balancing round in which this process last asked to become its leader.
+  std::map<GroupId, uint64_t> requested_;
+  std::set<GroupId> giving_;  // Holds the groups whose outgoing leadership transfer is pending.
   Timer timer_;
   Lifetime lifetime_;
 };

@@ -61,7 +61,7 @@ class Placement {
  public:
   // The arguments must outlive this object, and the options must be valid.
   Placement(Scheduler& scheduler, Entropy& entropy, GroupSet& groups, const PlacementOptions& options);
-  // Answers pending moves with Cancelled.
+  // Completes the pending MoveReplica calls with a Cancelled error.
   ~Placement();
   Placement(const Placement&) = delete;
   Placement& operator=(const Placement&) = delete;

@@ -85,7 +85,7 @@ void ReplicaMover::Advance(uint64_t id, Group& group) {
   }
 
   if (move.catch_up_index == 0) move.catch_up_index = state.commit_index;
-  // If the new replica is the leader itself, it has no Peer entry and needs no catch-up.
+  // If the new replica is itself the leader, it is not in the leader's list of peers and needs no catch-up.
   if (const auto peer = std::ranges::find(state.leading.peers, to, &Peer::id); peer != state.leading.peers.end()) {
     const Index has = std::min(peer->progress.match_index, move.catch_up_index);
     const std::tuple progress(index, has, has < move.catch_up_index ? peer->progress.snapshot.offset : 0);

@@ -52,7 +52,8 @@ class ReplicaMover {
     std::string obstacle;  // Describes why the move is waiting.
   };
 
-  // These methods take the id of a move, because the move may have ended by the time that a callback arrives.
+  // These methods take the id of a replica move rather than a reference to it, because the move may have ended by
+  // the time that a callback arrives.
   void Poll(uint64_t id);
   void Advance(uint64_t id, Group& group);
   void Take(uint64_t id, Group& group, Step step);

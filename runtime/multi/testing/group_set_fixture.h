@@ -83,7 +83,7 @@ class GroupSetFixture : public testing::Test {
 
   // Creates the groups from `first` to `last` on processes 1 to 3, and waits until each has a leader that serves.
   void CreateGroups(GroupId first, GroupId last, const std::string& kind = "map");
-  // Returns the running process that leads `group` in the highest term, or 0.
+  // Returns the number of the running process that leads `group` in the highest term, or 0 if there is none.
   uint32_t LeaderOf(GroupId group);
   // Waits until `group` has a leader that has committed an entry, and returns its process.
   uint32_t AwaitLeader(GroupId group);

@@ -1,4 +1,5 @@
-// Tests the limit on concurrent catch-ups, with fake leaders and followers that behave like the Raft core.
+// Tests the limit on how many groups may receive a snapshot or a backlog of entries at once. The leaders and
+// followers are fakes that behave like the Raft core.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -37,8 +38,8 @@ class Transfer {
   std::optional<TestReplica> leader;
   TestReplica follower;
   bool is_stuck = false;  // The follower does not respond.
-  uint64_t stored = 0;    // The follower has stored this many parts.
-  uint64_t reads = 0;     // The leader has read this many parts from its disk.
+  uint64_t stored = 0;    // The follower has stored this many snapshot chunks or batches of entries.
+  uint64_t reads = 0;     // The leader has read this many snapshot chunks or batches of entries from its disk.
 
  private:
   void Tick() {
@@ -89,7 +90,7 @@ bool AllAreDone(const std::deque<Transfer>& transfers) { return std::ranges::all
 TEST(CatchUpTest, LoneCatchUpCostsOneRoundTrip) {
   for (const Transfer::Kind kind : {Transfer::kSnapshot, Transfer::kLog}) {
     TransportCluster cluster(Slots(1));
-    // The first transfer only opens the connections.
+    // The first transfer is a warm-up that opens the connections. Only the second one is timed.
     const Transfer first(cluster, 1, kind, 2);
     ASSERT_TRUE(cluster.clock.RunUntil([&first] { return first.is_done(); }));
     const int64_t start = cluster.clock.now_micros();

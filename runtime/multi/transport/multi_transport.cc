@@ -16,7 +16,8 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr size_t kClientAddressBytesMax = 1024;
-// The client protocol carries at most 1000 addresses, including this process's own.
+// Limits how many peers' client addresses are kept. The client protocol carries at most 1000 addresses,
+// including this process's own.
 constexpr size_t kClientAddressesMax = 999;
 
 }  // namespace
@@ -182,7 +183,8 @@ void MultiTransport::ExchangeClientAddresses(std::string own, std::function<void
   ReportClientAddresses();
 }
 
-// Sends this process's client address to `process`. No retry is needed, because every new connection resends it.
+// Tells `process` the address at which this process serves clients. No retry is needed, because the address is
+// resent on every new connection.
 void MultiTransport::SendClientAddress(NodeId process) {
   if (client_address_.empty() || client_address_.size() > kClientAddressBytesMax || process == options_.peers.self)
     return;

@@ -73,10 +73,11 @@ struct MultiTransportStatistics {
   // own control messages.
   uint64_t sent_frames = 0;
   uint64_t sent_records = 0;
-  uint64_t dropped_over_budget = 0;        // Counts records dropped from the longest queue to meet the budget.
+  uint64_t dropped_over_budget = 0;        // Counts records dropped because the send queues exceeded their byte limit.
   uint64_t dropped_unknown_group = 0;      // Counts records received for a group without a replica here.
   uint64_t dropped_other_incarnation = 0;  // Counts records received for an earlier or later replica of the group.
-  uint64_t dropped_old_version = 0;        // Counts records whose sender is below the group's cluster version.
+  // Counts records dropped because the sender's application version is below the group's minimum (its cluster version).
+  uint64_t dropped_old_version = 0;
   // The remaining fields are gauges of the current state.
   uint64_t queued_bytes = 0;
   size_t catching_up = 0;

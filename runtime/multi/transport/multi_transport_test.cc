@@ -1,4 +1,4 @@
-// Tests the routing, batching, fairness and budgets of the transport on an in-memory network.
+// Tests the transport's routing, batching, fairness and limits on queued bytes, on an in-memory network.
 #include "runtime/multi/transport/multi_transport.h"
 
 #include <gtest/gtest.h>
@@ -114,7 +114,7 @@ TEST(MultiTransportTest, FullBudgetDropsOnlyTheLongestQueue) {
   greedy.SendMebibytes(7);
   greedy.one.Send(kTwo, Heartbeat{});
   EXPECT_TRUE(greedy.one.lost.empty());
-  modest.SendMebibytes(3);  // This group's push takes the queues over their budget.
+  modest.SendMebibytes(3);  // These 3 MiB take the total queued bytes over the limit of 8 MiB.
   EXPECT_LE(cluster.at(1).statistics().queued_bytes, 8 * kMebibyte);
   cluster.clock.Advance(kSettleMicros);
   EXPECT_EQ(greedy.one.lost, std::vector{kTwo});

@@ -14,10 +14,13 @@ namespace {
 // A record's prefix has these fields, with sizes in bytes: kind (1), group (8), source generation (2), destination
 // generation (2), application version (4), header size (4) and payload size (4).
 constexpr size_t kRecordPrefixBytes = 25;
-constexpr size_t kHeartbeatBytes = 24;  // The fields are term (8 bytes), commit index (8) and round (8).
-// A heartbeat reply has the term (8 bytes) and the round (8), followed by the name of the checkpoint format.
+// A heartbeat holds the term, the commit index and the heartbeat's round number, with 8 bytes each.
+constexpr size_t kHeartbeatBytes = 24;
+// A heartbeat reply holds the term and the heartbeat's round number, with 8 bytes each, followed by the name of
+// the checkpoint format.
 constexpr size_t kHeartbeatReplyBytes = 16;
-constexpr size_t kNoteHeaderBytes = 5;  // The fields are topic (1 byte) and payload checksum (4).
+// The header of a note (non-Raft message) holds the topic (1 byte) and the payload's checksum (4 bytes).
+constexpr size_t kNoteHeaderBytes = 5;
 
 // Returns the prefix of a record, in a string that has capacity reserved for `more_bytes` further bytes.
 std::string RecordPrefix(TransportRecordKind kind, const RecordLabel& label, size_t header_bytes,

@@ -29,8 +29,9 @@ enum class TransportRecordKind : uint8_t {
   kMessage = 1,
   kHeartbeat = 2,  // Heartbeats and their replies avoid protobuf, because they are nearly all that idle groups send.
   kHeartbeatReply = 3,
-  kNote = 4,            // A note is a non-Raft message. With group 0, it goes from process to process.
-  kCatchUpRequest = 5,  // A leader asks to send catch-up data. The next three kinds are responses.
+  kNote = 4,  // A note is a non-Raft message. With group 0, it goes from process to process.
+  // A leader asks for permission to send a snapshot or old entries. The next three kinds are responses.
+  kCatchUpRequest = 5,
   kCatchUpGranted = 6,
   kCatchUpDeferred = 7,
   kCatchUpEnded = 8,
@@ -41,7 +42,7 @@ struct RecordLabel {
   uint64_t group = 0;
   NodeId source;  // `source` and `dest` are the ids of replicas, not of processes.
   NodeId dest;
-  uint32_t application_version = 0;  // The version is that of the source replica.
+  uint32_t application_version = 0;  // Holds the application version of the sending replica.
 };
 
 struct OutgoingRecord {

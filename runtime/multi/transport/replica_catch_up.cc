@@ -10,7 +10,7 @@ namespace {
 // A leader that waits for permission to send catch-up data repeats its request this many times per
 // CatchUpOptions::stall_micros.
 constexpr int64_t kRequestsPerStall = 4;
-// An entry costs the receiver about as much as this many bytes, in addition to its command.
+// When a follower's lag is estimated in bytes, each log entry counts as this many bytes plus its command's size.
 constexpr uint64_t kEntryOverheadBytes = 16;
 
 }  // namespace
@@ -42,7 +42,7 @@ bool ReplicaTransport::AdmitCatchUp(Route& route, const Message& message) {
   }
   const auto* chunk = std::get_if<InstallSnapshot>(&message.body);
   if (chunk == nullptr) return true;
-  // The Raft core resends a chunk even if it is only delayed, so drop the chunk if a copy is still queued.
+  // The Raft core resends a snapshot chunk even if it is only delayed, so drop the chunk if a copy is still queued.
   const std::pair<LogPosition, uint64_t> id{chunk->last_included, chunk->offset};
   return std::exchange(route.last_chunk, id) != id || !route.bulk.Contains(SendQueues::Purpose::kSnapshotChunk);
 }
@@ -88,7 +88,7 @@ void ReplicaTransport::SetPermission(Route& route, Permission permission) {
 void ReplicaTransport::OnSlotRequested(Route& route) {
   slot_requester_ = route.peer;
   if (slot_.has_value()) return SendControl(route, TransportRecordKind::kCatchUpGranted);
-  // A replica without a receiver cannot accept messages, so no catch-up permit is requested for it.
+  // Until a message receiver is registered, this replica cannot accept messages, so it requests no catch-up permit.
   if (receiver_ != nullptr) shared_.limiter_->Request(group_);
   if (!slot_.has_value()) SendControl(route, TransportRecordKind::kCatchUpDeferred);
 }

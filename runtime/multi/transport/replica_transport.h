@@ -74,19 +74,21 @@ class ReplicaTransport final : public GroupTransport {
     SendQueues::Queue control;
     SendQueues::Queue bulk;
     std::string address;    // Holds the address that this group has for the peer's process.
-    bool was_lost = false;  // Contact was lost after the last record was queued.
+    bool was_lost = false;  // Contact with the peer was lost after the last record for it was queued.
     uint64_t received_bytes = 0;
     uint32_t application_version = 0;
     // Identifies the connection on which the peer reported its application version (see MultiTransport::accepted_).
     uint64_t version_connection = 0;
     Permission permission = Permission::kNone;
     int64_t requested_micros = 0;
-    std::pair<LogPosition, uint64_t> last_chunk;  // Identifies the last queued chunk by its snapshot and offset.
+    // Identifies the last snapshot chunk that was queued, by the snapshot's log position and the chunk's offset.
+    std::pair<LogPosition, uint64_t> last_chunk;
   };
 
   // A Slot tracks this follower's progress while it holds a catch-up permit from the CatchUpLimiter.
   struct Slot {
-    // The catch-up is complete when the log reaches this index. It is unset until catch-up traffic has arrived.
+    // The catch-up is complete when this follower's log reaches this index. The index is unset until catch-up
+    // traffic has arrived.
     std::optional<Index> target;
     Index match_index = 0;
     std::optional<uint64_t> snapshot_offset;

@@ -10,7 +10,7 @@ namespace {
 
 // A queue may send this many bytes in each round of deficit round robin.
 constexpr uint64_t kQuantumBytes = 64 << 10;
-// Records are added to a frame up to this size.
+// Queued records are batched into one frame until it reaches this size.
 constexpr uint64_t kSharedFrameBytesMax = 256 << 10;
 // A queued record takes about this much memory in addition to its bytes.
 constexpr uint64_t kRecordOverheadBytes = 128;
@@ -139,7 +139,8 @@ void SendQueues::EnforceBudget(Channel channel) {
         if (longest == nullptr || queue->charged_bytes_ > longest->charged_bytes_) longest = queue;
       }
     }
-    // A single queued record may exceed the budget, because it could never be sent otherwise.
+    // A record that is alone in the queues is kept even if it exceeds the byte limit, because it could never be sent
+    // otherwise.
     if (longest->items_.size() == 1 && longest->charged_bytes_ == charged_bytes_[index]) return;
     // Drop the whole queue. After any loss the leader resends everything that is unacknowledged, so keeping a part
     // of the queue would only cause duplicates.

@@ -29,13 +29,13 @@ class SendQueues {
 
  public:
   struct Options {
-    std::array<uint64_t, 2> bytes_max{};  // Holds the budget of each channel, indexed by channel.
+    std::array<uint64_t, 2> bytes_max{};  // Holds the limit on queued bytes for each channel (control and bulk).
     FrameLimits frames;
   };
   struct Counters {
     uint64_t sent_frames = 0;
     uint64_t sent_records = 0;
-    uint64_t dropped_records = 0;  // Counts the records that were dropped to meet the budget.
+    uint64_t dropped_records = 0;  // Counts the records that were dropped because the queues exceeded `bytes_max`.
   };
   // Purpose tags a record, so that a queue's owner can find or discard its catch-up records.
   enum class Purpose : uint8_t { kOther, kOldEntries, kSnapshotChunk };
@@ -115,7 +115,8 @@ class SendQueues {
   const Options options_;
   std::map<std::pair<NodeId, Channel>, Lane> lanes_;
   std::array<uint64_t, 2> charged_bytes_{};
-  // Sent items are reused, because a burst of heartbeats would otherwise scatter small allocations over the heap.
+  // The list nodes of sent records are kept here for reuse, because a burst of heartbeats would otherwise scatter
+  // small allocations over the heap.
   std::list<Queue::Item> spare_items_;
   Counters counters_;
   Timer flush_timer_;

@@ -39,7 +39,7 @@ struct DataDiskFaults final : DiskFaults {
   uint64_t read_bytes = 0;
 };
 
-// Runs an ObjectReplica on a data disk that has faults of its own.
+// Runs an ObjectReplica on a data disk whose faults are injected separately from those of the log disk.
 struct ReplicaOnDataDisk final : ReplicaMachine {
   ReplicaOnDataDisk(const ReplicaContext& given, MemoryDisk& disk, DiskFaults& faults, const ObjectOptions& options)
       : files(disk, given.scheduler, faults),
@@ -136,7 +136,7 @@ class ObjectCluster : public GroupSetFixture {
     return entries.has_value() &&
            std::ranges::all_of(*entries, [&](const auto& entry) { return ReplicaAt(at).packs()->Contains(entry); });
   }
-  // Checks that a replica has exactly the objects of the model, and needs no peer to read them.
+  // Checks that the replica on process `at` has exactly the expected objects, and needs no peer to read them.
   void ExpectModelAt(uint32_t at) {
     const ObjectStatus before = StatusAt(at);
     EXPECT_EQ(before.objects, model_.size()) << "at " << at;

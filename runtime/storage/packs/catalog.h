@@ -1,5 +1,6 @@
-// Catalog is the in-memory state of a PackStore: where each entry is, who needs it, and how much of each pack is live.
-// It does no I/O, and is not thread-safe.
+// Catalog is the in-memory state of a PackStore: where each entry is stored, whether the log or a pin still
+// refers to it (it is then live), and how much of each pack file is live. It does no I/O, and is not
+// thread-safe.
 #ifndef LOCKSTEP_RUNTIME_STORAGE_PACKS_CATALOG_H_
 #define LOCKSTEP_RUNTIME_STORAGE_PACKS_CATALOG_H_
 
@@ -38,7 +39,7 @@ class Catalog {
   // Adds durable records to the end of a pack, which is created if it is new. A record supersedes an earlier copy of
   // its entry, unless it is torn.
   void AddRecords(PackId id, uint64_t file_bytes, std::span<const Record> records);
-  // Requires: the pack has no live bytes.
+  // Removes a pack file from the catalog. Requires: the pack has no live bytes.
   void RemovePack(PackId id);
 
   void SetInLog(const DataReference& reference, bool in_log);
@@ -84,7 +85,8 @@ class Catalog {
   void Update(const DataReference& reference, const Change& change);
 
   std::map<PackId, Pack> packs_;
-  std::map<DataReference, Entry, ByPosition> entries_;  // Each entry in this map is stored, live, or both.
+  // An entry is in this map if a pack file holds it, or if the log or a pin refers to it.
+  std::map<DataReference, Entry, ByPosition> entries_;
   std::set<DataReference, ByPosition> missing_;
   uint64_t disk_bytes_ = 0;
   uint64_t live_entries_ = 0;

@@ -118,7 +118,8 @@ absl::Status RecoverByScan(File& file, const std::string& path, PackId id, Recov
   if (!scanned.ok()) return scanned.status();
   uint32_t synced_bytes = 0;
   for (const ScannedRecord& each : *scanned) synced_bytes = std::max(synced_bytes, each.header.synced_bytes);
-  uint64_t found_bytes = kPackHeaderBytes;  // Counts the bytes of the synced prefix that belong to known records.
+  // Counts the bytes in the pack's first `synced_bytes` that the pack header and the scanned records account for.
+  uint64_t found_bytes = kPackHeaderBytes;
   for (const ScannedRecord& each : *scanned) {
     Record& record = pack.records.emplace_back(Record{each.header.reference, each.offset});
     if (record.offset < synced_bytes) {
@@ -134,8 +135,9 @@ absl::Status RecoverByScan(File& file, const std::string& path, PackId id, Recov
     if (absl::Status status = file.Sync(); !status.ok()) return status;
   }
   file.LeaveCache();
-  // Write an index only if the scan found every record of the synced prefix. Otherwise the pack is damaged, and an
-  // index would omit the missing records permanently, even if an intact copy of the pack were restored later.
+  // Write an index file only if the scan found every record in the part of the pack that is known to have been
+  // synced. Otherwise the pack is damaged, and an index would omit the missing records permanently, even if an
+  // intact copy of the pack were restored later.
   pack.needs_index = found_bytes >= synced_bytes;
   return absl::OkStatus();
 }

@@ -28,7 +28,7 @@ struct PackId {
   friend auto operator<=>(const PackId&, const PackId&) = default;  // NOLINT(modernize-use-nullptr)
 };
 
-// A Record is one copy of an entry in a pack.
+// A Record is one stored copy of a log entry's data in a pack file.
 struct Record {
   DataReference reference;
   uint32_t offset = 0;  // The record's header starts at this offset.
@@ -44,7 +44,7 @@ inline uint64_t RecordBytes(const DataReference& reference) { return uint64_t{kR
 
 struct RecordHeader {
   DataReference reference;
-  uint32_t synced_bytes = 0;  // This prefix of the pack was durable when the record was written.
+  uint32_t synced_bytes = 0;  // This many leading bytes of the pack were durable when the record was written.
 };
 
 std::string PackName(PackId id);

@@ -1,4 +1,5 @@
-// This test runs random operations, faults and crashes against a model of what the store has promised to keep.
+// This test runs random operations, disk faults and crashes on a PackStore, and compares it with a model of the
+// entries that it must keep.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -31,7 +32,8 @@ class RandomFaults final : public DiskFaults {
 
   int error_percent = 0;
   uint64_t capacity = UINT64_MAX;
-  int64_t operations_left = -1;  // When this reaches 0, the process has died: nothing reaches the disk any more.
+  // Counts down the file operations until a simulated crash. At 0, nothing reaches the disk any more.
+  int64_t operations_left = -1;
 
  private:
   absl::Status Next() {
@@ -101,7 +103,7 @@ class ModelRun {
     faults_.capacity = faults_.capacity == UINT64_MAX ? disk_.used_bytes() + Draw(0, 600) : UINT64_MAX;
   }
 
-  // A batch may repeat a failed one, or contain an entry that is stored already.
+  // Stores a batch of entries. The batch may repeat one that failed, or contain an entry that is stored already.
   void Store() {
     std::vector<Datum> batch = Draw(0, 1) == 0 ? failed_batch_ : std::vector<Datum>();
     for (uint64_t count = Draw(1, 4); count > 0 && batch.size() < 8; --count) batch.push_back(NewDatum());
@@ -167,7 +169,7 @@ class ModelRun {
     }
   }
 
-  // Recovery itself may fail or be interrupted a few times.
+  // Restarts the store. Its recovery may itself fail or be interrupted a few times.
   void Restart() {
     for (int attempt = 0;; ++attempt) {
       store_.reset();

@@ -102,7 +102,7 @@ absl::Status PackStore::Impl::Open(std::span<const DataReference> held) {
 
 absl::Status PackStore::Impl::Append(std::span<const Datum> data, bool in_log) {
   for (const Datum& datum : data) {
-    // Entries from the log skip the checksum test, because the driver has just verified them.
+    // Entries from the Raft log skip the checksum test, because the Raft driver has just verified them.
     if (datum.data.size() != datum.reference.bytes ||
         (!in_log && Crc32c(datum.data.view()) != datum.reference.crc32c)) {
       return absl::InvalidArgumentError(absl::StrCat("the ", datum.data.size(), " bytes given for ",
@@ -111,7 +111,7 @@ absl::Status PackStore::Impl::Append(std::span<const Datum> data, bool in_log) {
   }
   const std::lock_guard write_lock(write_mutex_);
   if (absl::Status status = writer_.Append(data); !status.ok() || !in_log) return status;
-  // Collect cannot have removed the new records, because it needs `write_mutex_`.
+  // Garbage collection cannot have removed the new records yet, because it needs `write_mutex_`, which is still held.
   const std::lock_guard lock(state.mutex);
   for (const Datum& datum : data) state.catalog.SetInLog(datum.reference, true);
   return absl::OkStatus();
@@ -179,9 +179,10 @@ bool PackStore::Impl::Scrub() {
 
 // Returns true if so little of `pack` is live that it is worth rewriting. Requires: `state.mutex` is held.
 bool PackStore::Impl::IsThin(const Pack& pack) const {
-  if (pack.live_bytes == pack.damaged_bytes) return false;  // Nothing can be moved.
+  if (pack.live_bytes == pack.damaged_bytes) return false;  // The pack has no intact live record to copy.
   if (pack.live_bytes * 100 > pack.file_bytes * options.rewrite_live_percent) return false;
-  // Rewrite the active pack only if that frees enough space. Otherwise many small files would result.
+  // Rewrite the pack that is being appended to only if that frees enough space. Otherwise many small files would
+  // result.
   return pack.id != state.active || pack.file_bytes - pack.live_bytes >= options.pack_bytes / 16;
 }
 

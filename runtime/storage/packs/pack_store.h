@@ -89,7 +89,8 @@ class PackStore final : public DataStore {
 
   // ---- Methods that the state machine calls ----
 
-  // Keeps entries until a matching number of Unpin calls. An entry may be pinned before it is stored.
+  // Protects entries from garbage collection until a matching number of Unpin calls. An entry may be pinned before
+  // it is stored.
   void Pin(std::span<const DataReference> references);
   void Pin(const DataReference& reference) { Pin({&reference, 1}); }
   // Requires: each entry is pinned. An entry that a snapshot on disk lists must stay pinned as long as a restart may

@@ -128,7 +128,8 @@ TEST_F(PackStoreTest, WritesEachByteOnceAndStartsWithoutReadingTheData) {
   const std::vector<Datum> data = StoreEntries(100, 64 << 10);
   EXPECT_LT(faults_.written_bytes, kTotalBytes * 101 / 100);
   EXPECT_EQ(store_->stats().written_bytes, faults_.written_bytes);
-  // There is one sync per batch, one per new pack's directory entry, and one for the reserve file.
+  // There is one sync per batch, one per new pack's directory entry, and one for the file that reserves space for
+  // garbage collection.
   EXPECT_EQ(faults_.syncs, 100u + 4 + 1);
   ASSERT_TRUE(Reopen().ok());
   EXPECT_LT(faults_.read_bytes, kTotalBytes / 50);
@@ -210,7 +211,7 @@ TEST_F(PackStoreTest, ARecordWhoseSyncFailedIsDurableOnceAStartHasFoundIt) {
   ASSERT_FALSE(store_->Store({&datum, 1}).ok());
   EXPECT_FALSE(store_->Contains(datum.reference));
   faults_.syncs_fail = false;
-  disk_.Remove(kFirstIndex);  // The process died before it had sealed the pack.
+  disk_.Remove(kFirstIndex);  // Simulates a crash before the pack's index file was written.
   ASSERT_TRUE(Reopen().ok());
   ASSERT_TRUE(store_->Contains(datum.reference));
   disk_.Crash([] { return false; });

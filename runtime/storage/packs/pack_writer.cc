@@ -86,7 +86,7 @@ bool PackWriter::IsFull(uint64_t bytes, size_t records) const {
   return bytes >= options_.pack_bytes || records >= kRecordsPerPackMax;
 }
 
-// Appends as much of `data` as the active pack takes, and removes that prefix from `data`.
+// Appends as many entries of `data` as fit into the active pack, and removes those entries from `data`.
 absl::Status PackWriter::AppendToOnePack(std::span<const Datum>& data) {
   const auto opened = OpenActive();
   if (!opened.ok()) return opened.status();
@@ -197,7 +197,7 @@ void PackWriter::AdjustReserve() {
 // The reserve file is renamed to a pack only once it is completely written. A crash therefore cannot consume the
 // reserved space without making an old pack removable.
 absl::Status PackWriter::WriteIntoReserve(const std::function<absl::Status(RecordWriter&)>& fill) {
-  Seal();  // Later records must be in a pack with a higher number.
+  Seal();  // Close the active pack, because later records must go into a pack with a higher number.
   const PackId id = NextId();
   auto file = files_.Open(PathOf(kReserveName), OpenMode::kReadWrite);
   if (absl::IsNotFound(file.status())) reserved_bytes_ = 0;

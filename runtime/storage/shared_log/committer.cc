@@ -72,8 +72,8 @@ void Committer::Answer(std::vector<Request> requests, const absl::Status& status
     request.done(status);
     if (!*alive) return;
   }
-  // Reschedule the next frame behind any tasks that the callbacks have scheduled, so that it also includes the
-  // requests of those tasks.
+  // Reschedule the next group commit behind any tasks that the callbacks have scheduled, so that it also includes
+  // the requests that those tasks submit.
   frame_timer_.Stop();
   ScheduleFrame();
 }

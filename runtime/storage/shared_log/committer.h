@@ -79,8 +79,8 @@ class Committer {
 
   std::deque<Request> queue_;
   bool is_writing_ = false;
-  std::vector<Request> writing_;      // Holds the requests in the pending frame.
-  std::vector<GroupRecord> records_;  // Holds the records of the pending frame.
+  std::vector<Request> writing_;      // Holds the requests of the group commit that is being written.
+  std::vector<GroupRecord> records_;  // Holds the records of the group commit that is being written.
   uint64_t bytes_since_step_ = 0;     // Counts the request bytes written since the last garbage collection step.
   uint64_t largest_request_ = 0;      // Holds the size of the largest request in the current segment.
 

@@ -198,7 +198,8 @@ absl::StatusOr<std::vector<GroupRecord>> DecodeFrameRecords(const SharedBytes& s
     if (!LoadHead(head, record) || used + payload_bytes > header.bytes) {
       return absl::InvalidArgumentError(absl::StrCat("record ", i, " of the frame is malformed"));
     }
-    if (payload_bytes == 0) continue;  // Skip the check: the checksum may belong to a command in the DataStore.
+    // Do not verify an empty payload: its checksum may be that of a command stored in the DataStore.
+    if (payload_bytes == 0) continue;
     record.payload.bytes = segment.Part(offset + used, payload_bytes);
     used += payload_bytes;
     if (!record.payload.intact()) {

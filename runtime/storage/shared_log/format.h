@@ -23,7 +23,7 @@ inline constexpr uint64_t kBlockBytes = 4096;
 inline constexpr uint64_t kFileHeaderBytes = 64;
 inline constexpr uint64_t kFrameHeaderBytes = 48;
 inline constexpr uint64_t kRecordHeadBytes = 40;
-// Offsets within a segment have 32 bits.
+// A segment file has at most this size, because offsets within a segment have 32 bits.
 inline constexpr uint64_t kFileBytesMax = (uint64_t{1} << 32) - kBlockBytes;
 
 inline uint64_t RoundUpToBlock(uint64_t bytes) { return (bytes + kBlockBytes - 1) / kBlockBytes * kBlockBytes; }
@@ -95,7 +95,7 @@ struct FrameHeader {
   // also marks where the valid data in the earlier segments ends.
   LogAddress synced;
   uint32_t first_segment = 0;  // Recovery needs no segment before this one.
-  uint32_t last_segment = 0;   // The segments up to this one exist.
+  uint32_t last_segment = 0;   // All segments up to this number existed when the frame was written.
   // EncodeFrame sets the following fields.
   uint32_t crc = 0;
   uint32_t records = 0;
@@ -111,10 +111,11 @@ inline uint64_t FirstPayloadOffset(uint64_t records) { return kFrameHeaderBytes 
 // GatheredBytes is a sequence of bytes that refers to large payloads instead of copying them.
 struct GatheredBytes {
   std::vector<SharedBytes> parts;
-  std::string last;  // These bytes follow the parts.
+  std::string last;  // Holds the final bytes of the sequence, which follow all of `parts`.
 };
 
-// Appends the frame at `address` to `out`, and completes `header`.
+// Encodes `records` as the frame to be written at `address`, appends it to `out`, and fills in the computed
+// fields of `header`.
 void EncodeFrame(uint32_t salt, LogAddress address, std::span<const GroupRecord> records, FrameHeader& header,
                  GatheredBytes& out);
 // Returns the frame header at `address` if its checksum is valid. `segment` holds the file's bytes from offset 0.

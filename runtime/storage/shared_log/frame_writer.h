@@ -81,9 +81,11 @@ class FrameWriter {
 
   std::unique_ptr<File> file_;  // Frames are appended to this segment file.
   End synced_;
-  // Marks the end of the written data. It is ahead of `synced_` after Mark and at the start of a segment.
+  // Holds the end of the written data. It is ahead of `synced_` after Mark() has written an unsynced empty frame,
+  // and at the start of a segment.
   End end_;
-  std::string tail_;  // Holds the bytes before `end_`, from the start of the first block that the next write covers.
+  // Holds the bytes before `end_` that the next write must repeat, because every write starts at a block boundary.
+  std::string tail_;
   bool needs_mark_ = false;
   bool is_abandoned_ = false;
   Lifetime lifetime_;

@@ -16,7 +16,8 @@ constexpr Index kIndexMax = Index{1} << 63;
 // Returns a deep copy of `payload`. The original may keep a large buffer, even a whole segment, in memory.
 Payload Detach(const Payload& payload) { return {SharedBytes(std::string(payload.bytes.view())), payload.crc32c}; }
 
-// The payload was validated when its record was applied.
+// Decodes the configuration in `payload`. This cannot fail, because the payload was validated when its record
+// was applied.
 ConfigurationEntry ConfigurationIn(const Payload& payload) {
   auto configuration = DecodeConfiguration(payload.bytes.view());
   LOCKSTEP_CHECK(configuration.ok());

@@ -127,7 +127,7 @@ class LiveIndex {
   };
   struct SegmentUse {
     uint64_t live_bytes = 0;
-    // Maps each group that has written to the segment to the range of its entries there.
+    // Maps each group that has written to the segment to the range of log indexes that it has written there.
     std::map<uint64_t, IndexRange> groups;
   };
 

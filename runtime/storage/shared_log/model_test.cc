@@ -86,7 +86,7 @@ class RandomFaults final : public DiskFaults {
   Entropy& entropy_;
 };
 
-// Reached counts the situations that must each occur for at least one seed.
+// Reached counts how often the test has exercised each notable situation. Each must occur for at least one seed.
 struct Reached {
   uint64_t rewritten_bytes = 0;
   uint64_t released_segments = 0;
@@ -163,7 +163,7 @@ class ModelRun {
     }
   }
 
-  // Requests are answered in order.
+  // Records the result of the oldest pending request in the model. The log completes requests in submission order.
   void Finish(bool succeeded) {
     ASSERT_FALSE(pending_.empty());
     if (succeeded) {

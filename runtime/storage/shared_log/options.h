@@ -44,14 +44,14 @@ struct LoggedGroup {
   };
   State state = State::kUnknown;
   NodeId replica;  // Identifies the live replica, or else the last one, if there was one.
-  // Holds the size of the group's records that a restart needs.
+  // Holds the total size of the group's live records, which are those that recovery still needs.
   uint64_t live_bytes = 0;
 };
 
 struct SharedLogStats {
   size_t segments = 0;      // A restart would read this many segments.
   uint64_t file_bytes = 0;  // Holds the size of all files, including preallocated and spare segments.
-  uint64_t live_bytes = 0;  // Holds the size of the records that a restart needs.
+  uint64_t live_bytes = 0;  // Holds the total size of the records that recovery still needs.
   // The following counters start at 0 when the log is opened.
   uint64_t syncs = 0;            // Counts the successful group commits.
   uint64_t commits = 0;          // Counts the requests in successful group commits.

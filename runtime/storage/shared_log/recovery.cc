@@ -110,7 +110,7 @@ class Recovery {
     return *header;
   }
 
-  // The log ends in the highest segment that starts with a whole frame.
+  // Finds the end of the log, which is in the highest-numbered segment that starts with a complete frame.
   absl::Status FindEnd() {
     for (auto at = result_.segments.rbegin(); at != result_.segments.rend(); ++at) {
       const uint32_t segment = at->first;

@@ -17,7 +17,7 @@ namespace lockstep::runtime::shared_log {
 
 struct SegmentSize {
   uint64_t file_bytes = 0;
-  uint64_t used_bytes = 0;  // This many bytes of the file belong to the log.
+  uint64_t used_bytes = 0;  // This many leading bytes of the segment file hold valid log data.
 };
 
 // RecoveredFiles holds what a writer needs to continue the log.
@@ -26,7 +26,8 @@ struct RecoveredFiles {
   // Lists all segments from the first needed one on. Those after `end` do not start with a complete frame.
   std::map<uint32_t, SegmentSize> segments;
   bool ends_with_unused_segment = false;  // Nothing has been written to the highest segment.
-  std::vector<std::string> garbage;       // Lists the paths of released segments and of spares.
+  // Lists the paths of the files that recovery does not need: released segments and spares kept for reuse.
+  std::vector<std::string> garbage;
 
   FrameHeader last_frame;
   LogAddress end;

@@ -26,13 +26,13 @@ class Rewriter {
 
   // Returns true if no read is pending and no copies are waiting to be written, so that ReadStep may be called.
   bool is_idle() const { return !is_reading_ && staged_.empty(); }
-  // Returns true if the rewriting of `segment` has started.
+  // Returns true if garbage collection has started to copy the live records out of `segment`.
   bool has_begun(uint32_t segment) const { return segment_ == segment; }
   // Starts to read about `bytes` of the live records of `segment`, so that TakeCopies can return copies of them.
   // Requires: is_idle(), and no copies are being written.
   void ReadStep(uint32_t segment, uint64_t bytes);
 
-  // Returns the size of the next copy that is ready, or 0 if there is none.
+  // Returns the size of the next copied record that is ready to be written, or 0 if there is none.
   uint64_t NextCopyBytes();
   // Appends as many copies of live records to `records` as fit into `room` bytes, and returns their size. If the
   // write of their frame fails, a later ReadStep prepares those copies again.

@@ -42,7 +42,8 @@ absl::Status OpenSegment(Files& files, const std::string& directory, SegmentPool
 // Provides the file of the next segment, by keeping an existing one, renaming a released one or creating a new one.
 absl::Status ProvideFile(Files& files, const std::string& directory, Allocation& allocation) {
   const uint32_t number = allocation.segment.number;
-  // Reuse the file of an earlier attempt if it is large enough, because the disk may have no space for a new one.
+  // Reuse a file left by an earlier allocation attempt if it is large enough, because the disk may have no space
+  // for a new one.
   SegmentPool::Segment left{number, 0, nullptr};
   if (OpenSegment(files, directory, left).ok() && left.bytes >= allocation.needed)
     return files.SyncDirectory(directory);

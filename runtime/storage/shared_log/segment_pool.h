@@ -41,7 +41,7 @@ class SegmentPool {
   // Returns true if the next segment is ready and has at least this size.
   bool HasNext(uint64_t bytes = 0) const { return next_.file != nullptr && next_.bytes >= bytes; }
   uint32_t next_number() const { return next_.number; }
-  // Requires: HasNext().
+  // Hands the preallocated next segment over to the caller. Requires: HasNext().
   Segment TakeNext();
   // Starts to allocate the next segment, unless an allocation is in progress. It gets `wanted` bytes if there is space,
   // and at least `needed`.
@@ -71,7 +71,9 @@ class SegmentPool {
   Segment next_;
   bool is_allocating_ = false;
   absl::Status allocation_;
-  std::deque<Spare> spares_;  // The oldest spare is first. A spare's rename may still be queued.
+  // Lists the released segment files that are kept for reuse, oldest first. The rename of a file to its spare name may
+  // still be queued.
+  std::deque<Spare> spares_;
   // Holds the number in the newest spare file's name. Number 0 is the temporary name of a segment being created.
   uint32_t last_spare_ = 0;
   std::vector<std::string> unremoved_;  // Lists the paths that could not be removed or renamed.

@@ -49,7 +49,7 @@ class SharedLog {
  public:
   // Metadata under this group number belongs to the process, and needs no replica.
   static constexpr uint64_t kProcess = 0;
-  // Metadata is also kept in memory. These limits apply to each key and each value.
+  // These size limits apply to each metadata key and value, because all metadata is also kept in memory.
   static constexpr size_t kKeyBytesMax = 255;
   static constexpr size_t kValueBytesMax = 1 << 20;
 
@@ -85,12 +85,12 @@ class SharedLog {
     std::unique_ptr<LogStore> log;
     StoredLog stored;
   };
-  // Returns the log of a live replica. Errors: NotFound; FailedPrecondition if its LogStore exists; Unavailable while a
-  // commit of its previous LogStore is pending (see AwaitPending).
+  // Returns the log of a live replica. Errors: NotFound; FailedPrecondition if its LogStore is already open;
+  // Unavailable while a commit of its previous LogStore is pending (see AwaitPending).
   absl::StatusOr<Replica> OpenReplica(uint64_t group);
 
-  // Replaces a replica's vote, entries and metadata with a tombstone. Delete its other files only after `done` reports
-  // success. Errors: NotFound without a live replica; FailedPrecondition if its LogStore exists.
+  // Replaces a replica's vote, entries and metadata with a tombstone. Delete its other files only after `done`
+  // reports success. Errors: NotFound without a live replica; FailedPrecondition if its LogStore is still open.
   absl::Status RemoveReplica(uint64_t group, Completion done);
   // Works like RemoveReplica, but also prevents the group from ever being created again. It need not have a replica.
   absl::Status DestroyGroup(uint64_t group, Completion done);
@@ -125,7 +125,7 @@ class SharedLog {
   Completion BeginChange(uint64_t group, Completion done);
 
   std::set<uint64_t> changing_;  // Lists the groups whose creation or removal is pending.
-  std::set<uint64_t> open_;      // Lists the groups whose LogStore exists.
+  std::set<uint64_t> open_;      // Lists the groups that have an open LogStore.
   const std::unique_ptr<shared_log::Committer> committer_;
 };
 

@@ -99,7 +99,7 @@ CheckpointImage::CheckpointImage(const ImageHeader& header, std::shared_ptr<cons
 
 absl::StatusOr<size_t> CheckpointImage::Read(uint64_t offset, std::span<char> out) const {
   size_t done = 0;
-  // Find the first part that ends after `offset`.
+  // Find the first part of the image (the file list or one of the files) that ends after `offset`.
   auto end = std::upper_bound(ends_.begin(), ends_.end(), offset);
   for (; done < out.size() && end != ends_.end(); ++end) {
     const size_t count = std::min<uint64_t>(out.size() - done, *end - offset);

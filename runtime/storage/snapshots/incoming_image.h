@@ -47,7 +47,7 @@ class IncomingImage final {
   const std::string path_;
   absl::Status status_;
   bool has_begun_ = false;
-  std::string front_;  // Buffers the first bytes until the kind of snapshot is known.
+  std::string front_;  // Buffers the first bytes until they show whether the snapshot is an image or a checkpoint.
   bool is_image_ = false;
   std::optional<CheckpointHead> head_;
   size_t part_ = 0;                 // Holds the index of the checkpoint file being received.

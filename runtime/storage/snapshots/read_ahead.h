@@ -34,7 +34,7 @@ class ReadAhead {
   struct Chunk {
     uint32_t bytes = 0;
     std::optional<absl::StatusOr<Payload>> content;
-    Done done;  // This callback is set once the chunk has been requested.
+    Done done;  // This callback is null until Read asks for the prefetched chunk.
   };
 
   void Begin(LogPosition last_included, uint64_t offset, uint32_t bytes_max);

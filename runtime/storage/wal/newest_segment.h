@@ -14,11 +14,12 @@
 
 namespace lockstep::runtime {
 
-// Returns the recorded number. It is 0 if the file is missing, as in the logs of earlier releases, or if its write was
-// torn. Errors: those of the disk.
+// Returns the segment number recorded in the file `newest`. It is 0 if the file is missing, as in the logs of
+// earlier releases, or if its write was torn. Errors: those of the disk.
 absl::StatusOr<uint32_t> ReadNewestSegment(Files& files, const std::string& directory);
 
-// Creates or replaces the file, and blocks until it is durable. Errors: those of the disk.
+// Creates or replaces the file `newest` so that it names `segment`, and blocks until it is durable. Errors:
+// those of the disk.
 absl::Status SaveNewestSegment(Files& files, const std::string& directory, uint32_t segment);
 
 // Overwrites the file in place, which needs no free space. `done` runs once that is durable, or within this call if

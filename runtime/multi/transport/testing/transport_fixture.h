@@ -20,7 +20,7 @@
 
 namespace lockstep::runtime {
 
-// Returns `count` commands of `bytes` each that follow the index `previous`.
+// Returns an AppendEntries message with `count` commands of `bytes` bytes each, which follow log index `previous`.
 inline Envelope TestEntries(Index previous, size_t count, uint32_t bytes, Index commit_index = 0) {
   Envelope envelope;
   envelope.message.body = AppendEntries{{previous, previous == 0 ? 0U : 1U},
@@ -31,7 +31,7 @@ inline Envelope TestEntries(Index previous, size_t count, uint32_t bytes, Index 
   return envelope;
 }
 
-// Returns a chunk of the snapshot at index 100.
+// Returns an InstallSnapshot message with one chunk of a snapshot taken at log index 100.
 inline Envelope TestChunk(uint64_t offset, uint32_t bytes, uint64_t total_bytes) {
   InstallSnapshot chunk{{100, 1}, {}, offset, bytes, total_bytes};
   chunk.configuration.configuration.voters.insert({1, 0});
@@ -52,7 +52,7 @@ class TransportCluster final : private LinkFaults, private PeersObserver {
 
   static std::string AddressOf(uint32_t number) { return absl::StrCat("p", number, ":1"); }
 
-  // Starts a process, or restarts it. It knows no addresses.
+  // Starts or restarts the transport of process `number`. The transport initially knows no peer's address.
   void Start(uint32_t number) {
     Stop(number);
     Process& process = processes_[number];
