@@ -18,7 +18,7 @@ class ObjectChannel {
   enum class Route : uint8_t {
     kCommand,      // The leader proposes the request, which takes effect at most once.
     kLeaderRead,   // The leader answers with a linearizable read.
-    kReplicaRead,  // Any replica answers from its local state, which may be stale.
+    kReplicaRead,  // One of the replicas answers from its local state, which may be stale.
   };
 
   virtual ~ObjectChannel() = default;

@@ -51,7 +51,7 @@ class Reclaimer {
   ChunkExchange& exchange_;
   const int64_t started_micros_;
   int64_t expired_micros_;  // This replica last proposed an Expire command at this time.
-  // Holds the time of the first applied change that no snapshot covers yet.
+  // Holds the time at which Tick first saw applied entries that no snapshot covers yet.
   std::optional<int64_t> changed_micros_;
   // Holds the time since which the log has kept entries that a snapshot covers and that should have been compacted.
   std::optional<int64_t> stuck_micros_;

@@ -84,7 +84,7 @@ class FrameWriter {
   // Holds the end of the written data. It is ahead of `synced_` after Mark() has written an unsynced empty frame,
   // and at the start of a segment.
   End end_;
-  // Holds the bytes before `end_` that the next write must repeat, because every write starts at a block boundary.
+  // Holds the bytes before `end_` that the next write must repeat, because synced writes cover whole blocks.
   std::string tail_;
   bool needs_mark_ = false;
   bool is_abandoned_ = false;
