@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs the simulator on new random seeds, for a few seconds with each --stack setting. Each campaign prints the command
-# that repeats its seeds. The trace of a failure is saved in Bazel's directory for undeclared test outputs.
+# Runs the simulator on new random seeds, for a few seconds with each --stack setting. For each setting, it prints the
+# command that repeats those seeds. The trace of a failure is saved in Bazel's directory for undeclared test outputs.
 # Usage: fresh_seeds.sh LOCKSTEP
 set -euo pipefail
 export LOCKSTEP_RUN=./run

@@ -39,7 +39,7 @@ FILES_BELOW_SEAMS = ("client/client.", "client/objects/object_client.", "server/
 # Bazel makes the compiler record paths below this directory.
 SANDBOX_PREFIX = pathlib.PurePath("/proc/self/cwd")
 
-# For each source file, this maps each line that has code to whether it was executed.
+# For each source file, this type maps the number of each executable line to whether that line was executed.
 Lines = dict[str, dict[int, bool]]
 
 
@@ -72,7 +72,7 @@ def simulate(execution_root: pathlib.Path, stacks: list[str], minutes: float) ->
     """Runs a campaign of each stack, the replays and the searches. Returns false if one of them fails."""
     program = next(execution_root.glob("bazel-out/*-opt/bin/cli/lockstep"))
     counters = {"GCOV_PREFIX": str(OUTPUT / "counters"), "GCOV_PREFIX_STRIP": str(len(SANDBOX_PREFIX.parts) - 1)}
-    # The counters are not atomic, so each process uses one thread.
+    # The coverage counters are not atomic, so each process uses one thread.
     runs = {stack: ["fuzz", f"--stack={stack}", f"--minutes={minutes / len(stacks)}", "--jobs=1"] for stack in stacks}
     for path in (path for pattern in REPLAYS for path in ROOT.glob(pattern)):
         runs[path.name] = ["replay", "--verbose", str(path)]

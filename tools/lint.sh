@@ -3,7 +3,7 @@
 #
 #   ./run lint [FILE...]
 #
-# C++: clang-format and the checks of .clang-tidy. Scripts: shellcheck. Python: flake8, and mypy but for tests.
+# It runs clang-format and clang-tidy on C++, shellcheck on scripts, and flake8 and mypy on Python (mypy skips tests).
 # Prints each finding with its location. Exits with 1 if there is one.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.."
@@ -64,7 +64,7 @@ check() {
 }
 
 # Runs clang-tidy on the given sources, and on those of their headers that were added after the first release.
-# shellcheck disable=SC2317  # check calls it by its name
+# shellcheck disable=SC2317  # `check` calls this function by its name.
 tidy() {
   local headers
   headers="$(printf '%s\n' "${cpp[@]}" | grep '\.h$' | sed 's/[.]/[.]/g' | paste -sd '|')" || true

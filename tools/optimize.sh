@@ -3,9 +3,9 @@
 #
 #   optimize.sh OUTPUT SIMULATOR [BAZEL_OPTION...]
 #
-# SIMULATOR is //cli:lockstep-fuzz or //cli:lockstep-fuzz-nodes. The script builds it with instrumentation, runs seeds of
-# each of its stacks to collect a profile, and builds it again with that profile, as OUTPUT. All checks stay on. If TARGET
-# is set, the second build makes that program instead, for example //sim:sim_benchmark.
+# SIMULATOR is //cli:lockstep-fuzz or //cli:lockstep-fuzz-nodes. The script builds it with instrumentation, runs it with
+# each --stack setting to collect a profile, and builds it again with that profile, as OUTPUT. All checks stay on. If
+# TARGET is set, the second build makes that program instead, for example //sim:sim_benchmark.
 set -euo pipefail
 shopt -s inherit_errexit
 output="$(readlink -m "${1:?usage: optimize.sh OUTPUT SIMULATOR [BAZEL_OPTION...]}")"
@@ -36,8 +36,8 @@ if [[ ! -d $profile ]]; then
   rm -rf "$base.profiles"
   mkdir -p "$profile.new"
   for stack in "${!training_seeds[@]}"; do
-    # The profile counters are not atomic, so the runs use one thread. A violation (status 1) is ignored here, because
-    # the campaign that follows the build reports violations.
+    # The profile counters are not atomic, so the runs use one thread. A property violation (exit status 1) is ignored
+    # here, because the fuzzing run that follows the build reports violations.
     GCOV_PREFIX="$profile.new" GCOV_PREFIX_STRIP=1 "$instrumented" fuzz "--stack=$stack" --start-seed=1000000 \
       "--seeds=${training_seeds[$stack]}" --jobs=1 --keep-going "--output=$profile.new" >&2 || [[ $? -eq 1 ]]
   done

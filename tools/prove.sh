@@ -8,7 +8,8 @@ root="$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.." && pwd)"
 sources="${LOCKSTEP_PROOF_SOURCES:-$root/spec/proof}"
 work="${LOCKSTEP_BUILD_DIRECTORY:-$root/.build}/proof"
 
-# A check of at least this many simulator seeds, or random walks over the specification, must cover every action.
+# A check of at least this many simulator seeds, or random walks over the specification, fails unless it exercises
+# every action of the proof's model.
 seeds_for_coverage=2000
 walks_for_coverage=200
 planted_seeds=300
@@ -95,7 +96,7 @@ build_targets() {
   }
 }
 
-# The extracted list functions recurse as deeply as a log is long.
+# The checker needs a large call stack, because its list functions recurse once for each log entry.
 checker() { (ulimit -s "$(ulimit -Hs)" && exec "$work/checker" "$@"); }
 
 check_files() {
@@ -118,13 +119,14 @@ check_seeds() {
   build_targets "//tests/proof:$program"
   echo "Again: ./run prove --seeds=$count --start-seed=$first$([[ $# -gt 1 ]] || echo " --stack=$1")"
   for stack in "$@"; do
-    # The program for the stack "spec" takes no stack argument. The unquoted expansion then yields no argument at all.
+    # The spec_steps program has no STACK parameter. If $stack is "spec", the unquoted ${stack#spec} is empty, so the
+    # shell passes no argument in its place.
     # shellcheck disable=SC2086
     "$root/bazel-bin/tests/proof/$program" ${stack#spec} "$first" "$count" || exit
   done | checker "${options[@]}"
 }
 
-# Prints what tests/proof/planted.txt expects of bug $1.
+# Prints the expected result for the planted bug $1, as listed in tests/proof/planted.txt.
 expectation() { sed -n "s/^$1  *//p" "$root/tests/proof/planted.txt"; }
 
 # Runs the simulator $1, and prints the rule and the seed of the first step that the checker rejects. A planted bug may

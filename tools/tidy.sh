@@ -3,9 +3,9 @@
 #
 #   tools/tidy.sh HEADERS SOURCE
 #
-# HEADERS is a pattern for the headers whose findings count. Each passing state of a source leaves an empty marker file
-# in Bazel's disk cache; the markers may be deleted. This script repeats Bazel's compiler flags, and needs the generated
-# headers from a build of the tests.
+# HEADERS is a pattern for the headers whose findings are reported. When a source passes, the script leaves an empty
+# marker file for that version of it in Bazel's disk cache; the markers may be deleted. This script repeats Bazel's
+# compiler flags, and needs the generated headers from a build of the tests.
 set -euo pipefail
 headers="$1" source="$2"
 flags=(-xc++ -std=c++20 -I. -Iinclude -Ibazel-bin)

@@ -24,7 +24,7 @@ check() {
   fi
 }
 
-# ---- These checks use an installation in an empty directory.
+# ---- These checks use a copy of Lockstep that is installed into an empty directory.
 
 pkg_config() { PKG_CONFIG_PATH="$folder/installed/lib/pkgconfig" pkg-config "$@"; }
 
@@ -36,13 +36,14 @@ released_headers_compile() {
   sed 's/.*/#include "&"/' "$here/released_headers.txt" |
     g++ -std=c++20 -Wall -Wextra -Werror -fsyntax-only -x c++ -I "$folder/installed/include" -
 }
-# Links every object of each library, so that a missing dependency is found.
+# Links every object file of each installed library, so that the link fails if its pkg-config file omits a
+# dependency.
 libraries_are_whole() {
   local file name
   echo 'int main() {}' >"$folder/nothing.cc"
   for file in "$folder"/installed/lib/pkgconfig/*.pc; do
     name="$(basename "$file" .pc)"
-    # shellcheck disable=SC2046  # Flags are words.
+    # shellcheck disable=SC2046  # pkg-config's output must be split into separate flags.
     g++ "$folder/nothing.cc" -o "$folder/nothing" "-L$folder/installed/lib" -Wl,--whole-archive "-l${name/-/_}" \
       -Wl,--no-whole-archive $(pkg_config --libs "$name")
   done

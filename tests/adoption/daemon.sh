@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Tests the installed daemon: its user, data directory, unit file and systemd notifications. Run it in throwaway.sh.
+# Tests the installed daemon: its user, data directory, unit file and systemd notifications. Run this script through
+# throwaway.sh, which discards its changes to the system.
 #
 #   daemon.sh PACKAGE
 set -euo pipefail

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Runs a command on an overlay of the root file system, and discards its changes. Run it in `unshare --mount --pid`.
+# Runs a command on an overlay of the root file system, and discards the command's changes. Run this script under
+# `unshare --mount --pid`.
 #
 #   throwaway.sh DIRECTORY COMMAND...       DIRECTORY is visible in the overlay too
 set -euo pipefail

@@ -21,7 +21,8 @@ from servers import Addresses, Cluster, Failure, Json, Server, encode, is_indefi
 from workload import ALL_KEYS, KEYS_MIN, PUTS_PER_TXN, Workload
 
 ATTEMPTS_MAX = 20
-# These requests take effect without creating a revision. Retrying one that was applied fails with the given error.
+# These requests take effect without creating a revision. If one of them is retried after it was applied, the retry
+# fails with the error listed here.
 ERRORS_OF_REPEATS = {
     "lease/grant": "etcdserver: lease already exists",
     "lease/revoke": "etcdserver: requested lease not found",
@@ -152,7 +153,7 @@ class Run:
         for member, actual in zip(members, hashes):
             self._expect({}, hashes[0], actual, member, members[0])
 
-    # ---- Each of these faults begins with all members running.
+    # ---- Each of the following fault injections expects all members to be running when it begins.
 
     def _during_write(self, fault: Callable[[], None]) -> None:
         delay = self._random.uniform(0, 0.004)

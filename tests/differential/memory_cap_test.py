@@ -19,7 +19,7 @@ from servers import Addresses, Cluster, Json, Server, encode
 
 CAP_BYTES = 640 << 20
 LIMIT_BYTES = CAP_BYTES // 8  # This is the default of --max-response-bytes.
-SLACK_BYTES = 40 << 20  # Caches and buffers may grow by this much.
+SLACK_BYTES = 40 << 20  # Caches and buffers may add this much to a member's peak memory.
 KEYS = 200
 VALUE_BYTES = 100_000
 RESOURCE_EXHAUSTED = 8
@@ -70,7 +70,7 @@ class MemoryCapTest(unittest.TestCase):
         for member, peak in zip(self.followers, before):
             self.assertLess(member.peak_memory_bytes() - peak, SLACK_BYTES, f"{member} has built a response")
         # The member that receives a transaction may execute its range reads locally (kvsm/deferred_ranges.h), so its
-        # memory may grow by up to the response limit.
+        # memory may grow by up to the limit on the size of one response.
         for member, peak in zip(self.followers, before):
             self.assert_applied(member, "kv/txn", {"success": [PUT, *cases[2]]}, "ran its success operations")
             self.assertLess(member.peak_memory_bytes() - peak, LIMIT_BYTES + SLACK_BYTES, f"{member} exceeds the limit")

@@ -17,9 +17,10 @@ from typing import Any, Optional
 
 Json = dict[str, Any]
 
-# Only a hang reaches this deadline, even on a heavily loaded machine.
+# This deadline is so long that it expires only if a server hangs, even on a heavily loaded machine.
 DEADLINE_SECONDS = 120
-# INDEFINITE_CODES (cancelled, deadline exceeded, unavailable) leave it unknown whether a write took effect.
+# After a gRPC status in INDEFINITE_CODES (cancelled, deadline exceeded, unavailable), a write may or may not have
+# taken effect.
 UNAVAILABLE = 14
 INDEFINITE_CODES = (1, 4, UNAVAILABLE)
 

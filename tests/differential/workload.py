@@ -8,7 +8,7 @@ from servers import Json, encode
 KEY_SPACE = 16_000
 KEYS_MIN = 10_000
 PUTS_PER_TXN = 120
-# Leases never expire within a run, since the two systems would not expire them at the same revision.
+# Leases never expire during the test, because etcd and Lockstep would not expire them at the same revision.
 LEASE_TTL_SECONDS = 1_000_000
 LEASE_IDS = range(1, 9)
 ALL_KEYS = {"key": encode(b"\0"), "range_end": encode(b"\0")}
@@ -23,7 +23,7 @@ class Workload:
     def __init__(self, seed: int) -> None:
         self._random = random.Random(seed)
         self._values = 0
-        self._focus = 0  # Most single keys are drawn near this index, so that requests touch the same keys.
+        self._focus = 0  # Most requests pick a key near this key number, so that they touch the same keys.
         # The caller updates these two revisions from etcd's responses.
         self.revision = 1
         self.compacted = 0
@@ -62,7 +62,7 @@ class Workload:
     def range(self) -> Json:
         width = self._random.choices((0, -5, 10, 150, 700, 3000, KEY_SPACE), (15, 1, 20, 25, 15, 12, 12))[0]
         request = self._span(width)
-        # Wide ranges mostly have a limit, because JSON for thousands of keys is slow.
+        # Most reads of a wide key range set a result limit, because JSON for thousands of keys is slow.
         if self._chance(0.97 if width > 1000 else 0.5):
             request["limit"] = self._random.choices((1, 2, 30, 200, 600, 2500), (20, 10, 40, 20, 8, 2))[0]
         if self._chance(0.6):

@@ -8,9 +8,9 @@ import urllib.parse
 
 import page
 
-# Files with these suffixes can name a page in a comment, a help text or a message.
+# Files with these suffixes can refer to a documentation page in a comment, a help text or a message.
 SOURCE_SUFFIXES = {".h", ".cc", ".proto", ".sh", ".py", ".bzl", ".bazel", ".tla", ".v", ".ml", ".go", ".service"}
-# These tests build temporary trees, so the pages that they name are not the project's.
+# These tests build temporary source trees, so the Markdown files that they name do not exist in the project.
 TESTS_WITH_FAKE_TREES = {"tests/docs/links_test.py", "tests/tidy/source_tree_test.cc"}
 # A path that contains one of these words is a pattern, not the name of a file.
 PLACEHOLDER = re.compile(r"NAME|\bID\b|\bFILE\b")

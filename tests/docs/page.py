@@ -7,7 +7,8 @@ import re
 
 from markdown_it import MarkdownIt
 
-# An Item is a piece of a page's text, with the line at which its paragraph, table row or code block starts.
+# An Item is a fragment of a Markdown page, with the number of the line at which its paragraph, table row or code
+# block starts.
 Item = collections.namedtuple("Item", "line text")
 # A Block is a code block. `info` has the words after the opening fence, and is empty for an indented block.
 Block = collections.namedtuple("Block", "line info text")

@@ -8,7 +8,7 @@ expect() {
   [[ $2 == "$1" ]] || { echo "line ${BASH_LINENO[0]}: expected '$1', got '$2'" >&2 && exit 1; }
 }
 ask() { "$program" ask "$address" "$1"; }
-# Starts a member in the directory $1. It exits when its input is closed.
+# Starts a member with the data directory $1. The member exits when its standard input is closed.
 start() {
   coproc member { exec "$program" serve 1 "$1" 127.0.0.1:0,127.0.0.1:0 2>>log; }
   pid=$!
@@ -45,7 +45,8 @@ if "$program" restore saved first 8 2>refusal; then exit 1; fi
 grep -q "holds a node's data" refusal
 CLUSTER=7 start second
 expect 2 "$(ask count)"
-# The first job was taken before the backup. `take` still skips it, because the backup preserves the log timestamps.
+# A worker claimed the first job before the backup. `take` still skips that job, because the backup preserves the
+# log's timestamps, so the claim has not expired.
 expect $'a job\nof two lines' "$(ask take | sed '1s/^[0-9]* //')"
 expect 'no job' "$(ask take)"
 expect 'done' "$(ask "done $job")"

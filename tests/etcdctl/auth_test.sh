@@ -19,7 +19,7 @@ finish() {
 }
 trap finish EXIT
 export ETCDCTL_API=3
-# A busy machine needs these long timeouts. They also determine the minimum lease TTL.
+# A busy machine needs these long Raft timeouts. The server also derives its minimum lease TTL from them.
 timing_flags=(--heartbeat-interval=100 --election-timeout=1000 --bcrypt-cost=4)
 
 # Masks the values that differ between runs, and drops etcdctl's own log lines.

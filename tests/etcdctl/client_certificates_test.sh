@@ -79,7 +79,7 @@ for protocol in tls1_2 tls1_3; do
 done
 expect 'clients learn whose certificates are wanted' 'Acceptable client certificate CA names' cat "$folder/first"
 
-# ---- A certificate is revoked while its owner is connected.
+# ---- A client's certificate is revoked while that client is connected.
 as_guest_for_long() {
   exec etcdctl --endpoints="$url" --cacert="$pki/ca.pem" --cert="$pki/guest.pem" --key="$pki/guest.key" watch a
 }

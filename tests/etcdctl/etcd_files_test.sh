@@ -36,7 +36,7 @@ described() {
   ctl user get reader
   ctl role get reading
 }
-# Checks that the store equals the original one. $1 names the check.
+# Checks that the migrated store has the same contents as the original etcd store. $1 names the check.
 compare() {
   described >"$folder/now"
   diff "$folder/before" "$folder/now" >"$folder/difference" || fail "$1: $(head -c 2000 "$folder/difference")"
@@ -133,7 +133,7 @@ start_restored "$lockstepd"
 compare 'with all of it'
 stop_member 1
 
-# ---- Unusable input is reported.
+# ---- Unusable input to a restore is reported as an error.
 rm -rf "$folder/m1"
 head -c 50000 "$folder/etcds" >"$folder/half"
 expect 'half a backup is refused' 'without the SHA-256 that ends a complete backup' restore "$folder/half"

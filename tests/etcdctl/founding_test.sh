@@ -99,7 +99,7 @@ if etcdctl --endpoints="${client_url[1]}" --command-timeout=2s member list >/dev
   fail 'a cluster of nobody is listed'
 fi
 takes_no_writes 1 || fail 'two of three founders begin'
-# grep must read the whole page, because curl fails on a closed pipe.
+# grep must read all of its input (no -q), because curl fails if the pipe is closed early.
 curl -sf "${client_url[1]}/metrics" | grep '^lockstep_founders_awaited 1$' >/dev/null || fail 'no metric'
 stop_member 1
 stop_member 2
@@ -114,8 +114,8 @@ for number in 1 2 3; do stop_member "$number"; done
 cp -r "$cluster_folder/m2" "$cluster_folder/copy"
 for number in 1 2 3; do start_member "$number"; done
 for number in 1 2 3; do await_ready "$number"; done
-# Another member must see m2's acknowledgements, so m2 must not be the leader. Leadership can change at any time, so the
-# transfer is repeated until another member leads.
+# The stale copy is detected only if another member has seen m2 acknowledge newer entries, so m2 must be a follower.
+# Leadership can change at any time, so the test repeats the leadership transfer until another member leads.
 id_of() {
   etcdctl --endpoints="${client_url[1]}" member list 2>/dev/null |
     awk -F', ' -v url="${peer_url[$1]}" '$4 == url { print $1 }' || true

@@ -9,7 +9,7 @@ lockstepd="$(readlink -f "$1")"
 folder="${2:-${TEST_TMPDIR:-$(mktemp -d)}}/many_clients"
 # shellcheck source=/dev/null
 source "$here/cluster.sh"
-# shellcheck disable=SC2034  # cluster.sh reads it.
+# shellcheck disable=SC2034  # cluster.sh reads this variable.
 cluster_ports_from=26000
 trap stop_cluster EXIT
 export ETCDCTL_API=3
@@ -20,7 +20,7 @@ fail() {
   exit 1
 }
 
-# Set both the soft and the hard limit, so that the member cannot raise them.
+# Set both the soft and the hard limit on open files, so that the member cannot raise the limit.
 files=200
 clients=250
 mkdir -p "$folder"
@@ -30,7 +30,7 @@ chmod +x "$folder/limited"
 start_cluster "$folder/limited" "$folder" 3 --snapshot-count=50
 
 # An existing client keeps writing on one connection. Its key and value are "a" and "b" in base64.
-# shellcheck disable=SC2154  # cluster.sh assigns it.
+# shellcheck disable=SC2154  # cluster.sh assigns client_url.
 exec {writer}<>"/dev/tcp/127.0.0.1/${client_url[1]##*:}"
 put() {
   local line answer='' length=0 body='{"key":"YQ==","value":"Yg=="}'

@@ -85,7 +85,7 @@ start 3 m3
 await_ready 3
 echo 'ok with its own it is back, though it has never heard of who leads now'
 
-# ---- A certificate is revoked while its owner is connected.
+# ---- A member's certificate is revoked while that member is connected.
 revoke_certificate "$pki" m4
 await 'a revoked member is refused' 'certificate revoked' logs
 write_without_it() {

@@ -34,8 +34,8 @@ await 'a raised alarm is logged' '"alarm raised","alarm":"NOSPACE","member":"2"'
 ctl alarm disarm >/dev/null
 await 'a cleared alarm is logged' '"alarm cleared"' cat "$folder/m3.log"
 
-# The clean stop stores the key on disk. Authentication is enabled afterwards, so after the kill below the member
-# has the key at once, but learns of authentication only by replaying its log.
+# The clean stop writes the key "secret" to the state on disk. Authentication is enabled afterwards. After the kill
+# below, the member thus has that key at once, but learns that it is protected only by replaying its log.
 stop_member 1
 start_member 1
 await_ready 1

@@ -127,7 +127,7 @@ peer_tls() {
     --peer-trusted-ca-file="$pki/ca.pem" "${timing_flags[@]}")
   for number in 1 2; do
     assign_urls "$number"
-    # shellcheck disable=SC2004  # The array is associative.
+    # shellcheck disable=SC2004  # peer_url is an associative array, so its index needs the $.
     peer_url[$number]="${peer_url[$number]/http:/https:}"
   done
   cluster_initial="m1=${peer_url[1]},m2=${peer_url[2]}"

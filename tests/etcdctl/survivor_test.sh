@@ -45,7 +45,7 @@ saved="$(alone snapshot save "$folder/backup" 2>&1)" && fail "a backup without a
 expect 'a backup without a quorum fails, and says what to do' '--force-new-cluster' "$saved"
 [[ -e $folder/backup ]] && fail 'and yet there is a file'
 
-# ---- The survivor continues alone, with all data.
+# ---- The surviving member continues as a single-member cluster, with all of its data.
 stop_member "$left" KILL
 start_member "$left" --force-new-cluster
 await_ready "$left"
@@ -110,7 +110,7 @@ done
 echo 'ok stopped within'
 expect 'clients are told where it is' "${client_url[$left]}" "$(alone member list)"
 
-# ---- Other members join as usual.
+# ---- Other members can join the recovered cluster in the usual way.
 alone member add m1 --peer-urls="${peer_url[1]}" >/dev/null
 cluster_initial="m1=${peer_url[1]},m3=${peer_url[3]}"
 start_member 1 --initial-cluster-state=existing

@@ -26,10 +26,12 @@ struct ProcessUsage {
 };
 ProcessUsage MeasureProcess(pid_t pid);
 
-// Runs a server with default options until its standard input ends. `arguments` are those that Servers passes.
+// Runs a server with default options until its standard input ends. `arguments` is the command line with which the
+// Servers class starts this program.
 void Serve(const std::vector<std::string>& arguments);
 
-// Servers runs this program three times. Each process has a replica of the object groups 1 to `groups`.
+// Servers starts three copies of this program as servers. Each has a replica of the Raft groups 1 to `groups`, which
+// store the objects.
 class Servers {
  public:
   // Returns once every replica is ready.

@@ -136,7 +136,8 @@ class ScratchDirectory {
   std::string path_;
 };
 
-// Returns the bytes per second of each of three threads that append to new files, with a sync after each `sync_bytes`.
+// Measures the disk's baseline: three threads append to new files, and sync after every `sync_bytes` bytes. Returns
+// the bytes per second of one thread.
 double MeasurePlainWriters(const Settings& settings, uint64_t sync_bytes) {
   const ScratchDirectory directory(settings.directory, settings.large_bytes);
   const auto append = [&](uint64_t writer) {
@@ -202,7 +203,8 @@ class Run {
     });
   }
 
-  // Prints the speed of `work`, which transfers all objects, and its costs. Returns the bytes per second.
+  // Runs `work`, which transfers all objects. Prints its throughput, and each process's CPU time, peak memory and
+  // write amplification. Returns the bytes per second.
   double Measure(const char* name, const std::function<void()>& work) {
     const std::vector<ProcessUsage> before = MeasureAll();
     const double seconds = Seconds([&] { work(), servers_.WaitForAllReplicas(); });

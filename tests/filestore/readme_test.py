@@ -29,7 +29,7 @@ def free_port_range():
 class ReadmeTest(ClusterTest):
     def setUp(self):
         super().setUp()
-        # This script stands in for ./run, which builds the two programs and then calls the launcher.
+        # This script stands in for `./run filestore`. It skips the build, and only calls the example's launcher.
         (self.scratch / 'run').write_text('#!/bin/sh\n[ "$1" = filestore ] && shift && exec "$LAUNCHER" "$@"\n')
         (self.scratch / 'run').chmod(0o755)
         self.port = free_port_range()

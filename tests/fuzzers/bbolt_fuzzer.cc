@@ -18,7 +18,7 @@ namespace {
 using kvsm::CommandKind;
 using runtime::BboltReader;
 
-// Returns the keys of a tree, which must ascend.
+// Returns the keys of the B+ tree that `cursor` iterates over, and checks that they are in ascending order.
 std::vector<std::string> KeysOf(BboltReader::Cursor cursor) {
   std::vector<std::string> keys;
   while (cursor.Next()) {
@@ -82,7 +82,7 @@ std::vector<std::string> FuzzSeeds() {
 }
 
 bool FuzzOne(std::string_view input) {
-  // Protobuf would log every string that is not UTF-8.
+  // Silence protobuf, which would otherwise log every string that is not UTF-8.
   const google::protobuf::LogSilencer silencer;
   const auto reader = BboltReader::Open(input);
   if (!reader.ok()) return false;

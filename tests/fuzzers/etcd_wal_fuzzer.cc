@@ -23,7 +23,7 @@ constexpr char kMetadata = 1;
 constexpr char kEntry = 2;
 constexpr char kHardState = 3;
 constexpr char kSnapshot = 5;
-// The database has applied all entries up to this index.
+// The etcd database onto which the WAL is replayed has already applied all entries up to this log index.
 constexpr uint64_t kApplied = 2;
 
 std::string Record(char type, const std::string& data) {
@@ -49,7 +49,7 @@ std::string ToFile(std::string_view records) {
     crc = runtime::ExtendCrc32c(crc, record.data());
     record.set_crc(crc);
     const std::string bytes = record.SerializeAsString();
-    // Records are padded to eight bytes, and the top byte of the length says by how much.
+    // Records are padded to a multiple of eight bytes. The top byte of the length field encodes the padding's size.
     const uint64_t padding = (8 - bytes.size() % 8) % 8;
     runtime::AppendLittle(file, uint64_t{bytes.size()} | (padding == 0 ? 0 : (0x80 | padding) << 56));
     file.append(bytes).append(padding, '\0');
@@ -74,7 +74,8 @@ std::vector<std::string> FuzzSeeds() {
   commands[2].set_lease_grant(grant.SerializeAsString());
   commands[3].set_auth_user_add("\x0a\x04root\x12\x01p");
   commands[3].mutable_header()->set_username("root");
-  // The second entry at index 4 truncates the first. The hard state is term 2, commit index 6.
+  // The log has two entries with index 4, and the later one replaces the earlier. The hard state is term 2, commit
+  // index 6.
   const std::string records = Record(kMetadata, "\x08\x01") + Record(kSnapshot, "") + Entry(2, 1, commands[0]) +
                               Entry(3, 1, commands[1]) + Entry(4, 1, commands[0]) + Entry(4, 2, commands[2]) +
                               Entry(5, 2, commands[3]) + Entry(6, 2, commands[0]) +
@@ -84,7 +85,7 @@ std::vector<std::string> FuzzSeeds() {
 
 bool FuzzOne(std::string_view input) {
   if (input.empty()) return false;
-  // Protobuf would log every string that is not UTF-8.
+  // Silence protobuf, which would otherwise log every string that is not UTF-8.
   const google::protobuf::LogSilencer silencer;
   const std::string file = (input[0] & 1) == 0 ? std::string(input.substr(1)) : ToFile(input.substr(1));
   runtime::EtcdLog log(kApplied);

@@ -1,4 +1,4 @@
-// Fuzzes a client's bytes on their way through HTTP/1, HTTP/2, WebSocket framing and the JSON gateway to a service.
+// Fuzzes the handling of a client's bytes by the HTTP/1, HTTP/2 and WebSocket parsers and by the JSON gateway.
 //
 // The first byte selects how the rest is sent: as it is, as the body of a request, or after a WebSocket handshake. It
 // also selects the size of the pieces in which the bytes arrive.
@@ -91,7 +91,7 @@ Outcome Serve(std::string_view bytes, size_t piece_bytes) {
   return outcome;
 }
 
-// Returns a frame whose mask is zero.
+// Returns a WebSocket frame whose masking key is zero, so that the payload appears unchanged.
 std::string WebSocketFrame(int first_byte, const std::string& payload) {
   return std::string{static_cast<char>(first_byte), static_cast<char>(0x80 | payload.size()), 0, 0, 0, 0} + payload;
 }
@@ -136,7 +136,7 @@ std::vector<std::string> FuzzSeeds() {
 
 bool FuzzOne(std::string_view input) {
   if (input.empty()) return false;
-  // Protobuf would log every string that is not UTF-8.
+  // Silence protobuf, which would otherwise log every string that is not UTF-8.
   const google::protobuf::LogSilencer silencer;
   const auto choice = static_cast<uint8_t>(input[0]);
   std::string bytes(input.substr(1));

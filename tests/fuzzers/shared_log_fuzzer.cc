@@ -84,7 +84,7 @@ void CorrectChecksums(std::string& segment, uint32_t number, uint32_t& chain) {
   }
 }
 
-// Reads each replica and appends an entry to it. Returns the last indexes.
+// Reads the log of each group's replica, and appends an entry to it. Returns each log's last index before the append.
 std::vector<Index> UseReplicas(Process& process, SharedLog& log) {
   std::vector<Index> lasts;
   for (const uint64_t group : log.LiveGroups()) {

@@ -1,4 +1,4 @@
-// Tests what a process with many groups promises: shared resources, isolation, and the life cycle of replicas.
+// Tests a process that hosts many Raft groups: resource sharing, isolation, and the creation and removal of replicas.
 #include <algorithm>
 #include <filesystem>
 #include <latch>
@@ -66,8 +66,8 @@ TEST_F(ManyGroups, WritesOfOneLoopIterationShareASync) {
   };
   ASSERT_TRUE(node(1).Run(propose_all).ok());
   answered.wait();
-  // The check allows several syncs: an overloaded event loop may spread the proposals over several iterations, and the
-  // log also syncs a marker record when it becomes idle.
+  // Ideally, one sync covers the proposals of all groups. The check allows several: an overloaded event loop may
+  // spread the proposals over several iterations, and the log also syncs a marker record when it becomes idle.
   EXPECT_THAT(Metric(1, "lockstep_log_syncs_total") - before, testing::AllOf(testing::Ge(1), testing::Le(kGroups / 5)));
 }
 
@@ -102,7 +102,8 @@ TEST_F(ManyGroups, ThreadsAndDescriptorsDoNotGrowWithGroups) {
     EXPECT_LE(Metric(3, "lockstep_catching_up"), options(3).catch_up.groups_max);
     EXPECT_GT(node(3).status(group)->node.snapshot.last_included.index, 0);
   }
-  // The limits have some slack, because some threads and connections are created only on first use.
+  // The thread and file descriptor counts may grow a little, because some threads and connections are created only on
+  // first use.
   EXPECT_LT(CountEntries("/proc/self/task"), threads + 20);
   EXPECT_LT(CountEntries("/proc/self/fd"), descriptors + 40);
 }

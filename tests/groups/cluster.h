@@ -1,6 +1,6 @@
-// GroupCluster is a test fixture with MultiNodes in this process, on real threads, files and loopback connections.
+// GroupCluster is a test fixture that runs MultiNodes in this process, on real threads, files and loopback sockets.
 //
-// Its waits are bounded generously, and retry what an election may interrupt, so that tests pass on a slow machine.
+// Its functions have long timeouts, and retry requests that an election interrupts, so that tests pass on a slow host.
 #ifndef LOCKSTEP_TESTS_GROUPS_CLUSTER_H_
 #define LOCKSTEP_TESTS_GROUPS_CLUSTER_H_
 
@@ -22,7 +22,7 @@ inline constexpr int64_t kTimeoutMicros = 60'000'000;
 // Returns true as soon as `condition` does, and false if it does not within kTimeoutMicros.
 bool Eventually(const std::function<bool()>& condition);
 
-// Returns the value of the sample `name`, which includes its labels, or -1 if `metrics` has none.
+// Returns the value of the sample `name` (with its labels) in the Prometheus text `metrics`, or -1 if it is absent.
 double SampleOf(const std::string& metrics, const std::string& name);
 
 // A replica's kind selects its state machine. Each is a MapMachine with client sessions, and these kinds are special:

@@ -1,4 +1,4 @@
-// Counter is a state machine that counts its commands. It has no other cost, so that benchmarks measure replication.
+// Counter is a state machine that only counts its commands, so that benchmarks measure the cost of replication alone.
 #ifndef LOCKSTEP_TESTS_GROUPS_COUNTER_H_
 #define LOCKSTEP_TESTS_GROUPS_COUNTER_H_
 

@@ -73,7 +73,7 @@ double Median(std::vector<double> values) {
 
 const char* Verdict(bool is_reached) { return is_reached ? "reached" : "NOT REACHED"; }
 
-// Waits until all groups have a leader and the balancer has moved none for three seconds.
+// Waits until every group has a leader, and the balancer has transferred no leadership for three seconds.
 void AwaitBalance(HostProcesses& hosts) {
   LOCKSTEP_CHECK(hosts.AwaitLeaders(kGroups));
   std::vector<uint64_t> previous;

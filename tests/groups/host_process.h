@@ -22,7 +22,7 @@ namespace lockstep::tests {
 
 inline constexpr uint64_t kHostCluster = 35;
 
-// If the arguments are those of a child, runs it and exits. Call it first in `main`.
+// If the command line is that of a child of HostProcesses, runs the child and exits. Call it first in `main`.
 void RunHostIfChild(int argc, char** argv);
 
 struct HostPlan {

@@ -1,4 +1,4 @@
-// Tests that a MultiNode refuses the mistakes of programmers and operators, and loses nothing by them.
+// Tests that a MultiNode rejects invalid calls and misconfiguration, and that these mistakes lose no data.
 #include <atomic>
 #include <filesystem>
 #include <future>

@@ -1,4 +1,5 @@
-// Tests that each group of a shared recording replays step by step, also after restarts, rotation and damage.
+// Tests the recording of Raft inputs that the groups of a process share. Each group must replay from it step by step,
+// also after restarts, file rotation and corruption.
 #include <algorithm>
 #include <filesystem>
 #include <fstream>

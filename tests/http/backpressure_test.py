@@ -35,7 +35,8 @@ class FloodTest(unittest.TestCase):
         self.ports = member.port, member.peer_port, member.metrics_port
 
     def tearDown(self):
-        # Small requests are never rejected. A larger one succeeds once the member has closed the stalled connections.
+        # After every test, the member must serve small requests at once. It must serve a large one as soon as it has
+        # closed the stalled connections.
         member = self.member
         try:
             wait_for(member.is_idle, 'the member has done all that the test asked of it')
@@ -107,7 +108,7 @@ class FloodTest(unittest.TestCase):
 
     def test_calls_and_pings_whose_errors_are_never_read(self):
         client = Http2(self.member.connect())
-        # The first call enters a long token into HPACK's table, and the others repeat it in one byte.
+        # The first call adds a long token header to the HPACK table. The other calls refer to it with a single byte.
         first = client.open(WATCH, more=b'\x40' + hpack_string('token') + hpack_string('t' * 4000))
         calls = (b''.join(client.open(WATCH, more=b'\xbe') for _ in range(1000)) for _ in range(65))
         self.flood(client.socket, itertools.chain([first], calls))

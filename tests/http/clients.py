@@ -90,7 +90,7 @@ class WebSocket:
 
     def __init__(self, connection, path, head=''):
         self.socket, self.file = connection, connection.makefile('rb')
-        # The key is the example of RFC 6455, section 1.3.
+        # This Sec-WebSocket-Key is the example from RFC 6455, section 1.3.
         key = base64.b64encode(b'the sample nonce').decode()
         connection.sendall(f'GET {path} HTTP/1.1\r\nHost: x\r\nConnection: keep-alive, Upgrade\r\n'
                            'Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n'

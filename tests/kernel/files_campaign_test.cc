@@ -44,7 +44,7 @@ const std::vector<CallFault>& FaultsOfFiles() {
   return faults;
 }
 
-// Content is the part of a log's state that this test writes.
+// Content is the part of the write-ahead log's state that this test writes and compares.
 struct Content {
   Term term = 0;
   NodeId voted_for;
@@ -179,7 +179,7 @@ class LogCampaign {
   std::unique_ptr<EventLoop> loop_;
   std::unique_ptr<PosixFiles> files_;
   std::unique_ptr<WriteAheadLog> log_;
-  // Holds the acknowledged state, then the state after each pending write.
+  // Lists the log states that a restart may recover: the acknowledged state, then the state after each pending write.
   std::vector<Content> possible_states_{Content{}};
   std::vector<Content> found_after_failure_;
 };

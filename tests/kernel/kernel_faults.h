@@ -1,4 +1,4 @@
-// KernelFaults draws the system call faults of one run from a seed.
+// KernelFaults decides, pseudorandomly from a seed, which system calls fail during one test run.
 //
 // Calls arrive from several threads in a nondeterministic order. Each decision therefore depends only on the seed, the
 // call's name, its file, and how often that call has been made.

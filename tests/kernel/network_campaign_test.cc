@@ -20,7 +20,7 @@ using runtime::EventLoop;
 using runtime::SharedBytes;
 using runtime::TcpNetwork;
 
-// The first list of faults only delays data. The second one breaks the connection.
+// The faults in kDelaying only delay data. Those in kBreaking also break the connection.
 const std::vector<CallFault> kDelaying = {
     {{"sendmsg", "recv"}, {}, 500'000, 1},
     {{"sendmsg", "recv"}, {EAGAIN, EINTR}, 300'000, 1},

@@ -1,4 +1,4 @@
-// Tests every operation of the typed API with the same expectations in process, against lockstepd and against etcd.
+// Tests every operation of the typed key-value API. The same tests run against an embedded server, lockstepd and etcd.
 #include <gmock/gmock.h>
 
 #include <filesystem>
@@ -167,7 +167,7 @@ TEST_P(ApiTest, KeepsLeasesAndLocks) {
   second.OnLost([&](const absl::Status& why) { lock_lost.set_value(why); });
   Must(store().Delete(second.key()));
   EXPECT_TRUE(absl::IsNotFound(lock_lost.get_future().get()));
-  // The first handle is destroyed at once, which releases the lock, so the second call succeeds.
+  // The first lock handle is destroyed at once, which releases the lock, so the second Lock call succeeds.
   Must(store().Lock("lock", {.ttl = seconds(600)}));
   Must(store().Lock("lock", {}, kTimeout));
 

@@ -63,7 +63,7 @@ TEST_P(RemoteTest, LogsInOverTls) {
               HasSubstr("Authentication Enabled"));
   Watcher watcher = Must(Must(Client::Connect(options))->Watch("key"));
   watcher = Must(client->Watch("key"));
-  // etcd forgets its tokens when it restarts.
+  // A restart of etcd invalidates its authentication tokens.
   cluster.Kill(0);
   cluster.Start(0);
   Must(client->WaitUntilReady());

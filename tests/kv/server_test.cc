@@ -118,7 +118,7 @@ TEST(ServerTest, CallbacksMayBlockAndDestroyTheServer) {
 }
 
 TEST(ServerTest, RefusesCallsBeyondItsLimit) {
-  // The other members never start, so no call finishes.
+  // The other members never start, so there is no quorum and no client call can succeed.
   auto server = Must(Server::Start(ClusterOptions(3).front()));
   EXPECT_TRUE(absl::IsDeadlineExceeded(server->WaitUntilReady(milliseconds(10))));
   const Result<PutResponse> timed_out = server->client().Put("key", "value", {}, milliseconds(100));

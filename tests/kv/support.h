@@ -16,7 +16,7 @@ namespace lockstep::kv {
 // Calls that are expected to succeed use this long timeout, because the machine may be loaded.
 inline constexpr std::chrono::seconds kTimeout(60);
 
-// Returns the value of a result, and throws with the status if there is none. GoogleTest reports that as a failure.
+// Returns the value of a successful result. Otherwise it throws the status, which GoogleTest reports as a failure.
 template <typename T>
 T Must(absl::StatusOr<T>&& result) {
   if (!result.ok()) throw std::runtime_error(result.status().ToString());
@@ -25,7 +25,7 @@ T Must(absl::StatusOr<T>&& result) {
 
 // Returns the value of `key`, or "(none)".
 std::string ValueOf(Client& client, const std::string& key);
-// Takes `count` events, and returns them as "key=value" or "-key".
+// Reads `count` events from `watcher`. Returns each as "key=value" for a put, or as "-key" for a deletion.
 std::vector<std::string> TakeEvents(Watcher& watcher, size_t count);
 
 // Returns a new empty directory that is removed when the program ends. Its path is short enough for Unix sockets.

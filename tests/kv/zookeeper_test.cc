@@ -33,7 +33,7 @@ class ZooKeeperClient final : private runtime::ConnectionHandler {
 
   bool has_session() const { return has_session_; }
 
-  // Stores the response's body in `body`, if that is not null.
+  // Runs `operation` and returns its error code. Stores the response's body in `body`, if that is not null.
   Error Call(const znodes::Operation& operation, std::string* body = nullptr) {
     std::string request;
     JuteWriter(request).Int(++xid_).Int(static_cast<int32_t>(operation.op));

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # ./run bench bugs: measures the CPU time that the simulator needs to catch each bug of a fixed sample.
 #
-# The simulator runs whole nodes, and searches for each bug three times, from different first seeds. The exit status is
-# 1 if a search finds nothing.
+# The simulator runs complete nodes, not only the Raft core. It searches for each bug three times, from different first
+# seeds. The exit status is 1 if a search finds nothing.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.."
 [[ $# -eq 0 ]] || { echo 'usage: ./run bench bugs' >&2; exit 2; }

@@ -42,7 +42,8 @@ TEST(PackThreadsTest, PinnedEntriesStayReadableWhileTheyMove) {
       }
     }
   });
-  // Each round writes unpinned entries next to the pinned ones, so that garbage collection must move the pinned ones.
+  // Each round writes garbage (unpinned entries) next to the live (pinned) entries, so that garbage collection must
+  // move the live ones.
   for (Index round = 1; round <= 100; ++round) {
     std::vector<Datum> garbage;
     for (Index i = 0; i < 8; ++i) garbage.push_back(MakeDatum(round * 8 + i));

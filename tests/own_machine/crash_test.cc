@@ -1,5 +1,5 @@
-// Tests that a crash, an exception or an endless loop in a user's code reports its seed, and that its trace replays and
-// shrinks.
+// Tests that the simulator reports the seed when a user's code crashes, throws or loops forever, and that the trace of
+// that failure can be replayed and minimized.
 #include <unistd.h>
 
 #include <cassert>
@@ -24,7 +24,7 @@ using ::testing::HasSubstr;
 
 volatile bool is_true = true;
 
-// Each frame allocates, so the stack may overflow while the allocator holds a lock.
+// Each recursive call allocates memory, so the call stack may overflow while the allocator holds a lock.
 size_t Recurse(const std::string& text) { return is_true ? Recurse(std::string(100, 'x')) + text.size() : 0; }
 
 void Spin() {

@@ -1,4 +1,5 @@
-// Tests that the manual's state machines pass, and that each typical mistake in them is found within 200 seeds.
+// Tests that the manual's example state machines pass simulation, and that the simulator finds each typical mistake in
+// them within 200 seeds.
 #include <cstdlib>
 #include <memory>
 #include <string>
@@ -170,7 +171,7 @@ TEST(MistakesTest, AHalfAppliedCommandThatIsVisible) {
   EXPECT_THAT(FailureOf(TicketsOn<Sliced<true>>()), HasSubstr("PartialApplyHiddenProp"));
 }
 
-// ---- States on disk ------------------------------------------------------------------------------------
+// ---- State machines that keep their state on disk ------------------------------------------------------
 
 // This state machine keeps the last id in a field and writes it to a disk table. It loads the id from snapshots, but
 // forgets to load it from the table at startup.

@@ -1,4 +1,5 @@
-// Tests that workloads see the replies to earlier operations, and that models see each command's log index and time.
+// Tests the simulator's interface for user applications: a workload generator sees the replies to earlier operations,
+// and a reference model sees each command's log index and timestamp.
 #include <map>
 #include <memory>
 #include <string>

@@ -123,7 +123,7 @@ class Creator {
       {
         const std::lock_guard lock(mutex_);
         outcomes_[name] = answer.outcome;
-        // A duplicate execution would report that the file exists.
+        // If the create command were applied twice, the reply would say that the file already exists.
         EXPECT_EQ(answer.reply, "") << name;
         if (answer.done()) {
           longest_pause_ = std::max(longest_pause_, SecondsSince(last_));
@@ -190,7 +190,7 @@ TEST_F(InodesTest, NothingIsLostOrDoneTwiceWhenPrimariesAreKilled) {
   }
   std::cout << done << " files" << std::endl;
   EXPECT_GT(done, 100u);
-  // The limit of 10 s allows for an overloaded computer. On an idle one, clients wait at most 0.6 s.
+  // Clients may stall for up to 10 s, which allows for an overloaded computer. On an idle one, they wait at most 0.6 s.
   EXPECT_LT(pauses.back(), 10);
 }
 

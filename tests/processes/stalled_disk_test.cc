@@ -75,7 +75,7 @@ class StalledDiskTest : public testing::Test {
     replicas_->StartAll();
   }
   void TearDown() override {
-    // A process that is blocked on a frozen file system cannot exit.
+    // Thaw the volumes first, because a process that is blocked on a frozen file system cannot exit.
     for (const auto& volume : volumes_) {
       if (volume != nullptr) volume->Thaw();
     }

@@ -39,7 +39,7 @@ prove_text() {
   LOCKSTEP_PROOF_SOURCES="$directory/sources" LOCKSTEP_BUILD_DIRECTORY="$directory" tools/prove.sh
 }
 
-# Checks the steps of a scenario file after the sed program $1 has changed them.
+# Edits the printed Raft steps of a scenario with the sed program $1, and runs the proof's checker on the result.
 check_changed_steps() {
   bazel-bin/tests/proof/file_steps traces/scenarios/read-at-a-follower.scenario | sed -E "$1" | .build/proof/checker
 }

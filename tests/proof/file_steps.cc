@@ -1,5 +1,5 @@
-// Replays traces, scenario files and recordings, and prints their steps for the proof's checker. tools/prove.sh calls
-// this program.
+// Replays traces, scenario files and recordings, and prints each step of the Raft core for the trace checker that is
+// extracted from the Coq proof. tools/prove.sh calls this program.
 //
 //     file_steps FILE...
 //

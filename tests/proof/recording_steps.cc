@@ -15,7 +15,7 @@ namespace {
 
 using sim::RecordedEventKind;
 
-// Returns the state in which the member started, for each of its starts in a recording, oldest first.
+// Returns the initial Raft state of each start or restart of the member in its recording, oldest first.
 absl::StatusOr<std::deque<State>> ReadStarts(const std::string& path) {
   absl::StatusOr<sim::Member> member = sim::Member::Open(path);
   if (!member.ok()) return member.status();

@@ -1,4 +1,4 @@
-// WriteRecordings prints the steps in the recordings of a real cluster for the proof's checker.
+// WriteRecordings prints the Raft steps that a real cluster has recorded, as input for the Coq proof's trace checker.
 #ifndef LOCKSTEP_TESTS_PROOF_RECORDING_STEPS_H_
 #define LOCKSTEP_TESTS_PROOF_RECORDING_STEPS_H_
 

@@ -1,4 +1,5 @@
-// Simulates seeds and prints their steps for the proof's checker. tools/prove.sh calls this program.
+// Runs the simulator on a range of seeds, and prints each step of the Raft core for the trace checker that is extracted
+// from the Coq proof. tools/prove.sh calls this program.
 //
 //     seed_steps STACK FIRST_SEED COUNT
 //

@@ -29,7 +29,8 @@ namespace {
 constexpr int kStepsPerWalk = 1000;
 constexpr size_t kMessagesMax = 24;
 
-// Returns the servers, options and membership changes of one of the named configurations, with every action enabled.
+// Picks one of the specification's model-checking configurations at random, and returns its servers, options and
+// membership changes, with every action enabled.
 model::Bounds DrawBounds(sim::Choices& choices) {
   model::Bounds bounds = model::Configs()[choices.Below(model::Configs().size())];
   bounds.settle = bounds.all_pages = false;
@@ -157,8 +158,8 @@ class Walk {
   StepWriter writer_;
   std::vector<model::Local> locals_;
   std::vector<model::Message> network_;
-  std::map<WriteId, size_t> held_printed_;  // Counts, per disk write, the printed messages that wait for it.
-  size_t released_ = 0;                     // Counts the messages whose disk write the current step completes.
+  std::map<WriteId, size_t> held_printed_;  // Counts the printed messages that wait for each disk write.
+  size_t released_ = 0;  // Counts the messages that waited for the disk write that this step completes.
   uint64_t steps_ = 0;
   WriteId writes_ = 0;
   uint32_t next_read_ = 1;

@@ -45,7 +45,7 @@ void StepWriter::Step(uint64_t number, const Input& input, const EffectSink& eff
   PutStatus(state);
   PutInput(input.event);
 
-  // A proposal that is reported as done counts as committed, whatever the commit index says.
+  // If this step reports a proposal as successful, its entry counts as committed, even if the commit index is lower.
   Index committed = state.commit_index;
   for (const Effect& effect : effects) {
     PutEffect(effect);

@@ -36,7 +36,7 @@ class StepWriter final : public sim::Observer {
   // next, or null if it never does.
   void Gap(NodeId node, const State* restart);
 
-  // Exactly one of the following three functions ends the run.
+  // Call exactly one of End, EndStopped and EndOutside to end the run.
   void End();
   // Ends a run that something other than the proof's checker has stopped early.
   void EndStopped(std::string_view reason);

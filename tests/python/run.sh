@@ -28,7 +28,7 @@ export TOOZ_TEST_URL=etcd3://127.0.0.1:2379
 status=0
 for tests in 'etcd3gw.tests.test_etcd3gw etcd3gw.tests.test_client' "--load-list=$work/tooz tooz.tests.test_coordination tooz.tests.test_partitioner"; do
   echo "--- $tests"
-  # shellcheck disable=SC2086  # Several words.
+  # shellcheck disable=SC2086  # $tests must be split into separate arguments.
   timeout 120 "$python" -W ignore -m testtools.run $tests >"$work/log" 2>&1 || status=1
   grep -E '^(ERROR|FAIL|Ran|OK)' "$work/log" || cat "$work/log"
 done

@@ -12,7 +12,7 @@ namespace lockstep::sim {
 AnsweredRun RunWithAnswers(uint64_t seed, const std::string& directory, const Checks& checks,
                            std::function<void(traces::proto::Told& told)> plant) {
   Scenario scenario = DrawScenario(seed, {.stack = Stack::kService});
-  // The check of the responses relies on the members' timestamps, so clock faults are disabled.
+  // The linearizability check of the responses relies on the members' timestamps, so clock faults are disabled.
   for (const Fault fault : {Fault::kClockDrift, Fault::kClockJump, Fault::kSuspend}) scenario.fault_ppm[fault] = 0;
   scenario.clock_drift_ppm_max = 0;
   scenario.clock_error_max_micros = 0;

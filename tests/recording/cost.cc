@@ -1,4 +1,5 @@
-// Measures the overhead of recording. Three nodes run in this process under load, alternately with and without it.
+// Measures the overhead of recording the Raft core's inputs. Three nodes run in this process under load, with recording
+// alternately on and off.
 //
 //   cost [ROUNDS [SECONDS [IN-FLIGHT]]]
 //
@@ -114,7 +115,7 @@ int Main(int rounds, double seconds, int window) {
   const std::string directory = std::filesystem::temp_directory_path() / "lockstep_recording_cost";
   Result sum[2];
   for (int round = 0; round < 2 * rounds; ++round) {
-    // The order off, on, on, off cancels out a gradual change in the machine's speed.
+    // Recording is off, on, on, off in successive rounds. This order cancels out a gradual change in the host's speed.
     const int on = (round % 4 == 1 || round % 4 == 2) ? 1 : 0;
     const Result result = Measure(directory, on == 1 ? 256 << 20 : 0, window, seconds);
     std::printf("%-17s %8.0f commands/s  %6.2f us of processor time each\n", on == 1 ? "with recording" : "without",

@@ -17,13 +17,13 @@
 
 namespace lockstep::sim {
 
-// Steps holds the fingerprint of each step's result.
+// Steps holds a hash of the result of each step of a Raft core.
 using Steps = std::vector<Fingerprint>;
 
-// RecordedRun observes a run and records it. As in production, a crash loses the records that were not written yet.
+// RecordedRun records a simulation. As in production, a crash loses the records that were not yet written to disk.
 class RecordedRun final : public Observer {
  public:
-  // `bytes_max` limits each member's recording.
+  // `bytes_max` limits the size of each member's recording.
   explicit RecordedRun(uint64_t bytes_max, int64_t election_timeout_micros = 0)
       : bytes_max_(bytes_max), election_timeout_micros_(election_timeout_micros) {}
 

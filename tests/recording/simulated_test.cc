@@ -1,4 +1,4 @@
-// Checks that the recordings of simulated clusters replay to the same steps.
+// Checks that replaying the recordings of a simulated cluster reproduces the steps that its Raft cores took.
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -51,7 +51,7 @@ bool IsWithin(const Steps& part, const Steps& whole) {
 
 void RunAndReplay(Stack stack, uint64_t seed, uint64_t bytes_max) {
   SCOPED_TRACE("seed " + std::to_string(seed));
-  // Disks that silently lose synced data are excluded, because they violate the properties. Other tests cover them.
+  // Disks that silently lose synced data are excluded, because they break Raft's safety. Other tests cover them.
   const std::vector<Fault> faults = {
       Fault::kLoss,          Fault::kDelay,    Fault::kDuplicate,    Fault::kReorder,  Fault::kPartition,
       Fault::kIsolateLeader, Fault::kCrash,    Fault::kCrashLeader,  Fault::kPause,    Fault::kLoseUnsynced,

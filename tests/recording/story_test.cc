@@ -1,4 +1,5 @@
-// Compares the incident report with the simulator's ground truth, and with a known real run.
+// Checks the incident report that is derived from a cluster's recordings. It compares the report with what really
+// happened, in simulations and in one known run of real processes.
 #include "sim/incident/story.h"
 
 #include <gtest/gtest.h>
@@ -149,9 +150,9 @@ TEST(StoryTest, LeadersOutagesAndCausesMatchTheSimulator) {
     scenario.seed = seed;
     scenario.servers = scenario.founders = seed % 3 == 0 ? 5 : 3;
     scenario.options.check_quorum = true;
-    scenario.options.lease_micros = 100'000;  // The Raft core needs leases on to record timestamps.
+    scenario.options.lease_micros = 100'000;  // The Raft core records timestamps only if leases are enabled.
     scenario.safety_micros = 20'000'000;
-    scenario.clients = 10;  // With many clients, they do not all wait for the same paused member.
+    scenario.clients = 10;  // Use many clients, so that they do not all wait for the same paused member.
     scenario.think_time_max_micros = 300'000;
     scenario.fault_interval_micros = 1'000'000;
     scenario.fault_duration_max_micros = 4'000'000;

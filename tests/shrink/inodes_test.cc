@@ -1,7 +1,7 @@
-// Checks that the first failing run of each planted bug in examples/inodes/mistakes.h shrinks to under 40 events.
+// Checks that, for each planted bug in examples/inodes/mistakes.h, the first failing trace shrinks to under 40 events.
 //
-// The budget is a number of sequential runs instead of a time, so the result is the same on every machine. The
-// environment variable SHRINK_RUNS raises it.
+// The shrinker's budget is a number of sequential simulations instead of a time, so the result is the same on every
+// host. The environment variable SHRINK_RUNS raises the budget.
 #include <gtest/gtest.h>
 
 #include <chrono>

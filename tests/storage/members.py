@@ -20,7 +20,8 @@ PROGRAM = os.path.abspath(os.environ['LOCKSTEPD'])
 # Set EXHAUSTIVE=1 to run every case of the tests that otherwise take a seeded sample.
 EXHAUSTIVE = os.environ.get('EXHAUSTIVE') == '1'
 HOST = '127.%d.%d.%d' % tuple(random.SystemRandom().randrange(1, 255) for _ in range(3))
-# The log retains 4,096 entries before a snapshot. After this many writes, its first entries have been discarded.
+# The log retains the last 4,096 entries that precede a snapshot. After this many writes, compaction has therefore
+# discarded the log's first entries.
 BEYOND_THE_LOG = 4500
 
 

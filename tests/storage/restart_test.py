@@ -18,7 +18,7 @@ class RestartTest(MemberTest):
         behind = next(member for member in members if member is not leader)
         behind.stop()
         leader.fill(BEYOND_THE_LOG + 500)
-        # The member dies when it is about to store the first file of the leader's checkpoint.
+        # strace kills the member when it is about to store the first file of the leader's RocksDB checkpoint.
         first_file = behind.directory / 'member/snapshots/incoming.0.part'
         behind.launch(['strace', '-f', '-o', '/dev/null', '-P', first_file, '-e', 'inject=openat:signal=KILL'])
         wait_for(lambda: not behind.is_running(), 'the transfer to begin')
@@ -39,7 +39,8 @@ class RestartTest(MemberTest):
         newcomer.stop()
         for member in members:
             member.kill()
-        # Two of four members cannot elect a leader, so the new member contacts the other three one by one, every 2 s.
+        # Only two of the four members run, so there is no leader. The new member therefore contacts the other three
+        # in turn, one every 2 s.
         stale.launch()
         newcomer.engine = 'memory'
         newcomer.launch()

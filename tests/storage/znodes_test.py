@@ -36,7 +36,8 @@ class ZnodesTest(MemberTest):
         identity = member.directory / 'member.json'
         self.assertIn('cluster_id', json.loads(identity.read_text()))
         handshake, expected = self.fill(member)
-        # Earlier releases require `cluster_id`, so its absence keeps them from opening a directory with znodes.
+        # Earlier releases require `cluster_id` in the identity file. Its absence keeps them from opening a data
+        # directory that contains znodes.
         self.assertNotIn('cluster_id', json.loads(identity.read_text()))
         for engine in 'memory', 'disk', 'disk', 'memory', 'disk':
             member.kill()
@@ -103,7 +104,7 @@ class ZnodesTest(MemberTest):
 
     def test_a_backup_in_etcds_form(self):
         member = self.check_backup('etcd', 'disk')
-        # etcd's tools verify the file, and ignore the znodes.
+        # etcd's tools verify the backup file, and ignore the znodes in it.
         self.etcdctl(member, 'snapshot', 'status', 'backup')
         self.etcdctl(member, 'snapshot', 'restore', 'backup', '--data-dir=etcd')
 

@@ -10,7 +10,7 @@
 namespace lockstep::tidy {
 namespace {
 
-// The layers are listed from the bottom up.
+// These are the dependency layers of the source tree, from the lowest to the highest.
 constexpr auto kLayers = std::to_array<std::string_view>({
     "runtime",
     "runtime/codec",

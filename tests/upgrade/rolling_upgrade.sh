@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Tests rolling upgrades and rollbacks with real daemons. FIRST is the daemon of 88e9bd0, SECOND that of 3eb15a3.
+# Tests rolling upgrades and rollbacks with real daemons. FIRST is lockstepd as released in commit 88e9bd0, and SECOND
+# as released in commit 3eb15a3.
 #
 #   rolling_upgrade.sh LOCKSTEPD FIRST SECOND
 #
@@ -79,14 +80,14 @@ begin() { # NAME PROGRAM FLAGS...
   write_and_verify 'before the upgrade'
 }
 
-# Rolls back to a release and upgrades again.
+# Rolls the cluster back to an earlier release, and then upgrades it again.
 roll_back_and_forth() { # PROGRAM VERSION
   local number
   await 'the cluster is downgraded' "\"version\":\"$2\"" downgrade "{\"action\":\"ENABLE\",\"version\":\"$2\"}"
   for number in 1 2 3; do await "m$number is downgraded" "[$2]" metric "$number" lockstep_cluster_version; done
   roll 'rolled back' "$1" 1 2 3
   roll 'upgraded again' "$current" 3 2 1
-  # A member that took a snapshot with the old release has forgotten the downgrade, so there may be none to cancel.
+  # A snapshot that the old release took does not record the downgrade, so there may be no downgrade left to cancel.
   downgrade '{"action":"CANCEL"}' >/dev/null
   expect_upgraded
 }

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from wire import (ANY_WATCH, CREATES, EPHEMERAL, FRAME_BYTES_MAX, LAYOUTS, OPEN_ACL, SEQUENTIAL, WITH_TTL, Op, Request,
                   digest)
 
-# A surrogate stands for a byte that is not valid UTF-8.
+# In these znode names, a Unicode surrogate stands for a byte that is not valid UTF-8.
 ODD_NAMES = ["", ".", "..", "...", ".x", "x.", " ", "x y", "x\0", "\1", "\x1f", "~", "\x7f", "\x9f", "\xa0", "é", "名",
              "\ud7ff", "\ue000", "\uf8ff", "\uf900", "\uffef", "\ufff0", "\uffff", "\U0001f600", "\udcff", "\udcc3",
              "\udcc0\udcaf", "\udced\udca0\udc80", "n" * 300]

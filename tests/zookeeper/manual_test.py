@@ -119,7 +119,7 @@ class RecipesTest(unittest.TestCase):
 
         with self.recipes["lock"](self.clients[0], self.path):
             contenders = [self.executor.submit(lead, number) for number in range(1, SESSIONS)]
-            # There is no thundering herd: each node has exactly one watcher.
+            # There is no thundering herd: each contender's znode has exactly one watcher.
             self.wait_for_watches(*[1] * len(contenders))
             self.assertEqual(log, [])
         self.results(contenders)

@@ -110,7 +110,7 @@ def fill(client):
     client.create("/zookeeper/quota/queue/zookeeper_stats", b"count=0,bytes=0")
     items = [client.create("/queue/item-", b"item", sequence=True) for _ in range(4)]
     client.delete(items[1])
-    for version in (0, 7):  # The second multi fails.
+    for version in (0, 7):  # The multi with version 7 fails its version check.
         multi = client.transaction()
         multi.create(f"/multi{version}", b"first")
         multi.set_data(f"/multi{version}", b"second")

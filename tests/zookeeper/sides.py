@@ -124,7 +124,7 @@ class Side:
             return tuple(self._value(part, path) for part in value)
         if isinstance(value, str):
             return GARBLED.sub("?", value)
-        # A standalone ZooKeeper lists no servers.
+        # Ignore the server list in /zookeeper/config, because a standalone ZooKeeper leaves it empty.
         return b"" if isinstance(value, bytes) and path == "/zookeeper/config" else value
 
     def _step(self, step: Request, result: tuple[int, int, Any]) -> tuple[int, int, Any]:

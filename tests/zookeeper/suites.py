@@ -12,7 +12,8 @@ from xml.etree import ElementTree
 
 HERE = Path(__file__).resolve().parent
 KAZOO_MODULES = "barrier cache client connection counter election lease lock partitioner party queue watchers".split()
-# The first two classes use no server. The others need reconfig and read-only mode, which Lockstep does not offer.
+# These kazoo test classes are skipped. The first two use no server. The other two need reconfig and read-only mode,
+# which Lockstep does not offer.
 KAZOO_SELECTION = "not (TestClientConstructor or TestSessionCallbacks or TestReconfig or TestReadOnlyMode)"
 
 # These are the arguments of pytest for each suite.

@@ -34,7 +34,7 @@ EVENT_XID = -1
 FIXED_XIDS = {Op.PING: -2, Op.AUTH: -4, Op.SET_WATCHES: -8, Op.SET_WATCHES2: -8}
 OPEN_ACL: Sequence[Acl] = ((31, "world", "anyone"),)
 FRAME_BYTES_MAX = (1 << 20) - 1
-# Only a hang reaches this timeout.
+# This timeout is so long that it expires only if a server hangs.
 TIMEOUT_SECONDS = 60
 
 

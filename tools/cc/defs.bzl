@@ -8,7 +8,7 @@ def _with_headers(name, arguments):
     if not arguments.get("srcs"):
         return arguments
 
-    # When Lockstep is an external repository, it uses the main repository's compiler options, and sets only -std.
+    # When another Bazel workspace depends on Lockstep, that workspace's compiler options apply. Only -std is added.
     if native.repository_name() != "@":
         return dict(arguments, copts = ["-std=c++20"] + arguments.get("copts", []))
     header = ["-Winvalid-pch", "-include", "tools/cc/%s.precompiled.h" % name]

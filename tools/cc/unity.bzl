@@ -5,7 +5,8 @@ Declare targets with unity_library and unity_test, and end the BUILD file with u
 
 load(":defs.bzl", "cc_binary", "cc_library")
 
-# A unity source combines at most this many files. More would save little, and make every edit slower to rebuild.
+# A unity source combines at most this many files. A higher limit would save little build time, and would slow down the
+# rebuild after every edit.
 _SOURCES_PER_PART = 10
 
 _GROUP_TAG = "unity_group="

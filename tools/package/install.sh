@@ -3,7 +3,7 @@
 #
 #   ./run install [--prefix=DIR]       DIR defaults to /usr/local, with the configuration in /etc and the data in /var
 #
-# LOCKSTEP_BUILT names Bazel's output directory. If LOCKSTEP_STAGE is set, it replaces / (for package.sh).
+# LOCKSTEP_BUILT names Bazel's output directory. package.sh sets LOCKSTEP_STAGE, which is prepended to all target paths.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 
@@ -24,7 +24,7 @@ version="$(sed -n 's/.*kVersion\[\] = "\(.*\)".*/\1/p' "$here/../../runtime/vers
 above="$prefix" # This directory contains etc/ and var/.
 case "$prefix" in /usr | /usr/local) above='' ;; esac
 
-# put MODE FILE TO installs a file, and expands its @NAME@ placeholders.
+# `put MODE FILE TO` installs FILE at the path TO, and expands the @NAME@ placeholders in it.
 put() {
   mkdir -p "$(dirname "$stage$3")"
   sed -e "s|@PREFIX@|$prefix|g; s|@CONFIGURATION@|$above/etc|g; s|@STATE@|$above/var/lib|g; s|@VERSION@|$version|g" \

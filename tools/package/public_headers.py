@@ -14,7 +14,7 @@ import sys
 
 INCLUDE = re.compile(r'^#include "([^"]+)"$', re.MULTILINE)
 
-# This table maps the current path prefix of released headers to their former one.
+# Some headers have moved since they were released. This table maps their current path prefix to their former one.
 FORMER_PREFIXES = {
     "runtime/group/bootstrap/": "runtime/founding/",
     "runtime/group/clients/": "runtime/clients/",

@@ -11,7 +11,7 @@ umask 022
 
 install -D -m 755 -t "$work/$name/bin" "$LOCKSTEP_BUILT"/tools/package/static/{lockstep,lockstepd}
 "$here/manual.py" "$here/../.." "$work/$name/manual"
-# The programs contain these libraries, so their licenses must travel with them.
+# The programs link these libraries statically, so the libraries' licenses must be distributed with them.
 for package in libabsl-dev libboost-dev libbz2-dev libc6-dev libcli11-dev libcrypt-dev libgoogle-perftools-dev liblz4-dev \
   libnghttp2-dev libprotobuf-dev librocksdb-dev libsnappy-dev libssl-dev liburing-dev libyaml-cpp-dev libzstd-dev \
   nlohmann-json3-dev zlib1g-dev; do

@@ -27,7 +27,7 @@ constexpr int64_t kReconnectNanos = kNanosPerSecond / 10;
 
 std::string ErrnoText() { return std::generic_category().message(errno); }
 
-// Returns the size of the address.
+// Resolves `authority` (HOST:PORT) into `address`, and returns the size of that socket address in bytes.
 socklen_t Resolve(const std::string& authority, sockaddr_storage& address) {
   const size_t colon = authority.rfind(':');
   const std::string port = authority.substr(colon + 1);

@@ -19,12 +19,12 @@ namespace lockstep::lean_load {
 namespace {
 
 constexpr size_t kValueOffsets = 1 << 20;
-// Beyond this many operations, the percentiles come from a uniform sample.
+// At most this many latencies are stored. With more operations, the percentiles come from a uniform random sample.
 constexpr size_t kLatenciesMax = 1 << 24;
 // A call fails if it is still in flight this long after the end of the run.
 constexpr int64_t kGraceNanos = 30 * kNanosPerSecond;
 
-// A key is "key" and 13 digits.
+// A key is the prefix "key" followed by 13 digits.
 class Key {
  public:
   explicit Key(uint64_t number = 0) {
@@ -42,7 +42,8 @@ size_t ConnectionCount(const LoadOptions& options) {
   return std::max(count, options.clients >= endpoints ? endpoints : 1);
 }
 
-// Client `i` uses slot `i / channels_` of channel `i % channels_`.
+// ClosedLoop keeps one call in flight for each client. Client `i` uses gRPC channel `i % channels_`, and call slot
+// `i / channels_` of that channel.
 class ClosedLoop {
  public:
   explicit ClosedLoop(const LoadOptions& options) : options_(options), clients_(options.clients) {

@@ -10,9 +10,9 @@ namespace lockstep::lean_load {
 
 struct LoadOptions {
   std::vector<std::string> endpoints = {"127.0.0.1:2379"};
-  bool is_put = true;  // Otherwise, the operations are linearizable ranges of one key.
+  bool is_put = true;  // If false, each operation is a linearizable read of one key.
   size_t clients = 64;
-  size_t connections = 0;  // If it is 0, ten clients share a connection.
+  size_t connections = 0;  // If this is 0, one connection is opened for every ten clients.
   double seconds = 5;
   size_t keys = 100'000;
   size_t bytes = 256;

@@ -16,7 +16,7 @@ constexpr size_t kReceivedFrameBytesMax = 16'384;
 constexpr size_t kGrpcPrefixBytes = 5;
 constexpr uint32_t kUint31Max = 0x7fff'ffff;
 constexpr uint32_t kReceiveWindowBytes = 16 << 20;
-// A stream's flow-control window is larger than this response limit, so no stream ever needs a WINDOW_UPDATE.
+// This limits the size of a response. A stream's flow-control window is larger, so no stream needs a WINDOW_UPDATE.
 constexpr size_t kResponseBytesMax = 64 << 20;
 
 void AppendBigEndian(std::string& out, size_t number, size_t bytes) {

@@ -30,7 +30,7 @@ class Connection {
   // valid only within the callback, which may call Start.
   using OnDone = std::function<void(size_t slot, std::string_view error, std::string_view message)>;
 
-  // Each of the `slots` slots, which are numbered from 0, holds one call at a time.
+  // The connection carries up to `slots` concurrent calls. The caller identifies each by a slot number, from 0.
   Connection(std::string authority, size_t slots, OnDone on_done);
 
   // Sets the path of the calls whose headers are not yet written, such as "/etcdserverpb.KV/Put".
@@ -48,7 +48,7 @@ class Connection {
   bool is_drained() const { return wire_.is_draining && streams_.empty(); }
   // Ends all open and queued calls with `error`.
   void FailAll(std::string_view error);
-  // Starts over for a new socket, and keeps the queued calls. Requires: no stream is open.
+  // Resets the HTTP/2 state for a new socket, and keeps the queued calls. Requires: no stream is open.
   void Reset();
 
  private:
@@ -82,7 +82,7 @@ class Connection {
     std::string output;
   };
 
-  // Returns true if the whole request is written.
+  // Writes as much of the request in `slot` as the server's limits allow. Returns true if all of it is written.
   bool Write(size_t slot);
   void WriteHeaders(uint32_t stream);
   void WriteFrame(uint8_t type, uint8_t flags, uint32_t stream, std::string_view payload);
@@ -95,7 +95,7 @@ class Connection {
   void OnGoAway(std::string_view payload);
   void OnTrailers(Call& call);
 
-  // Returns null if the stream is not open.
+  // Returns the call on `stream`, or null if that stream is not open.
   Call* Find(uint32_t stream);
   void Finish(Call& call, std::string_view error);
 

@@ -21,7 +21,7 @@ std::string Frame(char type, char flags, char stream, const std::string& payload
   return std::string{0, 0, static_cast<char>(payload.size()), type, flags, 0, 0, 0, stream} + payload;
 }
 
-// The trailers add their field to the HPACK table.
+// Returns a trailers frame. It also adds its grpc-status field to the HPACK table.
 std::string Trailers(char stream, char status = '0') {
   return Frame(NGHTTP2_HEADERS, kEndAll, stream, "\x40\x0bgrpc-status\x01"s + status);
 }

@@ -33,7 +33,7 @@ all_put='operations > 0 && failed == 0 && revisions == operations'
 all_read='operations > 0 && failed == 0 && revisions == 0'
 all_failed='operations == 0 && failed > 0 && revisions == 0'
 
-# A connection has more clients than the server allows streams.
+# The server's limit of 8 concurrent streams is lower than the number of clients on one connection.
 start_cluster "$server" "$work" 1 --log-level=info --max-concurrent-streams=8
 
 check "$all_failed" -do range -keys 1

@@ -12,13 +12,13 @@ enum WireType : uint8_t { kVarint = 0, kFixed64 = 1, kBytes = 2, kFixed32 = 5 };
 
 constexpr uint64_t Tag(uint64_t field, WireType type) { return field << 3 | type; }
 
-constexpr uint64_t kKeyTag = Tag(1, kBytes);            // PutRequest, RangeRequest and KeyValue
-constexpr uint64_t kValueTag = Tag(2, kBytes);          // PutRequest
-constexpr uint64_t kSerializableTag = Tag(7, kVarint);  // RangeRequest
-constexpr uint64_t kHeaderTag = Tag(1, kBytes);         // PutResponse and RangeResponse
-constexpr uint64_t kRevisionTag = Tag(3, kVarint);      // ResponseHeader
-constexpr uint64_t kPairTag = Tag(2, kBytes);           // RangeResponse
-constexpr uint64_t kCountTag = Tag(4, kVarint);         // RangeResponse
+constexpr uint64_t kKeyTag = Tag(1, kBytes);            // This is a field of PutRequest, RangeRequest and KeyValue.
+constexpr uint64_t kValueTag = Tag(2, kBytes);          // This is a field of PutRequest.
+constexpr uint64_t kSerializableTag = Tag(7, kVarint);  // This is a field of RangeRequest.
+constexpr uint64_t kHeaderTag = Tag(1, kBytes);         // This is a field of PutResponse and RangeResponse.
+constexpr uint64_t kRevisionTag = Tag(3, kVarint);      // This is a field of ResponseHeader.
+constexpr uint64_t kPairTag = Tag(2, kBytes);           // This is a field of RangeResponse.
+constexpr uint64_t kCountTag = Tag(4, kVarint);         // This is a field of RangeResponse.
 
 void AppendBytesField(std::string& out, uint64_t tag, std::string_view bytes) {
   AppendVarint(out, tag);
@@ -32,7 +32,7 @@ struct Field {
   std::string_view bytes;
 };
 
-// Scans the whole message, and returns the last value with this tag.
+// Scans the whole protobuf message, and returns the last field that has the tag `wanted_tag`.
 Field FindField(std::string_view message, uint64_t wanted_tag) {
   Field field;
   while (!message.empty()) {

@@ -1,4 +1,4 @@
-// This file implements MeasureExpiry.
+// This file implements MeasureExpiry, which measures how the servers handle many sessions that expire at once.
 #include <algorithm>
 #include <stdexcept>
 
@@ -48,7 +48,7 @@ class ExpiryRun {
   size_t silent_count() const { return pool_.size() / 2; }
   size_t survivor_count() const { return pool_.size() - silent_count(); }
 
-  // Pings each session three times in its timeout, as ZooKeeper's clients do, and spreads the pings evenly.
+  // Pings each session three times per session timeout, as ZooKeeper's clients do, and spreads the pings evenly.
   void Step() {
     const int64_t interval = std::max<int64_t>(1, timeout_nanos_ / 3 / static_cast<int64_t>(pool_.size()));
     for (const int64_t now = NowNanos(); next_ping_nanos_ <= now; next_ping_nanos_ += interval) {
@@ -61,7 +61,7 @@ class ExpiryRun {
   void OpenSessions() {
     constexpr size_t kOpeningMax = 48;
     for (size_t next = 0; created_ < pool_.size() * kEphemeralsPerSession; Step()) {
-      // Session 0 creates the parent, so it goes first.
+      // Session 0 creates the parent znode, so the other sessions wait for it.
       const size_t limit = created_ == 0 ? 1 : std::min(pool_.size(), created_ / kEphemeralsPerSession + kOpeningMax);
       for (; next < limit; ++next) {
         if (!pool_.Open(next)) throw std::runtime_error("a server has refused a connection");
@@ -103,7 +103,7 @@ class ExpiryRun {
     while (NowNanos() < last_sign_nanos_ + kExpiryMarginNanos) Step();
   }
 
-  // Asks each survivor's server for its ephemeral nodes.
+  // Asks the server of each surviving session for that session's ephemeral nodes.
   void CheckSurvivors() {
     for (size_t session = 0; session < pool_.size(); session += 2) {
       if (pool_.is_open(session)) pool_.Send(session, {{.op = OpCode::kGetEphemerals, .path = parent_}});

@@ -1,4 +1,4 @@
-// This file implements CheckOrder.
+// This file implements CheckOrder, which checks that each session's pipelined requests take effect in order.
 #include <cmath>
 #include <cstdio>
 #include <stdexcept>

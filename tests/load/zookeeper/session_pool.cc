@@ -168,7 +168,7 @@ void SessionPool::Read(size_t session) {
 
 void SessionPool::OnHandshake(size_t session, std::string_view frame) {
   JuteReader in(frame);
-  in.Int();  // This is the protocol version.
+  in.Int();  // Skip the protocol version.
   if (const int32_t granted = in.Int(); granted != timeout_millis_) {
     throw std::runtime_error(absl::StrCat("the session timeout is ", granted, " ms instead of ", timeout_millis_));
   }
@@ -180,7 +180,7 @@ void SessionPool::OnHandshake(size_t session, std::string_view frame) {
 void SessionPool::OnFrame(size_t session, std::string_view frame, int64_t now) {
   JuteReader in(frame);
   const int32_t xid = in.Int();
-  in.Long();  // This is the zxid.
+  in.Long();  // Skip the zxid.
   const auto error = static_cast<znodes::Error>(in.Int());
   std::deque<Pending>& pending = xid == znodes::kPingXid ? sessions_[session].pings : sessions_[session].requests;
   if (!in.ok() || pending.empty() || pending.front().xid != xid) {
@@ -201,7 +201,7 @@ void SessionPool::Disconnect(size_t session) {
 }
 
 void SessionPool::OpenAll() {
-  constexpr size_t kHandshakesMax = 32;  // More could overflow a server's listen backlog.
+  constexpr size_t kHandshakesMax = 32;  // More concurrent handshakes could overflow a server's listen backlog.
   on_opened = nullptr;
   for (size_t next = 0; next < size() || in_flight_ > 0; Poll(100)) {
     for (; next < size() && in_flight_ < kHandshakesMax; ++next) {

@@ -53,7 +53,7 @@ class SessionPool {
 
   // OpenAll, Call and CloseAll block until they are done. They overwrite `on_opened` and `on_response`.
   void OpenAll();
-  // Returns the error of the response.
+  // Sends `request`, waits for the response, and returns its error code.
   znodes::Error Call(size_t session, const znodes::Request& request);
   // Waits for all responses, and ends all open sessions.
   void CloseAll();

@@ -147,7 +147,8 @@ std::string AwaitServers(const LoadOptions& options) {
     }
     PollFor(pool, 0.02);
   }
-  // Reports an absolute time, because the caller started the servers and subtracts its own reading of the same clock.
+  // `ready_at` is an absolute reading of the monotonic clock. bench.py subtracts the time at which it started the
+  // servers.
   std::string report = absl::StrFormat("ready_at=%.3f server_cpu_s=%.3f", static_cast<double>(NowNanos()) / 1e9,
                                        static_cast<double>(CpuNanos(options.pids)) / 1e9);
   pool.CloseAll();
