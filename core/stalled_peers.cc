@@ -7,8 +7,9 @@
 namespace lockstep {
 namespace {
 
-// These factors multiply Options::stalled_checks_max for a peer that is installing a snapshot, and for stalled peers
-// without which no quorum is possible (see stalled_peers.h).
+// Options::stalled_checks_max is the number of quorum check intervals that a peer may go without progress. These
+// factors multiply it in two cases: the peer is installing a snapshot, or no quorum is possible without the stalled
+// peers (see stalled_peers.h).
 constexpr uint64_t kInstallationFactor = 10;
 constexpr uint64_t kIndispensableFactor = 4;
 

@@ -20,7 +20,7 @@
 
 namespace lockstep {
 
-// Records that a peer has stored a snapshot up to `offset`.
+// Records that a peer has stored a snapshot up to byte `offset`. A new highest offset counts as progress.
 void RecordSnapshotOffset(Progress& progress, const Options& options, uint64_t offset);
 
 // Updates Progress::stalled_checks of every peer. The leader calls this once in each quorum check.

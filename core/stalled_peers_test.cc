@@ -51,7 +51,7 @@ int StepsDownAt(Node& node, std::initializer_list<uint32_t> responding,
   return kNever;
 }
 
-// Returns a leader of three voters that needs node 2 for an entry and sends it a snapshot of 1,000 chunks.
+// Returns the leader of three voters. It needs node 2 to commit an entry, and is sending it a snapshot of 1,000 chunks.
 Node LeaderSendingSnapshot() {
   Options options;
   options.snapshot_chunk_bytes = 1;

@@ -6,13 +6,13 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr size_t kSharesPerBudget = 16;
-// Stalls are measured in ticks rather than by the clock, so that a pause of this process does not count against
-// clients.
+// The time for which a connection has stalled is measured in timer ticks rather than by the clock, so that a pause of
+// this process does not make clients look stalled.
 constexpr int64_t kTickMicros = 100'000;
 constexpr uint64_t kStallTicksUnderPressure = 20;
 constexpr uint64_t kStallTicksWhenFull = 3;
-// A connection's stall timer restarts once it has transferred 1/kProgressDivisor of the bytes that it holds, or
-// kProgressBytes if that is less.
+// A connection counts as making progress, and its stall timer restarts, once it has transferred 1/kProgressDivisor of
+// its buffered bytes, or kProgressBytes if that is less.
 constexpr size_t kProgressDivisor = 32;
 constexpr size_t kProgressBytes = 1 << 20;
 // Under memory pressure, buffers that wait for room are retried at this interval, because they depend on other
@@ -117,8 +117,8 @@ void BufferBudget::Wake() {
       const std::function<void()> on_room = charge.on_room_;
       on_room();
     }
-    // Retry the remaining waiters later, unless the connection's unsent bytes fill its share of the budget. In that
-    // case BufferCharge::Set schedules the retry once the unsent bytes fall below the share.
+    // Retry the buffers that still wait for memory later, unless the connection's unsent bytes fill its share of the
+    // budget. In that case BufferCharge::Set schedules the retry once the unsent bytes fall below the share.
     if (!waiting.empty() && account->unsent_ < share_bytes_) to_wake_.emplace(number, account);
   }
   if (!to_wake_.empty()) ScheduleWake();

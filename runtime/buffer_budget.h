@@ -41,7 +41,7 @@ class BufferAccount;
 class BufferCharge;
 
 struct BufferStatistics {
-  size_t bytes = 0;        // Counts the bytes that all pools hold now.
+  size_t bytes = 0;        // Counts the bytes currently charged to the three memory pools together.
   uint64_t refusals = 0;   // Counts the times that a buffer was not allowed to grow.
   uint64_t evictions = 0;  // Counts the connections that were closed to free memory.
 };
@@ -57,7 +57,8 @@ class BufferBudget {
   BufferBudget& operator=(const BufferBudget&) = delete;
   ~BufferBudget();
 
-  // Returns the account of a new connection. `evict` must close the connection soon, but not within the call.
+  // Returns the memory account of a new connection. The budget calls `evict` to reclaim the connection's memory.
+  // `evict` must close the connection soon, but not synchronously.
   std::shared_ptr<BufferAccount> OpenAccount(std::function<void()> evict);
 
   size_t share_bytes() const { return share_bytes_; }
@@ -68,7 +69,7 @@ class BufferBudget {
   friend class BufferCharge;
   enum Pool : uint8_t { kShared, kOverflow, kOversize };
   using Pools = std::array<size_t, 3>;
-  // An Orphan keeps a finished call's bytes counted against the budget while the service still holds them, that is,
+  // An Orphan keeps a finished RPC's bytes counted against the budget while the service still holds them, that is,
   // until `owner` is destroyed.
   struct Orphan {
     std::weak_ptr<const void> owner;
@@ -96,7 +97,8 @@ class BufferBudget {
   uint64_t ticks_ = 0;
   uint64_t nearly_full_ticks_ = 0;  // Counts the consecutive ticks at which the shared pool was nearly full.
   uint64_t next_account_ = 1;
-  std::map<uint64_t, BufferAccount*> holders_;  // Lists the open accounts with bytes in a pool.
+  // Lists the accounts of open connections that have bytes charged to a memory pool.
+  std::map<uint64_t, BufferAccount*> holders_;
   // Lists the accounts whose buffers wait for memory and are to be retried by the next Wake.
   std::map<uint64_t, std::shared_ptr<BufferAccount>> to_wake_;
   Timer tick_timer_;
@@ -129,8 +131,8 @@ class BufferAccount : public std::enable_shared_from_this<BufferAccount> {
   std::function<void()> evict_;  // This callback is null once the connection is closed.
   bool is_evicted_ = false;      // The connection is about to close, so its bytes count as free.
   bool is_holder_ = false;
-  size_t held_ = 0;    // Counts the bytes held, excluding the oversize part of each charge.
-  size_t unsent_ = 0;  // Counts the unsent bytes, excluding the oversize part of each charge.
+  size_t held_ = 0;    // Counts the connection's buffered bytes, except those charged to the oversize pool.
+  size_t unsent_ = 0;  // Counts the connection's unsent bytes, except those charged to the oversize pool.
   size_t oversize_ = 0;
   BufferBudget::Pools pooled_{};
   uint64_t stalled_since_tick_ = 0;
@@ -138,7 +140,8 @@ class BufferAccount : public std::enable_shared_from_this<BufferAccount> {
   std::list<BufferCharge*> waiting_;
 };
 
-// Charges the size of one buffer to an account. Without an account, it admits everything and is never congested.
+// A BufferCharge counts the size of one buffer against its connection's memory account. With a null account, the buffer
+// may always grow and is never subject to backpressure.
 class BufferCharge {
  public:
   // After MayStart or MayProduce has returned false, `on_room` is called in a later task, when a retry may succeed.
@@ -155,11 +158,11 @@ class BufferCharge {
   // Calls Set and returns true. Returns false instead if the buffer would grow and the budget refuses the growth.
   bool TrySet(size_t held_bytes, size_t unsent_bytes = 0);
 
-  // Returns true if the owner may start another request.
+  // Returns true if the buffer's owner may start another request, that is, if no backpressure applies.
   bool MayStart();
-  // Returns true if the owner may produce another message of a streaming response.
+  // Returns true if the buffer's owner may produce another message of a streaming response.
   bool MayProduce();
-  // Queues this charge behind the account's other waiting charges. `on_room` is called in a later task.
+  // Queues this buffer behind the connection's other buffers that wait for memory. `on_room` is called in a later task.
   void Wait();
 
   // Gives the charged bytes back to the budget and detaches from the account. The destructor may then run on any

@@ -12,7 +12,7 @@ namespace lockstep::runtime {
 // Loads the cache line that `address` points into.
 inline void PrefetchLine(const void* address) {
   __builtin_prefetch(address);
-  // Without a side effect, GCC removes the calls of functions that only prefetch.
+  // This empty statement counts as a side effect. Without it, GCC removes calls to functions that only prefetch.
   __asm__ __volatile__("");
 }
 

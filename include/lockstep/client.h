@@ -1,4 +1,4 @@
-// Lockstep::client calls the nodes of Lockstep::node from other processes. It has the same dependencies.
+// Lockstep::client lets other processes send requests to the nodes of Lockstep::node. Both have the same dependencies.
 //
 // `Client` finds the leader, and ensures that a retried command takes effect once.
 #ifndef LOCKSTEP_INCLUDE_LOCKSTEP_CLIENT_H_

@@ -1,4 +1,4 @@
-// Lockstep::core is Raft as one pure function. It needs Abseil.
+// Lockstep::core implements Raft as one pure function, with no I/O. It needs Abseil.
 //
 // `Start` builds a node's state from its stored data. `Step` takes one input, and returns the effects, such as disk
 // writes and messages, that the caller must perform.

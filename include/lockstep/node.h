@@ -41,7 +41,8 @@ using runtime::TlsFiles;
 struct NodeOptions : runtime::NodeOptions {
   NodeOptions() {
     driver.machine_thread = true;
-    driver.apply_commands_max = 8192;  // A large batch delays only queries, not votes or heartbeats.
+    // Large batches are safe here: applying one delays only queries, not votes or heartbeats.
+    driver.apply_commands_max = 8192;
     state_check_micros = 600'000'000;
     log = LogToStandardError;
   }

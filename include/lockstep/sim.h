@@ -1,8 +1,8 @@
 // Lockstep::sim runs your state machine on simulated clusters with faults, and checks every step. It needs
 // Lockstep::kv.
 //
-// Implement a `ModelledApplication`. `Main` turns it into a program, and `Fuzz` into a test. `Run` simulates one
-// random seed, and `RunCampaign` simulates many.
+// Implement a `ModelledApplication`. `Main` turns it into a simulator program, and `Fuzz` into a test. `Run` runs the
+// simulation for one random seed, and `RunCampaign` runs it for many seeds.
 #ifndef LOCKSTEP_INCLUDE_LOCKSTEP_SIM_H_
 #define LOCKSTEP_INCLUDE_LOCKSTEP_SIM_H_
 

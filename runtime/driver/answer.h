@@ -25,7 +25,7 @@ struct Answer {
 };
 
 enum class ReadLevel : uint8_t {
-  kLinearizable,  // A quorum confirms the leader after the read began.
+  kLinearizable,  // A quorum confirms, after the read began, that this node is still the leader.
   kLease,         // A leader with a valid lease skips the quorum's confirmation. This relies on bounded clock drift.
   kStale,         // A member answers from its own state, which may be behind.
 };

@@ -16,7 +16,7 @@ class ApplyBacklog {
  public:
   ApplyBacklog(uint64_t entries_max, uint64_t bytes_max) : entries_max_(entries_max), bytes_max_(bytes_max) {}
 
-  // Empties the backlog. Only entries after `index` count from now on.
+  // Empties the backlog. From now on, only log entries after `index` are added to it.
   void Reset(Index index) {
     before_ = last_ = index;
     bytes_ = 0;
@@ -34,7 +34,7 @@ class ApplyBacklog {
  private:
   const uint64_t entries_max_;
   const uint64_t bytes_max_;
-  // The backlog is the entries after `before_`, up to and including `last_`.
+  // The backlog consists of the log entries with indexes in the range (`before_`, `last_`].
   Index before_ = 0;
   Index last_ = 0;
   uint64_t bytes_ = 0;

@@ -1,4 +1,4 @@
-// This file implements leadership transfers: those that callers request, and those of a leader that cannot serve.
+// This file implements leadership transfers, both on a caller's request and when the leader cannot serve requests.
 #include <algorithm>
 #include <vector>
 
@@ -52,7 +52,7 @@ void Driver::OnStallChanged() {
   if (!stalls_.is_stalled()) return;
   HandOverIfUnfit();
   // Fail the pending stale reads, since another member can answer them. Their ids are collected first, because a
-  // read's callback may add to the lists of lookups.
+  // read's callback may add a read to `asking_` or `lookups_` during the iteration.
   std::vector<RequestId> stale;
   for (const std::vector<Lookup>* const lookups : {&asking_, &lookups_}) {
     for (const Lookup& lookup : *lookups) {
@@ -72,7 +72,8 @@ void Driver::HandOverIfUnfit() {
   const int64_t now = ReadClock().micros;
   const NodeId successor = peer_activity_.FindSuccessor(state_, avoided_successor_);
   if (successor == kNoNode || now < next_handover_micros_) return;
-  // One command may have stalled every member. This minimum interval keeps leadership from circulating rapidly.
+  // A single command may have stalled the state machine of every member. This minimum interval between transfers keeps
+  // the members from passing leadership around in a tight loop.
   constexpr int64_t kElectionTimeoutsBetweenHandovers = 10;
   next_handover_micros_ = now + kElectionTimeoutsBetweenHandovers * options_.election_timeout_micros;
   avoided_successor_ = successor;

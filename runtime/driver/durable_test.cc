@@ -36,7 +36,7 @@ class Probe final : public StateMachine {
   std::vector<Index> applied;
   int restored = 0;
   bool reads_first = false;
-  Index fetched = 0;  // Holds the last index that has been prefetched.
+  Index fetched = 0;  // Holds the log index of the last command that was prefetched.
   int unread = 0;     // Counts the commands applied without a prefetch.
 };
 
@@ -109,7 +109,7 @@ class StallingMachine final : public ForwardingMachine, private DurableMachine {
 
 class DurableTest : public testing::Test {
  protected:
-  // The nodes in `in_memory` keep their state in memory.
+  // Creates a cluster of `founders` nodes. Those in `in_memory` keep their state in memory, and the others on disk.
   void Make(uint32_t founders, std::set<uint32_t> in_memory = {}, ClusterId id = 42, uint32_t chunk_bytes = 1 << 20) {
     cluster = std::make_unique<MemoryCluster>(founders);
     cluster->id = id;
@@ -154,7 +154,7 @@ class DurableTest : public testing::Test {
 
   std::unique_ptr<MemoryCluster> cluster;
   std::map<uint32_t, Probe*> probes;
-  uint32_t full_ = 0;  // This node's restores fail with a full disk.
+  uint32_t full_ = 0;  // This is the number of the node whose snapshot restores fail with a full disk.
   bool may_stall_ = false;
   int refusals_ = 0;
   std::set<uint32_t> in_memory_;
@@ -270,7 +270,7 @@ TEST_F(DurableTest, AnOldCopyOfTheStateIsNeverServed) {
 }
 
 TEST_F(DurableTest, TheStateOfAnotherClusterIsRefused) {
-  // Both clusters apply the same number of commands in the same term.
+  // Both clusters apply the same number of commands in the same term, so their states have the same log position.
   std::map<std::string, std::string> foreign;
   for (const ClusterId id : {7, 42}) {
     Make(1, {}, id);

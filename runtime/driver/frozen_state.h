@@ -1,4 +1,4 @@
-// FrozenState freezes a state machine without letting its exceptions escape.
+// FrozenState takes a point-in-time view of a state machine (Freeze), and converts its exceptions to errors.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_FROZEN_STATE_H_
 #define LOCKSTEP_RUNTIME_DRIVER_FROZEN_STATE_H_
 

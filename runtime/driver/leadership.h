@@ -63,7 +63,7 @@ class Leadership {
   }
 
   void OnTimer() {
-    // Recompute the remaining time, because the lease has usually been extended since the timer was set.
+    // Recompute the lease's remaining time, because the lease has usually been extended since the timer was set.
     const int64_t left = Left();
     if (left <= 0) return End();
     timer_.Set(left, [this] { OnTimer(); });
@@ -71,7 +71,7 @@ class Leadership {
 
   const Clock& clock_;
   const Callbacks callbacks_;
-  Term term_ = 0;  // Holds the term reported to the program, or 0 if this node does not lead.
+  Term term_ = 0;  // Holds the term that was passed to OnLeading, or 0 if this node does not lead.
   int64_t until_micros_ = 0;
   Timer timer_;
 };

@@ -67,7 +67,7 @@ TEST(LimitsTest, OptionsThatContradictEachOtherAreRefused) {
   expect_refused([](DriverOptions& o) { o.core.uncommitted_bytes_max = uint64_t{4} << 30; }, "uncommitted_bytes_max");
   expect_refused([](DriverOptions& o) { o.core.inflight_bytes_max = uint64_t{4} << 30; }, "inflight_bytes_max");
   EXPECT_FALSE(ValidateLimits({.requests = {.command_bytes_max = 5001}}, {.send_bytes_max = 5000}).ok());
-  // Starting a node validates the limits.
+  // A node validates the size limits in its options when it starts.
   MemoryCluster cluster(1);
   cluster.options.core.append_bytes_max = kFrameBytes + 1;
   EXPECT_EQ(cluster.Start(1).code(), absl::StatusCode::kInvalidArgument);

@@ -3,10 +3,10 @@
 //     log time   ... 70 71 | 71 72 73 ...        log time stops while there is no leader
 //                 one leader   the next
 //
-// Once a new leader has applied all entries of earlier terms, log time resumes from the log's last timestamp and
-// follows the leader's monotonic clock. It therefore never jumps: wrong wall clocks on members or clients have no
-// effect, and a suspended leader is replaced by an election. Until the clock runs, commands carry 0, which does not
-// advance log time.
+// "Log time" is the replicated clock that these timestamps form. Once a new leader has applied all entries of earlier
+// terms, it resumes log time from the log's last timestamp, and advances it with its own monotonic clock. Log time
+// therefore never jumps: wrong wall clocks on members or clients have no effect, and a suspended leader is replaced by
+// an election. Until a new leader has resumed log time, its commands carry the timestamp 0, which does not advance it.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_LOG_CLOCK_H_
 #define LOCKSTEP_RUNTIME_DRIVER_LOG_CLOCK_H_
 
@@ -41,7 +41,7 @@ class LogClock {
  private:
   const Clock& clock_;
   TimedCommands* const machine_;
-  Term term_ = 0;  // The clock's starting point, stored below, is valid only in this term.
+  Term term_ = 0;  // The starting point in `base_millis_` and `base_micros_` is valid only in this Raft term.
   int64_t base_millis_ = 0;
   int64_t base_micros_ = 0;
 };

@@ -1,4 +1,4 @@
-// SharedResources holds the timers and budgets that all drivers of one process share.
+// SharedResources holds the timers and the request and cache budgets that all Raft groups in one process share.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_SHARED_RESOURCES_H_
 #define LOCKSTEP_RUNTIME_DRIVER_SHARED_RESOURCES_H_
 
@@ -9,7 +9,7 @@
 
 namespace lockstep::runtime {
 
-// A SharedBudget is a limit that several users draw on, each through a BudgetShare.
+// A SharedBudget limits a total, such as pending requests or bytes, across several users. Each has a BudgetShare.
 struct SharedBudget {
   uint64_t limit = 0;
   uint64_t used = 0;
@@ -25,14 +25,15 @@ class BudgetShare {
   BudgetShare& operator=(const BudgetShare&) = delete;
   ~BudgetShare() { Set(0); }
 
-  // Returns the amount that this user may hold now.
+  // Returns how much of the shared budget this user may hold now, in the budget's unit (requests or bytes).
   uint64_t allowance() const {
     if (budget_ == nullptr) return UINT64_MAX;
     return (budget_->limit - std::min(budget_->limit, budget_->used - held_)) / 2;
   }
-  // Returns true if this user may take `more`. An unused budget admits any amount, so that nothing is refused forever.
+  // Returns true if this user may hold `more` units of the budget in addition. If the whole budget is unused, any
+  // amount is admitted, so that an oversized request is not refused forever.
   bool Admits(uint64_t more) const { return budget_ == nullptr || budget_->used == 0 || held_ + more <= allowance(); }
-  // Records the amount that this user holds.
+  // Records how much of the shared budget this user now holds.
   void Set(uint64_t held) {
     if (budget_ != nullptr) budget_->used = budget_->used - held_ + held;
     held_ = held;

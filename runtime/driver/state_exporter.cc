@@ -89,8 +89,8 @@ void StateExporter::ReadPiece() {
   if (!piece->empty()) {
     return ContinueAfter([sink = running_->sink, piece = *std::move(piece)] { return sink->Append(piece); });
   }
-  // Release the source now. A BackgroundSource destroys the frozen state in a background task, and that task must be
-  // queued before the next call of Freeze.
+  // Release the snapshot source now. A BackgroundSource destroys the frozen state in a background task, and that task
+  // must be queued before the next call of StateMachine::Freeze.
   source_.reset();
   host_.files.RunInBackground([sink = running_->sink] { return sink->Finish(); },
                               lifetime_.Guard([this](const absl::Status& status) { End(status); }));

@@ -55,7 +55,8 @@ class StateExporter {
   // Adds an export. If an earlier export is still waiting for its log index to be applied, it is aborted, because that
   // index may never be reached.
   void Add(Export wanted);
-  // Begins the waiting export if that is possible. The driver calls this after each batch of commands.
+  // Starts the queued export, if there is one and the state can be frozen now. The driver calls this after it has
+  // applied each batch of commands.
   void Poll();
   // Abandons all exports.
   void Stop();
@@ -77,7 +78,7 @@ class StateExporter {
   Snapshotter& snapshotter_;
   std::optional<Export> waiting_;
   std::optional<Export> running_;
-  // The state machine's thread puts the frozen state here.
+  // The state machine's thread stores the result of StateMachine::Freeze, a point-in-time view of the state, here.
   const std::shared_ptr<std::unique_ptr<SnapshotSource>> frozen_ = std::make_shared<std::unique_ptr<SnapshotSource>>();
   std::unique_ptr<SnapshotSource> source_;
   Timer timer_;

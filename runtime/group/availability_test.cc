@@ -87,8 +87,8 @@ TEST_F(AvailabilityTest, ADerivedLeaseGivesOneLeaderAtATimeAndRecoversFromAFaile
   options_.derives_lease = true;
   Bootstrap();
   EXPECT_TRUE(ProcessOf(1).leads);
-  // Node 3 is isolated but has responded recently, so the leader starts the transfer and gives up its lease. The
-  // transfer then fails.
+  // Node 3 is isolated but has responded recently, so the leader starts to transfer leadership to it and gives up its
+  // lease. The transfer then fails.
   links_.isolated = {"3"};
   EXPECT_FALSE(Transfer(1, 3).ok());
   for (int i = 0; i < 3000; ++i) {

@@ -21,7 +21,7 @@ class BackupTest : public GroupFixture {
   absl::Status Backup(uint32_t at, ReadLevel level = ReadLevel::kLinearizable) {
     return Await([&](const AnswerDone& done) { At(at).Backup(backup_, level, done); });
   }
-  // Restores the backup for node 7, in the cluster of `options_`.
+  // Restores the backup into node 7's data directory, as a new cluster whose id is `options_.cluster`.
   absl::Status Restore() {
     GroupOptions options = options_;
     options.id = Id(7);

@@ -27,8 +27,8 @@ void ClusterVersionKeeper::Poll() {
   const uint32_t current = machine_.cluster_version();
   if (current != 0 && host_.driver.stopped().ok()) host_.peers.RequireApplicationVersion(kMachineVersionBase + current);
   const State& state = host_.driver.state();
-  // Raise the version only while the configuration is committed. An uncommitted removal may still be undone, and the
-  // removed member might not support the new version.
+  // Raise the cluster version only if the latest membership change is committed. An uncommitted removal may still be
+  // undone, and the removed member might not support the new version.
   const bool may_raise =
       state.role == Role::kLeader && state.log.configuration().index <= state.commit_index && !is_proposing_;
   const uint32_t common = may_raise ? CommonVersion() : 0;

@@ -25,7 +25,7 @@ class ClusterVersionKeeper {
 
  private:
   void Poll();
-  // Returns the highest version that all members support, or 0 if one of them is not connected.
+  // Returns the highest application version that all members support, or 0 if one of them is not connected.
   uint32_t CommonVersion() const;
 
   const PartHost host_;

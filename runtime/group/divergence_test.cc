@@ -1,4 +1,5 @@
-// Tests what keeps replicas equal: deterministic time, the cluster version and the state comparison.
+// Tests the features that keep the replicas' states identical: deterministic timestamps, a cluster-wide application
+// version, and the comparison of state hashes.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

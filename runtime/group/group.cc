@@ -86,7 +86,7 @@ class Group::Relay final : public ForwardingObserver {
   Term leader_term_ = 0;
 };
 
-// Forwards requests to the group without encoding their commands, because clients have encoded them already.
+// Forwards client requests to the group without adding a session header, because clients have added one already.
 class Group::EncodedRequests final : public Consensus {
  public:
   explicit EncodedRequests(Group& group) : group_(group) {}
@@ -240,7 +240,8 @@ absl::Status Group::StartDriver() {
                               options, data_.stored, relay_.get());
   if (!driver.ok()) return NamingDirectory(options_, driver.status());
   // Record on disk whether the state machine has sessions. This is done only after the driver has accepted the on-disk
-  // state, because until then the kind may be just an inference. If the write fails, the next start infers it again.
+  // state, because until then it may only have been inferred that the data matches the state machine. If the write
+  // fails, the next start infers it again.
   if (records_ == nullptr) RecordMachineKind(host_.files, MachineKindOf(parts_->machine)).IgnoreError();
   driver_ = *std::move(driver);
   data_.stored = {};
@@ -288,8 +289,8 @@ void Group::StopMachineParts() {
 }
 
 void Group::StopAsOlderCopy(const absl::Status& why) {
-  // Mark the directory so that the next start fails at once. Otherwise the node could vote before a peer reports the
-  // rollback again.
+  // Mark the data directory as rolled back, so that the next start fails at once. Otherwise the node could vote before
+  // a peer reports the rollback again.
   const absl::Status marked = records_ == nullptr ? RefuseDirectory(host_.files, why) : absl::OkStatus();
   if (records_ != nullptr) records_->SaveRefusal(why);
   if (parts_->hooks.older_copy_found) parts_->hooks.older_copy_found(why);

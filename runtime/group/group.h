@@ -108,8 +108,8 @@ class Group final : public Consensus {
   // once the cluster's bootstrap is complete. Call it once. After an error the group can only be destroyed.
   // Errors: those of listening at the address and of Driver::Start.
   absl::Status Start(const GroupParts& parts);
-  // Saves data that speeds up the next start and helps to detect rollbacks. Call it before the destructor on a clean
-  // shutdown.
+  // Saves data that speeds up the next start and helps to detect a data directory that was rolled back to an older
+  // copy. Call it before the destructor on a clean shutdown.
   void Flush();
   // The destructor writes nothing. It answers pending requests, which may have taken effect. A leader should call
   // HandOver first.
@@ -183,7 +183,7 @@ class Group final : public Consensus {
   // Returns the address at which this node listens.
   std::string address() const { return transport_->address(); }
   std::map<NodeId, PeerTraffic> traffic() const { return transport_->traffic(); }
-  // The next two methods support rolling upgrades; see Peers.
+  // The next two methods query and restrict the peers' application versions during a rolling upgrade; see Peers.
   std::optional<uint32_t> ApplicationVersionOf(NodeId peer) const { return transport_->ApplicationVersionOf(peer); }
   void RequireApplicationVersion(uint32_t minimum) { transport_->RequireApplicationVersion(minimum); }
   // The next two methods let the application exchange its own unreplicated messages with peers; see Peers.

@@ -23,11 +23,12 @@ enum class CommandEncoding : uint8_t {
   kDetect,
   // Every command goes to the wrapped state machine. Choose this if commands can begin with bytes from untrusted users.
   kPlain,
-  // Every command is already encoded. Choose this to relay commands that an earlier release encoded in another process.
+  // Every command already has a session header. Choose this to relay commands that an earlier release encoded in
+  // another process.
   kSession,
 };
 
-// Returns true if `command` is to be passed to a SessionMachine as it is.
+// Returns true if `command` counts as already having a session header, so that a SessionMachine gets it unchanged.
 bool IsEncoded(CommandEncoding encoding, std::string_view command);
 
 struct GroupOptions {
@@ -86,14 +87,14 @@ struct GroupOptions {
   // Maps the other members to their addresses. A member that is not listed is reached at the address that AddMember
   // replicated, or at the one that it announces in its handshake.
   std::map<NodeId, std::string> addresses;
-  // If false, a peer's certificate may have any name that the authority has signed.
+  // If false, a peer's certificate need not name that peer: any certificate that the CA has signed is accepted.
   bool checks_certificate_names = true;
   // If true, a peer's certificate must be valid for the host in that peer's address.
   bool checks_certificate_hosts = false;
 
   // ---- Timeouts and limits. They should be the same on all nodes.
 
-  DriverOptions driver;               // Group fills in its `id`, `group` and cluster ids.
+  DriverOptions driver;               // Group fills in the node id, the group id and the cluster ids.
   uint64_t segment_bytes = 64 << 20;  // Each log segment file has this size.
   // At most this many bytes are queued for sending on each channel to a peer. Further messages are dropped and resent
   // later. No command may be larger than this limit.

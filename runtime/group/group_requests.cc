@@ -1,4 +1,4 @@
-// This file implements the requests of a Group. group.cc assembles, starts and stops the Group.
+// This file implements Group's request methods. group.cc assembles, starts and stops the Group.
 #include <string>
 #include <utility>
 
@@ -97,7 +97,7 @@ absl::StatusOr<RequestId> Group::Refuse(uint64_t bytes, AnswerDone done) {
   auto id = refused_.Add({RequestKind::kOther, bytes, "", std::move(done)});
   if (!id.ok()) return id;
   if (!refuse_timer_.is_set()) refuse_timer_.Set(0, [this] { AnswerRefused(); });
-  return RequestId{0};  // The request ends at once, so there is nothing to cancel.
+  return RequestId{0};  // The refusal is already scheduled, so the caller needs no id to cancel the request.
 }
 
 void Group::AnswerRefused() {

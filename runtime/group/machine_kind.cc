@@ -15,7 +15,7 @@ namespace {
 
 constexpr const char* kKindFileName = "machine";
 constexpr uint64_t kKindFileBytesMax = 4096;
-// At most this much of the log is read to infer whether a SessionMachine wrote it.
+// At most this many commands, and this many bytes, are read from the log to infer whether a SessionMachine wrote it.
 constexpr size_t kInspectedCommandsMax = 4096;
 constexpr uint64_t kInspectedBytesMax = 64 << 20;
 

@@ -26,13 +26,13 @@ inline MachineKind MachineKindOf(StateMachine& machine) {
   return machine.session_machine() != nullptr ? MachineKind::kSessions : MachineKind::kPlain;
 }
 
-// Returns FailedPrecondition if the directory records a state machine kind other than `kind`. Other errors: DataLoss;
-// I/O errors.
+// Returns FailedPrecondition if the directory records a kind of state machine (with or without sessions) other than
+// `kind`. Other errors: DataLoss; I/O errors.
 absl::Status CheckRecordedKind(Files& files, MachineKind kind);
 // Works like CheckRecordedKind, but on an open directory, and infers the kind if none is recorded. A directory without
 // commands is accepted for both kinds, and `kind` is recorded in it.
 absl::Status CheckMachineKind(Files& files, DataDirectory& data, MachineKind kind);
-// Records the state machine's `kind` durably, unless it is recorded already. Returns any I/O error.
+// Durably records whether the state machine has sessions (`kind`), unless that is recorded. Returns any I/O error.
 absl::Status RecordMachineKind(Files& files, MachineKind kind);
 
 }  // namespace lockstep::runtime

@@ -139,8 +139,8 @@ TEST_F(MachineKindTest, AReleasedDirectoryWithSessionsOpens) {
   ExpectValueAfterRestart();
 }
 
-// Earlier releases logged unencoded commands for a SessionMachine, which dropped them when applying. This test builds
-// such a log with a state machine that has no sessions.
+// Earlier releases could log commands without a session header, which a SessionMachine dropped when applying them.
+// This test builds such a log with a state machine that has no sessions.
 TEST_F(MachineKindTest, AReleasedLogWithAStrayCommandOpensIfItShowsASession) {
   Bootstrap();
   ASSERT_EQ(Propose(1, "stray").status, absl::OkStatus());

@@ -17,10 +17,10 @@ constexpr size_t kAddressBytesMax = 300;
 constexpr Index kBehindMax = 1000;
 
 // The first byte of a message is its kind.
-constexpr char kProbe = '?';          // The address being probed follows. Earlier releases omit it.
-constexpr char kProbeResponse = '!';  // The probe's address follows. Earlier releases omit it.
+constexpr char kProbe = '?';          // The payload is the address being probed. Earlier releases omit it.
+constexpr char kProbeResponse = '!';  // The payload echoes the probed address. Earlier releases omit it.
 constexpr char kAmIMember = 'm';
-constexpr char kRemoved = '-';  // The index of the configuration that removed the receiver follows.
+constexpr char kRemoved = '-';  // The payload is the log index of the membership change that removed the receiver.
 
 }  // namespace
 
@@ -80,7 +80,7 @@ void Members::Add(NodeId node, const std::string& address, AnswerDone done) {
                     .timer = std::make_unique<Timer>(host_.scheduler),
                     .previous_address = host_.peers.AddressOf(node),
                     .previous_was_set = host_.peers.IsAddressSet(node)};
-  // Skip the probe when the leader changes its own address, because a node cannot connect to itself.
+  // Skip the reachability probe when the leader changes its own address, because a node cannot connect to itself.
   if (node == host_.state().id) return Join(node);
   host_.peers.SetAddress(node, address);
   AskJoining(node);
@@ -112,7 +112,7 @@ void Members::AbandonJoin(NodeId node) {
          std::move(joining.done));
 }
 
-// Adds a node that has responded to the probe.
+// Proposes the membership change that adds `node`, once the node has responded to the reachability probe.
 void Members::Join(NodeId node) {
   auto joining = joining_.extract(node);
   added_addresses_[node] = joining.mapped().address;
@@ -191,7 +191,7 @@ void Members::Remove(NodeId node, AnswerDone done) {
 // ---- Addresses -----------------------------------------------------------------------------------------
 
 void Members::OnConfigurationChanged(const ConfigurationEntry& entry) {
-  // Defer the update, because the driver may be in the middle of a step.
+  // Apply the members' addresses in a later task, because the driver may be in the middle of a Raft step.
   host_.scheduler.RunAfter(0, lifetime_.Guard([this, addresses = entry.configuration.addresses] {
     UseAddresses(addresses);
     TrackMembership();

@@ -97,8 +97,9 @@ class Members {
   // Holds the addresses that Add has set. An address in the replicated configuration overrides these, whereas it does
   // not override an address that the program has set.
   std::map<NodeId, std::string> added_addresses_;
-  std::optional<Index> joined_;  // Holds the index of the configuration that last added this node.
-  Index left_ = 0;               // Holds the index of the configuration that removed this node, or 0 if none is known.
+  std::optional<Index> joined_;  // Holds the log index of the membership change that last added this node.
+  // Holds the log index of the membership change that removed this node, or 0 if none is known.
+  Index left_ = 0;
   int polls_without_leader_ = 0;
   Timer poll_timer_;
 };

@@ -155,7 +155,7 @@ class Copy {
     return result;
   }
 
-  // Copies as many entries from `next` on as fit into one write.
+  // Copies log entries, starting at index `next`, until they fill one log write. Advances `next` past them.
   absl::Status CopyBatch(Index& next) {
     effect::AppendLog append;
     append.first = next;
@@ -306,7 +306,8 @@ absl::Status FinishNewCluster(Files& files) {
     }
     if (status = files.SyncDirectory(""); !status.ok()) return status;
   }
-  // This removes all staged files of an incomplete conversion, or only the marker of a complete one.
+  // If the conversion to a new cluster was incomplete, this removes all staged files. If it was complete, only the
+  // marker file is left to remove.
   for (const char* directory : kStagedSubdirectories) {
     if (status = Empty(files, In(kStagingDirectory, directory)); !status.ok()) return status;
   }

@@ -33,11 +33,12 @@ absl::Status MakeClusterFromSnapshot(Files& files, Entropy& entropy, const DataD
                                      LogPosition last, std::unique_ptr<SnapshotSource> source,
                                      const std::function<absl::Status(Files&)>& add_files);
 
-// Completes an interrupted conversion if it was committed, and otherwise discards it. Call before opening the files.
+// Completes an interrupted conversion to a new cluster if all new files had been staged, and otherwise discards the
+// staged files. Call it before opening the data directory.
 absl::Status FinishNewCluster(Files& files);
 
-// Returns the id of the cluster that the files belong to. If a conversion was interrupted, this is the id that they
-// will have once they are opened. Changes nothing. Errors: NotFound if there are no such files.
+// Returns the id of the cluster that the files belong to. If a conversion to a new cluster was interrupted, this is the
+// id that they will have once they are opened. Changes nothing. Errors: NotFound if there are no such files.
 absl::StatusOr<ClusterId> FindCluster(Files& files);
 
 }  // namespace lockstep::runtime

@@ -20,7 +20,7 @@ class NodeObserver : public DriverObserver, public PeersObserver {
   // Reports that the bootstrap status (NodeStatus::founding) has changed, or why this node has rejected another
   // initial member.
   virtual void OnFounding(const absl::Status& /*status*/) {}
-  // This node has been removed from the cluster. It keeps running without a vote until its program stops it.
+  // Reports that this node has been removed from the cluster. It keeps running, without voting, until it is stopped.
   virtual void OnRemoved(const absl::Status& /*why*/) {}
   // A state comparison has found that `node`, which may be this one, differs from a majority of the voters. `node` is
   // kNoNode if the states differ and no majority agrees.
@@ -50,12 +50,14 @@ struct NodeStatus {
   uint64_t request_bytes = 0;  // Holds the total size of the pending requests.
   bool is_new = false;         // If true, this start created the data directory.
   absl::Status removed;        // Holds an error once the node has been removed from the cluster.
-  absl::Status machine;        // Holds an error while the state machine is stalled.
-  absl::Status diverged;       // Holds an error if the last comparison found that this node's state diverged.
-  absl::Status ready;          // This status is OK if the node is a working member that has caught up since its start.
-  uint32_t cluster_version = 0;      // Holds the cluster version of the applied state (SessionMachine).
-  uint64_t state_checks_passed = 0;  // A majority has confirmed this node's state this many times since its start.
-  uint64_t leader_changes = 0;       // This node has learned of this many new leaders since its start.
+  absl::Status machine;        // Holds an error while a call to the state machine has exceeded its timeout.
+  // Holds an error if this node's state differed from the majority's in the last comparison.
+  absl::Status diverged;
+  absl::Status ready;  // This status is OK if the node is a working member that has caught up since its start.
+  uint32_t cluster_version = 0;  // Holds the replicated application version, as last applied (SessionMachine).
+  // Counts the comparisons since startup in which a majority had the same state as this node.
+  uint64_t state_checks_passed = 0;
+  uint64_t leader_changes = 0;  // This node has learned of this many new leaders since its start.
 
   // Returns the first reason why this node cannot serve requests well, or OK.
   absl::Status health() const {

@@ -22,7 +22,8 @@ class GroupRecords : public PositionStore {
   virtual absl::Status log_space() const = 0;
 };
 
-// The referenced objects outlive the group. Their owner has checked the identity and the kind of the state machine.
+// SharedStorage refers to storage that the caller owns and that outlives the group. The caller has already checked that
+// the stored data belongs to this replica, and to its kind of state machine (with or without sessions).
 struct SharedStorage {
   LogStore& log;
   SnapshotStore& snapshots;

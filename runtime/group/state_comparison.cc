@@ -12,9 +12,9 @@ namespace lockstep::runtime {
 namespace {
 
 // A message consists of one of these bytes, followed by 64-bit numbers.
-constexpr char kRoundRequested = 'q';  // No number follows.
+constexpr char kRoundRequested = 'q';  // Asks the leader to start a state comparison. No number follows.
 constexpr char kRoundBegins = 'b';     // The log index at which to compare the states follows.
-constexpr char kStateReport = 'r';     // The fields of a Report follow.
+constexpr char kStateReport = 'r';     // Reports the sender's state hash. The four fields of a Report follow.
 
 constexpr int kFirstRoundRequests = 3;
 // A node waits this many poll intervals for the other members' hashes, plus twice the time that its own hash took.
@@ -116,7 +116,7 @@ void StateComparison::Announce() {
 
 void StateComparison::BeginRound(Index index) {
   Finish(absl::AbortedError("another leader has begun a new comparison"));
-  // If the previous comparison used the same index, discard its hashes: the states may have diverged since then.
+  // If the previous comparison was at the same log index, discard its hashes: the states may have diverged since then.
   if (index == round_.index) reports_.clear();
   round_lifetime_.Renew();
   overdue_timer_.Stop();

@@ -22,7 +22,7 @@ namespace lockstep::runtime {
 
 class StateComparison {
  public:
-  // `version` is the state machine's supported version.
+  // `version` is the newest application version that this node's state machine supports.
   StateComparison(const PartHost& host, uint32_t version);
   // Answers the pending Compare request, if there is one.
   ~StateComparison();
@@ -76,7 +76,8 @@ class StateComparison {
   std::map<NodeId, Report> reports_;
   AnswerDone done_;
   bool is_requested_ = false;  // A member has asked this leader to start a comparison.
-  int requests_left_;          // Counts the remaining attempts to request a comparison after startup.
+  // Counts how many more times this node may ask the leader for a state comparison after startup.
+  int requests_left_;
   int64_t next_request_micros_ = INT64_MIN;
   int64_t next_round_micros_;
   absl::Status diverged_;

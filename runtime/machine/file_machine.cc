@@ -26,7 +26,8 @@ std::string PathOf(const std::string& directory, uint64_t number) {
   return absl::StrFormat("%s/%s%016x", directory, std::string(kPrefix), number);
 }
 
-// Returns the file numbers in `directory` in ascending order, or none if the directory does not exist.
+// State files are named by sequence number. Returns the numbers of those in `directory` in ascending order, or an empty
+// list if the directory does not exist.
 absl::StatusOr<std::vector<uint64_t>> List(Files& files, const std::string& directory) {
   const auto names = files.List(directory);
   if (absl::IsNotFound(names.status())) return std::vector<uint64_t>();
@@ -206,7 +207,7 @@ absl::Status FileMachine::Commit(LogPosition last, std::span<const Note> notes) 
   if (!bytes.ok()) return bytes.status();
   const uint64_t number = ++number_;
   if (absl::Status status = Write(files_, PathOf(directory_, number), *bytes, false); !status.ok()) return status;
-  // The previous file is obsolete. If this removal fails, the next Sync removes it.
+  // The previously committed state file is now obsolete. If removing it fails, the next Sync removes it.
   if (committed_ != 0) (void)files_.Remove(PathOf(directory_, committed_));
   committed_ = number;
   return absl::OkStatus();

@@ -32,7 +32,7 @@ class FileMachine final : public ForwardingMachine, private DurableMachine {
   FileMachine(Files& files, std::string directory, StateMachine& inner)
       : ForwardingMachine(inner), files_(files), directory_(std::move(directory)) {}
 
-  // Returns the position of the state that a restart would find in `directory`, or an I/O error.
+  // Returns the log position of the state that a restart would find in `directory`, or an I/O error.
   static absl::StatusOr<LogPosition> Find(Files& files, const std::string& directory);
 
   void Apply(std::span<const Command> commands, std::vector<std::string>& replies) override {
@@ -61,7 +61,7 @@ class FileMachine final : public ForwardingMachine, private DurableMachine {
   const std::string directory_;
   LogPosition last_;
   std::map<std::string, std::string> notes_;
-  uint64_t number_ = 0;     // Holds the last file number assigned.
+  uint64_t number_ = 0;     // Holds the sequence number most recently given to a state file.
   uint64_t committed_ = 0;  // Holds the number of the file that the last Commit wrote, or 0.
 };
 

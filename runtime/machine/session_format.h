@@ -19,7 +19,7 @@ enum class Verdict : uint8_t { kDone = 1, kNoSession, kForgotten, kTooMany, kMal
 
 inline constexpr size_t kHeadBytes = 9;
 
-// Returns the size of the fixed body that follows a command's header.
+// Returns the size in bytes of the fixed fields that follow the header of a session command of this `kind`.
 constexpr size_t BodyBytes(Kind kind) { return kind == Kind::kCommand ? 24 : kind == Kind::kPlain ? 0 : 8; }
 
 // Returns the kind of `command`, or nullopt if the kind is unknown or the command is too short for it.
@@ -27,7 +27,7 @@ std::optional<Kind> KindOf(std::string_view command);
 // Returns the timestamp in the time field of a command's header, without the marker that the encoders put in its high
 // bits.
 int64_t MillisOf(uint64_t field);
-// Returns the version in a command of EncodeClusterVersion, or nullopt for any other bytes.
+// Returns the cluster version in a command that EncodeClusterVersion produced, or nullopt for any other bytes.
 std::optional<uint32_t> VersionOf(std::string_view command);
 std::string Reply(Verdict verdict, std::string_view reply = "");
 

@@ -54,7 +54,7 @@ class SlowMachine final : public StateMachine {
    public:
     Call(SlowMachine& machine, const std::string& name) : machine_(machine) {
       std::unique_lock lock(machine_.mutex_);
-      LOCKSTEP_CHECK(!machine_.is_called_);  // Calls must not overlap.
+      LOCKSTEP_CHECK(!machine_.is_called_);  // Calls to the state machine must never overlap.
       if (name != machine_.slow_) return;
       machine_.is_called_ = true;
       machine_.changed_.notify_all();
@@ -77,7 +77,8 @@ class SlowMachine final : public StateMachine {
 
 struct Case {
   std::string slow;
-  bool takes_long = false;  // If true, the state machine requests its own thread; otherwise the options do.
+  // If true, the state machine asks for its own thread; if false, the node's options give it one.
+  bool takes_long = false;
 };
 
 NodeOptions OptionsFor(const std::string& directory) {

@@ -90,7 +90,7 @@ std::string MetricsOf(const Group& group) {
   return page.text();
 }
 
-// Reads the head of one request from a connection, responds, and closes the connection.
+// Reads the headers of one HTTP request from a connection, responds, and closes the connection.
 class MetricsPort::Exchange final : public ConnectionHandler {
  public:
   Exchange(MetricsPort& port, uint64_t number, std::unique_ptr<Connection> connection)

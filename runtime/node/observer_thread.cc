@@ -6,8 +6,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// If a handler does not return, tasks queue up. Beyond kOptionalTasksMax, log lines and connection events are dropped.
-// At kTasksMax, the node's thread blocks.
+// If an observer's callback does not return, notifications queue up. Beyond kOptionalTasksMax queued notifications, log
+// lines and connection events are dropped. At kTasksMax, the node's thread blocks.
 constexpr size_t kOptionalTasksMax = 1024;
 constexpr size_t kTasksMax = 65'536;
 

@@ -29,7 +29,7 @@ class ObserverThread final : public ForwardingObserver {
 
   // Delivers what is queued and ends the thread. Nothing may be posted afterwards.
   void Join();
-  // Queues a task that nobody waits for. It is dropped if the thread is far behind.
+  // Queues a task without waiting for it to run. The task is dropped if too many tasks are queued already.
   void PostOptional(std::function<void()> task);
 
   void OnRoleChanged(const effect::RoleChanged& changed) override;

@@ -28,13 +28,13 @@ struct PeerTraffic {
 
 class GroupTransport : public MessageSender {
  public:
-  // Delivers the messages of `group` to `receiver` from now on. Null discards them.
+  // Delivers the Raft messages of `group` to `receiver` from now on. If `receiver` is null, they are discarded.
   virtual void SetReceiver(uint64_t group, MessageReceiver* receiver) = 0;
 
   // ---- Notes are opaque peer-to-peer messages that bypass Raft. A note must be smaller than 4 MB. A note of at most
   // 64 KiB is sent ahead of queued log entries.
 
-  // The bytes are valid only during the call.
+  // A ReceiveNote callback receives one non-Raft message from a peer. `bytes` is valid only during the call.
   using ReceiveNote = std::function<void(NodeId source, std::string_view bytes)>;
   // Delivers the non-Raft messages (notes) of `group` and `topic` to `receive` from now on. Null discards them.
   virtual void SetNoteReceiver(uint64_t group, Topic topic, ReceiveNote receive) = 0;

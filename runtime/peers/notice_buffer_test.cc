@@ -61,7 +61,7 @@ TEST_F(NoticeBufferTest, OnlyARepeatedAcknowledgementWaits) {
   Send(Wrap(Accept(6)));
   EXPECT_EQ(TakeSent(), (std::vector{Wrap(Accept(5)), Wrap(Accept(6))}));
 
-  // The first acknowledgement may have been lost, so the repetition must arrive eventually.
+  // A repeated acknowledgement is delayed but not dropped, because the original may have been lost.
   Send(Wrap(Accept(6)));
   clock_.Advance(kNoticeDelayMicros);
   EXPECT_EQ(TakeSent(), std::vector{Wrap(Accept(6))});

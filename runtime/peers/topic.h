@@ -26,7 +26,7 @@ enum class Topic : uint8_t {
   kMachine = 7,  // This topic carries a state machine's own messages to the group's other replicas.
   kPlacement = 8,
 };
-// A single-group node uses only these topics.
+// A node that hosts a single group uses only these topics for its non-Raft messages to peers.
 inline constexpr std::array kTopics = {Topic::kApplication,     Topic::kBootstrap, Topic::kAcknowledgedPositions,
                                        Topic::kClientAddresses, Topic::kMembers,   Topic::kStateComparison,
                                        Topic::kMachineKind};

@@ -22,7 +22,7 @@ constexpr NodeId kOne = {1, 0};
 constexpr NodeId kTwo = {2, 0};
 constexpr NodeId kReleased = {3, 0};
 constexpr uint64_t kBit60 = uint64_t{1} << 60;
-// For some topics, these group ids produce the same header key (NoteKey) as group 0 or group 7.
+// With some topics, these group ids produce the same key in the frame header (NoteKey) as group 0 or group 7 does.
 constexpr uint64_t kGroups[] = {0, 7, ~uint64_t{0}, ~uint64_t{7}, kBit60, 2 * kBit60, 4 * kBit60, 3 * kBit60 + 7};
 
 std::string Name(uint64_t group, Topic topic) {
@@ -53,7 +53,7 @@ struct RawPeer final : ConnectionHandler {
   void OnClosed(const absl::Status&) override {}
 
   FrameReader reader{FrameLimits{}};
-  std::vector<std::pair<std::string, std::string>> notes;  // Holds the header and the payload of each note.
+  std::vector<std::pair<std::string, std::string>> notes;  // Holds each non-Raft message's header and payload.
   std::unique_ptr<Connection> connection;
 };
 
@@ -117,7 +117,7 @@ TEST_F(TopicTest, ANoteWithoutAReceiverDoesNotReachAnotherGroupWithItsKey) {
   EXPECT_EQ(Received(), std::vector<std::string>{});
 }
 
-// Earlier releases know the keys of these topics only.
+// Earlier releases support only these topics for non-Raft messages.
 constexpr std::array kReleasedTopics = {Topic::kApplication, Topic::kBootstrap, Topic::kAcknowledgedPositions,
                                         Topic::kClientAddresses, Topic::kMembers};
 

@@ -12,7 +12,7 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr int64_t kNextAttemptMicros = 250'000;  // [RFC 8305, 5: Connection Attempt Delay]
+constexpr int64_t kNextAttemptMicros = 250'000;  // This is the Connection Attempt Delay of RFC 8305, section 5.
 
 }  // namespace
 

@@ -92,7 +92,7 @@ TEST_P(FailingDiskTest, ShortWritesAndInterruptionsAreOvercome) {
 
 // During a disk stall, work piles up: one write of 70,000 buffers, and thousands of writes behind it.
 TEST_P(FailingDiskTest, AStallOfAnyLengthIsWaitedFor) {
-  std::atomic<int> refusals = 20;  // The first 10 failures hit submissions, and the rest hit completion polls.
+  std::atomic<int> refusals = 20;  // Ten io_uring submissions fail with EAGAIN, and then ten completion polls do.
   FaultyCalls calls([&refusals](std::string_view call, const std::string&) -> Fault {
     const bool is_short_of_memory = call == "io_uring_enter" && refusals > 10;
     const bool is_late = call == "io_uring_peek" && refusals > 0;
@@ -249,7 +249,7 @@ TEST_F(PrivateFilesTest, UncorrectablePermissionsAreReported) {
   EXPECT_NE(files->exposed().front().message().find(root_), std::string::npos);
   EXPECT_EQ(ReplaceFile(*files, "", "a", "content"), absl::OkStatus());
 
-  // A shared directory keeps its permissions.
+  // A directory that all users share, such as /tmp, must not be made private.
   chmod(root_.c_str(), 01777);
   EXPECT_EQ(KeepPrivate(SystemCalls::Kernel(), root_).code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(KeepPrivate(SystemCalls::Kernel(), "/").code(), absl::StatusCode::kFailedPrecondition);

@@ -125,7 +125,7 @@ int FaultyCalls::UringPeek(io_uring* ring, io_uring_cqe** completion) {
 
 int FaultyCalls::EpollCreate(int flags) { return Fails("epoll_create1") ? -1 : SystemCalls::EpollCreate(flags); }
 int FaultyCalls::EpollCtl(int epoll_fd, int operation, int fd, epoll_event* event) {
-  // Removing a descriptor needs no memory, so it never fails.
+  // Removing a descriptor from an epoll set needs no memory, so no failure is injected for that operation.
   const bool fails = operation != EPOLL_CTL_DEL && Fails("epoll_ctl");
   return fails ? -1 : SystemCalls::EpollCtl(epoll_fd, operation, fd, event);
 }

@@ -42,7 +42,7 @@ class FileCache {
   struct Entry;
   using EntryPtr = std::shared_ptr<Entry>;
 
-  // Opens the entry's file if necessary, and keeps it open until the matching Release.
+  // Opens the cached file `entry` if it is closed, and keeps it open until the matching Release.
   absl::StatusOr<File*> Acquire(Entry& entry);
   void Release(Entry& entry);
   // Prepares to rename or remove `path`: acquires all files with this name, and appends them to `held`. The caller must

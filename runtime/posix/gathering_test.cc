@@ -1,4 +1,5 @@
-// Tests how much work is batched into one system call or one loop iteration, and for how long.
+// Tests that small socket writes and requests for random bytes are batched into few system calls, that batching delays
+// a write only briefly, and that one event loop iteration does a bounded amount of work.
 #include <gtest/gtest.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>

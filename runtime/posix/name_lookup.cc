@@ -14,7 +14,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// At most this many lookups run at once. Each host name takes two, one for each address family.
+// At most this many DNS lookups run at once. Each host name takes two, one for IPv4 and one for IPv6.
 constexpr int kThreadsMax = 64;
 
 NameLookup::Found ResolveBlocking(const std::string& host, int family) {
@@ -73,7 +73,7 @@ void SystemNames::Look(const std::string& host, int family, std::function<void(F
         }).detach();
         return;
       } catch (const std::system_error&) {
-        // A failure to start a thread is reported in the same way as too many lookups.
+        // The thread could not be started. Fall through to the "too many names" error below.
       }
     }
   }

@@ -66,8 +66,8 @@ absl::Status PooledFiles::SyncDirectory(const std::string& directory) {
 
 uint64_t PooledFiles::FreeBytes() {
   struct statvfs disk {};
-  // Query the root, because this directory may not exist yet. A file system that reports a total size of 0 does not
-  // report its free space either, so it is treated as unlimited.
+  // Query the free space at the root directory, because this subdirectory may not exist yet. A file system that reports
+  // a total size of 0 does not report its free space either, so it is treated as unlimited.
   if (statvfs(cache_.files().PlaceOf("").c_str(), &disk) != 0 || disk.f_blocks == 0) return UINT64_MAX;
   return uint64_t{disk.f_bavail} * disk.f_frsize;
 }

@@ -7,7 +7,7 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr int kFamilies[] = {AF_INET6, AF_INET};
-// A result is reused without a new lookup for this long.
+// A cached DNS result is reused without a new lookup for this long.
 constexpr int64_t kFreshMicros = 1'000'000;
 // A cached result is kept for this long, as a fallback for lookups that are slow or fail.
 constexpr int64_t kKeptMicros = 24 * 3'600'000'000;
@@ -65,7 +65,8 @@ void Resolver::NotifyAfter(const std::string& host, int64_t delay_micros) {
   scheduler_.RunAfter(delay_micros, lifetime_.Guard([this, host] { NotifyWaiters(host); }));
 }
 
-// Passes the known result to all waiting callbacks. If there is none yet, they keep waiting.
+// Passes the addresses or the error known for `host` to all waiting callbacks. If there is no result, they keep
+// waiting.
 void Resolver::NotifyWaiters(const std::string& host) {
   Name& name = names_[host];
   NameLookup::Found found = Order(name);

@@ -13,7 +13,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// FakeNames is a DNS whose responses can be late, missing, wrong or negative.
+// FakeNames is a fake DNS resolver. Its responses can be late, missing or wrong, or say that the name does not exist.
 class FakeNames final : public NameLookup {
  public:
   struct Answer {

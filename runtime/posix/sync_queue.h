@@ -26,8 +26,8 @@ class SyncQueue {
 
 std::unique_ptr<SyncQueue> MakeThreadQueue(EventLoop& loop);
 
-// DirectBuffer is a block-aligned buffer for direct I/O. Without the page cache, a write and its sync are one request,
-// which halves the work.
+// DirectBuffer is a block-aligned buffer for direct I/O. Direct I/O bypasses the page cache, so a write and its sync
+// take one request instead of two.
 class DirectBuffer {
  public:
   static constexpr size_t kBytesMax = 256 << 10;

@@ -69,7 +69,7 @@ int SelectProtocol(SSL*, const unsigned char** out, unsigned char* out_size, con
 void SetProtocol(SSL_CTX* context, const TlsPolicy& policy) {
   SSL_CTX_set_min_proto_version(context, policy.allows_tls_1_2 ? TLS1_2_VERSION : TLS1_3_VERSION);
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);
-  // Buffers are released between records, so an idle connection holds none.
+  // SSL_MODE_RELEASE_BUFFERS frees OpenSSL's buffers between TLS records, so an idle connection holds no buffer.
   SSL_CTX_set_mode(context,
                    SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_RELEASE_BUFFERS);
   SSL_CTX_set_verify(context, VerifyMode(policy.verify), OnVerified);

@@ -126,7 +126,7 @@ TEST_F(TlsTest, WhoeverIsRevokedIsRefusedAndCutOff) {
   EXPECT_TRUE(of_friend.Carry("after").ok());
 }
 
-// The revocation list changes during the handshake.
+// The certificate revocation list changes while a TLS handshake is in progress.
 TEST_F(TlsTest, RevocationAppliesToHandshakesInProgress) {
   TlsFiles files = certificates.Make("server");
   files.revoked = certificates.Revoke("");

@@ -72,7 +72,7 @@ class WorkerPool {
   struct Thread {
     std::thread thread;
     bool is_busy = false;
-    uint64_t job_began = 0;  // Holds the value of `ticks_` when the current job began.
+    uint64_t job_began = 0;  // Holds the monitor thread's tick count (`ticks_`) when the current job began.
     bool is_blocked = false;
     bool has_ended = false;
   };
@@ -96,7 +96,7 @@ class WorkerPool {
   size_t blocked_ = 0;
   uint64_t ticks_ = 0;
   uint64_t completed_jobs_ = 0;
-  bool is_waking_ = false;  // If true, a thread has been notified and has not run yet.
+  bool is_waking_ = false;  // If true, an idle thread has been signalled but has not woken up yet.
   bool is_monitor_parked_ = false;
   bool is_stopping_ = false;
   std::thread monitor_;

@@ -35,7 +35,7 @@ class ClusterDisk final : public DiskFaults {
 
   uint64_t syncs = 0;
   bool sync_fails = false;
-  std::string sync_fails_in;  // Only syncs of paths with this prefix fail.
+  std::string sync_fails_in;  // If `sync_fails` is set, only syncs of paths with this prefix fail.
   uint64_t capacity = UINT64_MAX;
   int64_t delay = 200;
 };
@@ -62,13 +62,15 @@ class MemoryCluster {
   WriteAheadLog& log(uint32_t number);
   MemoryClock& clock() { return clock_; }
 
-  // Runs until a node leads in the latest term and others follow it. Returns its number, or 0 after a minute.
+  // Runs the cluster until a node leads in the latest term and others follow it. Returns the leader's number, or 0
+  // after a simulated minute.
   uint32_t AwaitLeader();
-  // Runs until the request has been answered.
+  // Submits a request by calling `ask`, and runs the cluster until the request has been answered.
   Answer Await(const std::function<absl::StatusOr<RequestId>(AnswerDone)>& ask);
   Answer Propose(uint32_t number, const std::string& command);
   Answer Read(uint32_t number, const std::string& key, ReadLevel level);
-  // Runs until every running node has applied as much as the leader. Returns false after a minute.
+  // Runs the cluster until every running node has applied as many entries as the leader. Returns false after a
+  // simulated minute.
   bool AwaitAllApplied();
 
   DriverOptions options;  // Each node starts with these options and its own id.
@@ -77,7 +79,7 @@ class MemoryCluster {
   // their cluster ids.
   ClusterId id = 42;
   std::optional<FormerCluster> former;
-  // Creates the state machine of a node started later, on that node's files. The default is a MapMachine.
+  // Creates a node's state machine, on that node's files, when the node starts. The default is a MapMachine.
   std::function<std::unique_ptr<StateMachine>(Files&)> make_machine;
   std::map<uint32_t, DriverObserver*> observers;  // Maps a node to the observer that it gets when it starts.
   std::set<uint32_t> cut_off;                     // The messages of these nodes are lost.

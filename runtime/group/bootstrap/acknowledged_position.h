@@ -31,11 +31,13 @@ struct AcknowledgedPosition {
 };
 using AcknowledgedPositions = std::map<NodeId, AcknowledgedPosition>;
 
-// Updates `positions` with what each peer has acknowledged, if `state` is a leader's. Returns true if anything changed.
+// If `state` is a leader's, records in `positions` the log position that each peer has acknowledged to that leader.
+// Returns true if `positions` changed.
 bool Learn(const State& state, AcknowledgedPositions& positions);
 
-// Checks the local `state` against the position that `peer` knows this node to have acknowledged. Errors: DataLoss,
-// with advice for the operator, if the local term or log is behind it, which means that the disk is an older copy.
+// Checks this node's Raft `state` against `position`, the log position that `peer` knows this node to have
+// acknowledged. Errors: DataLoss, with advice for the operator, if this node's term or log is behind `position`, which
+// means that its disk was rolled back to an older copy.
 absl::Status Examine(const State& state, NodeId peer, const AcknowledgedPosition& position);
 
 // Encodes the positions as lines of text.

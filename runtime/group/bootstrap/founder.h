@@ -25,7 +25,7 @@ namespace lockstep::runtime {
 class Founder final {
  public:
   struct Callbacks {
-    // Writes the record to disk durably.
+    // Writes this node's bootstrap record to disk durably.
     std::function<absl::Status(const FoundingRecord&)> save;
     // This callback runs once, when the cluster has formed and this node may participate. It is never called from
     // within a method of this object or of Peers.

@@ -21,7 +21,7 @@ bool IsAnother(const std::map<NodeId, DiskId>& disks, NodeId id, DiskId disk) {
   return at != disks.end() && at->second != disk;
 }
 
-// Returns an error if this node and `source` cannot be founders of the same cluster.
+// Returns an error if this node and `source` cannot be initial members (founders) of the same cluster.
 absl::Status Compare(const Founding& founding, NodeId source, const FoundingRecord& told) {
   const FoundingRecord& mine = founding.record;
   const std::string other = absl::StrCat("node ", ToString(source));

@@ -33,15 +33,15 @@
 
 namespace lockstep::runtime {
 
-// The id is 0 for a disk that was first used by a version without disk ids.
+// A DiskId is the random id that a disk gets at first use. It is 0 if the release that first used the disk had no ids.
 using DiskId = uint64_t;
 
 // A FoundingRecord is the bootstrap state that a node stores on disk and sends to the other founders.
 struct FoundingRecord {
   DiskId disk = 0;
-  // Holds the initial configuration. It is empty if it is unknown or if this node is not a founder.
+  // Holds the cluster's initial configuration. It is empty if that is unknown or if this node is not an initial member.
   Configuration founders;
-  // Maps all founders to their disk ids. It is empty if they are unknown or not recorded yet.
+  // Maps every initial member to its disk id. It is empty if the ids are unknown or not recorded yet.
   std::map<NodeId, DiskId> disks;
   bool formed = false;  // This flag is set once this node may participate in Raft.
 
@@ -56,15 +56,16 @@ struct Founding {
   NodeId self;
   FoundingRecord record;
   // The following fields are not stored on disk.
-  std::map<NodeId, DiskId> heard;  // Maps each founder that has sent a record to its disk id.
-  std::set<NodeId> agreed;         // These founders have recorded the same disk ids as this node.
+  std::map<NodeId, DiskId> heard;  // Maps each initial member whose bootstrap record has arrived to its disk id.
+  std::set<NodeId> agreed;         // These initial members have recorded the same disk ids as this node.
 };
 
-// Processes the record that `source` has sent. Afterwards `founding.record` must be made durable before it is sent or
-// acted upon. Errors: FailedPrecondition, with advice for the operator, if the two cannot be founders of one cluster.
+// Processes the bootstrap record that `source` has sent. Afterwards `founding.record` must be made durable before it is
+// sent or acted upon. Errors: FailedPrecondition, with advice for the operator, if this node and `source` cannot be
+// initial members of the same cluster.
 absl::Status Hear(Founding& founding, NodeId source, const FoundingRecord& told);
 
-// Returns the founders that this node still waits for. The list is empty once this node has completed the bootstrap.
+// Returns the initial members that this node still waits for. The list is empty once it has completed the bootstrap.
 std::vector<NodeId> Awaited(const Founding& founding);
 
 // Encodes a record as lines of text, for files and messages. The parser skips unknown lines.

@@ -59,7 +59,7 @@ TEST(FoundingTest, EachRefusalSaysWhatIsWrong) {
   const auto refusal = [](Founding node, NodeId source, const FoundingRecord& received) {
     return std::string(Hear(node, source, received).message());
   };
-  const FoundingRecord old{.formed = true};  // The files predate bootstrap records.
+  const FoundingRecord old{.formed = true};  // This stands for a directory from a release without bootstrap records.
   EXPECT_NE(refusal(Begin(1, 11), {2, 0}, old).find("cannot tell whether this node ever was"), std::string::npos);
   EXPECT_NE(refusal({{2, 0}, old, {}, {}}, {1, 0}, Begin(1, 11).record).find("node 1 has an empty disk"),
             std::string::npos);
@@ -100,9 +100,10 @@ TEST(FoundingTest, ARecordIsReadAsItWasWritten) {
 struct Cluster {
   Founding nodes[kNodes];
   std::set<std::pair<uint32_t, std::string>> sent;  // Holds the sender and the encoded record of each message.
-  uint32_t emptied = 0;                             // This node's disk was wiped; 0 means none.
-  DiskId first_disk[kNodes] = {0, 0, 0};            // Holds each node's disk id when it first participated in Raft.
-  bool broken = false;                              // If true, a node participated again after losing its disk.
+  // Holds the number of the node whose disk was wiped, or 0 if there is none.
+  uint32_t emptied = 0;
+  DiskId first_disk[kNodes] = {0, 0, 0};  // Holds each node's disk id when it first participated in Raft.
+  bool broken = false;                    // If true, a node participated again after losing its disk.
 
   std::string Key() const {
     std::string key = std::to_string(emptied) + (broken ? "!" : "");
@@ -123,7 +124,7 @@ const FoundingRecord& RecordOf(const std::string& text) {
   return at != known.end() ? at->second : known[text] = *ParseFoundingRecord(text);
 }
 
-using Rule = std::function<bool(const Founding&)>;  // Decides whether a node may participate.
+using Rule = std::function<bool(const Founding&)>;  // Decides whether a node may start to participate in Raft.
 
 // Sends each node's bootstrap record, and lets each node participate in Raft if `rule` allows it.
 void Settle(const Rule& rule, Cluster& cluster) {
@@ -137,7 +138,7 @@ void Settle(const Rule& rule, Cluster& cluster) {
   }
 }
 
-// Returns all successor states.
+// Returns all states that `cluster` can reach in one step of the exhaustive search.
 std::vector<Cluster> After(const Cluster& cluster, const Rule& rule) {
   std::vector<Cluster> all;
   const auto add = [&](Cluster next) {
@@ -182,9 +183,9 @@ bool Forms(Cluster cluster) {
 
 struct Explored {
   size_t states = 0;
-  size_t formed = 0;  // Counts the states in which all three nodes participate.
+  size_t formed = 0;  // Counts the explored states in which all three nodes participate in Raft.
   bool broken = false;
-  bool stuck = false;  // If true, a node participates but others with intact disks cannot.
+  bool stuck = false;  // If true, one node participates in Raft but others with intact disks never can.
 };
 
 Explored Explore(const Rule& rule) {

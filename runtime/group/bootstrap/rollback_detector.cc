@@ -16,16 +16,19 @@ constexpr int kLooksPerSave = 5;
 constexpr int64_t kFirstPollMicros = 50'000;
 constexpr int kFirstPolls = 40;
 
-// The first byte of a message is its kind.
-constexpr char kPositionsRequest = '?';   // Carries the acknowledged log positions; requests the receiver's.
-constexpr char kPositionsResponse = '!';  // Carries the acknowledged log positions that the sender knows.
+// The first byte of a message is its kind. A request and a response carry the same payload: the latest log position
+// that the sender knows the receiver to have acknowledged to a leader, if it knows one. The receiver compares that
+// position with its own log to detect that its disk was rolled back.
+constexpr char kPositionsRequest = '?';   // Also asks which log position the receiver has recorded for the sender.
+constexpr char kPositionsResponse = '!';  // Answers a kPositionsRequest.
 constexpr char kRefused = '-';  // The sender is stopping: the receiver proved that the sender's disk was rolled back.
 
 }  // namespace
 
 RollbackDetector::RollbackDetector(const Host& host, Callbacks callbacks)
     : host_(host), callbacks_(std::move(callbacks)), poll_timer_(host.scheduler), refuse_timer_(host.scheduler) {
-  // Load the saved positions. A missing or unreadable file is ignored, since that only weakens rollback detection.
+  // Load the log positions that the members are known to have acknowledged. A missing or unreadable file is ignored,
+  // since that only weakens rollback detection.
   const absl::StatusOr<std::string> text =
       host_.store != nullptr ? host_.store->LoadPositions() : ReadWholeFile(host_.files, kName, kBytesMax);
   if (text.ok()) positions_ = ParseAcknowledgedPositions(*text).value_or(AcknowledgedPositions{});
@@ -85,8 +88,8 @@ void RollbackDetector::Receive(NodeId source, std::string_view bytes) {
   if (bytes[0] == kPositionsRequest) SendPositions(source, kPositionsResponse);
   const auto received = ParseAcknowledgedPositions(bytes.substr(1));
   const State& state = host_.state();
-  // Accept acknowledged positions even from a sender outside this node's configuration. If this node's disk was rolled
-  // back to an older copy, the node does not know the members that joined after that copy was made.
+  // Check this node's log against the received position even if the sender is outside this node's configuration. If
+  // this node's disk was rolled back to an older copy, the node does not know the members that joined afterwards.
   if (!received.ok() || !received->contains(state.id) || refused_) return;
   const absl::Status examined = Examine(state, source, received->at(state.id));
   if (examined.ok()) return;

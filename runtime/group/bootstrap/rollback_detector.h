@@ -1,9 +1,9 @@
 // RollbackDetector detects a data directory that was rolled back to an older copy.
 //
-// A leader records the positions that the other members have acknowledged, and saves them to a small file every few
-// seconds in the background, so the log never waits for it. After a start, each node exchanges these positions with its
-// peers. A rollback is thus detected, even if all members were restarted, whenever a peer that has recorded a later
-// position of the node is reachable.
+// A leader records the log positions that the other members have acknowledged to it. It saves them to a small file
+// every few seconds in the background, so log writes never wait for that file. After a start, a node asks each peer for
+// the position that the peer has recorded for it. If the node's own log is behind that position, it was rolled back.
+// This works even if all members were restarted, as long as a peer that has recorded such a position is reachable.
 #ifndef LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_ROLLBACK_DETECTOR_H_
 #define LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_ROLLBACK_DETECTOR_H_
 
@@ -32,7 +32,7 @@ class RollbackDetector final {
     uint64_t group = 0;
     // Returns the Raft core's current state.
     std::function<const State&()> state;
-    // If `store` is not null, the positions are saved there, and `files` is not used.
+    // If `store` is not null, the members' acknowledged log positions are saved there, and `files` is not used.
     PositionStore* store = nullptr;
   };
   // `refused` is called if this node's disk was rolled back to an older copy; the node must then stop. It is called at
@@ -46,7 +46,7 @@ class RollbackDetector final {
   RollbackDetector(const RollbackDetector&) = delete;
   RollbackDetector& operator=(const RollbackDetector&) = delete;
 
-  // Writes unsaved positions to disk. Call on clean shutdown.
+  // Saves the log positions that the members have acknowledged, if they have changed. Call on clean shutdown.
   void Flush();
   void Rest() { Flush(); }  // Earlier releases used this name.
 
@@ -60,7 +60,8 @@ class RollbackDetector final {
   const Callbacks callbacks_;
   Lifetime lifetime_;
   AcknowledgedPositions positions_;
-  std::set<NodeId> answered_;  // These peers have sent their positions since this node started.
+  // These peers have sent a rollback check message since this node started, so they are no longer polled.
+  std::set<NodeId> answered_;
   int polls_ = 0;
   bool unsaved_ = false;
   bool saving_ = false;

@@ -7,11 +7,12 @@
 namespace lockstep::runtime {
 namespace {
 
-// A message with a changed address can be lost, so known addresses are requested again after this many polls.
+// A message that reports a member's new client address can be lost. Even the addresses that are already known are
+// therefore requested again after this many poll intervals.
 constexpr uint64_t kPollsPerRefresh = 10;
 constexpr size_t kAddressBytesMax = 1024;
 
-// A message begins with one of these bytes, and the sender's address follows.
+// A message begins with one of these bytes, followed by the address at which the sender serves clients.
 constexpr char kAsks = '?';  // The sender also requests the receiver's address.
 constexpr char kTells = '!';
 
@@ -40,7 +41,7 @@ void ClientAddresses::Poll() {
   for (NodeId member : host_.state().configuration().Members()) {
     if (member != host_.state().id && (refreshes || !known_.contains(member))) Tell(member, kAsks);
   }
-  SayChanged();  // The address list also changes when the membership does.
+  SayChanged();  // Check on every poll, because a membership change also changes the list of client addresses.
 }
 
 void ClientAddresses::Tell(NodeId dest, char kind) {

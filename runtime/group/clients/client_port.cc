@@ -16,7 +16,7 @@ constexpr int64_t kLingerMicros = 100'000;
 constexpr size_t kPauseBytes = 1 << 20;
 // A queued message takes this much memory in addition to its bytes.
 constexpr size_t kMessageOverheadBytes = 128;
-// Each group whose status a client watches takes this much memory.
+// Each subscription of a client to a group's status is charged this many bytes of memory.
 constexpr size_t kWatchBytes = 64;
 
 ClientVerdict VerdictOn(const absl::Status& status) {
@@ -248,7 +248,7 @@ absl::StatusOr<RequestId> ClientPort::Submit(const ClientCall& call, AnswerDone 
                    : member_.propose(call.bytes, std::move(done));
   }
   const absl::StatusOr<Consensus*> replica = find_group_(call.group);
-  // Return a retryable error: the replica may have just moved, so another process may accept the call.
+  // Return a retryable error: the replica may have just moved to another process, which can then accept the call.
   if (!replica.ok()) return absl::UnavailableError(replica.status().message());
   return is_read ? (*replica)->Read(std::string(call.bytes.view()), LevelOf(call.kind), std::move(done))
                  : (*replica)->Propose(call.bytes, std::move(done));

@@ -40,7 +40,7 @@ struct ClientHello {
 };
 
 struct ClientWelcome {
-  uint32_t version = 0;  // Holds the negotiated version, or 0 if the client is rejected.
+  uint32_t version = 0;  // Holds the negotiated protocol version, or 0 if the client is rejected.
   std::string reason;    // Explains why the client is rejected.
   uint64_t cluster = 0;
   NodeId node;
@@ -65,7 +65,9 @@ struct ClientCall {
   uint64_t id = 0;  // The client chooses this id, which is unique within a connection.
   ClientCallKind kind = ClientCallKind::kPropose;
   SharedBytes bytes;
-  uint64_t group = 0;  // The group is always 0 in version 1. In version 2, `id` need only be unique within the group.
+  // Names the target Raft group. It is always 0 in protocol version 1. In version 2, `id` need only be unique within
+  // the group.
+  uint64_t group = 0;
 
   friend bool operator==(const ClientCall&, const ClientCall&) = default;
 };
@@ -83,22 +85,22 @@ struct ClientReply {
   ClientVerdict verdict = ClientVerdict::kDone;
   absl::Status why;  // This status is OK if the verdict is kDone.
   SharedBytes bytes;
-  uint64_t group = 0;  // Repeats the group that the call named.
+  uint64_t group = 0;  // Holds the id of the Raft group that the call was addressed to.
 
   friend bool operator==(const ClientReply&, const ClientReply&) = default;
 };
 
 struct ClientWatch {
   uint64_t group = 0;
-  bool watches = true;  // If false, the process stops sending this group's status.
+  bool watches = true;  // If false, the client unsubscribes, and the server stops sending this group's status.
 
   friend bool operator==(const ClientWatch&, const ClientWatch&) = default;
 };
 
 struct ClientGroupStatus {
   uint64_t group = 0;
-  // This status is OK if the process takes calls for the group, Unavailable if it may do so later, NotFound if it has
-  // no replica, and another error if the group cannot be used.
+  // This status is OK if the server process accepts calls for the group, Unavailable if it may do so later, NotFound if
+  // it has no replica of the group, and another error if the group cannot be used.
   absl::Status serving;
   Term term = 0;
   bool leads = false;

@@ -1,4 +1,4 @@
-// GroupFixture runs whole groups on memory files and a memory network.
+// GroupFixture runs complete Raft groups on in-memory files and an in-memory network.
 #ifndef LOCKSTEP_RUNTIME_GROUP_TESTING_GROUP_FIXTURE_H_
 #define LOCKSTEP_RUNTIME_GROUP_TESTING_GROUP_FIXTURE_H_
 
@@ -97,14 +97,14 @@ class ThrowingMachine final : public ForwardingMachine {
   bool throws_in_freeze = false;
 };
 
-// MachineSetup determines how the next process builds its state machine.
+// MachineSetup determines which state machine a node gets the next time that it starts.
 struct MachineSetup {
   bool has_sessions = false;
   bool is_on_disk = false;
   uint16_t version = 0;
 };
 
-// A GroupProcess is one run of a node's process.
+// A GroupProcess simulates a node's process from one start until it stops.
 struct GroupProcess final : NodeObserver {
   GroupProcess(MemoryClock& clock, MemoryNetwork& network, MemoryDisk& disk, uint32_t number, const MachineSetup& setup)
       : machine_thread(clock),
@@ -149,7 +149,7 @@ class GroupFixture : public testing::Test {
     options_.segment_bytes = 16 << 10;
   }
 
-  // Starts or restarts a node with `options_` and `setup_`. Nodes 1 to 3 are the founders.
+  // Starts or restarts a node with `options_` and `setup_`. Nodes 1 to 3 form the initial configuration.
   absl::Status TryStart(uint32_t number, const std::string& address = "") {
     GroupOptions options = options_;
     options.id = Id(number);
@@ -179,7 +179,7 @@ class GroupFixture : public testing::Test {
   Group& At(uint32_t number) { return *processes_.at(number)->group; }
   GroupProcess& ProcessOf(uint32_t number) { return *processes_.at(number); }
 
-  // Starts the founders, and returns when node 1 leads.
+  // Starts the three initial members, and returns when node 1 is the leader.
   void Bootstrap() {
     for (uint32_t number = 1; number <= 3; ++number) Start(number);
     clock_.Advance(5 * kSecond);

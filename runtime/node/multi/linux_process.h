@@ -54,7 +54,7 @@ class LinuxProcess final : private ReplicaDisks {
   Placement& placement() { return *placement_; }
 
  private:
-  // A Disk is a locked directory that holds files of replicas.
+  // A Disk is a directory that holds replicas' files, and that is locked against other processes.
   struct Disk {
     std::unique_ptr<Descriptor> lock;
     std::unique_ptr<PosixFiles> files;
@@ -81,7 +81,7 @@ class LinuxProcess final : private ReplicaDisks {
   EventLoop loop_;
   PosixEntropy entropy_;
   Disk disk_;
-  Disk bulk_disk_;  // The bulk disk is unused unless `data_directory` is set.
+  Disk bulk_disk_;  // Holds the replicas' bulk data if the option `data_directory` is set, and is otherwise unused.
   std::unique_ptr<PosixFiles> log_files_;
   std::unique_ptr<PosixFiles> recording_files_;
   std::unique_ptr<SharedRecorder> recorder_;

@@ -27,8 +27,8 @@ absl::Status WaitsOnLoop() {
   return absl::FailedPreconditionError("a callback or an observer must not call a blocking method of the MultiNode");
 }
 
-// Selects one of a process's two members in a group. It has two while a replica on its new disk replaces the replica on
-// its lost disk.
+// Pick selects between two members of one group that are on the same process. That happens after a process has lost
+// its disk, while its new, empty replica replaces the lost one.
 enum class Pick : uint8_t { kOldest, kNewest };
 
 // Returns the id of the voter or learner on `process`.
@@ -185,7 +185,8 @@ class MultiNode::Impl {
     return future.wait_for(timeout) == std::future_status::ready ? future.get() : TimeoutAnswer();
   }
 
-  // Returns a request that calls `start(Group&, AnswerDone)` if the replica is running.
+  // Returns a request that calls `start(Group&, AnswerDone)` on this process's replica of group `id`. The request fails
+  // if that replica is not running.
   template <typename Call>
   RequestQueue::Start OnGroup(GroupId id, Call start) {
     return [this, id, start = std::move(start)](const SharedBytes& /*payload*/, AnswerDone done) mutable -> Started {
@@ -202,8 +203,8 @@ class MultiNode::Impl {
     return Await(
         id, {}, timeout_micros, OnGroup(id, [id, number, pick, start](Group& group, AnswerDone done) -> Started {
           const std::optional<NodeId> member = FindMember(group, number, pick);
-          // A follower's configuration may be outdated, so the request is passed on even for an unknown member. The
-          // follower refuses it and names the leader.
+          // If this replica is not the leader, call `start` even for an unknown member, because its configuration
+          // may be outdated. The Group then refuses the request and names the leader.
           if (member.has_value() || group.state().role != Role::kLeader) {
             return start(group, member.value_or(NodeId{number, 0}), std::move(done));
           }
@@ -377,7 +378,8 @@ Answer MultiNode::RemoveMember(GroupId group, uint32_t process, int64_t timeout_
 Answer MultiNode::TransferLeadership(GroupId group, uint32_t process, int64_t timeout_micros) {
   return impl_->AwaitOnMember(
       group, process, Pick::kNewest, timeout_micros, [](Group& running, NodeId member, AnswerDone done) {
-        // If this replica is the target and already leads, succeed once a quorum confirms it. That makes retries safe.
+        // If the leadership is to move to this replica and it already leads, succeed once a quorum has confirmed its
+        // leadership. That makes it safe to retry a transfer.
         const bool leads = running.state().role == Role::kLeader && member == running.options().id;
         return leads ? running.AwaitCurrentState(std::move(done)) : running.TransferLeadership(member, std::move(done));
       });
@@ -386,8 +388,8 @@ Answer MultiNode::TransferLeadership(GroupId group, uint32_t process, int64_t ti
 Answer MultiNode::MoveReplica(GroupId group, uint32_t from, const NewReplica& to, int64_t timeout_micros) {
   if (absl::Status status = CheckAddress("address", to.address, true); !status.ok()) return {.status = status};
   const auto start = [&process = impl_->process, group, from, to](Group& running, AnswerDone done) {
-    // If the move is already complete, `from` has no member to remove, and the id of the replica that left is unknown.
-    // Any id that is not in the configuration then serves as `leaving`.
+    // If the replica move is already complete, the process `from` has no member to remove, and the id of the replica
+    // that left is unknown. Any id that is not in the configuration then serves as `leaving`.
     NodeId leaving = FindMember(running, from, Pick::kOldest).value_or(to.id);
     if (leaving == to.id) leaving = {from, 0};
     process.placement().MoveReplica({.group = group, .from = leaving, .to = to.id, .address = to.address},

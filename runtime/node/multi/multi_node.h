@@ -105,8 +105,9 @@ class MultiNode final {
   // Transfers the leadership to the member on `process`. Unless `placement.balances_leaders` is false, the leadership
   // may move again later.
   Answer TransferLeadership(GroupId group, uint32_t process, int64_t timeout_micros = kDefaultTimeoutMicros);
-  // Prepares for a shutdown: ends balancing and pending moves on this process for good, and transfers the leadership of
-  // every group that has another voter. Errors: Unavailable, naming a group that is still led here; Unknown.
+  // Prepares for a shutdown: permanently stops leader balancing and pending replica moves on this process, and
+  // transfers the leadership of every group that has another voter. Errors: Unavailable, naming a group that this
+  // process still leads; Unknown.
   absl::Status HandOver(int64_t timeout_micros = kDefaultTimeoutMicros);
 
   // ---- Backups.

@@ -21,7 +21,7 @@ class ProcessObservers final : public PeersObserver {
   // Waits until the queued log lines have been written.
   ~ProcessObservers() override;
 
-  // Returns the hooks of a GroupSet, which this object must outlive.
+  // Returns the hooks through which a GroupSet reports events to this object. This object must outlive the GroupSet.
   GroupSetHooks hooks();
   // Queues a line for MultiNodeOptions::log.
   void Log(LogSeverity severity, std::string line);

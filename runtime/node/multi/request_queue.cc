@@ -24,7 +24,7 @@ absl::Status RequestQueue::Submit(GroupId group, SharedBytes payload, int64_t ti
   }
   queued_.push_back({group, deadline, std::move(payload), std::move(start), std::move(done)});
   queued_bytes_ += bytes;
-  // Posting under the lock orders this task before any task that is posted after Close.
+  // Post StartQueued while holding the lock, so that it runs before any event loop task that is posted after Close.
   if (queued_.size() == 1) loop_.Post([this] { StartQueued(); });
   return absl::OkStatus();
 }
@@ -80,8 +80,8 @@ void RequestQueue::ExpireAt(int64_t micros) {
 }
 
 void RequestQueue::Expire() {
-  // Expire scans all of `slots_`. The next scan waits at least one microsecond per kSlotsPerMicro elements, so that
-  // scanning takes a small share of the loop's time.
+  // This method scans all of `slots_` for expired requests. The next scan waits at least one microsecond for every
+  // kSlotsPerMicro elements, so that scanning takes only a small share of the event loop's time.
   constexpr size_t kSlotsPerMicro = 10;
   const int64_t now = loop_.ReadMonotonic().micros;
   int64_t next = INT64_MAX;

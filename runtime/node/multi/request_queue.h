@@ -32,8 +32,8 @@ class RequestQueue {
   using Start = std::function<absl::StatusOr<RequestId>(SharedBytes payload, AnswerDone)>;
   using Cancel = std::function<void(GroupId, RequestId)>;
 
-  // `limits` bound the requests that are still queued. `loop` must outlive this object, and must not run after this
-  // object is destroyed.
+  // `limits` bound the number and total bytes of the requests that are still queued. `loop` must outlive this object,
+  // and must not run after this object is destroyed.
   RequestQueue(EventLoop& loop, const RequestLimits& limits, Cancel cancel);
 
   // Queues a request whose `payload` is passed to `start`. `done` runs on the loop, and gets TimeoutAnswer if the
@@ -59,7 +59,7 @@ class RequestQueue {
     GroupId group = 0;
     RequestId id = 0;
     int64_t deadline_micros = 0;
-    AnswerDone done;  // The callback is null while the slot is free.
+    AnswerDone done;  // The callback is null while this Slot holds no request.
   };
 
   void StartQueued();

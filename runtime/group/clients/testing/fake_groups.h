@@ -46,13 +46,13 @@ class FakeGroups {
     return addresses_[process];
   }
   void Stop(uint32_t process) { ports_.erase(process); }
-  // Stops announcing the address of a process.
+  // Removes a server process from the list of addresses that clients are sent.
   void Retire(uint32_t process) {
     addresses_.erase(process);
     AnnounceAddresses();
   }
 
-  // Moves the group to `processes`. The first one leads in a new term, unless `has_leader` is false.
+  // Moves the group's replicas to `processes`. The first process leads in a new term, unless `has_leader` is false.
   void Place(uint64_t group, const std::vector<uint32_t>& processes, bool has_leader = true) {
     Group& shared = groups_[group];
     ++shared.term;

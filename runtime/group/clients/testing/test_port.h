@@ -40,7 +40,7 @@ struct TestPeer {
 
 class TestPort final : private Network {
  public:
-  // The node answers every call with `reply_bytes` bytes.
+  // The scripted node behind the port answers every call with a reply of `reply_bytes` bytes.
   explicit TestPort(const ClientPortOptions& options, size_t reply_bytes = 0)
       : port_(clock_, *this,
               {.propose = [=, this](const SharedBytes&, AnswerDone done) { return Call(reply_bytes, std::move(done)); },
