@@ -134,7 +134,7 @@ class Host {
     if (set.timer == effect::Timer::kHeartbeat) timer = election / 5;
   }
   void Do(const effect::Halt&, std::vector<Event>&) { std::abort(); }
-  // The other effects are ignored, because snapshots are disabled and no client waits for outcomes.
+  // All remaining kinds of effect are ignored, because snapshots are disabled and no client waits for outcomes.
   template <typename Other>
   void Do(const Other&, std::vector<Event>&) {}
 

@@ -25,7 +25,7 @@ namespace {
 constexpr int64_t kTimeoutMicros = 10'000'000;
 // Version 2 added the command "clear".
 constexpr uint16_t kVersion = 2;
-// A job that is not done this long after it was taken is handed out again.
+// If a job is not reported as done within this time after a client took it, the queue hands it out again.
 constexpr int64_t kVisibilityMillis = 30'000;
 
 uint64_t Number(std::string_view text) { return std::strtoull(std::string(text).c_str(), nullptr, 10); }
@@ -38,7 +38,7 @@ class JobQueue final : public lockstep::StateMachine {
 
   absl::StatusOr<std::string> Lookup(std::string_view /*query*/) override { return std::to_string(jobs_.size()); }
 
-  // The map is ordered, so equal states yield equal snapshots. The "compare" command relies on that.
+  // `jobs_` is an ordered map, so equal states yield equal snapshots. The "compare" command relies on that.
   std::unique_ptr<lockstep::SnapshotSource> Freeze() override {
     std::ostringstream out;
     for (const auto& [id, job] : jobs_) {
@@ -95,7 +95,7 @@ class JobQueue final : public lockstep::StateMachine {
     return "no job";
   }
 
-  std::map<uint64_t, Job> jobs_;  // The key is the index of the command that added the job.
+  std::map<uint64_t, Job> jobs_;  // Each job's key is the Raft log index of the command that added it.
 };
 
 int Fail(const absl::Status& status) {

@@ -4,7 +4,8 @@
 // reach the same decision. Auth receives only the hashes of passwords and tokens. Nothing is checked until
 // authentication is enabled.
 //
-// The auth revision counts changes to users and roles. It shows whether a password has changed since a login.
+// The auth revision counts changes to users and roles. It is used to detect that a user's password has changed since
+// that user logged in.
 #ifndef LOCKSTEP_KVSM_AUTH_H_
 #define LOCKSTEP_KVSM_AUTH_H_
 
@@ -25,8 +26,8 @@
 
 namespace lockstep::kvsm {
 
-// This name denotes both the role that has all permissions and the user that must exist before authentication is
-// enabled.
+// "root" is the name of both the role that has all permissions and the user that must exist before authentication
+// is enabled.
 inline constexpr std::string_view kRoot = "root";
 
 class Auth {

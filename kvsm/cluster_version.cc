@@ -43,8 +43,9 @@ absl::Status CheckSupportedCommand(std::string_view bytes) {
   if (command->kind == CommandKind::kZnodes && !znodes::IsWellFormedBatch(command->body)) {
     return Unsupported("the log holds an unknown record of a ZooKeeper client");
   }
-  // The bodies of the following kinds of command can hold values that only a newer release knows. Other bodies are not
-  // checked: if one does not parse, every version rejects the command in the same way, so replicas cannot diverge.
+  // The bodies of the following kinds of command can hold values that only a newer release knows. The bodies of other
+  // kinds are not checked here: if one does not parse, every release rejects the command in the same way, so replicas
+  // cannot diverge.
   if (command->kind == CommandKind::kSetClusterVersion) {
     proto::SetClusterVersion request;
     if (Parse(command->body, request)) return CheckSupportedVersion(request.version());

@@ -23,11 +23,11 @@ inline constexpr uint32_t kClusterVersionChecks = 3;
 // Version 4 adds the ZooKeeper command (kZnodes). Once a cluster has applied such a command, the cluster version cannot
 // be lowered again.
 inline constexpr uint32_t kClusterVersionZnodes = 4;
-// This program supports all versions up to this one.
+// This program supports all cluster versions up to and including this one.
 inline constexpr uint32_t kClusterVersionMax = kClusterVersionZnodes;
 
-// Returns the first cluster version in which `kind` may be proposed. `kind` may include the flag with which AddAsker
-// marks a command that names its user.
+// Returns the first cluster version in which commands of this `kind` may be proposed. `kind` may include the flag bit
+// that AddAsker sets when it attaches the sending user to a command.
 uint32_t RequiredVersion(CommandKind kind);
 
 // Returns FailedPrecondition, with instructions for the operator, if `version` exceeds kClusterVersionMax.

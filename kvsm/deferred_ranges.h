@@ -27,8 +27,8 @@
 
 namespace lockstep::kvsm {
 
-// Returns the range reads, in both branches of the transaction, that may return many keys and can be deferred. The size
-// threshold for that comes from `work`, so all calls for one request must pass the same Work settings.
+// Returns the range reads, in both branches of the transaction, that may return many keys and can be deferred. `work`
+// supplies the threshold for "many keys", so all calls for one request must pass the same Work settings.
 std::vector<KeyRange> DeferrableRanges(const etcdserverpb::TxnRequest& request, const Work& work = {});
 // Returns `request` with each deferrable range read replaced by a count-only read.
 etcdserverpb::TxnRequest WithCounts(etcdserverpb::TxnRequest request, const Work& work = {});
@@ -46,7 +46,7 @@ class WriteResponse {
   // Continues building the response until the work budget `slice` is used up. Returns true if work remains. Requires:
   // `machine` is the same state machine in every call, has applied the write, and retains first_revision().
   bool Step(const std::shared_ptr<Machine>& machine, const Slice& slice);
-  // Returns the memory that the unfinished response takes.
+  // Returns the bytes of memory that the unfinished response takes.
   size_t bytes() const { return response_.size() + (query_.has_value() ? query_->bytes() : 0); }
   // Returns true if the response exceeds its size limit, in which case Step ends early.
   bool is_too_large() const { return is_too_large_ || response_.size() > bytes_max_; }

@@ -25,7 +25,7 @@ class Encoded {
   static constexpr size_t kPieceBytes = 64 << 10;
 
   Encoded() = default;
-  // Uses chunks of kPieceBytes, scaled down by Work::Threshold in tests and the simulator.
+  // Creates an empty message with chunks of kPieceBytes. In tests and the simulator, `work` makes the chunks smaller.
   explicit Encoded(const Work& work) : piece_bytes_(work.Threshold(kPieceBytes)) {}
   size_t piece_bytes() const { return piece_bytes_; }
 

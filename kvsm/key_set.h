@@ -15,7 +15,7 @@ class KeySet {
  public:
   explicit KeySet(const std::vector<KeyRange>& ranges);
 
-  // Returns true if the set contains every possible key of `range`. An empty range is treated as its first key.
+  // Returns true if the set contains every possible key of `range`. For an empty range, only its start key is checked.
   bool Contains(const KeyRange& range) const;
   // Returns true if the set contains all of `keys`. Takes O(ranges * log keys) time.
   bool ContainsAll(const absl::btree_set<std::string>& keys) const;

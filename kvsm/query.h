@@ -1,7 +1,7 @@
 // Query executes a client's range or read-only transaction at one revision, and encodes the response incrementally.
 //
-// Most queries finish within one loop iteration. A longer one is restarted as a query that pins its revision, so that
-// the versions it needs survive the commands that are applied between its steps.
+// Most queries finish within one event loop iteration. A longer one is restarted with its revision pinned, so that
+// the commands that are applied between its steps cannot remove the key versions that it needs.
 #ifndef LOCKSTEP_KVSM_QUERY_H_
 #define LOCKSTEP_KVSM_QUERY_H_
 
@@ -63,7 +63,7 @@ class Query {
   Error error() const { return error_; }
   // Returns the response without its header. For an unfinished range, it returns the part that is ready.
   Encoded TakeResponse() { return response_.Release(); }
-  // Returns the memory that the unfinished response takes.
+  // Returns the bytes of memory that the unfinished response takes.
   size_t bytes() const;
 
  private:

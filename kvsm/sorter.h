@@ -18,7 +18,7 @@ namespace lockstep::kvsm {
 // Every operation takes O(log size) time, so a caller can spread a large sort over many event loop iterations.
 class Sorter {
  public:
-  // Each kept pair takes this much memory, apart from the copies of its key and value.
+  // Each kept key-value pair takes this many bytes of memory, apart from the copies of its key and value.
   static constexpr size_t kOverheadBytes = 160;
 
   // Keeps the first `limit` pairs in the order that `request` asks for. If `copies` is true, it copies keys and values;
@@ -36,7 +36,7 @@ class Sorter {
   const VersionView& front() const { return pairs_.begin()->second->version; }
   void Pop();
 
-  // Returns the memory that the kept pairs take.
+  // Returns the bytes of memory that the kept key-value pairs take.
   size_t bytes() const { return bytes_; }
 
  private:

@@ -47,8 +47,8 @@ bool StateHasher::Step(const Slice& slice) {
   }
   return versions_.Read([&](const VersionView& version, bool is_base) {
     hash_.Add(version, is_base);
-    // The engine's point-in-time view counts its reads in a separate Work object. Count them in the state machine's
-    // Work too, because the budget `slice` is measured against the state machine's Work.
+    // Charge this read to the state machine's work counter, against which the budget `slice` is measured. The engine's
+    // point-in-time view counts its reads only in a separate counter of its own.
     work_.Spend(1);
     work_.SpendBytes(version.key.size() + version.value.size());
     return !slice.is_over();

@@ -1,7 +1,8 @@
-// Storage creates an engine for each state of the store, and recovers the persistent state after a restart.
+// Storage creates the storage engines of the key-value store, and recovers the persistent state after a restart.
 //
-// One state is active at a time. While a snapshot is restored, a new state is built beside it, and then replaces it.
-// With persistent storage, the old state may be deleted (Dismantle) only after the new one has been synced.
+// Each engine holds one complete state of the store, and one state is active at a time. While a snapshot is restored,
+// a new state is built beside the active one, and then replaces it. With persistent storage, the old state may be
+// deleted (Dismantle) only after the new one has been synced.
 #ifndef LOCKSTEP_KVSM_STORAGE_H_
 #define LOCKSTEP_KVSM_STORAGE_H_
 

@@ -23,7 +23,7 @@ class Work {
   void Spend(uint64_t units) { done_ += units; }
   void SpendBytes(uint64_t bytes) { done_ += bytes >> 10; }
   uint64_t done() const { return done_; }
-  // Copies the count of work done and the settings from `other`, which this object replaces.
+  // Copies the count of work done and the settings from `other`, so that this object can take its place.
   void GoOnFrom(const Work& other) { *this = other; }
 
   // Returns the number of units that a long operation may use in one loop iteration.
@@ -47,7 +47,7 @@ class Work {
   std::function<int64_t()> clock_micros_;
 };
 
-// Slice is the remaining work budget of one loop iteration.
+// A Slice is the number of work units that a long operation may still use in the current event loop iteration.
 class Slice {
  public:
   explicit Slice(const Work& work)

@@ -32,9 +32,9 @@ class ZnodeHost {
   znodes::Observer* observer() const { return observer_; }
   void SetObserver(znodes::Observer* observer) { observer_ = observer; }
 
-  // Creates the initial state.
+  // Creates the initial ZooKeeper state, which holds only the system znodes.
   void Create();
-  // Loads the state from the engine's bulk rows. Errors: DataLoss.
+  // Loads the znodes and sessions from the rows that the engine stores (Engine::SetBulkRow). Errors: DataLoss.
   absl::Status Open();
   // Takes over the state that `loader` has built. The engine must already store the same rows. Errors: DataLoss.
   absl::Status Adopt(znodes::State::Loader& loader);

@@ -1,4 +1,5 @@
-// Tests the znodes as a part of Machine: cluster versions, time, alarms, members, snapshots and the state hash.
+// Tests how the znodes interact with the rest of the key-value state machine (Machine): cluster versions, log
+// timestamps, alarms, members, snapshots and the state hash.
 #include "kvsm/znode_host.h"
 
 #include <memory>

@@ -94,7 +94,8 @@ absl::Status FileStore::List(const std::string& prefix, const std::function<void
       if (!file.has_value()) return Unexpected(std::string(line));
       if (!file->name.starts_with(prefix)) return absl::OkStatus();
       visit(*file);
-      from = file->name + '\0';  // Appending a zero byte yields the next possible name.
+      // The next page starts just after this name: no name sorts between it and itself plus a zero byte.
+      from = file->name + '\0';
     }
   }
 }

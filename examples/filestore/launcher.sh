@@ -43,7 +43,7 @@ while [[ $# -gt 0 ]]; do
 done
 [[ $port =~ ^[1-9][0-9]{0,4}$ && $port -le 65510 ]] || fail 2 '--port needs a number from 1 to 65510'
 
-# The placement of the groups depends on the number of servers, so that number is stored in the data directory.
+# The number of servers decides which servers host each Raft group, so it is stored in the data directory.
 mkdir -p -- "$data" ${bulk:+"$bulk"}
 exec {lock}>>"$data/processes"
 flock --nonblock "$lock" || fail 1 "a file store is already running in $data"

@@ -1,7 +1,9 @@
-// NameMachine is the state machine of the group that holds the names. names.h lists its commands and queries.
+// NameMachine is the state machine of the Raft group that maps file names to data objects. names.h lists its
+// commands and queries.
 //
-// An object id is first reserved, then possibly named, and finally dead. It never goes back and is never reused, so a
-// garbage collector may delete a dead object at any later time without further coordination.
+// An object id is first reserved for an upload, then possibly used by a file, and finally garbage ("dead"). It never
+// returns to an earlier phase and is never reused, so a garbage collector may delete a dead object at any later time
+// without further coordination.
 #ifndef LOCKSTEP_EXAMPLES_FILESTORE_NAME_MACHINE_H_
 #define LOCKSTEP_EXAMPLES_FILESTORE_NAME_MACHINE_H_
 

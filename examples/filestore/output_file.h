@@ -9,7 +9,7 @@
 
 namespace filestore {
 
-// Returns the error in errno, for an operation on `path`.
+// Converts errno to a status that describes a failed operation on `path`.
 absl::Status FileError(const std::string& path);
 
 // A process may have one OutputFile at a time, because it installs signal handlers.
@@ -24,7 +24,7 @@ class OutputFile {
   // Creates a temporary file next to `path`. Devices, pipes and "-", the standard output, are written directly.
   absl::Status Open(const std::string& path);
   absl::Status Append(std::string_view bytes);
-  // Syncs the temporary file and renames it to the path.
+  // Syncs the temporary file and renames it to the path that was passed to Open.
   absl::Status Commit();
 
  private:

@@ -1,5 +1,5 @@
-// This program runs one of the three to five processes of the file store. It hosts replicas of some groups, and
-// collects garbage while it leads the group that holds the names.
+// This program runs one of the three to five servers of the file store. It hosts replicas of some Raft groups.
+// While it leads the group that holds the file names, it also deletes the objects that no file uses.
 #include <algorithm>
 #include <csignal>
 #include <cstdint>

@@ -108,7 +108,7 @@ class Masters {
 
   const std::vector<std::string>& clients() const { return clients_; }
 
-  // Returns the sum over all masters, except for the memory, which is the maximum.
+  // Returns the resource usage of all master processes. Memory is the maximum, and every other field is the sum.
   Usage usage() const {
     Usage all;
     for (const pid_t pid : processes_) {
@@ -220,7 +220,7 @@ std::string Padded(char first, uint64_t number) {
 std::string DirectoryPath(uint64_t directory) {
   return "/" + Padded('t', directory / kInEach) + "/" + Padded('d', directory % kInEach);
 }
-// Half of each name is unique, as with real files. Otherwise the names would compress to almost nothing.
+// Half of each file name is unique, as with real files. Otherwise the names would compress to almost nothing.
 std::string FileName(uint64_t file) {
   std::string name = "part-" + Padded('f', file % kInEach) + "-";
   const auto own = static_cast<uint32_t>(file * 0x9e3779b97f4a7c15 >> 32);
@@ -247,8 +247,8 @@ class Bench {
   void Do(const std::string& verb) {
     if (verb == "restart") return Restart();
     lockstep::Client client(masters_.clients(), client_options_);
-    // Fewer listings are kept in flight. A listing of 1000 names takes a master half a millisecond, and Raft
-    // messages wait behind all pending listings.
+    // The "list" benchmark keeps at most 32 requests in flight. A listing of 1000 names takes a master half a
+    // millisecond, and Raft messages wait behind all pending listings.
     Load load(client, verb == "list" ? std::min<size_t>(open_, 32) : open_);
     if (const lockstep::Answer ready = client.Read("/"); !ready.done()) Fail(std::string(ready.why.message()));
     if (verb == "load") return LoadAll(load);

@@ -12,8 +12,8 @@ using lockstep::runtime::DiskTables;
 using lockstep::runtime::SnapshotSource;
 
 // Numbers are big-endian, so that keys sort in numeric order. An id and its directory flag are packed into one number.
-constexpr size_t kInodes = 0;  // id -> parent and kind, name
-constexpr size_t kEdges = 1;   // parent, name -> id and kind
+constexpr size_t kInodes = 0;  // This table maps an inode's id to its parent, directory flag and name.
+constexpr size_t kEdges = 1;   // This table maps (parent id, name) to the child's id and directory flag.
 // Counters have their own table. As a result, the SST files of new inodes do not overlap older SST files, and
 // RocksDB does not need to compact them.
 constexpr size_t kNumbers = 2;

@@ -37,8 +37,8 @@ class DiskStore final : public InodeStore {
   absl::Status Load(lockstep::runtime::SnapshotSource& source);
 
   std::unique_ptr<lockstep::runtime::DiskTables> tables_;
-  std::optional<InodeId> last_id_;  // If this is empty, the last allocated id must be read from its table.
-  bool has_taken_ids_ = false;      // This is true if the current batch has allocated ids.
+  std::optional<InodeId> last_id_;  // Caches the last allocated inode id. If empty, it must be read from RocksDB.
+  bool has_taken_ids_ = false;      // Is true if the current batch of commands has allocated inode ids.
 };
 
 }  // namespace inodes

@@ -16,7 +16,8 @@
 
 namespace inodes {
 
-// PathModel maps every existing path directly to its id and its kind. It has no inode table or edge table.
+// PathModel is the reference model of the inode tree. It maps every existing path directly to its inode id and
+// to whether it is a directory, without the inode table and edge table of the real implementation.
 class PathModel {
  public:
   std::string Apply(const lockstep::sim::Operation& operation) {
@@ -43,7 +44,7 @@ class PathModel {
     return "";
   }
 
-  // Creates the names in order, or none of them if one fails.
+  // Creates the files and directories `names` inside `directory`, in order. If one fails, none is created.
   std::string CreateMany(const std::string& directory, const std::string& names) {
     if (std::string why = WhyNoDirectory(directory); !why.empty()) return why;
     const PathModel before = *this;

@@ -53,7 +53,7 @@ class InodeStore {
   // Add inserts a new edge with its inode. Remove deletes an existing edge and its inode.
   virtual void Add(InodeId parent, std::string_view name, const Entry& entry) = 0;
   virtual void Remove(InodeId parent, std::string_view name, const Entry& entry) = 0;
-  // Allocates `count` consecutive ids that were never used, and returns the first.
+  // Allocates `count` consecutive inode ids that were never used, and returns the first.
   virtual InodeId TakeIds(uint64_t count) = 0;
   // The state machine calls this at the end of each batch of commands.
   virtual void EndBatch() {}

@@ -30,7 +30,7 @@ absl::StatusOr<Entry> InodeTree::Find(std::string_view path) const {
   return entry;
 }
 
-// Only the last component is prefetched, because directories are read often and are usually cached.
+// Only each path's last component is prefetched, because its ancestors are read often and are usually cached.
 void InodeTree::Expect(const std::vector<std::string_view>& paths) const {
   std::vector<Edge> edges;
   for (const std::string_view path : paths) {

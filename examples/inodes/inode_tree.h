@@ -22,8 +22,8 @@ class InodeTree {
 
   absl::StatusOr<InodeId> Create(std::string_view path) { return Add(path, false); }
   absl::StatusOr<InodeId> MakeDirectory(std::string_view path) { return Add(path, true); }
-  // Creates all of the names in an existing directory, or none. They get their ids in this order. A name that ends in
-  // "/" is a directory, as in List.
+  // Creates a file for each of `names` in an existing directory, or none on failure. Inode ids are assigned in the
+  // order of `names`. A name that ends in "/" creates a directory instead.
   absl::Status CreateMany(std::string_view directory, const std::vector<std::string_view>& names);
   // Moves a file, or a directory with its contents. The target must not exist.
   absl::Status Rename(std::string_view from, std::string_view to);

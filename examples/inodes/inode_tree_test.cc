@@ -1,4 +1,5 @@
-// Tests that the inode tree behaves the same on both stores, and that each store can read the other's snapshots.
+// Tests that the inode tree behaves the same on MemoryStore and on DiskStore, and that each store can read the
+// other's snapshots.
 #include "examples/inodes/inode_tree.h"
 
 #include <gtest/gtest.h>
@@ -196,7 +197,7 @@ TEST(InodeMachineTest, InMemoryAndOnDiskItIsTheSameMachine) {
                                                             "path " + std::to_string(drawn.Below(50))}[drawn.Below(4)];
       const auto answer = on_disk->Lookup(question);
       ASSERT_EQ(answer, in_memory->Lookup(question)) << question;
-      // The states must also agree while some applied commands have not been written to disk yet.
+      // Both state machines must produce the same snapshot even while some applied commands are not on disk yet.
       const std::string state = *runtime::ReadToEnd(*in_memory->Freeze());
       ASSERT_EQ(*runtime::ReadToEnd(*on_disk->Freeze()), state);
       ASSERT_TRUE(on_disk->durable()->Commit({log.size(), 1}, {}).ok());

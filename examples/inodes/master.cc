@@ -20,7 +20,8 @@
 
 namespace runtime = lockstep::runtime;
 
-// In a real file system, the primary would start and stop managing its workers in these callbacks.
+// Primary prints this master's leadership changes. A real file system would start and stop managing its storage
+// workers in these callbacks.
 class Primary final : public lockstep::NodeObserver {
  public:
   void OnLeading(lockstep::Term term) override { std::cout << "primary of term " << term << std::endl; }
@@ -57,8 +58,8 @@ int main(int argc, char** argv) {
   options.driver.election_timeout_micros = 200'000;
   options.driver.election_spread_percent = 50;
   options.driver.core.lease_micros = 150'000;  // The leader lease ensures one primary at a time.
-  // A restart replays the log after the last snapshot, which takes about half a second with this interval. With
-  // the memory storage, each snapshot writes all inodes, so use --storage=disk for many millions of inodes.
+  // Take a snapshot every 50,000 log entries, so that a restart replays the log for about half a second. Without
+  // --storage=disk, each snapshot writes all inodes, so use that option for many millions of inodes.
   options.driver.core.snapshot_interval_entries = 50'000;
   options.founding.emplace();
   std::string clients;

@@ -4,7 +4,8 @@
 
 namespace inodes {
 
-// Frozen is the state that a snapshot shares with the store. It keeps the table alive even if the store is restored.
+// Frozen holds the data of one open snapshot: a reference to the live edge table, and the old values of changed
+// edges. It keeps that table alive even if Restore gives the store a new one.
 class MemoryStore::Frozen {
  public:
   Frozen(InodeId last_id, std::shared_ptr<const Edges> edges)
@@ -35,8 +36,10 @@ class MemoryStore::Frozen {
  private:
   std::string text_;
   const std::shared_ptr<const Edges> edges_;
-  Edges saved_;  // Holds the old values of changed edges not yet read. An id of 0 means that the edge did not exist.
-  Key last_;     // Holds the last key that the snapshot has read.
+  // Holds the old values of the edges that changed before the snapshot read them. An id of 0 means that the edge
+  // did not exist when the snapshot began.
+  Edges saved_;
+  Key last_;                // Holds the last key that the snapshot has read.
   bool has_begun_ = false;  // This is true once the snapshot has read a key.
 };
 

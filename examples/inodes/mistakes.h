@@ -23,7 +23,7 @@ namespace inodes {
 
 namespace runtime = lockstep::runtime;
 
-// Mistaken forwards every call to the inode state machine. Each derived class overrides a part with a mistake.
+// Mistaken forwards every call to the correct inode state machine. Each subclass overrides part of it to add one bug.
 class Mistaken : public runtime::StateMachine {
  public:
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
@@ -91,7 +91,7 @@ class WritesInHashOrder final : public Mistaken {
   std::unordered_set<std::string> lines_;
 };
 
-// This state machine reads the clock: it refuses deletions in odd microseconds.
+// This state machine is nondeterministic: it refuses a deletion whenever the clock's microsecond count is odd.
 class ReadsTheClock final : public Mistaken {
   void Apply(std::span<const runtime::Command> commands, std::vector<std::string>& replies) override {
     for (const runtime::Command& command : commands) {

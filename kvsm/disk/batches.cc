@@ -40,8 +40,8 @@ bool DiskEngine::TryFlush() const {
   return true;
 }
 
-// Writes a large batch before its commit. If the disk is full, the refused writes stay in the batch until EndTurn
-// commits it. The caller of EndTurn can wait for free space.
+// Writes the pending write batch to RocksDB before its commit if the batch has grown large. If the disk is full, the
+// writes stay in the batch until the commit (EndTurn), whose caller can wait for free space.
 void DiskEngine::WriteEarly() {
   if (is_persistent() && rows_.unwritten() + counts_.changed() >= database_->options_.unwritten_rows_max &&
       TryFlush()) {
@@ -55,8 +55,8 @@ void DiskEngine::WriteEarly() {
 absl::Status DiskEngine::EndTurn() {
   if (is_persistent()) AddRows();
   if (turn_->batch.Count() > 0) {
-    // A newly loaded state's first commit waits for a slow disk instead of failing, because a failure would mean
-    // loading the state again.
+    // The first commit of a state that was just loaded from a snapshot waits for a slow disk instead of failing,
+    // because a failure would mean loading the snapshot again.
     absl::Status status = database_->Write(turn_->batch, /*may_refuse=*/is_active_);
     if (!status.ok()) return status;
   }
@@ -153,7 +153,8 @@ bool DiskEngine::LoadRows() {
     KeyCounts::Bucket bucket{std::string(name.substr(kCountRow.size())), take(row)};
     if (!row.empty()) bucket.gone = take(row);
     if (!row.empty()) bucket.weight = {take(row), take(row), take(row)};
-    bucket.last_deleted = last_change_.revision;  // The exact revision is not stored, so an upper bound is used.
+    // The revision of the bucket's last deletion is not stored, so use the newest revision as an upper bound.
+    bucket.last_deleted = last_change_.revision;
     counts_.Load(bucket);
   });
   ScanRows(kGarbageRow, [&](std::string_view name, std::string_view row) {

@@ -1,5 +1,5 @@
-// This file implements the disk engine's bulk rows (engine.h), which hold large data sets such as the znodes. They are
-// stored as ordinary rows with a common name prefix.
+// This file implements the disk engine's bulk rows (engine.h): name-value pairs that hold large data sets other than
+// etcd's keys, such as the znodes. They are stored like the engine's metadata rows, under a common name prefix.
 #include <rocksdb/db.h>
 
 #include <memory>

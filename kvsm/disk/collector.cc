@@ -84,8 +84,8 @@ bool Collector::HasLaterVersion(const std::string& prefix, const VersionView& ve
                                              (newest.mod_revision == version.mod_revision && newest.sub > version.sub));
 }
 
-// The progress row is written in the same batch as the deletions that it covers. Otherwise, visiting a change again
-// after a restart could resurrect a removed version.
+// Adds the row that records the collector's progress to the same write batch as the deletions that it covers.
+// Otherwise, processing a change again after a restart could resurrect a removed version.
 void Collector::WriteRow() {
   std::string row;
   for (const int64_t number : {horizon_, next_.revision, int64_t{next_.sub}}) {

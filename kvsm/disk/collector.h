@@ -39,8 +39,8 @@ class Collector {
   Revision changes_begin() const { return changes_begin_; }
 
  private:
-  // Returns true if the key cache holds a later version that makes `version` obsolete in the current collection. A
-  // result of false is inconclusive.
+  // Returns true if the key cache holds a later version that makes `version` obsolete in the current collection. Only
+  // the cache is consulted, so such a version may exist even if the result is false.
   bool HasLaterVersion(const std::string& prefix, const VersionView& version) const;
   void WriteRow();
 

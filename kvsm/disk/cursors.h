@@ -18,7 +18,7 @@
 
 namespace lockstep::kvsm {
 
-// A sub-revision numbers the changes within one revision. This value sorts after all of them.
+// A sub-revision numbers the changes within one revision. kLastSub is greater than every real sub-revision.
 inline constexpr uint32_t kLastSub = UINT32_MAX;
 
 inline std::string_view View(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
@@ -49,7 +49,7 @@ class KeyCursor {
   int64_t bytes_found() const { return bytes_found_; }
 
  private:
-  // Reads the value from the change record at `position`.
+  // Reads a key's value from the change record (records.h) at the revision and sub-revision `position`.
   std::string_view TakeValue(ChangePosition position);
   void ReadAhead();
   // Returns the RocksDB key at which the iterator is positioned, or at which it paused while skipping many deleted

@@ -1,5 +1,5 @@
 // DiskDatabase holds the disk engine's RocksDB database and its key cache. The database can hold several complete
-// states of the store at once (see StateFiles).
+// states of the store at once, such as the active one and one being restored from a snapshot (see StateFiles).
 #ifndef LOCKSTEP_KVSM_DISK_DATABASE_H_
 #define LOCKSTEP_KVSM_DISK_DATABASE_H_
 
@@ -42,7 +42,7 @@ class DiskDatabase final : public Storage, public std::enable_shared_from_this<D
   DiskDatabase(const DiskDatabase&) = delete;
   DiskDatabase& operator=(const DiskDatabase&) = delete;
 
-  // Each engine keeps this database alive. Calls to MakeEngine must not be concurrent.
+  // Each returned engine keeps this database alive. Calls to MakeEngine must not be concurrent.
   std::unique_ptr<Engine> MakeEngine() override;
   bool is_persistent() const override { return options_.is_persistent; }
   absl::StatusOr<std::unique_ptr<Engine>> OpenEngine() override;

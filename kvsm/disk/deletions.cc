@@ -11,8 +11,9 @@
 namespace lockstep::kvsm {
 namespace {
 
-// A range tombstone is expanded into per-key deletions in steps, and each step costs a seek. To amortize the seek, a
-// step is postponed until its accumulated budget exceeds 1/kExpansionsPerSlice of one loop iteration's work budget.
+// A range tombstone is expanded into per-key deletions in steps, and each step costs a seek. To amortize the seek,
+// the work allowed for expansion is saved up over several calls. A step runs only once the saved amount exceeds
+// 1/kExpansionsPerSlice of one event loop iteration's work budget.
 constexpr uint64_t kExpansionsPerSlice = 32;
 
 }  // namespace
@@ -78,7 +79,7 @@ bool DiskEngine::DeleteEach(const KeyRange& range, Revision revision, uint32_t& 
 }
 
 Predecessor DiskEngine::WriteDeletion(const KeyCursor& walk, const VersionView& found, const VersionView& deletion) {
-  // A large deletion would evict more useful entries, so deleted keys are not cached.
+  // Drop the key from the key cache. Caching the markers of a large deletion would evict more useful entries.
   database_->keys_->Erase(walk.prefix());
   turn_->holds_all = false;
   const Predecessor before{true, {found.mod_revision, found.sub}, walk.bytes_found()};

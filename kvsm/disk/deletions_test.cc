@@ -1,5 +1,5 @@
-// Tests range deletion by tombstones, and batches with many rows. The results are compared with those of a state
-// machine that uses the memory engine.
+// Tests the disk engine's range tombstones, and commits that write many metadata rows. The results are compared with
+// those of a state machine that uses the memory engine.
 #include <gtest/gtest.h>
 
 #include <memory>

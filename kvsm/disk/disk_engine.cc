@@ -30,7 +30,8 @@ DiskEngine::DiskEngine(std::shared_ptr<DiskDatabase> database, StateNumber state
 }
 
 DiskEngine::~DiskEngine() {
-  // Delete this engine's data unless a restart would recover it, which requires it to be committed and persistent.
+  // Delete this engine's data unless a restart would recover it. A restart recovers only a persistent state that has
+  // been committed.
   if (snapshot_ == nullptr && !(is_active_ && is_persistent())) Dismantle(Slice::Whole(work()));
 }
 
@@ -76,7 +77,8 @@ const OwnVersion* DiskEngine::FindVersion(std::string_view key, const std::strin
 
 const OwnVersion* DiskEngine::FindVersionIgnoringTombstones(std::string_view key, const std::string& prefix,
                                                             Revision at, bool wants_value) const {
-  LOCKSTEP_CHECK(snapshot_ == nullptr);  // A snapshot must not use the cache, which holds newer versions.
+  // A point-in-time view must not use the key cache, which may hold versions that are newer than the view.
+  LOCKSTEP_CHECK(snapshot_ == nullptr);
   HeldVersion held(*database_->keys_, prefix);
   const OwnVersion* newest = held.get();
   if (wants_value && newest != nullptr && !newest->has_value && newest->view.mod_revision <= at &&
@@ -338,8 +340,9 @@ absl::Status DiskEngine::EndLoad(Visitor visitor) {
 
 // ---- Compaction and garbage collection.
 
-// Subtracts from bytes() what the compaction frees. For a bucket of revisions (garbage.h) that is compacted entirely,
-// the total is known. For the last, partly compacted bucket, the bytes are added up from the change records.
+// Subtracts the bytes that the compaction frees from the state's size, bytes(). Garbage (garbage.h) knows the total
+// for each bucket of revisions that is compacted entirely. For the last, partly compacted bucket, the bytes are added
+// up from the change records.
 bool DiskEngine::CompactSome(Revision revision, const Slice& slice) {
   LOCKSTEP_CHECK(revision >= compacted_);
   if (revision == compacted_) return false;
@@ -391,8 +394,8 @@ void DiskEngine::Unpin(Revision revision) {
 }
 
 bool DiskEngine::Collect(size_t versions_max) {
-  // Pause garbage collection while the disk is full: its writes would wait in memory that commands need. The collection
-  // resumes after the next command.
+  // Pause garbage collection while the disk is full: its writes would pile up in memory that is needed to apply
+  // commands. The collection resumes after the next command.
   if (!database_->space().ok()) return false;
   // Range tombstones are expanded into per-key deletions first. The collector reads only change records, so it would
   // otherwise remove versions that a tombstone still needs.

@@ -1,7 +1,7 @@
-// DiskEngine is the disk engine for one state in a DiskDatabase. The state may be larger than memory.
+// DiskEngine stores one complete state of the key-value store in a DiskDatabase. The state may be larger than memory.
 //
-// The changes of one loop iteration (a turn) form a batch, which EndTurn commits atomically. Parts of the batch are
-// written earlier if it grows large or a read misses the cache; recovery rolls them back if the batch was never
+// The changes of one event loop iteration (a turn) form a batch, which EndTurn commits atomically. Parts of the batch
+// are written earlier if it grows large or a read misses the cache; recovery rolls them back if the batch was never
 // committed.
 // A value is written once, to the `changes` column family, and the `versions` column family stores its size. After a
 // compaction, the garbage collector moves the surviving values to `versions`.
@@ -97,8 +97,8 @@ class DiskEngine final : public Engine {
     std::unique_ptr<OwnVersion> found_historical;
   };
 
-  // Returns what `version` adds to its bucket's totals (key_counts.h). `bytes` is its BytesOf size, including its
-  // value.
+  // Returns what `version` adds to the totals of its key's bucket (key_counts.h). `bytes` is the version's accounted
+  // size (BytesOf), including its value.
   static KeyWeight WeightOf(const VersionView& version, int64_t bytes) {
     return version.is_deletion() ? KeyWeight{}
                                  : KeyWeight{bytes, BytesOf({version.key, {}}), version.lease != 0 ? 1 : 0};
@@ -111,7 +111,7 @@ class DiskEngine final : public Engine {
   bool LookUp(std::string_view key, Revision at, bool wants_value, VersionView& found) const;
   // Returns the key's version at revision `at`, or null if the key did not exist. It is valid until the next call.
   const OwnVersion* FindVersion(std::string_view key, const std::string& prefix, Revision at, bool wants_value) const;
-  // Like FindVersion, but ignores tombstones.
+  // Works like FindVersion, but may return a version that a range tombstone has deleted.
   const OwnVersion* FindVersionIgnoringTombstones(std::string_view key, const std::string& prefix, Revision at,
                                                   bool wants_value) const;
   // Reads the version at which the RocksDB iterator `files` is positioned. It may be called from any thread.
@@ -121,7 +121,7 @@ class DiskEngine final : public Engine {
   // Reads the value of a version that was cached without it. Returns false in the same cases as
   // DiskDatabase::ReadValue.
   bool AddValue(const std::string& prefix, HeldVersion& held, bool may_wait) const;
-  // Adds the records of a change to the batch.
+  // Adds the RocksDB records for one put or deletion of a key to the pending write batch.
   void WriteChange(const std::string& prefix, const VersionView& version, const Predecessor& before);
   // These methods update the size accounting (bytes() and garbage_). Measure adds a new version, and MeasureReplaced
   // records which compaction will free the replaced version `before`.
@@ -158,7 +158,7 @@ class DiskEngine final : public Engine {
   bool LoadRows();
   // Removes the versions of a batch that was never committed.
   void RemoveUnended();
-  // Computes the KeyWeight of every key bucket, because format 2 did not store it.
+  // Computes the byte and lease totals (KeyWeight) of every bucket of keys. On-disk format 2 did not store them.
   void WeighAll();
 
   const std::shared_ptr<DiskDatabase> database_;
@@ -175,8 +175,9 @@ class DiskEngine final : public Engine {
   int64_t unsynced_ = 0;  // Counts the changes since the last sync was started.
 
   Tombstones tombstones_;
-  uint64_t expansion_budget_ = 0;  // Collect accumulates here how many keys the next expansion step may handle.
-  // Maps the revision and sub-revision at which a recent tombstone scan stopped to the key at that position.
+  // Holds the units of work that Collect has saved up for expanding a range tombstone into per-key deletions.
+  uint64_t expansion_budget_ = 0;
+  // Caches where recent scans of range tombstones stopped. It maps a (revision, sub-revision) to the key deleted there.
   mutable std::map<std::pair<Revision, uint32_t>, std::string, std::greater<>> stops_;
 
   Revision compacted_ = 0;

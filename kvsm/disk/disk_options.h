@@ -63,10 +63,10 @@ struct DiskThresholds {
   // values seeks at most once per `rows_per_seek` rows.
   int rows_per_undo_record = 128;
   int rows_per_seek = 8;
-  // A cursor steps over this many versions of a key before it seeks instead.
+  // To skip a key's versions, a cursor calls the iterator's Next up to this many times, and then seeks instead.
   int steps_before_seek = 8;
-  // One cursor step skips at most this many deleted RocksDB entries. The limit must exceed the number of entries that
-  // one version has.
+  // One cursor step skips at most this many deleted RocksDB entries. The limit must exceed the number of RocksDB
+  // entries that can exist for a single version of a key.
   uint64_t skipped_entries = 500;
   // A range read fetches several values in parallel. It starts with `read_ahead_min` values at a time, and doubles that
   // number up to `read_ahead_max`.
@@ -83,7 +83,7 @@ struct DiskThresholds {
   // The engine remembers this many positions at which scans of range tombstones have stopped, so that they resume
   // cheaply.
   size_t tombstone_positions = 64;
-  // The key counts are summed in groups of at most this many buckets. The value must be at least 2.
+  // KeyCounts (key_counts.h) keeps a subtotal for each group of at most this many buckets. It must be at least 2.
   size_t buckets_per_group = 512;
   // Sets the capacity of RocksDB's block cache. Zero means DiskOptions::cache_bytes minus the key cache's capacity.
   uint64_t block_cache_bytes = 0;
@@ -114,7 +114,7 @@ struct DiskOptions {
   std::shared_ptr<rocksdb::Env> memory;
   bool is_killed = false;           // If true, closing the database discards unflushed data, like a crash.
   int64_t counted_keys_max = 2048;  // A key-count bucket (key_counts.h) holds at most this many keys.
-  // Once this many rows are pending, they are written before their batch is committed (rows.h).
+  // Once this many metadata rows are pending, they are written early, before the commit that they belong to (rows.h).
   uint64_t unwritten_rows_max = 1024;
   // A bulk load sorts this many bytes at a time (loader.h). The value is capped at a quarter of `cache_bytes`.
   uint64_t loaded_bytes_max = 64 << 20;

@@ -39,7 +39,8 @@ class Garbage {
   // and a compaction at `revision` + 1 also frees `freed.later`.
   void AddOf(int64_t revision, Freed freed);
 
-  // Stores the Freed totals of the newest revision as a summary, so that a compaction need not read its changes.
+  // Stores how many bytes the newest revision makes obsolete, so that a compaction need not read that revision's
+  // changes.
   void Summarize();
   const std::map<int64_t, Freed>& summaries() const { return summaries_; }
   void DropSummariesBefore(int64_t revision);
@@ -64,7 +65,7 @@ class Garbage {
   int64_t first_ = 0;
   std::set<int64_t> changed_;
   int64_t newest_ = 0;
-  Freed of_newest_;  // Accumulates the totals of revision newest_ until that revision has a summary.
+  Freed of_newest_;  // Sums the bytes that revision newest_ makes obsolete, until Summarize stores them.
   std::map<int64_t, Freed> summaries_;
   std::set<int64_t> changed_summaries_;
 };

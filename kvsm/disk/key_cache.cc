@@ -25,7 +25,7 @@ HeldVersion::HeldVersion(rocksdb::Cache& cache, const std::string& prefix, std::
   constexpr size_t kHandleBytes = 80;
   const size_t charge = kHandleBytes + prefix.size() + sizeof(OwnVersion) + own->bytes.capacity();
   const rocksdb::Status status = runtime::InsertOwned(cache, prefix, own, charge, &handle_);
-  LOCKSTEP_CHECK(status.ok());  // Insertion cannot fail, because the capacity is not strict.
+  LOCKSTEP_CHECK(status.ok());  // Insertion cannot fail, because the cache may exceed its capacity.
 }
 
 }  // namespace lockstep::kvsm

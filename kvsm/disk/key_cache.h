@@ -13,7 +13,7 @@
 
 namespace lockstep::kvsm {
 
-// OwnVersion is a version that owns a copy of its key and, optionally, of its value.
+// OwnVersion is one MVCC version of a key. Unlike VersionView, it owns a copy of the key and, optionally, of the value.
 struct OwnVersion {
   explicit OwnVersion(const VersionView& from) : OwnVersion(from, true, BytesOf(from)) {}
   OwnVersion(const VersionView& from, bool with_value, int64_t counts_for);

@@ -154,7 +154,7 @@ void KeyCounts::Join(int64_t horizon) {
     }
     buckets.resize(last + 1);
   }
-  // Adjacent groups that have become small are merged.
+  // Merge adjacent groups of buckets that have become small.
   size_t last = 0;
   for (size_t at = 1; at < groups_.size(); ++at) {
     std::vector<Bucket>& into = groups_[last].buckets;

@@ -17,7 +17,7 @@
 
 namespace lockstep::kvsm {
 
-// KeyWeight holds the totals that are needed to delete a set of keys without reading them.
+// KeyWeight sums the sizes and leases of a set of keys, so that the keys can be deleted without reading them.
 struct KeyWeight {
   int64_t bytes = 0;           // Sums the accounted sizes (BytesOf) of the keys' newest versions.
   int64_t deletion_bytes = 0;  // Sums the accounted sizes that the keys' deletion markers would have.
@@ -44,7 +44,7 @@ class KeyCounts {
     int64_t gone = 0;          // This is an upper bound on the bucket's deleted keys that are still on disk.
     int64_t last_deleted = 0;  // No key of the bucket was deleted after this revision.
     KeyWeight weight;          // Sums the KeyWeight totals of the bucket's live keys.
-    int64_t last_changed = 0;  // Holds the revision of the latest change since startup, or 0.
+    int64_t last_changed = 0;  // Holds the revision of the bucket's latest change since startup, or 0.
     bool is_changed = false;   // Is true if the bucket has changed since the last TakeChanged.
   };
   struct Place {
@@ -69,12 +69,12 @@ class KeyCounts {
   // Adds `more` to the KeyWeight totals of the bucket that contains `key`. The key was created, changed or deleted at
   // `revision`.
   void Weigh(std::string_view key, const KeyWeight& more, int64_t revision);
-  // Splits a bucket at the key `first`. `count` (live keys), `gone` (deleted keys) and `weight` describe the upper
-  // part.
+  // Splits a bucket in two, so that a new bucket starts at the key `first`. `count` (live keys), `gone` (deleted keys)
+  // and `weight` describe the new bucket.
   void Split(std::string_view first, int64_t count, int64_t gone, const KeyWeight& weight = {});
   // Sets the bucket's number of deleted keys to an exact count. Remove overcounts a key that is deleted several times.
   void SetGone(Place place, int64_t gone);
-  // Forgets the keys that were deleted before `horizon`, and merges small adjacent buckets.
+  // Stops counting the keys that were deleted before revision `horizon`, and merges small adjacent buckets.
   void Join(int64_t horizon);
 
   // Visits the buckets that have changed since the last call. `bucket` is null if no bucket starts at `first` any more.

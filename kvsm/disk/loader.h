@@ -56,7 +56,8 @@ class Loader {
 
   const uint64_t bytes_max_;
   uint64_t bytes_ = 0;
-  const std::unique_ptr<char[]> first_space_;  // This buffer is reused for keys and values.
+  // `space_` copies keys and values into this buffer first, and reuses it after each write.
+  const std::unique_ptr<char[]> first_space_;
   std::pmr::monotonic_buffer_resource space_;
   std::vector<Change> run_;
 };

@@ -89,10 +89,11 @@ std::function<void()> DiskEngine::PrefetchForCommands(std::vector<WantedKey> key
         const std::string prefix = KeyPrefix(state, key);
         if (SatisfiesLookup(HeldVersion(*database->keys_, prefix), wants_value)) continue;
         files->Seek(VersionPlace(prefix, kNewest, kLastSub));
-        if (!files->status().ok()) continue;  // The next lookup reports the error.
+        if (!files->status().ok()) continue;  // A later lookup of this key reports the error.
         std::unique_ptr<OwnVersion> version =
             files->Valid() ? Read(*database, state, *files, key, wants_value, /*may_wait=*/true) : NoVersion(key);
-        if (!version->has_value && wants_value) continue;  // The collector has moved the value meanwhile.
+        // Skip the key if the garbage collector has meanwhile moved its value out of the change record.
+        if (!version->has_value && wants_value) continue;
         const HeldVersion kept(*database->keys_, prefix, std::move(version));
       }
     });

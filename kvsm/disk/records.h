@@ -52,7 +52,7 @@ struct ValueInfo {
 // and sub-revision of `version` from the RocksDB key.
 bool ReadVersion(std::string_view record, VersionView& version, ValueInfo& value);
 
-// A Predecessor describes the version of a key that a change replaced.
+// A Predecessor describes the previous version of a key, which a put or a deletion replaced.
 struct Predecessor {
   bool exists = false;
   ChangePosition position;

@@ -1,4 +1,5 @@
-// RocksDB compares bytes, so the encoding must preserve the order of keys and revisions.
+// Tests the disk engine's record encoding. RocksDB compares raw bytes, so the encoding must preserve the order of keys
+// and revisions.
 #include "kvsm/disk/records.h"
 
 #include <gtest/gtest.h>

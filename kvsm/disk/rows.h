@@ -1,8 +1,9 @@
-// Rows stores the named metadata of a state. After a crash, either all rows that a batch set are present or none are.
+// Rows stores the state machine's metadata as name-value pairs (rows). The rows of one commit are atomic: after a
+// crash, either all of them are present or none are.
 //
-// Rows are normally written in the atomic write that commits their batch. A batch with very many rows writes them
-// early, together with undo records of their old values. The commit removes the undo records, and recovery applies any
-// that it finds.
+// Rows are normally part of the commit's own atomic write. If a commit has very many rows, they are written early,
+// together with undo records of their old values. The commit removes the undo records, and recovery applies any that
+// it finds.
 #ifndef LOCKSTEP_KVSM_DISK_ROWS_H_
 #define LOCKSTEP_KVSM_DISK_ROWS_H_
 

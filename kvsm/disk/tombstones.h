@@ -27,8 +27,8 @@ struct Tombstone {
   std::string begin;
   std::string end;  // An empty `end` means that the range has no upper bound.
   Revision revision = 0;
-  uint32_t sub = 0;      // The first deletion has this sub-revision.
-  uint32_t end_sub = 0;  // The last deletion has the sub-revision end_sub - 1.
+  uint32_t sub = 0;      // The tombstone's first key is deleted at this sub-revision.
+  uint32_t end_sub = 0;  // The tombstone's last key is deleted at the sub-revision end_sub - 1.
 
   // Returns the part of the tombstone's key range that starts at the key `first`. A scan of it reads no values.
   KeyRange From(std::string_view first) const {
@@ -50,10 +50,10 @@ class Tombstones {
   // Returns true if a tombstone has deleted `version` at or before revision `at`.
   bool Hide(const VersionView& version, Revision at) const;
   bool Overlap(const Tombstone& other) const;
-  // Returns the first tombstone that has a deletion at or after `position`, or null.
+  // Returns the first tombstone that deletes a key at or after the (revision, sub-revision) `position`, or null.
   const Tombstone* FirstFrom(ChangePosition position) const;
 
-  // Requires: !Overlap(tombstone).
+  // Adds a range tombstone. Requires: its key range overlaps no tombstone in this set.
   void Add(Tombstone tombstone);
   // Removes and returns the oldest tombstone. Requires: !empty().
   Tombstone TakeFirst();

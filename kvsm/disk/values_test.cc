@@ -1,5 +1,5 @@
-// Values stay in their change records until garbage collection moves them to the version records. These tests check
-// that reads return the same values throughout, even after a crash during the move.
+// A key's value is stored in its change record (records.h) until garbage collection moves it to the version record.
+// These tests check that reads return the same values throughout, even after a crash during the move.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -78,7 +78,7 @@ class ValuesTest : public testing::Test {
   std::map<std::string, std::string> keys;
   Revision revision = 1;
   int64_t now = 0;
-  int64_t clock_step_micros = 0;  // The clock advances by this much between two reads.
+  int64_t clock_step_micros = 0;  // The fake clock advances by this much each time it is read.
 
  private:
   const std::shared_ptr<rocksdb::Env> memory_ = MakeFilesInMemory();
@@ -122,7 +122,7 @@ TEST_F(ValuesTest, CompactionFreesExactBytesAcrossBucketsAndRestarts) {
   }
 }
 
-// Most versions of the batch have already been written at the time of the crash.
+// Most of the uncommitted key versions have already been written to the database at the time of the crash.
 TEST_F(ValuesTest, LargeUncommittedBatchIsRolledBack) {
   for (int i = 0; i < kKeys; ++i) Put(i);
   ASSERT_TRUE(engine->EndTurn().ok());

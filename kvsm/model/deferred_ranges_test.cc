@@ -1,5 +1,5 @@
-// A transaction's deferred ranges, which are read while later commands are applied, must match what the model reads
-// immediately.
+// Tests deferred ranges: long range reads in a transaction that are executed afterwards, while later commands are
+// applied. They must return what the reference model reads during the transaction itself.
 #include "kvsm/deferred_ranges.h"
 
 #include <gtest/gtest.h>

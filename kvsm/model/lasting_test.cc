@@ -1,5 +1,6 @@
-// Compares a persistent state with one in memory. After a kill at any point, the next process must recover the state of
-// a committed batch, no older than the last sync. From there on, both states must produce the same snapshots (images).
+// Compares a state machine on the disk engine with one in memory. After a kill at any point, the next process must
+// recover the state of some commit that is no older than the last sync. From there on, both state machines must
+// produce the same snapshots (images).
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
 #include <rapidcheck/gtest.h>
@@ -87,8 +88,8 @@ RC_GTEST_PROP(Lasting, AKilledProcessRecoversACommittedBatch, ()) {
   const auto reference = std::make_shared<Machine>(MakeEngine(EngineKind::kMemory));
   std::vector<std::string> log;
   std::vector<std::string> images = {WholeImage(reference)};  // Holds a snapshot of the state after each command.
-  size_t ended = 0;                                           // Counts the committed commands.
-  size_t synced = 0;                                          // Counts the durable commands.
+  size_t ended = 0;                                           // Counts the commands that the engine has committed.
+  size_t synced = 0;                                          // Counts the commands that are synced to disk.
   for (const std::vector<uint8_t>& tape_bytes : tapes) {
     Tape tape(tape_bytes);
     log.push_back(tape.Command(reference->revision(), reference->log_millis()));

@@ -1,5 +1,5 @@
-// Tests that a limit on the size of replies never changes what a command does, and omits only the replies that exceed
-// it.
+// Tests the limit on the bytes in a command's reply. The limit must never change what the command does to the state,
+// and only replies that exceed it may be omitted.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -36,7 +36,8 @@ std::string ImageOf(const std::shared_ptr<Machine>& machine) {
   return bytes;
 }
 
-// The memory for sorting counts against the limit, so a sorted range may fail although its response would fit.
+// Returns true if the range read needs sorting. The memory for sorting counts against the limit on a reply's bytes,
+// so such a read may fail although its response would fit.
 bool Sorts(const RangeRequest& range) {
   return range.sort_target() != RangeRequest::KEY || range.sort_order() == RangeRequest::DESCEND;
 }

@@ -23,7 +23,7 @@ class Users {
   Error WantsUser(const Asker& asker) const;
   Error WantsRoot(const Asker& asker) const;
   Error WantsKeys(const Asker& asker, bool write, const std::string& key, const std::string& end) const;
-  // Applies a change. The caller has already checked the permission.
+  // Applies a change to users or roles. The caller has already checked that the sender is allowed to make it.
   Error Change(const proto::ChangeAuth& request);
 
  private:

@@ -17,8 +17,8 @@ namespace lockstep::kvsm {
 enum class EngineKind : uint8_t { kMemory, kDisk, kPoisoning };
 inline constexpr EngineKind kAllEngines[] = {EngineKind::kMemory, EngineKind::kDisk, EngineKind::kPoisoning};
 
-// Tests divide every threshold (Work::Threshold) by this number, so that a few small keys take the code paths for large
-// data.
+// Tests divide every size threshold (Work::Threshold) by this number, so that a few small keys take the code paths
+// for large data.
 inline constexpr uint64_t kThresholdDivisorOfTests = 1024;
 
 // Returns disk engine options with small key-count buckets and small sort buffers, so that a test with only a few keys

@@ -21,7 +21,7 @@ class ZnodeWriter {
   static constexpr int32_t kLeaseMillis = 2'000;
   static constexpr int32_t kTimeoutMillis = 4'000;
 
-  // The first batch opens the session.
+  // The first batch that this writer returns starts with a record that opens `session`.
   explicit ZnodeWriter(znodes::SessionId session = 1) : session_(session) { Open(session); }
 
   // Opens another session with the same owner (the server that holds the session).

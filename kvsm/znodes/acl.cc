@@ -17,7 +17,7 @@ bool IsLogin(const Id& identity) { return identity.scheme == "digest" || identit
 }  // namespace
 
 int32_t GrantedPermissions(std::span<const Acl> acl, Identities identities) {
-  // Only an imported node can have an empty ACL, which ZooKeeper treats as open.
+  // ZooKeeper treats an empty ACL as open to everyone. Only a znode imported from ZooKeeper's files can have one.
   if (acl.empty()) return kEveryPermission;
   for (const Id& identity : identities) {
     if (identity.scheme == "super") return kEveryPermission;

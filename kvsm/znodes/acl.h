@@ -1,4 +1,4 @@
-// This file checks access control lists, and shares equal ones between nodes.
+// This file checks ZooKeeper's access control lists (ACLs), and lets znodes with equal ACLs share one copy.
 #ifndef LOCKSTEP_KVSM_ZNODES_ACL_H_
 #define LOCKSTEP_KVSM_ZNODES_ACL_H_
 
@@ -27,7 +27,7 @@ int32_t GrantedPermissions(std::span<const Acl> acl, Identities identities);
 // false if the ACL is empty, too large or has an invalid id, or if it uses "auth" and the client has no login.
 bool ResolveAcl(std::span<const Acl> requested, Identities identities, std::string& encoded);
 
-// Appends the Jute encoding of `acl`, with the hash of each digest replaced by "x".
+// Appends the Jute encoding of `acl`, with the password hash in each "digest" entry replaced by "x".
 void AppendMaskedAcl(std::span<const Acl> acl, std::string& out);
 
 // Returns the Jute encoding of the ACL that grants everything to anyone.
@@ -58,7 +58,7 @@ class AclTable {
   absl::btree_map<std::string_view, std::unique_ptr<Entry>> entries_;
 };
 
-// SharedAcl is a counted reference to an immutable ACL. It has the size of one pointer, because each node has one.
+// SharedAcl is a reference-counted handle to an immutable ACL. It is as small as a pointer, because each znode has one.
 class SharedAcl {
  public:
   SharedAcl() = default;

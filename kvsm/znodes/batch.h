@@ -37,7 +37,7 @@ struct BatchHeader {
 
 // Open creates or resumes a session. If it succeeds, the server that sent the batch becomes the session's owner, the
 // timeout is replaced, and the session's epoch is incremented, which fences off writes from earlier connections. It
-// fails if a new session's id is taken, or if a resumed session has ended or has another password.
+// fails if a new session's id is already in use, or if the session to resume has ended or the password is wrong.
 struct Open {
   // The sending server finds the client's connection by this number. The state machine ignores it.
   int64_t connection = 0;
@@ -47,8 +47,9 @@ struct Open {
   int32_t timeout_millis = 0;
 };
 
-// Write carries a request for which IsWrite is true. It takes effect only if `epoch` is the session's current epoch and
-// `number` is the next write number in that epoch, counting from 1. A request that fails also uses up its number.
+// Write carries a client request that is replicated through the log (IsWrite). It takes effect only if `epoch` is the
+// session's current epoch and `number` is the next sequence number in that epoch, counting from 1. A request that fails
+// also uses up its sequence number.
 struct Write {
   SessionId session = 0;
   int64_t epoch = 0;

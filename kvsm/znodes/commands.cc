@@ -90,7 +90,7 @@ void Commands::ApplyOpen(const Open& open, Observer* observer) {
   if (observer != nullptr) observer->OnOpen(header.owner, open, epoch);
 }
 
-// As in ZooKeeper, a write that fails takes a zxid too.
+// As in ZooKeeper, a write consumes a zxid even if it fails.
 bool Commands::ApplyWrite(const Write& write, const kvsm::Slice& slice, Observer* observer) {
   if (!is_ending_session_ && !tables_.sessions.ConsumeWriteNumber(write)) return false;
   const bool is_close = write.op == OpCode::kCloseSession;

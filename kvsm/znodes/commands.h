@@ -19,8 +19,8 @@
 
 namespace lockstep::znodes {
 
-// A new leader extends the lease of every server that owns sessions (batch.h) to at least this long. That gives those
-// servers time to find the new leader.
+// Sessions expire if the server that their clients are connected to stops renewing its lease (batch.h). A new leader
+// extends every such lease to at least this long, which gives the servers time to find the new leader.
 inline constexpr int64_t kLeaseExtensionMillis = 3000;
 // One command expires at most this many sessions, container nodes and TTL nodes.
 inline constexpr int kExpiriesPerCommandMax = 1000;
@@ -44,8 +44,8 @@ class Commands {
   struct Progress {
     BatchHeader header;
     bool wants_responses = false;
-    // This is the offset in the batch at which to resume: that of the next record, or of a record that has not finished
-    // deleting a session's ephemeral nodes.
+    // This is the byte offset in the batch of the record at which to resume. That is either the next record, or one
+    // that has not finished deleting a session's ephemeral nodes.
     size_t offset = 0;
   };
 

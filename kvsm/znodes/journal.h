@@ -1,5 +1,6 @@
-// Journal is notified before each row changes. It serves the two readers of rows: the disk engine, which needs the rows
-// that have changed, and snapshots, which need the rows as they were when the snapshot began.
+// Journal tracks changes to the name-value rows in which znodes and sessions are stored (rows.h). It is notified before
+// each row changes. It serves the disk engine, which needs the rows that have changed, and snapshots, which need the
+// rows as they were when the snapshot began.
 #ifndef LOCKSTEP_KVSM_ZNODES_JOURNAL_H_
 #define LOCKSTEP_KVSM_ZNODES_JOURNAL_H_
 
@@ -64,7 +65,7 @@ class Journal {
 
   bool is_tracking_ = false;
   absl::btree_set<std::string, std::less<>> changed_;
-  // If this name is set, all rows that sort after it count as changed too.
+  // If this optional holds a row name, all rows that sort after it count as changed, in addition to `changed_`.
   std::optional<std::string> all_changed_after_;
   std::string value_;
 };

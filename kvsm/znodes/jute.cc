@@ -23,7 +23,7 @@ auto ToBigEndian(Integer value) {
   return std::bit_cast<std::array<char, sizeof(Integer)>>(SwapBytes(value));
 }
 
-// Returns 0 if `bytes` is empty.
+// Decodes a big-endian integer. Returns 0 if `bytes` is empty.
 template <typename Integer>
 Integer FromBigEndian(std::string_view bytes) {
   Integer value = 0;

@@ -1,4 +1,5 @@
-// Node is the in-memory form of one znode. A small leaf takes a single allocation, which includes its path and data.
+// Node is the in-memory form of one znode. A childless znode with little data takes a single allocation, which
+// includes its path and data.
 #ifndef LOCKSTEP_KVSM_ZNODES_NODE_H_
 #define LOCKSTEP_KVSM_ZNODES_NODE_H_
 
@@ -22,11 +23,12 @@ inline int32_t WrappingAdd(int32_t a, int32_t b) {
 // Returns the version that follows `version`. It skips -1, which in a request means "any version".
 inline int32_t NextVersion(int32_t version) { return version == -2 ? 0 : WrappingAdd(version, 1); }
 
-// A Branch holds the fields that only parents, containers and TTL nodes need.
+// A Branch holds the fields that a znode needs only if it is a parent, a container or a TTL node.
 struct Branch {
   Branch* parent = nullptr;  // The root has no parent.
   Zxid pzxid = 0;
-  int64_t due_millis = 0;  // A container or TTL node expires after this time (HeadRow::clock_millis).
+  // A container or TTL node expires once the state machine's clock (HeadRow::clock_millis) passes this time.
+  int64_t due_millis = 0;
   int32_t children_created = 0;
   int32_t child_count = 0;
   int32_t descendant_count = 0;

@@ -35,8 +35,8 @@ Error Planner::Plan(const Operation& operation, Step& step) {
   return PlanSetDataOrCheck(operation, step);
 }
 
-// Clients normally send an opcode and a mode that agree. If they disagree, the opcode decides whether the node is a
-// container. Within a multi, the mode decides instead.
+// Returns the kind of znode that a create request makes. Clients normally send an opcode and a create mode that agree.
+// If they disagree, the opcode decides whether the znode is a container. Within a multi, the mode decides instead.
 std::optional<NodeKind> Planner::KindOf(const Operation& create) const {
   const auto mode = static_cast<CreateMode>(create.mode);
   if (mode < CreateMode::kPersistent || mode > CreateMode::kPersistentSequentialWithTtl) return std::nullopt;
@@ -117,7 +117,8 @@ Error Planner::PlanSetDataOrCheck(const Operation& operation, Step& step) {
   return Error::kOk;
 }
 
-// Plans a setACL. A multi cannot contain one, so there are no later steps, and the new ACL is not recorded for them.
+// Checks a setACL operation. It cannot be part of a multi, so no later operation needs to see the new ACL, and the
+// planner does not record it.
 Error Planner::PlanSetAcl(const Operation& operation, Step& step) {
   if (!IsValidPath(operation.path)) return Error::kBadArguments;
   if (!Resolve(operation.acl, step.acl)) return Error::kInvalidAcl;

@@ -1,5 +1,5 @@
 // Planner decides whether the operations of a transaction succeed, without changing the tree. A multi that fails
-// therefore has nothing to undo. Errors have the precedence that they have in ZooKeeper.
+// therefore has nothing to undo. If several errors apply, it reports the one that ZooKeeper would report.
 #ifndef LOCKSTEP_KVSM_ZNODES_PLANNER_H_
 #define LOCKSTEP_KVSM_ZNODES_PLANNER_H_
 

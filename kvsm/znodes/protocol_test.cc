@@ -1,4 +1,4 @@
-// These tests cover the encodings: Jute, requests and batches.
+// These tests cover the encoding of Jute values, of ZooKeeper requests, and of the request batches in the Raft log.
 #include <gtest/gtest.h>
 
 #include <limits>

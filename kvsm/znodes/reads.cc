@@ -7,7 +7,7 @@
 namespace lockstep::znodes {
 namespace {
 
-// Copying this many names is one unit of work.
+// Copying this many znode names into a response counts as one unit of work (kvsm/work.h).
 constexpr int32_t kNamesPerUnit = 8;
 
 // A Listing appends a vector of strings to a response, and stops soon after the response has become too large.
@@ -18,7 +18,7 @@ class Listing {
     JuteWriter(out_).Int(0);
   }
 
-  // Returns true if there is room for more.
+  // Appends `name`. Returns true if the response has room for more names.
   bool Add(std::string_view name) {
     JuteWriter(out_).String(name);
     if (++count_ % kNamesPerUnit == 0) work_.Spend(1);
@@ -56,7 +56,7 @@ bool IsNodeRead(OpCode op) {
          op == OpCode::kGetChildren2 || op == OpCode::kGetAllChildrenNumber;
 }
 
-// Reads do not validate the path: an invalid one names no node.
+// Reads do not validate the path, because an invalid path simply matches no znode.
 Error ReadNode(const Tree& tree, kvsm::Work& work, const Operation& read, Identities identities, size_t bytes_max,
                std::string& out) {
   const Node* const node = FindForRead(tree, read.path);

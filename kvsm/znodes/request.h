@@ -15,8 +15,9 @@ namespace lockstep::znodes {
 // An Operation is a simple request, or one step of a multi. It uses only the fields that its opcode has.
 struct Operation {
   OpCode op = OpCode::kPing;
-  std::string_view path;                 // For getEphemerals, `path` holds the prefix.
-  std::optional<std::string_view> data;  // Null data differs from empty data. For auth, `data` holds the credential.
+  std::string_view path;  // For getEphemerals, `path` holds the prefix.
+  // Holds the znode's data, which may be null as well as empty. For an auth request, it holds the credential.
+  std::optional<std::string_view> data;
   std::vector<Acl> acl;
   int32_t mode = 0;  // Holds a CreateMode, AddWatchMode or WatcherType that has not been validated.
   int32_t version = kAnyVersion;

@@ -1,4 +1,5 @@
-// These tests check fixed results that ZooKeeper gives, in cases where the model and State could share a mistake.
+// These tests compare znodes::State with hard-coded results that ZooKeeper gives. They cover cases in which State and
+// the reference model could have the same bug.
 #include <gtest/gtest.h>
 
 #include <string>

@@ -12,7 +12,7 @@
 namespace lockstep::znodes {
 namespace {
 
-// Counters stay far enough below the largest integer that they can always be incremented.
+// Stored counters may not exceed this value, so that incrementing them can never overflow.
 constexpr int64_t kCounterMax = int64_t{1} << 62;
 constexpr int64_t kDeadlineMax = kClockMillisMax + kTtlMillisMax;
 
@@ -21,7 +21,7 @@ void SetVarints(std::initializer_list<int64_t> numbers, std::string& value) {
   for (const int64_t number : numbers) AppendVarint(value, static_cast<uint64_t>(number));
 }
 
-// FieldReader takes the fields of a value. After the first one that is missing or out of range, ok() is false.
+// FieldReader parses the fields of a row's value in order. Once a field is missing or out of range, ok() is false.
 class FieldReader {
  public:
   explicit FieldReader(std::string_view value) : rest_(value) {}
@@ -129,7 +129,7 @@ std::optional<SessionRow> ParseSessionValue(SessionId id, std::string_view value
   return session;
 }
 
-// Most nodes have the open ACL, so it is stored as an empty string.
+// Most znodes have the ACL that grants everything to anyone, so that ACL is stored as an empty string.
 void SetNodeValue(const NodeValue& node, std::string& value) {
   const std::string_view acl = node.acl == OpenAclEncoding() ? std::string_view() : node.acl;
   const Stat& stat = node.stat;

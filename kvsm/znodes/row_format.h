@@ -52,7 +52,7 @@ struct TreeRowName {
 
 struct NodeValue {
   NodeKind kind = NodeKind::kPersistent;
-  Stat stat;  // Only czxid, mzxid, ctime, mtime, version and aversion are stored.
+  Stat stat;  // Of the Stat fields, only czxid, mzxid, ctime, mtime, version and aversion are stored.
   int64_t session_or_ttl = 0;
   std::string_view acl;  // Holds the Jute encoding of the ACL.
   std::optional<std::string_view> data;

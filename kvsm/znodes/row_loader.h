@@ -1,4 +1,4 @@
-// RowLoader fills empty tables from rows, and checks that they form a consistent state.
+// RowLoader rebuilds the znodes and sessions (Tables) from their stored rows, and checks that they are consistent.
 #ifndef LOCKSTEP_KVSM_ZNODES_ROW_LOADER_H_
 #define LOCKSTEP_KVSM_ZNODES_ROW_LOADER_H_
 

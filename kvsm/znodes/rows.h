@@ -29,9 +29,11 @@ struct SessionRow {
   SessionId id = 0;
   Password password{};
   int32_t timeout_millis = 0;
-  OwnerId owner = 0;  // An imported session has the owner 0, and expires unless its client resumes it.
+  // Identifies the server that holds the session. It is 0 for a session that was imported from ZooKeeper, which
+  // expires unless its client resumes it.
+  OwnerId owner = 0;
   int64_t epoch = 1;
-  int64_t last_number = 0;  // Holds the number of the last write in the current epoch.
+  int64_t last_number = 0;  // Holds the sequence number of the session's last write in its current epoch.
 };
 
 enum class NodeKind : uint8_t { kPersistent = 0, kEphemeral = 1, kContainer = 2, kTtl = 3 };
@@ -41,7 +43,7 @@ struct NodeRow {
   std::optional<std::string_view> data;
   std::vector<Acl> acl;
   NodeKind kind = NodeKind::kPersistent;
-  // The fields cversion, data_length and child_count are derived, and ignored here.
+  // The Stat fields cversion, data_length and child_count are ignored, because they are computed from other data.
   Stat stat;
   // The next sequential child gets this number. ZooKeeper's files store it as the cversion.
   int32_t children_created = 0;

@@ -1,4 +1,4 @@
-// These tests cover the stored form of a State.
+// These tests cover the name-value rows in which znodes and sessions are stored.
 #include "kvsm/znodes/rows.h"
 
 #include <gtest/gtest.h>
@@ -15,7 +15,7 @@ namespace {
 
 class ZnodeRows : public testing::Test, public TestState {
  protected:
-  // Returns the rows of an import that has the system nodes and `node`.
+  // Returns the rows of an imported ZooKeeper state that holds only the system znodes and `node`.
   static Rows Imported(const NodeRow& node) {
     Rows rows;
     EncodeRows(HeadRow{.zxid = int64_t{5} << 32}, Into(rows));

@@ -39,7 +39,8 @@ std::optional<SessionId> Sessions::FirstExpired(int64_t clock_millis) const {
 
 void Sessions::Put(const SessionRow& session, int64_t deadline_millis) {
   if (const SessionRow* const old = Find(session.id)) {
-    // Removing an owner's only session also drops its lease, so carry the lease's deadline over to the resumed session.
+    // Removing a server's only session also drops that server's lease, so keep the lease's deadline for the resumed
+    // session.
     if (old->owner == session.owner) {
       deadline_millis = std::max(deadline_millis, owners_.at(old->owner).deadline_millis.value_or(0));
     }

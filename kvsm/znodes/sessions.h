@@ -38,7 +38,7 @@ class Sessions final : public RowSource {
   void Put(const SessionRow& session, int64_t deadline_millis);
   // Requires: the session exists.
   void Remove(SessionId id);
-  // Returns true, and consumes the write's number, if `write` is the next write in its session's current epoch.
+  // Returns true, and consumes its sequence number, if `write` is the next write in its session's current epoch.
   bool ConsumeWriteNumber(const Write& write);
   // Renew extends the lease of one server (`owner`) to `deadline_millis`, and RenewAll extends every server's lease. A
   // lease that already ends later is left unchanged. A server without sessions has no lease, so Renew then does
@@ -66,7 +66,7 @@ class Sessions final : public RowSource {
     absl::btree_set<std::pair<int32_t, SessionId>> by_timeout;
   };
 
-  // Orders ids as unsigned numbers, which is the order of their row names.
+  // Orders session and owner ids as unsigned numbers, which is the order in which their rows are stored.
   struct UnsignedOrder {
     bool operator()(int64_t a, int64_t b) const { return static_cast<uint64_t>(a) < static_cast<uint64_t>(b); }
   };

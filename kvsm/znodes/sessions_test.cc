@@ -78,7 +78,7 @@ TEST_F(ZnodeSessions, ARestoredSessionNeitherLingersNorExpiresEarly) {
 TEST_F(ZnodeSessions, AnOwnerWithoutSessionsIsForgotten) {
   Close();
   Apply({});
-  EXPECT_EQ(AllRows().size(), 5u);  // The rows are the head row and four node rows.
+  EXPECT_EQ(AllRows().size(), 5u);  // Only the head row (zxid and clock) and four system znodes remain.
 }
 
 TEST_F(ZnodeSessions, AnEndHasOneZxidAndIsInterruptedOnlyIfItIsLarge) {

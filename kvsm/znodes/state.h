@@ -35,7 +35,7 @@ struct Statistics {
   int64_t nodes = 0;
   int64_t ephemerals = 0;
   int64_t sessions = 0;
-  int64_t bytes = 0;  // This size counts against the quota, and is the same on every replica.
+  int64_t bytes = 0;  // This data size counts against the storage quota, and is the same on every replica.
 };
 
 class State {

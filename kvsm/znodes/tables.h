@@ -26,7 +26,8 @@ struct Tables final : RowSource {
   int64_t ClockAt(int64_t log_millis) const;
   // Call this method before a command changes `head`.
   void WillChangeHead();
-  // Sets head.clock_millis to ClockAt(log_millis). The command may then change `head` without calling WillChangeHead.
+  // Advances the state machine's clock, head.clock_millis, for a command with the log timestamp `log_millis`. The
+  // command may then change `head` without calling WillChangeHead.
   void AdvanceClock(int64_t log_millis);
 
   void ReadRow(std::string_view name, std::string& value) const override;

@@ -34,7 +34,7 @@ class Transaction {
   // `scratch` is a buffer that the caller reuses.
   Error Execute(const Request& request, const Caller& caller, std::string& scratch);
 
-  // These methods make a change on the server's own behalf, without any check.
+  // These methods make a change that no client requested, such as an expiry. They check no precondition or permission.
   void Delete(Node& node);
   void SetData(Node& node, std::optional<std::string_view> data, int32_t version);
 

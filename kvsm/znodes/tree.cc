@@ -26,7 +26,8 @@ void EncodeNodeValue(const Node& node, std::string& value) {
   SetNodeValue({node.kind(), node.stat(), node.session_or_ttl, node.acl.encoded(), node.data()}, value);
 }
 
-// Leaves `value` empty if the node has no branch row.
+// Encodes the row that holds the node's child counter, pzxid and deadline (row_format.h). Leaves `value` empty if the
+// node needs no such row.
 void EncodeBranchValue(const Node& node, std::string& value) {
   value.clear();
   if (node.branch == nullptr) return;

@@ -1,4 +1,4 @@
-// Tree holds the znodes. It keeps their counters and indexes consistent, but checks no request.
+// Tree holds the znodes. It keeps their counters and indexes consistent, but leaves validating requests to its callers.
 #ifndef LOCKSTEP_KVSM_ZNODES_TREE_H_
 #define LOCKSTEP_KVSM_ZNODES_TREE_H_
 
@@ -23,11 +23,11 @@ namespace lockstep::znodes {
 struct Stamp {
   Zxid zxid = 0;
   int64_t wall_millis = 0;
-  int64_t clock_millis = 0;  // This time is from HeadRow::clock_millis, which never goes back.
+  int64_t clock_millis = 0;  // Holds the state machine's clock (HeadRow::clock_millis), which never goes back.
 };
 
-// All nodes are in one B-tree, in the order of their rows. No method recurses, so a deep path cannot overflow the
-// stack.
+// All znodes are in one B-tree, ordered by depth and then by path. No method recurses, so a deep path cannot overflow
+// the stack.
 class Tree final : public RowSource {
  public:
   // A NodeScanner returns false to stop the scan.
@@ -52,7 +52,7 @@ class Tree final : public RowSource {
   // Returns the container or TTL node with the earliest deadline if that deadline has passed, and otherwise null.
   Node* FirstDue(int64_t clock_millis) const;
 
-  // Adds a node whose `acl` and `session_or_ttl` are set. Requires: its path is free.
+  // Adds a znode. Requires: its `acl` and `session_or_ttl` are set, and no znode has its path yet.
   Node& Create(Node& parent, Node::Pointer node, const Stamp& stamp);
   // Requires: `node` has no children.
   void Delete(Node& parent, Node& node, const Stamp& stamp);

@@ -51,7 +51,7 @@ class Recorder final : public DriverObserver {
   // Records a response to a client. The times in `told` must come from the recorder's clock.
   void Keep(const traces::proto::Told& told);
 
-  // Returns OK while recording, and otherwise the reason why it is suspended.
+  // Returns OK while recording, and otherwise the reason why recording is suspended.
   const absl::Status& status() const { return status_; }
 
  private:
@@ -75,7 +75,7 @@ class Recorder final : public DriverObserver {
   std::unique_ptr<Batch> batch_;  // New records are added to this batch.
   // Points to the batch's last record if that record holds Raft inputs, and is null otherwise.
   traces::proto::Inputs* inputs_ = nullptr;
-  std::string checks_;                         // Holds a one-byte checksum for each step in `inputs_`.
+  std::string checks_;                         // Holds a one-byte checksum for each step of the Raft core in `inputs_`.
   traces::proto::Answers* answers_ = nullptr;  // Points to the batch's client responses, or is null if it has none.
   uint64_t steps_ = 0;  // Counts the inputs that the Raft core has processed since the node's start.
   uint64_t files_begun_ = 0;

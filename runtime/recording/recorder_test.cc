@@ -28,7 +28,7 @@ class FaultyDisk final : public DiskFaults {
   int64_t delay_micros = 0;
 };
 
-// This fixture records the only member of a cluster.
+// This fixture attaches a Recorder to the Raft core of a single-member cluster.
 class RecorderTest : public ::testing::Test {
  protected:
   void Begin(uint64_t bytes_max) {

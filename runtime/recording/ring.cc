@@ -69,7 +69,7 @@ absl::Status Ring::Append(std::string_view bytes) {
   if (status.ok()) status = file_->Write(file_bytes(), bytes);
   if (!status.ok()) {
     file_ = nullptr;
-    // The write may have been partial, so the file sizes must be read again.
+    // The failed write may have stored some bytes, so the file sizes must be read from disk again.
     found_ = false;
     return status;
   }

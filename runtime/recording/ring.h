@@ -18,7 +18,7 @@ namespace lockstep::runtime {
 
 class Ring {
  public:
-  // A full ring has at least this many files, so that removing the oldest keeps most of the data.
+  // A full ring has at least this many files, so that removing the oldest file discards only a small part of the data.
   static constexpr uint64_t kFilesMin = 8;
 
   // Keeps at most `bytes_max` bytes of files in `directory`.

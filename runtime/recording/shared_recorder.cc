@@ -21,8 +21,8 @@ namespace {
 namespace proto = traces::proto;
 using traces::SharedEntryKind;
 
-// A batch is written after at most this long. A process crash loses at most one batch, and a power loss also loses
-// unsynced data.
+// A batch of records is written after at most this long. A process crash loses at most one batch, and a power loss
+// also loses unsynced data.
 constexpr int64_t kBatchMicros = 250'000;
 constexpr size_t kBatchBytes = 512 << 10;
 constexpr int64_t kSyncMicros = 1'000'000;
@@ -74,8 +74,8 @@ void SharedRecorder::Track::OnStep(const Input& input, const State& state, const
   ++steps_;
   if (!recorder_.status_.ok()) return;
   recorder_.AddStep(group_, steps_, input, traces::StepCheck(state, effects));
-  // Idle groups all have the same step count. Adding the group's id staggers their state digests, so that they are not
-  // all computed at the same time.
+  // Record a hash of the Raft state periodically. Idle Raft groups all have the same step count, so the group's id is
+  // added to keep them from all computing their hashes at the same time.
   if ((steps_ + group_) % kStepsPerDigest == 0) {
     const Fingerprint digest = traces::StateDigest(state);
     char* const bytes = recorder_.AddEntry(SharedEntryKind::kDigest, group_, steps_, 3 * sizeof(uint64_t));

@@ -52,7 +52,7 @@ class SharedRecorder {
     SharedRecorder& recorder_;
     const uint64_t group_;
     uint64_t steps_ = 0;
-    uint64_t file_ = 0;  // Holds the number of the last file that has this replica's state, or 0.
+    uint64_t file_ = 0;  // Holds the number of the last recording file that has this replica's full Raft state, or 0.
     const int64_t election_timeout_micros_;
     const int64_t heartbeat_micros_;
   };
@@ -70,11 +70,11 @@ class SharedRecorder {
   // Writes and syncs all that has been recorded, and then calls `done`.
   void Flush(Completion done);
 
-  // Returns OK while recording, and otherwise the reason why it is suspended.
+  // Returns OK while recording, and otherwise the reason why recording is suspended.
   const absl::Status& status() const { return status_; }
 
  private:
-  // Appends an entry of `size` bytes to the batch, and returns the place for those bytes.
+  // Appends an entry of `size` bytes to the batch, and returns a pointer to where the caller must write those bytes.
   char* AddEntry(traces::SharedEntryKind kind, uint64_t group, uint64_t step, size_t size);
   void AddStep(uint64_t group, uint64_t step, const Input& input, uint8_t check);
   void AddShortStep(traces::SharedEntryKind kind, uint64_t group, uint64_t step, uint8_t check,
@@ -99,7 +99,7 @@ class SharedRecorder {
   int64_t synced_micros_ = 0;
   absl::Status status_;
   int64_t backoff_micros_ = 0;
-  Timer timer_;  // Fires to write the batch or to end a suspension.
+  Timer timer_;  // Fires to write the pending records, or to resume a suspended recording.
   Lifetime lifetime_;
 };
 

@@ -85,7 +85,7 @@ struct BackgroundWork final : rocksdb::EventListener {
   }
   void OnErrorRecoveryCompleted(rocksdb::Status) override { has_failed = false; }
 
-  // Returns how many bytes have been written since the point that `earlier` marks. `earlier` is `sealed_bytes` or
+  // Returns how many bytes have been written since `written_bytes` had the value `earlier`. Pass `sealed_bytes` or
   // `flushed_bytes`.
   uint64_t BytesSince(const std::atomic<uint64_t>& earlier) const {
     const uint64_t then = earlier;
@@ -105,7 +105,8 @@ struct BackgroundWork final : rocksdb::EventListener {
   std::atomic<uint64_t> flushed_bytes = 0;
 
   std::mutex flush_mutex;
-  std::unique_ptr<BackgroundCall> flush;  // If the disk is full, the flush outlives the Sync that started it.
+  // If the disk is full, this flush keeps running after the Sync call that started it has returned.
+  std::unique_ptr<BackgroundCall> flush;
   std::shared_ptr<BackgroundCall> defragmentation;
 };
 

@@ -31,7 +31,7 @@ IOStatus Aborted() {
 
 bool IsDiskFull(const rocksdb::Status& status) {
   if (!status.IsIOError()) return false;
-  // RocksDB has no code for EDQUOT.
+  // RocksDB has no status code for EDQUOT (disk quota exceeded), so compare the message text.
   return status.IsNoSpace() || status.ToString().ends_with(std::generic_category().message(EDQUOT));
 }
 
@@ -45,8 +45,8 @@ class DeferringFileSystem::Directory final : public rocksdb::FSDirectory {
   IOStatus FsyncWithDirOptions(const IOOptions&, IODebugContext*, const rocksdb::DirFsyncOptions& how) override {
     return files_.Submit([base = base_, how] { return base->FsyncWithDirOptions({}, nullptr, how); });
   }
-  // Close does nothing, because queued operations may still need the descriptor. It is closed when the last one
-  // releases it.
+  // Close does nothing, because queued operations may still need the file descriptor. The descriptor is closed when the
+  // last of those operations releases it.
   IOStatus Close(const IOOptions&, IODebugContext*) override { return IOStatus::OK(); }
 
  private:
@@ -134,7 +134,8 @@ class DeferringFileSystem::FlushedTable final : public rocksdb::FSWritableFile {
  private:
   DeferringFileSystem& files_;
   const std::string path_;
-  std::unique_ptr<FSWritableFile> appended_;  // This file is null after the disk has first refused a write.
+  // Writes the table by appending. It is null once the disk has refused a write.
+  std::unique_ptr<FSWritableFile> appended_;
   std::unique_ptr<rocksdb::FSRandomRWFile> reopened_;
   uint64_t size_ = 0;
 };

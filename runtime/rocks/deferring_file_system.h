@@ -91,10 +91,10 @@ class DeferringFileSystem final : public rocksdb::FileSystemWrapper {
   void Drain();
   // Blocks until the queue is empty.
   rocksdb::IOStatus AwaitQueue();
-  // Blocks until the disk has space for `operation`.
+  // Runs `operation`, and waits and retries for as long as it fails because the disk is full.
   rocksdb::IOStatus RunWhenPossible(const Operation& operation);
   void CountRefusal();
-  // Makes waiting writes try again.
+  // Wakes the threads that wait for disk space, so that they retry their writes.
   void WakeUp();
   // Blocks until `wake_ups_` differs from `seen`, or until it is time for a retry.
   void AwaitWakeUp(uint64_t seen);

@@ -18,7 +18,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// The memory budget is divided by these numbers to size the row cache and the memtables.
+// The row cache and the memtables each get a fraction of the memory budget. These constants are the divisors.
 constexpr uint64_t kRowsPart = 8;
 constexpr uint64_t kUnwrittenPart = 4;
 // The memory budget is divided by this number to limit the rows that a restore sorts at a time.
@@ -32,7 +32,7 @@ constexpr char kNoteRow = 'N';
 std::string_view View(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
 rocksdb::Slice SliceOf(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 
-// A ChangedRow holds a key with the state's prefix, and the row's value, or nullopt if the row was deleted.
+// A ChangedRow holds a row's full RocksDB key, and its new value, which is nullopt if the row was deleted.
 using ChangedRow = std::pair<std::string, std::optional<std::string>>;
 
 // LoadedTable loads a table from rows in any order. It sorts them in batches, and writes each batch as table files.
@@ -83,8 +83,8 @@ struct DiskTables::State {
   const std::shared_ptr<StateFiles> files;
   const StateNumber number;
   const std::string prefix;
-  bool serves = false;        // If true, the next start opens this state.
-  bool is_discarded = false;  // If true, this state was replaced or never completed.
+  bool serves = false;        // If true, a restart recovers this version of the tables.
+  bool is_discarded = false;  // If true, a restore has replaced this version, or failed while building it.
 };
 
 struct DiskTables::Changes {
@@ -120,8 +120,8 @@ struct DiskRows::Walk {
     rocksdb::ReadOptions options;
     options.iterate_upper_bound = &bound;
     options.total_order_seek = true;
-    // Skipping range deletions is safe. They only cover the keys of discarded state machine states, which are never
-    // read.
+    // RocksDB need not check range tombstones. They cover only the keys of discarded versions of the tables, which are
+    // never read.
     options.ignore_range_deletions = true;
     if (snapshot != nullptr) {
       options.snapshot = snapshot->snapshot();
@@ -132,7 +132,7 @@ struct DiskRows::Walk {
     files->Seek(key);
     steps = 0;
   }
-  // Positions the iterator on the smallest remaining row of the database and of `changed`.
+  // Positions the iterator on the smallest remaining key, whether it comes from the database or from `changed`.
   void Settle() {
     for (;; ++next_changed) {
       if (!files->Valid()) state->files->Check(files->status());
@@ -327,7 +327,7 @@ absl::Status DiskTables::Commit(LogPosition last, std::span<const Note> notes) {
   put(kPositionRow, {}, EncodePosition(last));
   for (const Note& note : notes) put(kNoteRow, note.key, note.value);
   if (!state_->serves) files_->SetServing(state_->number, batch);
-  // After a restore, wait for a slow disk rather than fail and repeat the whole restore.
+  // The first commit after a restore waits for a slow disk, because failing would mean repeating the whole restore.
   absl::Status status = files_->Write(batch, /*may_refuse=*/changes_->loaded.empty());
   if (!status.ok()) return status;
   changes_->newest.clear();

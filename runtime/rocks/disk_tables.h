@@ -56,7 +56,7 @@ struct DiskTablesOptions {
   // and terminates.
   std::function<void(const absl::Status& why)> failed;
 
-  // The options from here on are for tests and the simulator. Those without a comment are as in StateFilesOptions.
+  // The remaining options are for tests and the simulator. StateFilesOptions describes those without a comment here.
   bool lasts = true;
   std::shared_ptr<rocksdb::Env> memory;
   bool is_killed = false;
@@ -91,8 +91,8 @@ class DiskRows final {
 // DiskTables is not thread-safe. Call it only from the state machine's methods.
 class DiskTables final : public DurableMachine {
  public:
-  // Existing files are not changed until the node has accepted their state, so a start that fails leaves them intact.
-  // Errors: InvalidArgument for invalid options; DataLoss; I/O errors.
+  // Opens the tables. Existing files are not changed until the node has accepted the state stored in them, so a failed
+  // startup leaves them intact. Errors: InvalidArgument for invalid options; DataLoss; I/O errors.
   static absl::StatusOr<std::unique_ptr<DiskTables>> Make(const DiskTablesOptions& options);
   ~DiskTables() override;
 

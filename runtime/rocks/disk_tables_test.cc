@@ -14,7 +14,7 @@ constexpr size_t kNames = 0;
 constexpr size_t kNumbers = 1;
 using Texts = std::vector<std::string>;
 
-// This fixture holds the tables of a state machine whose snapshot consists of the names table.
+// This fixture holds the DiskTables of a test state machine. Its snapshots contain only the table of names.
 class DiskTablesTest : public testing::Test {
  protected:
   void SetUp() override { Begin(/*is_killed=*/false); }
@@ -131,7 +131,7 @@ TEST_F(DiskTablesTest, ARestoredStateTakesThePlaceOfTheOneBefore) {
 }
 
 TEST_F(DiskTablesTest, RestoreAcceptsUnsortedAndDuplicateRows) {
-  // Numbers yields more rows than are sorted in one batch.
+  // Numbers is a snapshot with more rows than a restore sorts in one batch.
   class Numbers final : public SnapshotSource {
     absl::StatusOr<std::string> Read(size_t) override {
       if (count_ == 30'000) return std::string();

@@ -13,8 +13,9 @@
 namespace lockstep::runtime {
 
 enum class OptionsFile : uint8_t {
-  kRefused,   // Creating the file fails, which saves RocksDB the time to format and verify it.
-  kInMemory,  // The newest file exists in memory. Recent versions of RocksDB do not open a database without it.
+  kRefused,  // Creating the OPTIONS file fails, which saves RocksDB the time to format and verify it.
+  // The newest OPTIONS file is kept in memory. Recent versions of RocksDB cannot open a database without one.
+  kInMemory,
 };
 
 // Returns a file system that treats OPTIONS files as `mode` says, and passes all other files to `base`.

@@ -16,12 +16,13 @@ namespace {
 constexpr int kBackgroundJobs = 2;  // One thread compacts, and one flushes.
 constexpr int kNoLimit = 1'000'000;
 constexpr double kFilterBitsPerKey = 10;
-// A file is compacted early if kNeighbours consecutive rows include kDeletedNeighbours deletions, because every scan
-// has to skip them.
+// A table file is compacted early if any kNeighbours consecutive rows in it include kDeletedNeighbours deletions,
+// because every scan has to skip those deletions.
 constexpr size_t kNeighbours = 4096;
 constexpr size_t kDeletedNeighbours = 2048;
 
-// RocksDB's own logger aborts the process when a write to its file fails. Errors reach the caller as statuses anyway.
+// SilentLogger discards RocksDB's info log, because RocksDB's own logger aborts the process when a write to its file
+// fails. Errors reach the caller as statuses anyway.
 class SilentLogger final : public rocksdb::Logger {
  public:
   SilentLogger() : Logger(rocksdb::InfoLogLevel::HEADER_LEVEL) {}
@@ -35,7 +36,8 @@ rocksdb::DBOptions MakeDatabaseOptions(StorageEnvironment& environment) {
   rocksdb::DBOptions options;
   options.env = &environment.env();
   options.create_missing_column_families = true;
-  options.atomic_flush = true;                 // After a crash, all column families reflect the same write.
+  // After a crash, all column families recover to the same point in the write order.
+  options.atomic_flush = true;
   options.avoid_flush_during_shutdown = true;  // StateFiles does the final flush, without blocking on a full disk.
   options.avoid_unnecessary_blocking_io = true;
   options.allow_fallocate = false;
@@ -96,7 +98,8 @@ std::vector<rocksdb::ColumnFamilyDescriptor> MakeColumnFamilies(const StateFiles
       ordered.block_size = thresholds.block_bytes / 2;
       mine.table_factory.reset(rocksdb::NewBlockBasedTableFactory(ordered));
       mine.compression = rocksdb::kZSTD;
-      mine.compression_opts.level = 1;  // For blocks this small, a higher level takes twice as long and saves 1 %.
+      // For blocks this small, a higher compression level takes twice as long and saves only 1 % of the space.
+      mine.compression_opts.level = 1;
     }
     if (family.is_kept) {
       mine.bottommost_compression = rocksdb::kZSTD;

@@ -25,7 +25,7 @@ void SortedFiles::Put(std::string_view key, std::string_view value) {
   if (!status_.ok()) return;
   if (writer_ == nullptr) {
     const rocksdb::Options options = files_.db().GetOptions(files_.family(family_));
-    // Keep the files in the page cache, because a state is read right after it is loaded.
+    // Keep the new table files in the page cache, because the state machine reads its data right after loading it.
     writer_ = std::make_unique<rocksdb::SstFileWriter>(rocksdb::EnvOptions(options), options, files_.family(family_),
                                                        /*invalidate_page_cache=*/false);
   }

@@ -32,7 +32,7 @@ class FlakyDisk final : public rocksdb::FileSystemWrapper {
   }
 
   ReadFault fault = ReadFault::kError;
-  int reads_before_fault = -1;  // The count is negative once the fault has been injected.
+  int reads_before_fault = -1;  // This many reads succeed before one fails. It is negative after the fault.
 
  private:
   struct FlakyFile final : rocksdb::FSRandomAccessFileOwnerWrapper {
@@ -144,8 +144,8 @@ TEST_F(SortedFilesTest, AFaultyReadFailsTheIngestionOrLosesNoRow) {
   }
 }
 
-// Ingested rows are durable immediately, so they survive a crash that loses the rest of the state that was being
-// loaded.
+// Ingested rows are durable immediately, so they survive a crash that interrupts a bulk load. They must not appear in
+// a state that is created after the restart.
 TEST_F(SortedFilesTest, RowsOfAnInterruptedLoadDoNotLeakIntoAnotherState) {
   const StateNumber state = files_->MakeState();
   {

@@ -37,7 +37,8 @@ rocksdb::Status StateCopy::Take(rocksdb::DB& db) {
   if (!status.ok()) return status;
   rocksdb::LiveFilesStorageInfoOptions options;
   options.include_checksum_info = true;
-  options.wal_size_for_flush = UINT64_MAX;  // This disables the flush, which would block on a full disk.
+  // This value stops RocksDB from flushing the memtables first, which would block on a full disk.
+  options.wal_size_for_flush = UINT64_MAX;
   std::vector<rocksdb::LiveFileStorageInfo> files;
   status = db.GetLiveFilesStorageInfo(options, &files);
   for (const rocksdb::LiveFileStorageInfo& file : files) {

@@ -24,7 +24,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// These rows belong to no state. They hold the number of the active state, and the last state number assigned.
+// These two rows describe the whole database, which can hold several numbered states of the state machine. They store
+// the number of the active state, and the last number that was assigned.
 constexpr std::string_view kActiveStateRow = "serves";
 constexpr std::string_view kLast = "last";
 // A parallel read uses one helper thread per this many keys.
@@ -174,7 +175,7 @@ StateNumber StateFiles::MakeState() {
 
 void StateFiles::Accept() {
   std::call_once(accepted_, [this] {
-    // Whatever cannot be removed now is found again by the next start.
+    // Errors are ignored, because the next startup tries again to remove the leftover files.
     if (has_leftovers_) RemoveLeftovers(env(), options_.folder, folder_number_).PermitUncheckedError();
     disk_->Release();
   });
@@ -212,7 +213,7 @@ std::unique_ptr<rocksdb::Iterator> StateFiles::Iterate(rocksdb::ColumnFamilyHand
   options.total_order_seek = !is_point;
   options.prefix_same_as_start = is_point;
   options.fill_cache = snapshot == nullptr;
-  // Skipping range deletions is safe. They only cover the keys of discarded state machine states, which are never read.
+  // RocksDB need not check range tombstones. They cover only data that RemoveStates has discarded, which is never read.
   options.ignore_range_deletions = true;
   return std::unique_ptr<rocksdb::Iterator>(db_->NewIterator(options, family));
 }
@@ -253,7 +254,7 @@ void StateFiles::RemoveStates(StateNumber first, StateNumber last) {
   rocksdb::WriteBatch batch;
   for (rocksdb::ColumnFamilyHandle* const family : families_) {
     batch.DeleteRange(family, from, to).PermitUncheckedError();
-    // Drop the files that hold only these states, so that compactions need not read them.
+    // Drop the table files that lie entirely in the deleted key range, so that compactions need not read them.
     rocksdb::DeleteFilesInRanges(db_.get(), family, &range, 1, /*include_end=*/false).PermitUncheckedError();
   }
   WriteToMemory(batch).PermitUncheckedError();
@@ -274,7 +275,7 @@ absl::Status StateFiles::Ingest(size_t family, const std::vector<std::string>& p
   }
   rocksdb::IngestExternalFileOptions options;
   options.move_files = true;
-  options.snapshot_consistency = false;  // This state has no readers yet.
+  options.snapshot_consistency = false;  // The state that is being loaded has no readers yet.
   options.write_global_seqno = false;
   // Do not let the ingestion flush the memtable itself: that flush would block all writes for as long as the disk is
   // full.
@@ -310,8 +311,8 @@ absl::StatusOr<std::unique_ptr<StateFiles>> StateFiles::Replace(const Checkpoint
   Accept();
   std::unique_ptr<StateFiles> next(new StateFiles(options_, named_, folder_number_ + 1));
   if (const rocksdb::Status made = MakeStateDirectory(env(), next->folder_, files); !made.ok()) return ToStatus(made);
-  // From here on, the next start opens the new database even if opening it fails now. Free the old database's cache to
-  // make room for the new one.
+  // From here on, a restart uses the new database, even if opening it fails now. Free the old database's cache to make
+  // room for the new database's cache.
   is_replaced_ = true;
   blocks_->SetCapacity(0);
   absl::Status status = next->OpenFiles(/*exists=*/true);

@@ -1,8 +1,9 @@
-// StateFiles is one RocksDB database that stores state machine states, with its caches and statistics.
+// StateFiles is one RocksDB database that stores a state machine's data, with its caches and statistics.
 //
-// The database can hold several complete states. Each has a number that prefixes all its keys, so a restore does not
-// affect the active state. RocksDB's write-ahead log is disabled, because the node's Raft log serves that purpose.
-// After a crash, all column families reflect the same write.
+// The database can hold several complete copies of that data, called states. Each has a number that prefixes all its
+// keys, so restoring a snapshot into a new state does not affect the active one. RocksDB's write-ahead log is disabled,
+// because the node's Raft log serves that purpose. After a crash, all column families recover to the same point in the
+// write order.
 //
 // The key-value store's disk engine (kvsm/disk) and DiskTables (disk_tables.h) are built on it.
 #ifndef LOCKSTEP_RUNTIME_ROCKS_STATE_FILES_H_
@@ -68,7 +69,7 @@ struct StateFilesOptions {
   std::string folder;            // The database needs this directory to itself, and creates it if necessary.
   uint64_t cache_bytes = 0;      // The block cache and the memtables share this memory budget.
   uint64_t unwritten_bytes = 0;  // The memtables get this part of `cache_bytes`.
-  // If false, the state is not persistent: each start is empty, whatever the directory holds.
+  // If false, nothing is persistent: the database starts empty every time, whatever the directory holds.
   bool lasts = true;
   // This callback runs on an unrecoverable I/O error, and must not return. If it is null, the process prints the error
   // and terminates.
@@ -98,7 +99,7 @@ struct StateFamily {
 };
 
 struct StateFigures {
-  uint64_t file_bytes = 0;  // This size includes data that has not been flushed yet.
+  uint64_t file_bytes = 0;  // Holds the database's size, including data that has not been flushed yet.
   uint64_t memory_bytes = 0;
   uint64_t block_hits = 0;  // Counts the hits in the block cache.
   uint64_t block_misses = 0;
@@ -132,8 +133,8 @@ class StateFiles final {
   // much that the write would stall. If `may_refuse` is false, the call instead waits for a slow disk, and keeps the
   // batch in memory if the disk is full.
   absl::Status Write(rocksdb::WriteBatch& batch, bool may_refuse);
-  // While `is_recovering` is true, writes are treated as crash recovery that the next start would repeat. Unlike other
-  // writes, they do not end the period after Open in which the directory is left unchanged.
+  // Set `is_recovering` during crash recovery, whose writes the next startup could simply repeat. Normally, the first
+  // write after Open allows changes to the directory. Writes made during recovery do not.
   void SetRecovering(bool is_recovering) { is_recovering_ = is_recovering; }
   // Makes all earlier writes durable. Thread-safe. Returns ResourceExhausted if the disk is full. Any other error ends
   // the process.
@@ -167,11 +168,11 @@ class StateFiles final {
 
   // Returns true if Open has created the database.
   bool is_new() const { return is_new_; }
-  // Returns the active state that Open found, or 0 if there was none. All other states have been removed.
+  // Returns the number of the active state that Open found, or 0 if there was none. Open has removed all other states.
   StateNumber kept_state() const { return kept_state_; }
   // Returns the number of a new, empty state.
   StateNumber MakeState();
-  // Adds a write to `batch` that makes `state` the one that the next start opens.
+  // Adds a write to `batch` that makes `state` the active state, which is the one that a restart recovers.
   void SetServing(StateNumber state, rocksdb::WriteBatch& batch) const;
   // Removes the states from `first` up to, but not including, `last`. Thread-safe. Destructors call this, so it ignores
   // errors: the next start removes what is left.
@@ -188,10 +189,10 @@ class StateFiles final {
 
   // ---- Checkpoints of the active state, for other nodes (runtime/checkpoint.h).
 
-  // Returns the name of the checkpoint format. `rows` names the format of the rows.
+  // Returns the name of the checkpoint format. `rows` is the name of the format in which the caller encodes its rows.
   static std::string FormOf(const std::string& rows);
-  // Returns a crash-consistent checkpoint of the current or a slightly later state, and makes that state durable. Sets
-  // `value` to the value that the state's row `name`, in the default column family, has in the checkpoint. Thread-safe.
+  // Returns a crash-consistent checkpoint of the current or a slightly later state, and makes that state durable. It
+  // also reads the state's row `name` from the checkpoint's default column family into `value`. Thread-safe.
   absl::StatusOr<std::shared_ptr<const Checkpoint>> Copy(const std::string& form, const std::string& name,
                                                          std::string& value);
   // Installs another node's checkpoint as the database that the next start opens, and returns that database. This
@@ -245,7 +246,7 @@ class StateFiles final {
   std::vector<rocksdb::ColumnFamilyHandle*> families_;
   StateNumber kept_state_ = 0;
   StateNumber last_state_ = 0;
-  bool is_last_state_kept_ = true;  // If true, `last_state_` is durable.
+  bool is_last_state_kept_ = true;  // If true, the last assigned state number, `last_state_`, is durable.
   std::atomic<uint64_t> last_path_ = 0;
 };
 

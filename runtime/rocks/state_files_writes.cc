@@ -14,8 +14,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// On a full disk the memtables may exceed their budget by this much, so that the entries already in the Raft log can be
-// applied.
+// On a full disk, the memtables may exceed their memory budget by this many bytes, so that the entries already in the
+// Raft log can be applied.
 constexpr uint64_t kFullDiskExtraBytes = 32 << 20;
 constexpr int64_t kPollMicros = 1000;
 

@@ -56,8 +56,8 @@ rocksdb::Status StatusOf(const absl::Status& status) {
   return absl::IsResourceExhausted(status) ? rocksdb::Status::NoSpace(text) : rocksdb::Status::IOError(text);
 }
 
-// Removes a received database that has not been opened. Its CURRENT file is removed first, and durably. Otherwise a
-// start after a crash would mistake the partly removed database for the newest one.
+// Removes a database that was received from another node but has not been opened. Its CURRENT file is removed first,
+// and durably. Otherwise, a restart after a crash would mistake the partly removed database for the newest one.
 rocksdb::Status DiscardStateDirectory(rocksdb::Env& env, const std::string& folder) {
   std::vector<std::string> names;
   rocksdb::Status status = List(env, folder, names);

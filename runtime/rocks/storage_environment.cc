@@ -55,7 +55,7 @@ class ReaderPool final {
     requests_.insert(requests_.end(), helpers, &call);
     try {
       for (; threads_ < helpers; ++threads_) std::thread([this] { Serve(); }).detach();
-    } catch (const std::system_error&) {  // The system has no more threads, so the caller does more of the work.
+    } catch (const std::system_error&) {  // No thread could be started, so the caller does more of the work.
     }
     for (size_t i = 0; i < helpers; ++i) has_request_.notify_one();
   }
@@ -96,8 +96,8 @@ class SystemEnvironment final : public StorageEnvironment {
   int open_files_max() const override {
     constexpr rlim_t kLeast = 20;
     constexpr rlim_t kMost = 1000;
-    // These descriptors are reserved for table files that are being written, and for the rounding up of the table
-    // cache's shard sizes.
+    // This many file descriptors are subtracted from the table cache's limit. They are for table files that are being
+    // written, and for RocksDB's rounding up of the size of each cache shard.
     constexpr rlim_t kUncached = 16;
     rlimit limit{};
     if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return kLeast;

@@ -27,7 +27,8 @@ class StorageEnvironment {
 
   // Returns the files, the clock and the thread pools in the form that RocksDB takes.
   virtual rocksdb::Env& env() = 0;
-  // Returns an Env with the same clock and thread pools, but with other files. It must not outlive this object.
+  // Returns an Env with the same clock and thread pools, but with the given file system. It must not outlive this
+  // object.
   virtual std::unique_ptr<rocksdb::Env> MakeEnv(const std::shared_ptr<rocksdb::FileSystem>& files) = 0;
   // Returns how many table files one database may keep open.
   virtual int open_files_max() const = 0;

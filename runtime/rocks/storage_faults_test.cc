@@ -23,7 +23,7 @@ using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 using rocksdb::Slice;
 
-// SmallDisk accepts `budget` more bytes. The write that exceeds them stores a part of its data, as write(2) does.
+// SmallDisk has room for `budget` more bytes. A write that does not fit stores part of its data, as write(2) does.
 class SmallDisk final : public rocksdb::FileSystemWrapper {
  public:
   SmallDisk() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}

@@ -25,8 +25,8 @@ using rocksdb::IODebugContext;
 using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 
-// ReadResults maps the offset and size of a read to its bytes. It holds a table's index, its filter and a few data
-// blocks.
+// ReadResults caches the reads of one table file, mapping each (offset, size) to the bytes that were read. It ends up
+// holding the table's index, its filter and a few data blocks.
 using ReadResults = std::map<std::pair<uint64_t, size_t>, std::string>;
 
 // On a RepeatableFile, a read that has succeeded once always returns the same bytes. The class is not thread-safe.
@@ -75,7 +75,7 @@ class RepeatableTable final : public rocksdb::FileSystemWrapper {
 // parses the metaindex block without checking the checksum, so a damaged block would fail an assertion.
 class GuardedTable final : public rocksdb::FSRandomAccessFileOwnerWrapper {
  public:
-  // This function verifies the table, and opens it so that later reads return the verified bytes.
+  // An OpenVerified callback verifies the table, and opens it so that later reads return the verified bytes.
   using OpenVerified = std::function<IOStatus(std::unique_ptr<FSRandomAccessFile>*)>;
 
   GuardedTable(std::unique_ptr<FSRandomAccessFile> base, OpenVerified open_verified)

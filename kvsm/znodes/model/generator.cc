@@ -99,13 +99,13 @@ Request Generator::NextWrite(const Model* tree) {
   request.op = OpCode::kMulti;
   for (uint64_t count = Below(5); count > 0; --count) {
     Operation step = NextStep(tree, /*may_set_acl=*/false);
-    // The steps of a multi often depend on an earlier step.
+    // Often reuse the path of an earlier step of this multi request, so that the steps depend on each other.
     if (!request.steps.empty() && Chance(50)) {
       step.path = Pick(request.steps).path;
       if (IsCreate(step.op) && Chance(60)) step.path = Keep(std::string(step.path) + "/a");
     }
     request.steps.push_back(std::move(step));
-    // Deleting the parent succeeds only if the multi has just emptied it.
+    // Sometimes also delete the parent znode. That succeeds only if this multi request has just emptied it.
     const std::string_view path = request.steps.back().path;
     const size_t slash = path.rfind('/');
     if (slash != std::string_view::npos && slash > options_.root.size() && Chance(15)) {

@@ -1,4 +1,5 @@
-// Generator draws ZooKeeper requests from a seed. It uses few names and versions, so that requests often conflict.
+// Generator produces random ZooKeeper requests from a seed. It uses only a few znode names and version numbers, so that
+// requests often conflict.
 #ifndef LOCKSTEP_KVSM_ZNODES_MODEL_GENERATOR_H_
 #define LOCKSTEP_KVSM_ZNODES_MODEL_GENERATOR_H_
 

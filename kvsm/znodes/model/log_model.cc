@@ -70,7 +70,7 @@ void LogModel::ApplyWrite(const Write& write, const Moment& moment, bool wants_r
   const bool is_decoded = DecodeRequest(write.op, write.body, request) == Error::kOk && in.ok() && in.rest().empty();
   const bool is_close = write.op == OpCode::kCloseSession;
   const bool is_malformed = IsWrite(write.op) && !is_decoded && !is_close;
-  // A malformed write takes a zxid and changes nothing else, like a write with an unimplemented opcode.
+  // A malformed write consumes a zxid and changes nothing else, like a write with an unimplemented opcode.
   Outcome outcome = tree_.Write(write.session, identities, is_malformed ? Request() : request, moment);
   if (is_malformed) outcome.error = Error::kMarshallingError;
 

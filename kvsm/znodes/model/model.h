@@ -17,7 +17,7 @@
 
 namespace lockstep::znodes::model {
 
-// An Event corresponds to a znodes::Change.
+// An Event is the model's form of znodes::Change: a change to a znode that can trigger a watch.
 struct Event {
   EventType type = EventType::kCreated;
   std::string path;
@@ -57,7 +57,7 @@ class Model {
  public:
   // Creates the nodes /, /zookeeper, /zookeeper/config and /zookeeper/quota.
   Model();
-  // Starts from an imported state.
+  // Creates a model that already holds these znodes and sessions, as after an import of ZooKeeper's data.
   Model(std::map<std::string, Node> nodes, std::set<SessionId> sessions, Zxid zxid);
 
   // ---- Transactions. In the real server, each one consumes a zxid, even a write that fails. Resuming a session

@@ -1,4 +1,5 @@
-// These tests run State and the model on the same random commands, and compare all observable behaviour.
+// These tests apply the same random commands to znodes::State and to the reference model, and compare all observable
+// behaviour.
 #include "kvsm/znodes/model/model.h"
 
 #include <gtest/gtest.h>
@@ -82,7 +83,7 @@ class Comparison {
     } else if (choice < 88) {
       Expire();
     } else if (choice < 90) {
-      // Sometimes move the log's timestamps back, as a restore does.
+      // Sometimes decrease the commands' log timestamps, as happens after a cluster is restored.
       if (random.Chance(30)) log_millis_ = static_cast<int64_t>(random.Below(log_millis_ + 1));
       model_.ExtendLeases(log_millis_);
       sliced_->ExtendLeases(log_millis_);
@@ -132,7 +133,7 @@ class Comparison {
   }
 
   std::string NextBatch(Generator& random) {
-    // Include a negative id, because it sorts first as a number but last as a row name.
+    // Include a negative session id, because it sorts first as a number but last in the names of stored rows.
     const auto small_id = [&] { return random.Chance(70) ? 1 + static_cast<int64_t>(random.Below(2)) : -1; };
     std::string batch;
     AppendBatchHeader({.no_space = random.Chance(2),

@@ -97,7 +97,7 @@ std::optional<std::string> NetworkBits(std::string_view network) {
 }
 
 bool IsDistinguishedName(std::string_view name) {
-  // Escaped and quoted characters become '_', and all separators become ','.
+  // Build a simplified copy of `name`, in which escaped and quoted characters are '_' and all separators are ','.
   std::string plain;
   bool is_escaped = false;
   bool is_quoted = false;
