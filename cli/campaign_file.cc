@@ -209,7 +209,7 @@ bool WriteAndSync(int file, std::string_view bytes) {
 }
 
 // Replaces the file by renaming a temporary one. Returns 0 or an errno value. The temporary name is unique because a
-// scheduler may run one shard on two machines at the same time. Either process then leaves a valid result.
+// job scheduler may run the same shard on two computers at once. Whichever renames last leaves a valid result file.
 int ReplaceFile(const std::filesystem::path& path, std::string_view bytes) {
   const std::string temporary = absl::StrCat(path.string(), ".", absl::Hex(std::random_device()()), ".tmp");
   const int file = open(temporary.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
@@ -223,7 +223,7 @@ int ReplaceFile(const std::filesystem::path& path, std::string_view bytes) {
   }
   const int directory = open(path.parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (directory < 0) return errno;
-  // Some network file systems cannot sync a directory.
+  // EINVAL is ignored, because some network file systems cannot sync a directory.
   if (fsync(directory) != 0 && errno != EINVAL) error = errno;
   close(directory);
   return error;

@@ -50,7 +50,7 @@ const ShardFile& ReferenceFile(const std::vector<ShardFile>& files) {
   return *std::ranges::max_element(campaigns, {}, [](const auto& campaign) { return campaign.second; })->first;
 }
 
-// Returns the file of each shard, or null where there is none.
+// Returns the result file of each shard, by shard index, with null for a shard that has no file.
 std::vector<const ShardFile*> FilesByShard(const std::vector<ShardFile>& files, Problems& problems) {
   const ShardFile& reference = ReferenceFile(files);
   std::vector<const ShardFile*> shards(reference.result.plan.shards);

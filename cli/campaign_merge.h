@@ -1,4 +1,4 @@
-// MergeResults combines the result files of a campaign's shards.
+// MergeResults combines the result files of a fuzzing campaign's shards (the processes that divide its seeds).
 #ifndef LOCKSTEP_CLI_CAMPAIGN_MERGE_H_
 #define LOCKSTEP_CLI_CAMPAIGN_MERGE_H_
 

@@ -18,8 +18,8 @@ class CampaignOutput {
   // Returns an error if a report file cannot be created, so that a long campaign does not run in vain.
   absl::Status CheckPaths() const;
 
-  // Writes the report files, and prints the report. Returns false, after a message that starts with `verb`, if a file
-  // could not be written.
+  // Writes the report files, and prints the report. If a file cannot be written, prints an error that starts with
+  // `verb` (the subcommand's name) and returns false.
   bool Write(const char* verb, const CampaignSummary& summary) const;
 
  private:

@@ -10,15 +10,16 @@
 namespace lockstep::cli {
 
 inline constexpr uint32_t kShardsMax = 100'000;
-// In a campaign that is limited by time, the first seeds of consecutive shards are this far apart.
+// In a campaign that is limited by time, the first seeds of two consecutive shards differ by this number.
 inline constexpr uint64_t kSeedsPerTimedShard = 1'000'000'000;
 
 struct CampaignPlan {
-  // These fields describe the program that runs the campaign. Of them, only `build` must match in all shards.
+  // These fields describe the program that runs the campaign. Only `build` must be the same in all shards.
   std::string build;    // Holds the program's fingerprint as 16 hexadecimal digits.
   std::string version;  // For a user's own simulator, the version includes the name of the executable.
   std::string command;  // Holds the command name by which the program was started.
-  bool is_own = false;  // This is true for a user's own simulator program, which has no --stack flag.
+  // This is true for a simulator program that a user built for their own state machine. It has no --stack flag.
+  bool is_own = false;
 
   // These fields are the options of `fuzz`. Exactly one of `seeds` and `minutes` is above 0.
   std::string stack = "full";
@@ -26,7 +27,7 @@ struct CampaignPlan {
   uint64_t seeds = 0;  // Counts the seeds of all shards together.
   double minutes = 0;  // Each shard runs for this long.
   uint32_t nodes = 0;
-  std::string faults = "all";  // The value is "all", "none", or a list of names in the order of the fault table.
+  std::string faults = "all";  // The value is "all", "none", or a list of fault names in canonical order.
   bool disk_engine = false;
   uint32_t shards = 1;
 };

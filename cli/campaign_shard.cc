@@ -37,7 +37,7 @@ sim::CampaignOptions OptionsOf(const CampaignPlan& plan) {
   return options;
 }
 
-// Returns the counts of `result`, without its failures.
+// Converts the counters of `result` to a Tally. The failed runs are not copied.
 Tally CountsOf(const sim::CampaignResult& result, const sim::CampaignOptions& options) {
   const sim::Counters& times = result.times;
   return {

@@ -1,4 +1,5 @@
-// These functions run the remaining seeds of a shard, and save checkpoints from which another process can resume it.
+// These functions run one shard (one process's share of a fuzzing campaign's seeds), and save checkpoints from which
+// another process can resume it.
 #ifndef LOCKSTEP_CLI_CAMPAIGN_SHARD_H_
 #define LOCKSTEP_CLI_CAMPAIGN_SHARD_H_
 
@@ -17,7 +18,7 @@
 
 namespace lockstep::cli {
 
-// Parses the value of --faults. The result is in the order of the fault table.
+// Parses the value of --faults. The result lists the faults in canonical order, whatever their order in `text`.
 absl::StatusOr<std::vector<sim::Fault>> ParseFaults(const std::string& text, sim::Stack stack);
 // Formats a list that ParseFaults has returned as the canonical value of --faults.
 std::string FaultsText(const std::vector<sim::Fault>& faults, sim::Stack stack);
@@ -27,7 +28,7 @@ CampaignPlan PlanFor(const Program& program);
 
 // Returns the state from which shard `index` of `plan` continues: the result in the file at `path`, or an empty result
 // if `path` is empty or does not exist. Returns an error if the file is damaged, or belongs to another shard, other
-// options or another build. The stack and the faults of `plan` must be valid in this program.
+// options or another build. Requires: this program supports the --stack and --faults values in `plan`.
 absl::StatusOr<ShardResult> OpenShard(const CampaignPlan& plan, uint32_t index, bool keep_going,
                                       const std::string& path);
 

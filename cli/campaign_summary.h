@@ -47,7 +47,7 @@ struct FailureGroup {
   const std::string& property() const { return smallest.violation.property; }
 };
 
-// A Tally holds the totals of a series of runs.
+// A Tally holds the totals of a series of simulator runs.
 struct Tally {
   uint64_t seeds = 0;
   uint64_t steps = 0;
@@ -69,7 +69,8 @@ struct Tally {
   CampaignSize size() const;
 };
 
-// A ShardResult is the content of a result file. A campaign without --shard has a single shard.
+// A ShardResult holds the results of one shard (one process's share of the seeds), as stored in its result file. A
+// campaign without --shard has a single shard.
 struct ShardResult {
   CampaignPlan plan;
   uint32_t index = 0;
@@ -93,7 +94,7 @@ struct CampaignSummary {
   std::vector<uint32_t> missing;     // These shards have no result file.
   std::vector<uint32_t> unfinished;  // These shards were interrupted, or are still running.
   std::vector<uint32_t> stopped;     // These shards ended at their first violation, with seeds left.
-  // A campaign without a result file cannot be resumed, so an interruption counts as its normal end.
+  // This is false if the campaign writes no result file. An interruption then counts as the campaign's normal end.
   bool is_resumable = true;
 
   bool IsFinished() const { return missing.empty() && unfinished.empty(); }

@@ -9,7 +9,7 @@
 
 namespace lockstep::cli {
 
-// Returns, for example, "3 seeds (4, 9, 17); the smallest is seed 9, with 120 steps".
+// Summarizes the runs that violated one property, as in "3 seeds (4, 9, 17); the smallest is seed 9, with 120 steps".
 std::string GroupLine(const FailureGroup& group);
 
 // Lists the shards that have seeds left, with one line for each reason, such as "Missing shards (of 8): 2-3,7". The

@@ -158,8 +158,8 @@ class FileCheck {
     for (const Reading& doubt : doubts) {
       if (doubt.overturns == (holds ? Reading::Overturns::kViolation : Reading::Overturns::kPass)) continue;
       const absl::StatusOr<Verdict> other = judge(doubt);
-      // Skip an interpretation under which the file is malformed, because it is not plausible. If the check of this
-      // interpretation is undecided, a passing verdict becomes "ambiguous", but a violation is still reported.
+      // Skip an interpretation under which the file is malformed, because it is not plausible. If the checker cannot
+      // decide under this interpretation, a passing verdict becomes "ambiguous", but a violation is still reported.
       if (!other.ok() || *other == verdict || (*other == Verdict::kUnknown && !holds)) continue;
       out_.deciding_options = {doubt.other_option, doubt.option};
       return Withhold("ambiguous", absl::StrCat("this file is ambiguous: ", doubt.words, " it is ", Words(verdict),
@@ -243,8 +243,8 @@ class FileCheck {
   }
 
   absl::Status WriteCertificate(const HistoryFile& file, const TransactionResult& result) const {
-    // The certificate verifier does not accept a dependency cycle as proof of a violation. For a history with
-    // anomalies, the general checker therefore runs too, to find a set of conflicting operations.
+    // A violation is proved by a set of conflicting operations that can be verified independently, and a dependency
+    // cycle is no such proof. For a history with anomalies, the general checker therefore runs too, to find that set.
     const absl::StatusOr<CheckResult> proof =
         result.anomalies.empty() ? result.check : linearizability::Check(file.history, check_);
     const absl::StatusOr<std::string> text = proof.ok() ? report::MakeCertificate(file, *proof) : proof.status();

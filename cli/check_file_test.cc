@@ -1,4 +1,5 @@
-// Tests that a verdict is given only on input that was understood, and that it does not depend on the file format.
+// Tests that `lockstep check` gives a verdict only on a history file that it understood, and that the verdict does not
+// depend on the file's format.
 #include "cli/check_file.h"
 
 #include <gtest/gtest.h>
@@ -293,7 +294,8 @@ lin::History AsBank(lin::History counter) {
 }
 
 TEST(CheckFileTest, EveryModelInEveryFormatAgreesWithBruteForce) {
-  // These declarations restate some built-in models. The queue is a ring buffer, and its dequeue has two rules.
+  // These texts define some built-in models again as user-defined models. The queue is a ring buffer, and its dequeue
+  // has two rules.
   const std::map<ModelKind, std::string> declared = {
       {ModelKind::kRegister,
        "state v = nil\nwrite x -> ok\n  v = x\nread -> ok x\n  v == x\ncas [a b] -> ok\n  v == a\n  v = b\ncas [a b] "

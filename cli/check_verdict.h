@@ -20,7 +20,7 @@ CheckStatus MoreSevere(CheckStatus a, CheckStatus b);
 struct FileVerdict {
   struct Anomaly {
     std::string name;
-    std::vector<size_t> lines;  // Lists the line of each transaction's invocation, in the order of the cycle.
+    std::vector<size_t> lines;  // Lists the input line number of each transaction's invocation, in cycle order.
   };
 
   std::string file;
@@ -35,7 +35,7 @@ struct FileVerdict {
   linearizability::report::Basis basis;
   std::vector<std::string> assumed;
   std::vector<std::string> ignored;
-  std::vector<std::string> deciding_options;  // These command-line options would resolve an ambiguous file.
+  std::vector<std::string> deciding_options;  // These options would select one interpretation of an ambiguous file.
   std::vector<Anomaly> anomalies;
   std::string explanation;  // The explanation may span several lines.
   std::string statistics;   // Holds the text that --report prints.
@@ -57,10 +57,10 @@ struct TextOptions {
 };
 std::string AsText(const FileVerdict& verdict, const TextOptions& options);
 
-// Returns one line that holds a JSON object.
+// Returns the verdict as a JSON object on one line.
 std::string AsJson(const FileVerdict& verdict);
 
-// Returns a JUnit XML document with one test case for each verdict. Only kHolds passes.
+// Returns a JUnit XML document with one test case for each verdict. A case passes only if its status is kHolds.
 std::string AsJunit(const std::vector<FileVerdict>& verdicts);
 
 }  // namespace lockstep::cli

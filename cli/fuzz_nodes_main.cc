@@ -1,4 +1,5 @@
-// This program runs the subcommand `fuzz` for --stack=core, --stack=full and --stack=service only.
+// This program runs the subcommand `fuzz` for only three values of --stack (the layers that a simulated server runs):
+// core, full and service.
 #include "cli/fuzz_program.h"
 #include "sim/disk_runner.h"
 

@@ -13,8 +13,8 @@
 
 namespace lockstep::cli {
 
-// Returns the row name for the description of an operation and its response, such as "create" or "create: is there".
-// The name is the operation's first word and the response without its variable parts (numbers and paths).
+// Returns the coverage table row that counts `words`, which describe an operation and its response. The row's name is
+// the operation's first word, followed by the response without numbers and paths: "create" or "create: is there".
 std::string OperationRow(std::string_view words);
 
 class OperationCounts {

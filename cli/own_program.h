@@ -38,8 +38,8 @@ struct FuzzOptions {
   // This is the directory for the trace of a failure. If it is empty, a new one is created in
   // $TEST_UNDECLARED_OUTPUTS_DIR, or else in the temporary directory.
   std::string output;
-  // If this is the path of a program that calls Main, a failure report lists commands that use that program to
-  // reproduce the failure.
+  // If this is the path of a program that calls Main, a failure report shows how to reproduce the failure with that
+  // program.
   std::string program;
   // If true, the seeds run in this process, for a debugger, a leak checker or coverage. A crash then ends the process.
   bool in_process = false;

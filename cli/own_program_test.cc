@@ -15,7 +15,7 @@ using ::testing::AllOf;
 using ::testing::HasSubstr;
 using ::testing::Not;
 
-// Counter counts commands up to a limit, whereas the model has no limit.
+// Counter is a state machine that counts commands but stops at a limit. Its reference model has no limit.
 class Counter final : public runtime::StateMachine {
  public:
   explicit Counter(int limit) : limit_(limit) {}
@@ -112,7 +112,7 @@ TEST(OwnProgramTest, ShardsMergeToTheSingleRunAndItsSmallestTraceReplays) {
   const auto fuzz = [&](const std::string& option) {
     return RunMain(kWrong, {"fuzz", "--start-seed=7", "--seeds=8", "--keep-going", "--output=" + directory, option});
   };
-  // The output after the line that reports the speed does not depend on the clock.
+  // Compare only the output from "FAILED" on, because the text before it reports the speed, which varies.
   const auto failures = [](const Outcome& outcome) { return outcome.out.substr(outcome.out.find("FAILED")); };
   const Outcome single = fuzz("--jobs=2");
   ASSERT_EQ(single.status, 1);

@@ -15,8 +15,8 @@
 namespace lockstep::cli {
 namespace {
 
-// Returns a fingerprint of the running executable. The application's sources are unknown, and any of them may affect a
-// run.
+// Returns a fingerprint of the running executable. The whole file is hashed, because the user's source files are
+// unknown, and any of them may affect a simulator run.
 uint64_t ExecutableFingerprint() {
   std::ifstream file("/proc/self/exe", std::ios::binary);
   std::string piece(1 << 20, '\0');

@@ -11,7 +11,7 @@ namespace lockstep::cli {
 
 struct Program {
   std::string command;    // Holds the shell command that started the program.
-  sim::Program recorder;  // The recorder runs scenarios and identifies the program in traces.
+  sim::Program recorder;  // This object runs simulations, and names the program in their traces.
   // This is true for a user's own simulator, which always simulates the same application. It is false for
   // `lockstep`, where --stack selects what to simulate.
   bool is_own = false;

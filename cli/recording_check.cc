@@ -16,7 +16,7 @@
 namespace lockstep::cli {
 namespace {
 
-// At most this many contradictions are printed, but all of them are counted.
+// At most this many linearizability violations (pairs of contradictory responses) are printed, but all are counted.
 constexpr uint64_t kShownMax = 10;
 
 // KeyNames formats a key by its name if the name is known, and otherwise by its hash.

@@ -23,7 +23,7 @@ constexpr int kClean = 0;
 constexpr int kViolation = 1;
 constexpr int kUnusable = 2;
 constexpr int kDiffers = 3;
-// At most this many violations and divergences are printed, but all of them are counted.
+// At most this many property violations and divergences from the recording are printed, but all are counted.
 constexpr uint64_t kAlarmsShown = 20;
 
 class Printer {

@@ -1,4 +1,5 @@
-// This file implements `replay` for recordings of real nodes: it prints a timeline, divergences and violations.
+// This file implements `replay` for recordings of real nodes. It prints a timeline, the steps whose replay diverges
+// from the recording, and property violations.
 #ifndef LOCKSTEP_CLI_RECORDING_REPLAY_H_
 #define LOCKSTEP_CLI_RECORDING_REPLAY_H_
 
@@ -10,9 +11,9 @@
 
 namespace lockstep::cli {
 
-// Replays the recordings at `paths`, one for each member, and returns the verb's exit status. With `json`, prints one
-// object per line, the last of which is the summary. If `scenario` is not empty, writes a scenario file of that name
-// for `window`.
+// Replays the recordings at `paths`, one for each member, and returns the subcommand's exit status. With `json`, prints
+// one object per line, the last of which is the summary. If `scenario` is not empty, writes the events of the time
+// `window` to a simulator scenario file of that name.
 int ReplayRecordings(const std::vector<std::string>& paths, bool json, const std::string& scenario,
                      const TimeWindow& window, const Palette& palette);
 

@@ -1,4 +1,4 @@
-// These functions write the scenario file of an incident, for `replay MEMBER... --scenario=FILE`.
+// These functions convert a recorded incident into a scenario file for the simulator (`replay --scenario=FILE`).
 #ifndef LOCKSTEP_CLI_RECORDING_SCENARIO_H_
 #define LOCKSTEP_CLI_RECORDING_SCENARIO_H_
 

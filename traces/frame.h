@@ -1,4 +1,4 @@
-// These functions encode record frames into strings, for writers that do not use a stream. See format.h.
+// These functions encode the framed records of a trace file (format.h) into strings, for writers that use no stream.
 #ifndef LOCKSTEP_TRACES_FRAME_H_
 #define LOCKSTEP_TRACES_FRAME_H_
 
@@ -9,7 +9,7 @@
 
 namespace lockstep::traces {
 
-// Returns the first line of a record file.
+// Returns the first line of a trace or recording file, which holds the format's magic string and version.
 std::string FirstLine();
 
 // Appends the framed `record` to *to. Errors: InvalidArgument if the record exceeds the readers' size limit, in which

@@ -1,4 +1,5 @@
-// These functions compute digests of step results. A recording stores them so that a replay can detect divergence.
+// These functions compute digests of the results of a Raft node's steps. A recording stores them, so that a replay can
+// detect where it diverges from the recorded execution.
 #ifndef LOCKSTEP_TRACES_RECORDING_DIGEST_H_
 #define LOCKSTEP_TRACES_RECORDING_DIGEST_H_
 
@@ -14,7 +15,7 @@ namespace lockstep::traces {
 // detects a different result with probability 255/256. Cost: O(effects).
 uint8_t StepCheck(const State& after, const EffectSink& effects);
 
-// Returns a fingerprint of the whole state except the log entries. Cost: O(members + open requests).
+// Returns a fingerprint of a Raft node's state, except for its log entries. Cost: O(members + pending requests).
 Fingerprint StateDigest(const State& state);
 
 }  // namespace lockstep::traces

@@ -45,7 +45,7 @@ using ClusterKey = std::pair<uint64_t, uint64_t>;  // The key is a cluster id an
 struct Save {
   std::string name;
   std::vector<RingFile> files;
-  uint32_t member = 0;  // The member number is 0 if no header can be read.
+  uint32_t member = 0;  // Holds the member's node number, or 0 if no file header can be read.
   std::set<ClusterKey> clusters;
   bool is_merged = false;
 };
@@ -71,7 +71,7 @@ absl::Status CheckRelated(const std::vector<Save>& saves) {
   return absl::OkStatus();
 }
 
-// Sorts the files by their start time, and keeps only the longest copy of each.
+// Sorts a recording's rotating files by their start time. If a file was saved more than once, keeps its longest copy.
 std::vector<RingFile> WithoutCopies(std::vector<RingFile> files) {
   std::map<std::tuple<int64_t, uint64_t, int64_t>, RingFile> longest;
   for (RingFile& file : files) {
@@ -106,8 +106,8 @@ absl::StatusOr<std::vector<MemberRecording>> MergeRecordings(const std::vector<s
       save.member = file.header.node().number();
       save.clusters.emplace(file.header.cluster(), file.header.group());
     }
-    // A saved recording can overlap two earlier ones that do not overlap each other. All related recordings are
-    // therefore merged into the first of them.
+    // A saved recording can overlap two earlier ones that do not overlap each other. So all recordings of the same
+    // member and cluster are merged into whichever of them comes first in `saves`.
     size_t into = saves.size();
     saves.push_back(std::move(save));
     for (size_t other = into; other-- > 0;) {

@@ -18,7 +18,7 @@ struct RingFile {
   proto::Recording header;  // The header is empty for damaged bytes at the start of a recording.
 };
 
-// Returns the ring files of the recording at `path`. Errors: those of RecordingFiles.
+// Lists the rotating files (ring files) that make up the recording at `path`. Errors: those of RecordingFiles.
 absl::StatusOr<std::vector<RingFile>> ListRingFiles(const std::string& path);
 
 struct MemberRecording {
@@ -26,9 +26,9 @@ struct MemberRecording {
   std::vector<RecordingPiece> pieces;
 };
 
-// Returns one recording for each member. Where saved recordings of a member overlap, each ring file appears once, in
-// its longest copy. After --force-new-cluster, a member's old and new clusters count as related.
-// Errors: those of RecordingFiles; InvalidArgument for members of unrelated clusters.
+// Returns one recording for each member. Where saved recordings of a member overlap, each rotating file appears once,
+// in its longest copy. A member's clusters before and after --force-new-cluster count as related. Errors: those of
+// RecordingFiles; InvalidArgument for members of unrelated clusters.
 absl::StatusOr<std::vector<MemberRecording>> MergeRecordings(const std::vector<std::string>& paths);
 
 }  // namespace lockstep::traces

@@ -45,7 +45,7 @@ absl::StatusOr<std::vector<std::string>> RecordingFiles(const std::string& path)
 bool IsRecording(const std::string& path) {
   std::error_code failed;
   if (std::filesystem::is_directory(path, failed)) return true;
-  // The suffix identifies a recording even if its beginning is corrupt.
+  // The file name suffix identifies a recording even if the file's beginning is corrupt.
   if (std::filesystem::path(path).extension() == kRecordingSuffix) return std::filesystem::exists(path, failed);
   std::ifstream file(path, std::ios::binary);
   std::string beginning(kMagic.size(), '\0');

@@ -65,7 +65,7 @@ class RecordingReader {
   std::ifstream in_;
   uint64_t offset_ = 0;  // Holds the read position in the open file.
   uint64_t record_offset_ = 0;
-  uint64_t scan_from_ = 0;    // If a record is incomplete, the search for the next ring file starts here.
+  uint64_t scan_from_ = 0;    // After an incomplete record, the search for the next file header starts here.
   bool wants_header_ = true;  // This is true if the next record must be a header.
 };
 

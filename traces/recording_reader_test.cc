@@ -29,7 +29,7 @@ proto::Record Inputs(uint64_t first_step) {
   return record;
 }
 
-// Returns a ring file with a header and two records.
+// Returns the bytes of one of a recording's rotating files, with a header and two records.
 std::string RingFile(uint64_t number) {
   std::string bytes = FirstLine();
   for (const proto::Record& record : {Header(number), Inputs(number * 10), Inputs(number * 10 + 1)}) {
@@ -45,8 +45,8 @@ std::string Save(const std::string& name, const std::string& bytes) {
   return path;
 }
 
-// Reads a recording, and returns a label for each record, such as "h1" for a header, "10" for inputs and "!" for an
-// error.
+// Reads a recording, and returns a label for each record, such as "h1" for a header, "10" for a record of Raft inputs
+// and "!" for an error.
 std::vector<std::string> ReadAll(const std::string& path, std::vector<absl::Status>* errors = nullptr) {
   std::vector<std::string> seen;
   const auto files = RecordingFiles(path);

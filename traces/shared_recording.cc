@@ -100,7 +100,7 @@ class Extractor {
   }
 
  private:
-  // Reads the frames of one ring file, and returns the offset of the next one.
+  // Reads the frames of one of the recording's rotating files, and returns the offset at which the next file begins.
   std::optional<uint64_t> ReadFrames(std::ifstream& in, const std::string& path, uint64_t offset) {
     while (true) {
       const std::string head = ReadAt(in, offset, kFrameHeaderBytes);
@@ -155,7 +155,7 @@ class Extractor {
 
   bool ReadStep(SharedEntryKind kind, uint64_t step, std::string_view bytes) {
     if (bytes.empty()) return false;
-    // After a gap, the replay resumes at the next complete state.
+    // If steps are missing, skip the following ones until the recording holds the node's complete state again.
     if (step != step_ + 1) is_replayable_ = false;
     if (!is_replayable_) return true;
     proto::Input input;

@@ -1,6 +1,8 @@
-// ExtractGroup converts one group of a shared recording (shared_recording_format.h) into a single member's recording.
+// A shared recording (shared_recording_format.h) holds the steps of all Raft groups of one process. ExtractGroup
+// converts the steps of one group into an ordinary recording of a single member.
 //
-// The input is not trusted. Only one frame is in memory at a time. After damage, reading resumes at the next ring file.
+// The input is not trusted. Only one frame is in memory at a time. After damage, reading resumes at the next of the
+// recording's rotating files.
 #ifndef LOCKSTEP_TRACES_SHARED_RECORDING_H_
 #define LOCKSTEP_TRACES_SHARED_RECORDING_H_
 

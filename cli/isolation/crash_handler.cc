@@ -41,7 +41,7 @@ void PrintStack() {
   const int count = backtrace(frames.data(), static_cast<int>(frames.size()));
   WriteToStderr("Stack:\n");
   for (int i = kHandlerFrames; i < count; ++i) {
-    // A return address may lie in the function after the caller, so the byte before it is looked up.
+    // A return address may point past the end of the calling function, so the symbol lookup uses the byte before it.
     const char* const address = static_cast<const char*>(frames[i]) - (i == kHandlerFrames ? 0 : 1);
     std::array<char, 160> name;
     if (!absl::Symbolize(address, name.data(), static_cast<int>(name.size()))) continue;

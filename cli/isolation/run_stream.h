@@ -1,7 +1,7 @@
 // A worker process sends a run's random draws, events and result to its parent process in this byte stream.
 //
-// Both ends are the same program, so plain values are sent as their bytes. The states of nodes are too large to send
-// after each step. The reader computes them instead, by giving the same inputs to the same step function.
+// Both ends are the same program, so trivially copyable values are sent as raw bytes. The Raft nodes' states are too
+// large to send after each step. The reader recomputes them by passing the same inputs to the Raft step function.
 #ifndef LOCKSTEP_CLI_ISOLATION_RUN_STREAM_H_
 #define LOCKSTEP_CLI_ISOLATION_RUN_STREAM_H_
 
@@ -24,7 +24,7 @@ class RunWriter final : public sim::Observer {
  public:
   explicit RunWriter(std::function<void(std::string_view)> send) : send_(std::move(send)) {}
 
-  // Records that a number below `bound` was drawn.
+  // Records that the simulator drew a random number below `bound`.
   void OnDraw(uint64_t bound);
   void OnResult(const sim::RunResult& result);
 
@@ -55,7 +55,7 @@ class RunReader {
 
   // Consumes the next bytes of the stream. After a malformed message, the rest of the stream has no effect.
   void Take(std::string_view bytes);
-  // Returns the result, if the stream was complete.
+  // Returns the simulator run's result, or nullopt if the stream was incomplete.
   std::optional<sim::RunResult>& result() { return result_; }
 
  private:

@@ -27,8 +27,9 @@
 
 namespace lockstep::cli {
 
-// Both processes map this memory. The stream's bytes from `flushed` to `sent` are in `buffer`, and earlier ones have
-// been written to the pipe. So no bytes are lost if the worker dies, and sending rarely needs a system call.
+// The worker and its parent both map this memory. The worker's output from offset `flushed` to offset `sent` is in
+// `buffer`, and earlier output has been written to the pipe. So no bytes are lost if the worker dies, and sending
+// rarely needs a system call.
 struct WorkerChannel::Shared {
   std::atomic<uint64_t> progress = 0;
   std::atomic<uint64_t> flushed = 0;
@@ -150,7 +151,7 @@ class Worker {
     while (!status_.has_value()) {
       waited_seconds += Poll();
       ReadPipes();
-      // The pipe closes when the process ends.
+      // The pipe closes when the worker process ends.
       if (stream_.read_end() < 0) {
         kill(pid_, SIGKILL);
         Reap(0);

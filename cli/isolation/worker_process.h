@@ -17,7 +17,7 @@
 namespace lockstep::cli {
 
 inline constexpr size_t kWorkerNoteBytes = 4096;
-// A worker whose resident memory grows by more than this without progress counts as stalled.
+// A worker counts as stalled if its resident memory grows by more than this many bytes while it reports no progress.
 inline constexpr uint64_t kStalledGrowthBytes = uint64_t{1} << 30;
 
 // WorkerOutput selects what happens to a worker's standard error.
@@ -44,7 +44,8 @@ class WorkerChannel {
   void Send(std::string_view bytes);
   // Reports progress, which resets the watchdog's timer.
   void Progress();
-  // Returns kWorkerNoteBytes of shared memory, initially zero. Its final content is returned in WorkerEnd::note.
+  // Returns kWorkerNoteBytes bytes of shared memory, initially zero, in which the worker can leave data for its caller.
+  // The final content is returned in WorkerEnd::note, even after a crash.
   std::span<char> note();
   // Ends the worker as stalled, without waiting for the watchdog.
   [[noreturn]] void GiveUp();

@@ -8,7 +8,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// The revision is sampled every tenth of the retention period, clamped to these bounds.
+// The store's revision is sampled ten times per retention period. The sampling interval is clamped to these bounds.
 constexpr int64_t kSampleMicrosMax = 300'000'000;
 constexpr int64_t kSampleMicrosMin = 100'000;
 
@@ -34,8 +34,8 @@ void AutoCompaction::LimitRevisions() {
   const kvsm::Machine& keys = *machine_.state();
   int64_t limit = settings_.compaction_revisions;
   if (keys.bytes() > settings_.quota_bytes / 2) limit = std::min(limit, settings_.compaction_revisions_near_quota);
-  // Each compaction is itself a write. So if the revision count is checked often, postpone the compaction until it
-  // would free at least a tenth of `limit` revisions.
+  // Each compaction is itself a replicated write. So if this function runs often, postpone the compaction until it
+  // would free at least `limit` / 10 revisions.
   const bool checks_often = settings_.compaction_check_micros < kSampleMicrosMax;
   if (checks_often && keys.revision() - limit - keys.compact_revision() < limit / 10) return;
   CompactTo(keys.revision() - limit);

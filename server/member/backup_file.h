@@ -24,7 +24,7 @@ struct RestoreContext {
   Files& files;
   RestoreProgress& progress;
   const LogLines& log;
-  // See RestoreOptions::zookeeper_data_log_dir.
+  // Names ZooKeeper's dataLogDir, if a ZooKeeper server is imported and its transaction log is not in its dataDir.
   std::string zookeeper_data_log_dir;
 };
 

@@ -1,4 +1,5 @@
-// BootstrapMonitor tracks whether the cluster's bootstrap has completed, and reports that in the log and to clients.
+// BootstrapMonitor tracks whether the cluster's bootstrap has completed, and reports that in log messages and to
+// clients.
 #ifndef LOCKSTEP_SERVER_MEMBER_BOOTSTRAP_MONITOR_H_
 #define LOCKSTEP_SERVER_MEMBER_BOOTSTRAP_MONITOR_H_
 

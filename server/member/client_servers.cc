@@ -10,14 +10,15 @@
 namespace lockstep::runtime {
 namespace {
 
-constexpr size_t kRequestOverheadBytes = 512 << 10;  // etcd allows the same overhead.
+// As in etcd, a gRPC message may exceed the request size limit by this many bytes.
+constexpr size_t kRequestOverheadBytes = 512 << 10;
 // While accepting new clients is paused, connections that have been idle for this long are closed.
 constexpr int64_t kIdleTimeoutWhenFullMicros = 10'000'000;
 
 HttpOptions MakeHttpOptions(const Settings& settings) {
   HttpOptions options;
   options.message_bytes_max = settings.request_bytes_max + kRequestOverheadBytes;
-  options.body_bytes_max = 2 * options.message_bytes_max;  // JSON encoding enlarges a message.
+  options.body_bytes_max = 2 * options.message_bytes_max;  // A request is larger as JSON than as protobuf.
   options.calls_max = settings.calls_max;
   options.buffer_bytes_max = settings.client_buffer_bytes_max;
   options.oversize_bytes_max = std::max(settings.client_buffer_bytes_max / 2, settings.response_bytes_max);

@@ -90,8 +90,8 @@ struct NodeParts {
   std::function<std::unique_ptr<Network>(Network&)> wrap_network;
 };
 
-// RunningNode is a started Group with the files, lock and network that it runs on. The destructor shuts it down
-// cleanly.
+// RunningNode is a started Raft node (a Group), with its files, directory lock and network. The destructor shuts it
+// down cleanly.
 class RunningNode {
  public:
   virtual ~RunningNode() = default;
@@ -125,7 +125,7 @@ class MemberEnvironment {
   virtual absl::StatusOr<std::unique_ptr<DirectoryLock>> LockDirectory(const std::string& path) = 0;
   // Denies other users access to a directory.
   virtual absl::Status MakePrivate(const std::string& path) = 0;
-  // Returns true if `path` exists, even as a link whose target is missing: the data may be on an unmounted volume.
+  // Returns true if `path` exists. A dangling symbolic link counts, because its target may be on an unmounted volume.
   virtual absl::StatusOr<bool> Exists(const std::string& path) = 0;
   // Returns true if `path` exists and is not an empty directory.
   virtual absl::StatusOr<bool> HasContent(const std::string& path) = 0;

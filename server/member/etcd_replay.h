@@ -1,4 +1,4 @@
-// Applies the tail of an etcd member's WAL to the state in its database.
+// Applies the entries of an etcd member's WAL that its database does not contain yet.
 #ifndef LOCKSTEP_SERVER_MEMBER_ETCD_REPLAY_H_
 #define LOCKSTEP_SERVER_MEMBER_ETCD_REPLAY_H_
 
@@ -19,7 +19,7 @@ struct EtcdReplay {
   std::string wal_directory;
   std::vector<std::string> file_names;  // Lists all file names in the WAL directory, in any order.
   std::function<absl::StatusOr<std::string>(const std::string& path)> read_file;
-  // The state is built in this storage. Null selects the memory engine.
+  // The key-value state is rebuilt in this temporary storage. Null selects the memory engine.
   std::shared_ptr<kvsm::Storage> scratch;
   // Waits for about 100 ms. It is called while `scratch` applies backpressure.
   std::function<void()> back_off;

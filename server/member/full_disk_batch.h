@@ -1,5 +1,6 @@
-// A leader whose disk is full must still log the batches of ZooKeeper's clients, which also carry heartbeats and
-// deletions. This file strips the new data from such a batch, so that it does not use up the log's reserved space.
+// A leader whose disk is full must still append batches of ZooKeeper requests to its Raft log, because they also carry
+// heartbeats and deletions. This file strips the new znode data from such a batch, so that the batch does not use up
+// the disk space that is reserved for the log.
 #ifndef LOCKSTEP_SERVER_MEMBER_FULL_DISK_BATCH_H_
 #define LOCKSTEP_SERVER_MEMBER_FULL_DISK_BATCH_H_
 

@@ -75,7 +75,7 @@ HealthPages::Checks HealthPages::RunChecks(bool is_live) const {
   Checks checks;
   checks["serializable_read"] = std::string(node.stopped.message());
   if (is_live) return checks;
-  checks[std::string(kReading)] = "";  // Serve runs this check asynchronously.
+  checks[std::string(kReading)] = "";  // Serve does this linearizable read check later, asynchronously.
   checks["data_corruption"] = "";
   for (const auto& [member, type] : machine_.state()->alarms()) {
     if (type == etcdserverpb::AlarmType::CORRUPT) checks["data_corruption"] = "alarm activated: CORRUPT";

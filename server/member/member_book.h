@@ -32,7 +32,7 @@ class MemberBook {
 
   // Returns the content of the member file.
   const MemberRecord& record() const { return record_; }
-  // Replaces the addresses in the member file. Fails on a disk error.
+  // Replaces the peer addresses in the member file (member.json). Fails on a disk error.
   absl::Status KeepAddresses(std::map<NodeId, std::string> addresses);
   // Records durably that the cluster has authentication users or roles. Fails on a disk error.
   absl::Status KeepHasUsers();
@@ -41,11 +41,11 @@ class MemberBook {
   // Records durably that this member's Raft node participates in the cluster. Fails on a disk error.
   absl::Status KeepHasLog();
 
-  // Returns the member table, keyed by member id.
+  // Returns the replicated table of the cluster's members, keyed by member id.
   const std::map<uint64_t, etcdserverpb::Member>& table() const { return machine_.state()->members().all(); }
-  // Returns true if this member is in the table.
+  // Returns true if the replicated member table lists this member.
   bool IsListed() const { return table().contains(MemberOf(record_.self)); }
-  // Returns true if the table lists this member with the name and client URLs of its settings.
+  // Returns true if the replicated member table lists this member with its configured name and client URLs.
   bool IsPublished() const;
   // Returns true if the member table may be sent to clients. A table that still lacks this member's URLs would make
   // a client conclude that this member is unreachable.

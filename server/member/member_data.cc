@@ -131,8 +131,8 @@ absl::Status MemberData::OpenEngine() {
   if (!existed.ok()) return existed.status();
   auto disk = OpenKeys(env_, settings_, log_);
   if (!disk.ok()) return disk.status();
-  // `keys/` counts as newly created only if both Exists and the database say so. After a failed startup the
-  // destructor deletes a newly created `keys/`, so one wrong result from Exists must not be enough.
+  // `keys/` counts as newly created only if it did not exist before and the database also reports that it is new.
+  // After a failed startup the destructor deletes a newly created `keys/`, so one wrong answer must not be enough.
   has_created_keys_ = !*existed && (*disk)->is_new();
   storage_ = *std::move(disk);
   return absl::OkStatus();

@@ -38,7 +38,7 @@ class MemberData {
   // Opens the storage engine. Requires: has_identity().
   absl::Status OpenEngine();
 
-  // Returns the settings, completed with the values from the member file.
+  // Returns the settings, completed with the values that are stored in member.json.
   const Settings& settings() const { return settings_; }
   const MemberRecord& record() const { return record_; }
   // Transfers the disk engine to the caller. Returns null for the memory engine.
@@ -61,7 +61,7 @@ class MemberData {
   std::shared_ptr<kvsm::Storage> storage_;
   bool has_identity_ = false;
   bool has_created_keys_ = false;
-  bool has_saved_keys_ = false;  // If true, a snapshot has replaced `keys/`.
+  bool has_saved_keys_ = false;  // If true, the database in `keys/` has been saved as a Raft snapshot.
 };
 
 }  // namespace lockstep::runtime

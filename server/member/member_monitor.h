@@ -61,7 +61,7 @@ class MemberMonitor {
   Lifetime lifetime_;
   bool was_listed_ = false;            // The flag is set once this member has appeared in the member table.
   bool is_removal_confirmed_ = false;  // The flag is set once another member has reported this one's removal.
-  bool has_failed_to_store_ = false;   // If true, the member file may lack addresses that `book_` has.
+  bool has_failed_to_store_ = false;   // If true, writing member.json failed, so it may lack some peer addresses.
   // If true, an address is kept for a member that has left the member table but not yet the Raft configuration.
   bool awaits_departure_ = false;
   std::unique_ptr<HttpGet> members_request_;

@@ -29,7 +29,7 @@ class NodeMonitor final : public NodeObserver {
   NodeMonitor(MemberEnvironment& env, const LogLines& log, SeldomLines& seldom, const MemberBook& book,
               Services& services, BootstrapMonitor& founding, std::function<void(const absl::Status&)> stopped);
 
-  // None of the following callbacks may call the node.
+  // The Raft node invokes the following callbacks, which must not call back into it.
   void OnStep(const Input& input, const State& state, const EffectSink& effects) override;
   void OnRoleChanged(const effect::RoleChanged& changed) override;
   void OnConfigurationChanged(const ConfigurationEntry& configuration) override;

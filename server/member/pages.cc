@@ -15,7 +15,7 @@
 namespace lockstep::runtime {
 namespace {
 
-// Returns true if the node leads, and has applied all entries of earlier terms.
+// Returns true if the node is the leader, and has applied all log entries of earlier terms.
 bool HasReplayedAsLeader(const State& state) {
   return state.role == Role::kLeader && state.applied_index >= state.log.base_index() &&
          state.log.TermAt(state.applied_index) == state.current_term;
@@ -64,7 +64,8 @@ MembersPage Pages::ListMembers() const {
   // They are omitted from the response, so that no joining member takes one of their ids.
   if (members == NodeSet{record.self} && !HasReplayedAsLeader(node_.state())) {
     std::erase_if(page.members, [&record](const ListedMember& member) { return member.id != MemberOf(record.self); });
-    page.last_number = 0;  // The removals may be uncommitted. A nonzero value would report them as final.
+    // Report no highest member id. It would mark the omitted members as removed, which may not be committed yet.
+    page.last_number = 0;
     return page;
   }
   const bool is_pair = members.size() == 2 && entry.configuration.voters == members && members.contains(record.self);

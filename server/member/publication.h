@@ -1,7 +1,7 @@
 // Publication waits until the etcd services have written this member and its URLs to the replicated member table.
 //
-// The member reports that it is ready once it is in the table and has caught up with the leader. Requests for the
-// member list wait until it is in the table.
+// The member reports that it is ready once the table lists it and it has caught up with the leader. Client requests
+// for the member list are delayed until the table lists this member.
 #ifndef LOCKSTEP_SERVER_MEMBER_PUBLICATION_H_
 #define LOCKSTEP_SERVER_MEMBER_PUBLICATION_H_
 

@@ -56,8 +56,8 @@ class RestoreWait final : public PendingRestore {
     options.peers.listen_address = settings_.listen_peers.front().address;
     options.peers.announced_address = options.addresses.at(plan.self);
     options.peers.checks_names = false;
-    // Announce the highest supported version, because members that have already formed the cluster refuse a peer
-    // whose version is older than the cluster's.
+    // Advertise the highest cluster version that this member supports, because members that have already formed the
+    // cluster refuse a peer whose version is older than the cluster's.
     options.peers.application_version = settings_.cluster_version_max;
     options.peers.checks_hosts = ChecksPeerHosts(settings_);
     options.save = [this](const RestorePlan& changed) { return SavePlan(*files_, changed); };

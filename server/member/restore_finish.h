@@ -1,4 +1,5 @@
-// Completes a staged restore (server/etcd/restore/staging.h), so that the data directory is that of an ordinary member.
+// Completes a restore whose snapshot has been prepared in the data directory (server/etcd/restore/staging.h), so that
+// an ordinary member can start from that directory.
 #ifndef LOCKSTEP_SERVER_MEMBER_RESTORE_FINISH_H_
 #define LOCKSTEP_SERVER_MEMBER_RESTORE_FINISH_H_
 

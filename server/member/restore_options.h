@@ -10,7 +10,7 @@ namespace lockstep::runtime {
 struct RestoreOptions {
   // If this number is positive, the restore adds it to the revision and compacts the state at the new revision.
   int64_t bump_revision = 0;
-  // Accepts a backup whose SHA-256 is missing or wrong.
+  // If true, the restore accepts a backup whose SHA-256 is missing or wrong.
   bool skip_hash_check = false;
   // Names ZooKeeper's dataLogDir, for an import of its dataDir. It is empty if the dataDir holds the transaction log.
   std::string zookeeper_data_log_dir{};

@@ -1,4 +1,4 @@
-// RestoreProgress logs how far a restore has come: once when a step begins, and then about once a second.
+// RestoreProgress logs the progress of a restore: once when a step begins, and then about once a second.
 #ifndef LOCKSTEP_SERVER_MEMBER_RESTORE_PROGRESS_H_
 #define LOCKSTEP_SERVER_MEMBER_RESTORE_PROGRESS_H_
 

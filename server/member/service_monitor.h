@@ -1,5 +1,5 @@
-// ServiceMonitor logs the events of the etcd services, records durably that the cluster has users or znodes, and
-// stops the member when it encounters a command that it does not support.
+// ServiceMonitor logs the events of the etcd services, and records durably that the cluster has authentication users
+// or znodes. It stops the member if the Raft log contains a command that this version does not support.
 #ifndef LOCKSTEP_SERVER_MEMBER_SERVICE_MONITOR_H_
 #define LOCKSTEP_SERVER_MEMBER_SERVICE_MONITOR_H_
 

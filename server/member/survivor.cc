@@ -18,7 +18,7 @@ namespace {
 
 std::string Hexadecimal(uint64_t number) { return absl::StrFormat("%x", number); }
 
-// Gives locked access to the node's directory while no node is running.
+// NodeDirectory locks and opens the Raft node's directory, for use while the node is not running.
 class NodeDirectory {
  public:
   NodeDirectory(MemberEnvironment& env, const Settings& settings)
@@ -35,7 +35,8 @@ class NodeDirectory {
   }
   absl::StatusOr<ClusterId> cluster() { return FindCluster(*files_); }
 
-  // Converts the node's files to the new cluster, and returns the position of the last log entry that is carried over.
+  // Converts the Raft node's files for the new single-member cluster, and returns the position of the last log entry
+  // that is kept.
   absl::StatusOr<LogPosition> TakeOver(const MemberRecord& record, std::vector<std::string> commands) {
     DataDirectoryOptions options;
     options.segment_bytes = segment_bytes_;

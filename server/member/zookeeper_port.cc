@@ -11,7 +11,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// These factors make the ZooKeeper server's lease outlast one election, and its connections outlast several.
+// These two timeouts are counted in election timeouts. The lease that keeps the ZooKeeper server's sessions alive
+// outlasts one election, and the server closes its client connections only after several.
 constexpr int64_t kElectionTimeoutsPerLease = 2;
 constexpr int64_t kElectionTimeoutsPerCutOff = 4;
 

@@ -6,7 +6,7 @@
 namespace lockstep::zookeeper {
 namespace {
 
-// A batch that has reached this size takes no further record.
+// No more records are added to a batch once it has this many bytes.
 constexpr size_t kBatchBytes = 256 << 10;
 // The records of a refused batch are resubmitted after this delay, so that an overloaded leader is not flooded.
 constexpr int64_t kRetryMicros = 50'000;
@@ -77,8 +77,8 @@ void Batcher::Suspect(int64_t sequence, int64_t delay_micros) {
 
 bool Batcher::has_lease() const { return lease_.sequence != 0 && IsWithinLease(lease_.time, Now()); }
 
-// The lease expires by the leader's clock. This server relies on only 7/8 of the lease period, in case the
-// leader's clock runs faster than its own.
+// The leader's clock decides when this server's session lease expires. The server relies on only 7/8 of the lease
+// period, in case the leader's clock runs faster than its own.
 bool Batcher::IsWithinLease(const Instant& start, const Instant& now) const {
   const int64_t usable_millis = lease_millis_ - lease_millis_ / 8;
   return now.monotonic_micros - start.monotonic_micros < usable_millis * 1000 &&

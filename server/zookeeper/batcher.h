@@ -31,7 +31,8 @@ class Batcher {
 
   // Adds a record to the next batch, and returns that batch's sequence number. The batch is submitted in a later task.
   int64_t Add(const znodes::Record& record);
-  // Submits an empty batch, unless one was started within the last quarter of a lease period.
+  // Renews the lease on this server's sessions by submitting an empty batch. Does nothing if a batch was started within
+  // the last quarter of a lease period.
   void RenewLease();
 
   // Must be called when this member begins to apply a batch that this batcher has submitted.
@@ -44,7 +45,7 @@ class Batcher {
   bool has_lease() const;
 
  private:
-  // An Instant holds both monotonic and wall time, because a monotonic clock can stop while the machine is suspended.
+  // An Instant holds both monotonic and wall time, because a monotonic clock can stop while the computer is suspended.
   struct Instant {
     int64_t monotonic_micros = 0;
     int64_t wall_millis = 0;

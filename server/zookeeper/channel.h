@@ -42,7 +42,7 @@ class Channel final : private runtime::ConnectionHandler {
   // Returns the buffer to which the owner appends its output. Flush sends it.
   std::string& output() { return output_; }
   void Flush();
-  // Returns the size of the output that the network has not taken yet, whether flushed or not.
+  // Returns the number of output bytes that have not been sent yet, including those that Flush has not passed on.
   size_t unsent_bytes() const { return output_.size() + connection_->unsent_bytes(); }
   // Returns true if the owner should produce no more responses until the client has read some.
   bool is_backed_up() const;

@@ -17,10 +17,12 @@ namespace {
 using znodes::Error;
 using znodes::OpCode;
 
-// A connection has this long to open a session. When it is being closed, it has this long to read its remaining output.
+// A client has this long to open a session after it connects. When its connection is being closed, the client has this
+// long to read the remaining responses.
 constexpr int64_t kDeadlineMicros = 10'000'000;
 
-// Returns a positive id, because ZooKeeper's clients take a negative ephemeral owner for a container or TTL node.
+// Returns a random session id. It is positive, because ZooKeeper's clients interpret a negative ephemeralOwner as the
+// mark of a container or TTL node.
 znodes::SessionId DrawSessionId(runtime::Entropy& entropy) { return entropy.DrawBetween(1, INT64_MAX); }
 
 znodes::Password DrawPassword(runtime::Entropy& entropy) {
@@ -166,8 +168,8 @@ void ClientConnection::OnFresh(bool is_fresh) {
 void ClientConnection::Advance() {
   while (stage_ == Stage::kServing && !queue_.empty() && !queue_.front().is_write()) {
     const QueuedRequest& queued = queue_.front();
-    // A read that cannot run yet waits, unless a later write has already been submitted. That write may be applied
-    // next, and the read must not see it, so the read then runs at once.
+    // A read that cannot run yet normally waits. But if a later write of this session has already been submitted, the
+    // read runs at once, because that write may be applied next and the read must not see it.
     if (!queue_.has_submitted() && !CanExecute(queued)) break;
     znodes::Request request;
     if (queued.refusal == Error::kOk) znodes::DecodeRequest(queued.op, queued.body, request);
@@ -230,8 +232,8 @@ int64_t ClientConnection::Submit(const QueuedRequest& write) {
 
 void ClientConnection::OnWrite(const znodes::Write& write, Error error, std::string_view body) {
   if (stage_ != Stage::kServing) return;
-  // The state machine applies a session's writes once and in order. Each connection starts a new session epoch, so
-  // this write must be the oldest one that this connection has submitted.
+  // The state machine applies a session's writes once and in order, and only those of the session's latest connection
+  // (its epoch). The applied write must therefore be the oldest unanswered one that this connection has submitted.
   LOCKSTEP_CHECK(write.epoch == epoch_ && queue_.has_submitted() && queue_.front().number == write.number);
   Respond(queue_.front().xid, context_.replica.state()->zxid(), error, body);
   CountResponse(queue_.front());

@@ -35,13 +35,14 @@ class ClientConnection final : private Channel::Handler {
 
   // ---- Calls that report what the state machine has applied.
 
-  // Reports the outcome of this connection's request to open a session. `epoch` is the session's new epoch, or 0 if
-  // the request was refused.
+  // Reports the outcome of this connection's request to open a session. `epoch` is the number that distinguishes this
+  // connection from the session's earlier ones, or 0 if the request was refused.
   void OnOpened(int64_t epoch);
   void OnWrite(const znodes::Write& write, znodes::Error error, std::string_view body);
   // Sends the event for a change that has fired one of the connection's watches.
   void OnWatchFired(const znodes::Change& change);
-  // Closes the connection, unless its client has closed the session and awaits the response.
+  // Reports that the session has ended. Closes the connection, unless the client itself has closed the session and
+  // still awaits the response.
   void OnSessionEnded();
 
   // ---- Calls from the server.
@@ -63,7 +64,7 @@ class ClientConnection final : private Channel::Handler {
 
   // Returns true from the client's connect request until its session ends or the connection closes.
   bool needs_session() const { return stage_ >= Stage::kCatchingUp && stage_ <= Stage::kServing; }
-  // Returns 0 until the session has been opened, and after the client has closed it.
+  // Returns the session id, or 0 before the session has been opened and after the client has closed it.
   znodes::SessionId session() const { return epoch_ != 0 ? session_.session : 0; }
   int32_t timeout_millis() const { return session_.timeout_millis; }
   const std::string& address() const { return address_; }
@@ -113,7 +114,7 @@ class ClientConnection final : private Channel::Handler {
   Traffic traffic_;
 
   Stage stage_ = Stage::kAccepted;
-  int64_t deadline_micros_;  // The deadline applies in every stage but kServing.
+  int64_t deadline_micros_;  // The connection is closed at this time, unless its stage is kServing.
   std::string command_;
   absl::Status drain_reason_;
 

@@ -28,8 +28,9 @@ class ConnectionOwner {
   // Returns the output of a four-letter word, such as "stat". Requires: no transaction is partly applied.
   virtual std::string RunCommand(std::string_view word) = 0;
 
-  // The next three methods schedule a call of ClientConnection::Resume: in a later task, when the server has its
-  // lease again, and when the partly applied transaction is complete, respectively.
+  // The next three methods schedule a call of ClientConnection::Resume. ResumeSoon schedules it for a later task,
+  // ResumeWithLease for when the server holds its session lease again (batcher.h), and ResumeAfterTransaction for when
+  // the state machine has finished the transaction that it has partly applied.
   virtual void ResumeSoon(ConnectionId connection) = 0;
   virtual void ResumeWithLease(ConnectionId connection) = 0;
   virtual void ResumeAfterTransaction(ConnectionId connection) = 0;

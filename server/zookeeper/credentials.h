@@ -1,5 +1,5 @@
-// Credentials holds the identities as which one connection has authenticated. They are valid only for that
-// connection, so a client logs in again after it has reconnected.
+// Credentials holds the authenticated identities of one connection. They are valid only for that connection, so a
+// client logs in again after it has reconnected.
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_CREDENTIALS_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_CREDENTIALS_H_
 
@@ -18,13 +18,13 @@ class Credentials {
   // Every write carries its connection's identities into the log, so their encoded size is limited.
   static constexpr size_t kBytesMax = 16 << 10;
 
-  // `address` and `subject` are those of runtime::Connection, and may be empty.
+  // `address` is the client's address, and `subject` is the subject of its TLS certificate. Either may be empty.
   Credentials(std::string_view address, std::string_view subject);
   Credentials(const Credentials&) = delete;
   Credentials& operator=(const Credentials&) = delete;
 
   // Handles an auth request. As in ZooKeeper, a digest login with a wrong password succeeds, and yields an identity
-  // that no ACL names. Errors: Unauthenticated if the scheme is unknown or the limit is reached.
+  // that no ACL names. Errors: Unauthenticated if the scheme is unknown or the identities would exceed kBytesMax.
   absl::Status Login(std::string_view scheme, std::string_view secret, std::string_view super_digest);
 
   // The results of identities() and encoded() are valid until the next login.

@@ -66,7 +66,7 @@ const char* AbbreviationOf(std::optional<znodes::OpCode> op) {
   return named == std::end(kNames) ? "NA" : named->second;
 }
 
-// Report writes the output of one command.
+// Report writes the output of one four-letter monitoring command, such as "stat".
 class Report {
  public:
   Report(Context& context, std::span<const ConnectionSummary> connections, int64_t uptime_millis)

@@ -19,7 +19,7 @@ namespace lockstep::zookeeper {
 
 inline constexpr size_t kLengthBytes = 4;
 
-// An event has this zxid if it is not known which transaction caused it.
+// A watch event carries this zxid if it is not known which transaction caused the event.
 inline constexpr znodes::Zxid kUnknownZxid = -1;
 
 struct ConnectRequest {

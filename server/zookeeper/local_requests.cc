@@ -14,7 +14,7 @@ using znodes::EventType;
 using znodes::JuteWriter;
 using znodes::OpCode;
 
-// Returns 0 for an unknown type.
+// Converts ZooKeeper's watcher type to watch modes. Returns 0 for an unknown type.
 WatchModes ModesOfWatcherType(int32_t type) {
   switch (static_cast<znodes::WatcherType>(type)) {
     case znodes::WatcherType::kChildren:

@@ -21,9 +21,9 @@ struct Requester {
   size_t response_bytes_max = 0;
 };
 
-// Appends the response to `request`, preceded by the events that a setWatches fires at once. Returns false if a
-// watch would exceed the limits of `watches`; the connection must then be closed, because the client would miss
-// events.
+// Executes `request`, and appends its response. For a setWatches, the events that fire at once precede the response.
+// Returns false if a watch would exceed the memory limits of `watches`; the connection must then be closed, because
+// the client would miss events.
 // Requires: the request is a read, a watch request, a whoAmI, or a sync for which this member has already caught
 // up; and `state` is readable.
 bool ExecuteLocally(int32_t xid, const znodes::Request& request, const Requester& requester, const znodes::State& state,

@@ -19,13 +19,13 @@ struct Options {
   // expire up to this much later than their timeout. A shorter lease costs more log entries on an idle server (four
   // for each lease period), and delays responses during elections.
   int32_t lease_millis = 2'000;
-  // The server closes its connections once its lease has lapsed for this long. Use a few election timeouts, so that
-  // connections survive an election.
+  // The server closes its client connections once it has been without its lease (see `lease_millis`) for this long. Use
+  // a few election timeouts, so that connections survive an election.
   int32_t cut_off_millis = 1'000;
 
-  // A connection that sends a larger frame is closed. This is ZooKeeper's jute.maxbuffer.
+  // A connection is closed if it sends a request of more than this many bytes. This is ZooKeeper's jute.maxbuffer.
   size_t request_bytes_max = (1 << 20) - 1;
-  // A read whose response would be larger fails with a marshalling error.
+  // A read whose response would exceed this many bytes fails with a marshalling error.
   size_t response_bytes_max = 64 << 20;
   // The server stops reading from a connection that has this many unanswered requests.
   size_t requests_in_flight_max = 1'024;
@@ -35,7 +35,8 @@ struct Options {
   // watches of all connections would take more than `watch_bytes_max`.
   size_t connection_watch_bytes_max = 128 << 20;
   size_t watch_bytes_max = 1 << 30;
-  // Connections beyond these limits are closed at once. A per-address limit of 0 means no limit.
+  // These limit the number of connections, in total and per client address. Further connections are closed at once. A
+  // per-address limit of 0 means no limit.
   size_t connections_max = 1 << 16;
   size_t connections_per_address_max = 0;
 

@@ -22,7 +22,7 @@ class OwnedSessions {
     // Identifies the connection that last opened or resumed the session. That connection may have been closed.
     ConnectionId connection = 0;
     int64_t deadline_micros = 0;
-    bool is_expiring = false;  // If true, an Expire record has been submitted.
+    bool is_expiring = false;  // If true, this session's expiry has been proposed to the Raft log.
   };
 
   bool empty() const { return sessions_.empty(); }

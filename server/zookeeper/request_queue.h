@@ -23,7 +23,8 @@ struct QueuedRequest {
   znodes::Error refusal = znodes::Error::kOk;  // If this code is not kOk, the request is answered with it.
   std::string body;
   int64_t received_micros = 0;
-  // Writes and syncs are numbered separately: a write when it is first submitted, and a sync when it arrives.
+  // Holds the sequence number of a write or a sync, which are counted separately. A write gets its number when it is
+  // first submitted, and a sync when it arrives.
   int64_t number = 0;
   int64_t batch = 0;  // For a write, this is the sequence number of the batch in which it was last submitted.
 
@@ -36,7 +37,7 @@ class RequestQueue {
 
   bool empty() const { return requests_.empty(); }
   size_t size() const { return requests_.size(); }
-  // Returns the memory that the requests take.
+  // Returns the memory that the queued requests use, in bytes.
   size_t bytes() const { return bytes_; }
   const QueuedRequest& front() const { return requests_.front(); }
   // Returns true if the queue contains a write that has been submitted.
@@ -55,7 +56,7 @@ class RequestQueue {
  private:
   std::deque<QueuedRequest> requests_;
   size_t bytes_ = 0;
-  size_t submitted_ = 0;     // Counts the requests up to and including the last submitted write.
+  size_t submitted_ = 0;     // Counts the queued requests up to and including the last submitted write.
   size_t passed_reads_ = 0;  // Counts the requests before the last submitted write that are not writes.
   int64_t last_write_number_ = 0;
   bool is_closing_ = false;  // If true, a closeSession has been submitted.

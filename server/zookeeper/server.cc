@@ -101,10 +101,10 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   std::set<ConnectionId> awaiting_transaction_;
   std::vector<ConnectionId> removed_;
 
-  // This is set while the server needs its lease but lacks it. It holds the time at which the server gives up and
-  // closes its clients' connections.
+  // This is set while the server needs the lease that keeps its sessions alive (batcher.h), but does not hold it. At
+  // this time the server stops waiting for the lease and closes its client connections.
   std::optional<int64_t> cut_off_micros_;
-  bool needed_lease_ = false;  // If true, the server needed its lease at the previous tick.
+  bool needed_lease_ = false;  // If true, the server needed its session lease at the previous timer tick.
   bool is_shut_down_ = false;
   int64_t connections_dropped_ = 0;
   int64_t sessions_expired_ = 0;
@@ -229,8 +229,8 @@ void Server::Parts::OnOpen(znodes::OwnerId owner, const znodes::Open& open, int6
   if (!is_own) return;
   ClientConnection* const connection = Find(open.connection);
   if (epoch != 0) {
-    // If the client has abandoned this connection, it may be using another member, which keeps answering it until
-    // that member's lease ends. In that case, start the session's timeout one lease period later.
+    // If the client has abandoned this connection, it may still be using the session on another member, which can
+    // answer it until that member's lease ends. In that case, start the session's timeout one lease period later.
     const bool is_abandoned = connection == nullptr || !connection->needs_session();
     const int64_t start = now_micros() + (is_abandoned ? ToMicros(context_.options.lease_millis) : 0);
     sessions_.Set(open.session, {.epoch = epoch,
@@ -312,8 +312,8 @@ void Server::Parts::Tick() {
     cut_off_micros_.reset();
   }
   needed_lease_ = needs_lease;
-  // Expire silent sessions only while this server holds its lease. Without the lease, a client may be silent because
-  // this member is cut off, so the leader expires the sessions instead.
+  // Expire idle sessions only while this server holds its lease. Without the lease, a client may seem idle only because
+  // this member is partitioned from the cluster, so the leader expires the sessions instead.
   if (needs_lease && !cut_off_micros_.has_value()) ExpireSilentSessions(now);
   if (needs_lease || !connections_.empty()) StartTicking();
 }

@@ -24,7 +24,7 @@ struct ServerStatistics {
   int64_t requests_in_flight = 0;
   int64_t watches = 0;
   int64_t buffer_bytes = 0;
-  // The remaining fields count from the server's start.
+  // The remaining fields are totals since the server started.
   int64_t packets_received = 0;
   int64_t packets_sent = 0;
   // Counts the connections that the server has closed for a reason that it passes to the DropReporter.

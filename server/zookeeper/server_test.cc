@@ -139,7 +139,7 @@ TEST(ZooKeeperServerTest, PipelinedRequestsKeepTheirOrderOnAnUnreliableLog) {
 
     test.is_cut_off = true;
     int writes = 0;
-    std::vector<std::optional<int>> expected;  // Each read must see this many earlier writes.
+    std::vector<std::optional<int>> expected;  // For each read, holds the number of earlier writes that it must see.
     for (int step = 0; step < 400; ++step) {
       const uint32_t choice = random() % 10;
       if (choice < 3) {
@@ -194,7 +194,8 @@ TEST(ZooKeeperServerTest, SyncHoldsLaterRequestsUntilTheStateIsFresh) {
   client->Send(Make(OpCode::kSync, "/"));
   client->Send(Make(OpCode::kCreate, "/a"));
   test.Run();
-  // The second sync arrives after the first AwaitFresh, so it needs another AwaitFresh.
+  // The second sync arrives after the server has requested a read barrier (AwaitFresh) for the first, so it needs its
+  // own.
   client->Send(Make(OpCode::kSync, "/"));
   test.Run();
   EXPECT_THAT(Received(*client), IsEmpty());

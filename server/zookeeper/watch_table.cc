@@ -7,7 +7,7 @@ namespace {
 
 using znodes::EventType;
 
-// This is the estimated memory of one watch: three map nodes, if its path has no other watcher.
+// This estimates the bytes of memory that one watch uses: three map nodes, if its path has no other watcher.
 constexpr size_t kBytesPerWatch = 240;
 
 size_t BytesOf(std::string_view path) { return kBytesPerWatch + path.size(); }

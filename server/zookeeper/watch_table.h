@@ -30,7 +30,7 @@ inline constexpr WatchModes kWatchAny = 15;
 
 class WatchTable {
  public:
-  // The limits are for the estimated memory of one connection's watches, and of all watches.
+  // The arguments limit the estimated memory, in bytes, of one connection's watches and of all watches.
   WatchTable(size_t connection_bytes_max, size_t bytes_max)
       : connection_bytes_max_(connection_bytes_max), bytes_max_(bytes_max) {}
 
@@ -48,7 +48,7 @@ class WatchTable {
   void Visit(absl::FunctionRef<void(std::string_view path, ConnectionId connection)> visitor) const;
   size_t path_count() const { return paths_.size(); }
   size_t connection_count() const { return watchers_.size(); }
-  // Returns the number of pairs of a path and a connection.
+  // Returns the number of watches. All modes in which one connection watches one path count as one watch.
   size_t watch_count() const { return watch_count_; }
 
  private:

@@ -43,7 +43,7 @@ class Contest {
   // Returns the result. If no engine has one yet, the decision is kExhausted, and `event` shows how far into the
   // history the check has advanced.
   const Answer& answer() const { return answer_; }
-  // Returns the engine that produced the result.
+  // Returns the checking algorithm that produced the result.
   Engine engine() const { return engine_; }
 
  private:
@@ -57,7 +57,8 @@ class Contest {
   Meter* const meter_;
   std::unique_ptr<Model> model_;
 
-  // This is cleared once the register frontier algorithm turns out to be inapplicable.
+  // Holds the register's operations for the frontier algorithm (frontier.h). It is cleared if that algorithm turns out
+  // to be inapplicable.
   MeteredVector<Access> accesses_;
   const bool want_order_;
 

@@ -38,7 +38,7 @@ void operator delete(void* memory, size_t) noexcept { operator delete(memory); }
 namespace lockstep::linearizability {
 namespace {
 
-// Returns the peak memory of a check, excluding the history. The check must end undecided.
+// Returns the peak heap usage of a check in bytes, excluding the history itself. Expects the verdict "unknown".
 size_t BytesOf(const History& history, ModelKind model, const Budget& budget) {
   const CheckOptions options{.semantics = {.model = model}, .budget = budget, .want_minimal_conflict = false};
   const size_t before = held;
@@ -61,7 +61,8 @@ History IntractableHistory(const std::string& change, const std::string& answer)
 TEST(MemoryTest, StaysWithinTheBudget) {
   constexpr uint64_t kBudget = 16 << 20;
   const std::pair<ModelKind, History> cases[] = {
-      // A duplicate element forces the general search instead of the queue algorithm.
+      // This history enqueues an element twice, so the checker must use the general search, not the fast queue
+      // algorithm.
       {ModelKind::kQueue,
        IntractableHistory("enqueue q ",
                           "0 invoke enqueue q 5\n0 ok\n0 invoke enqueue q 5\n0 ok\n0 invoke dequeue q\n0 ok 7\n")},

@@ -14,9 +14,9 @@
 namespace lockstep::linearizability {
 
 // Returns kLinearizable with an order, kNotLinearizable with the first impossible event if that is cheap to find, or
-// kExhausted. `alike` links interchangeable calls: if calls[i] need not have taken effect, `alike[i]` is the index of
-// the previous equal call of that kind, or UINT32_MAX if there is none. `alike` may be empty if no equal calls are
-// known. Requires: `calls` are in order of invocation.
+// kExhausted. `alike` links interchangeable calls. If calls[i] is optional (it need not have taken effect), `alike[i]`
+// is the index of the previous identical optional call, or UINT32_MAX if there is none. `alike` may be empty if no
+// identical calls are known. Requires: `calls` are in order of invocation.
 Answer CheckCalls(std::span<const Call> calls, std::span<const uint32_t> alike, Model& model, Meter& meter);
 
 }  // namespace lockstep::linearizability

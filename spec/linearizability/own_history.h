@@ -55,7 +55,7 @@ class NumberedStates {
   // Returns the state after operation `id`, or nullopt if the operation's result is impossible in `state`.
   virtual std::optional<uint32_t> Next(uint32_t state, OperationId id) = 0;
 };
-// Requires: `spans` are sorted by invocation.
+// Checks the linearizability of the operations in `spans` against `states`. Requires: `spans` are sorted by invocation.
 OwnVerdict CheckSpans(std::span<const Span> spans, NumberedStates& states, const Budget& budget,
                       const Expired* expired = nullptr);
 

@@ -162,9 +162,9 @@ class QueueCheck {
     return Refute(std::move(ids));
   }
 
-  // Returns the operations on `elements`, as evidence of a violation. If no completed dequeue returned an element, the
-  // operations on older such elements are included too. They show that the dequeues without a response were all needed
-  // for the older elements, and so cannot have removed this one.
+  // Returns the operations on `elements`, as evidence of a violation. For an element that no completed dequeue
+  // returned, it adds the operations on older elements that were never returned either. These show that every dequeue
+  // without a response must have removed one of the older elements, and so cannot have removed this one.
   std::vector<OperationId> OperationsOf(const std::vector<const Element*>& elements) const {
     std::vector<OperationId> ids;
     const Element* last_lost = nullptr;

@@ -9,7 +9,8 @@
 namespace lockstep::linearizability {
 namespace {
 
-// Returns true if `a` is checked after `b`. The response that created a revision precedes those that read it.
+// Orders responses for checking: returns true if `a` comes after `b`. The response of the write that created a revision
+// precedes the responses that read that revision.
 bool IsCheckedAfter(const RevisionedAnswer& a, const RevisionedAnswer& b) {
   const auto place = [](const RevisionedAnswer& answer) {
     return std::tuple(answer.name.revision, answer.changes ? 0 : 1, answer.name.end_micros);
@@ -111,7 +112,7 @@ void RevisionCheck::Release(const RevisionedAnswer& answer) {
     return;
   }
   if (before > last_) {
-    // The changes after revision `last_`, up to revision `before`, were not recorded.
+    // The writes after revision `last_`, up to revision `before`, were not recorded, so any key may have changed.
     last_ = known_from_ = before;
     changes_.clear();
   }
@@ -179,7 +180,8 @@ void RevisionCheck::CheckFact(const AnswerName& name, const RangeFact& range) {
   absl::flat_hash_set<uint64_t>& members = ranges_[range.range];
   const bool is_complete = range.keys.size() == range.count;
   if (!is_complete && members.size() <= range.count) return;
-  // Keys that no longer exist are removed from a large range's key set, which amortizes the cost of this loop.
+  // If more than this many keys are known to lie in the range, the loop below drops those that no longer exist. That
+  // amortizes the loop's cost.
   constexpr size_t kSmallRange = 256;
   const bool drops_absent = members.size() > kSmallRange;
   uint64_t present = 0, missing = 0;

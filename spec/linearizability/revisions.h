@@ -24,10 +24,10 @@
 
 namespace lockstep::linearizability {
 
-// Identifies a response in reports.
+// An AnswerName identifies a response in violation reports.
 struct AnswerName {
   uint32_t server = 0;  // This server sent the response, and its clock measured the request's begin and end.
-  uint32_t kind = 0;    // The caller defines the meaning of `kind`.
+  uint32_t kind = 0;    // Holds a label from the caller, which the checker does not interpret.
   int64_t begin_micros = 0;
   int64_t end_micros = 0;
   int64_t revision = 0;  // The response reflects the store at this revision.
@@ -55,9 +55,9 @@ struct RangeFact {
 
 struct RevisionedAnswer {
   AnswerName name;
-  bool changes = false;       // The request created the revision in `name`.
-  bool changes_more = false;  // The request also changed keys that are not in `facts`.
-  bool may_be_old = false;    // The request allowed a stale result.
+  bool changes = false;       // If true, the request was a write that created `name.revision`.
+  bool changes_more = false;  // If true, the request also changed keys that are not in `facts`.
+  bool may_be_old = false;    // If true, the request allowed a stale result.
   std::vector<KeyFact> facts;
   std::vector<RangeFact> ranges;
 };
@@ -82,8 +82,8 @@ struct RevisionTotals {
   uint64_t answers = 0;
   uint64_t changes = 0;         // Counts the responses that created a revision.
   uint64_t facts = 0;           // Counts the key states and range contents from responses that were checked.
-  uint64_t late = 0;            // Counts the responses whose revision was too old to compare.
-  uint64_t forgotten = 0;       // Counts how often keys were evicted.
+  uint64_t late = 0;            // Counts the responses that arrived after the checker had moved past their revision.
+  uint64_t forgotten = 0;       // Counts how often the checker evicted keys to limit its memory.
   uint64_t contradictions = 0;  // Counts all contradictions that were found.
   int64_t first_revision = 0;
   int64_t last_revision = 0;

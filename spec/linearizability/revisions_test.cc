@@ -1,4 +1,5 @@
-// Tests that each kind of contradiction is reported with both responses, and that valid histories pass.
+// Tests the linearizability checker for stores with revision numbers. Valid histories must pass, and each kind of
+// violation must be reported with the two responses that contradict each other.
 #include "spec/linearizability/revisions.h"
 
 #include <gtest/gtest.h>
@@ -53,11 +54,11 @@ TEST_F(RevisionsTest, AKeyMissingFromARangeIsFound) {
   const std::string missing = "was told of a range without a key";
   EXPECT_EQ(Check({a, b, range(5, 3, 2, {kA, kB})}), "");
   EXPECT_NE(Check({a, b, range(5, 3, 1, {kB})}).find(missing), std::string::npos);
-  // Only an earlier response shows that key b lies in the range.
+  // A range response may omit key b, unless an earlier response has shown that b lies in the range.
   EXPECT_EQ(Check({a, b, range(5, 3, 1, {kA})}), "");
   EXPECT_NE(Check({a, b, range(5, 3, 2, {kA, kB}), range(7, 3, 1, {kA})}).find(missing), std::string::npos);
   EXPECT_NE(Check({a, b, range(5, 3, 2, {kA, kB}), range(7, 3, 1, {})}).find("had at least 2"), std::string::npos);
-  // The key was deleted, or an unrecorded revision may have deleted it.
+  // The range may be empty if key a was deleted, or if an unrecorded revision may have deleted it.
   EXPECT_EQ(Check({a, Answer(3, 4, 3, {Gone(kA)}), range(5, 3, 0, {})}), "");
   EXPECT_EQ(Check({a, range(5, 3, 0, {})}), "");
 }
@@ -75,7 +76,7 @@ TEST_F(RevisionsTest, ValidHistoryPasses) {
 TEST_F(RevisionsTest, DetectsStaleRead) {
   EXPECT_EQ(Check({Answer(1, 2, 3, {Put(kA, 5)}), Answer(3, 4, 2, {})}),
             "3 | was told of revision 2, though revision 3 had been returned before the request began\n");
-  // The two requests were concurrent.
+  // The second response may show an older revision, because the two requests were concurrent.
   EXPECT_EQ(Check({Answer(1, 4, 3, {Put(kA, 5)}), Answer(3, 5, 2, {})}), "");
   RevisionedAnswer old = Answer(3, 4, 2, {});
   old.may_be_old = true;

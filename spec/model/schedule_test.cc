@@ -1,4 +1,5 @@
-// Checks the properties beyond the bounds of the exhaustive search, on fixed schedules and on random walks.
+// Checks the Raft specification's properties on executions that are too large for the exhaustive model checker: fixed
+// sequences of steps, and random walks.
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -181,8 +182,8 @@ TEST(ScheduleTest, AnAcknowledgementLeavesAfterALaterTermTruncatedItsEntry) {
   schedule.CompleteWrites(2);
   schedule.Elect(2, {3, 4});
   schedule.Elect(3, {4, 5});
-  // Node 1 holds back its acknowledgement until term 2 is on disk. The writes of term 3, of the truncation and of the
-  // new entry are then queued behind that write.
+  // Node 1 delays its AppendEntries response until its write of term 2 is on disk. Its later writes (term 3, a log
+  // truncation and a new entry) are queued behind that write.
   schedule.Deliver(2, 1, "AppendEntries term 2 previous 1:1 entries ()");
   const Local holding = schedule.local(1);
   ASSERT_EQ(holding.writes.at(0).held.size(), 1u);

@@ -84,7 +84,7 @@ bool ClusterFacts::Commit(const State& state, Index from) {
   const Log& log = state.log;
   from = std::max(from, log.base_index());
   if (from > terms_.last_index() || contents_.empty()) {
-    // The entries before `from` were not recorded.
+    // The commits before index `from` are missing from the recordings, so tracking restarts at `from`.
     terms_.Reset({from, log.TermAt(from).value_or(0)});
     contents_.clear();
   }

@@ -36,7 +36,7 @@ class ClusterFacts {
  private:
   struct Leader {
     NodeId id;
-    TermRuns log;  // Holds the node's log from when it was first seen as leader.
+    TermRuns log;  // Holds the terms in the node's log at the time when it was first seen as leader.
   };
 
   bool Lead(const State& state);
@@ -47,7 +47,7 @@ class ClusterFacts {
 
   std::map<Term, Leader> leaders_;
   std::map<std::pair<NodeId, Term>, NodeId> votes_;
-  // Holds the terms of the committed entries. Entries before the first index that it covers are unknown.
+  // Holds the terms of the committed log entries. It may start in the middle of the log; earlier terms are unknown.
   TermRuns terms_;
   std::vector<uint32_t> contents_;       // Holds a hash of each committed entry.
   std::map<Term, LogPosition> commits_;  // Maps each term to the last entry that its leader committed.

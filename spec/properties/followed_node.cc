@@ -31,7 +31,7 @@ void VisitOpen(const State& state, const Visit& visit) {
   if (state.transfer.has_value()) visit(state.transfer->request_id);
 }
 
-// Applies a log change to `runs`. Returns false if the terms in the log decrease.
+// Applies a log change to `runs`, the run-length encoded terms of the log. Returns false if those terms decrease.
 bool FollowLog(const LogChange& change, const Log& log, TermRuns& runs) {
   if (!change.any) return true;
   if (change.replaced) {
@@ -51,7 +51,8 @@ bool FollowLog(const LogChange& change, const Log& log, TermRuns& runs) {
 }  // namespace
 
 FollowedNode::FollowedNode(const State& state) {
-  // The other nodes' states are unknown, so they get values that satisfy every check.
+  // The checks expect a whole cluster, but only this node's state is known. The other nodes get placeholder states that
+  // satisfy every check.
   watch_.nodes.resize(kSlots);
   for (size_t i = 1; i < kSlots; ++i) {
     watch_.nodes[i].started = true;

@@ -10,7 +10,8 @@
 namespace lockstep::spec {
 namespace {
 
-// Node 1 of three leads term 1 and has committed its no-op. Node 2 is a follower. Each test steps one of them once.
+// In this three-node cluster, node 1 is the leader of term 1 and has committed its no-op entry, and node 2 is a
+// follower. Each test makes one of them take one step.
 class FollowedNodeTest : public ::testing::Test {
  protected:
   FollowedNodeTest() {

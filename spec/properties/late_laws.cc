@@ -1,5 +1,5 @@
-// This file checks the step properties for stale messages: replies to outdated requests, and TimeoutNow from a former
-// leader.
+// This file checks how a Raft node handles stale messages in one step: replies to outdated requests, and TimeoutNow
+// from a former leader.
 #include "absl/strings/str_cat.h"
 #include "spec/properties/step_laws.h"
 

@@ -1,4 +1,5 @@
-// This file checks the step properties for timers: when a node may reset them, and what it must do when they expire.
+// This file checks how a Raft node handles its timers in one step: when it may reset them, and what it must do when
+// they expire.
 #include "absl/strings/str_cat.h"
 #include "spec/properties/step_laws.h"
 

@@ -1,5 +1,5 @@
-// Opens what `lockstepd restore` takes: a backup or a ZooKeeper snapshot, as a file or a pipe, or the data directory of
-// a stopped etcd member or ZooKeeper server.
+// Opens the input of `lockstepd restore`. That is a backup or a ZooKeeper snapshot, given as a file or a pipe, or the
+// data directory of a stopped etcd member or ZooKeeper server.
 #ifndef LOCKSTEP_SERVER_MEMBER_POSIX_BACKUP_PATH_H_
 #define LOCKSTEP_SERVER_MEMBER_POSIX_BACKUP_PATH_H_
 
@@ -15,6 +15,7 @@ namespace lockstep::runtime {
 // Returns an input that reads all of `file` and keeps it open. `path` is used in error messages.
 absl::StatusOr<BboltInput> InputOfFile(std::shared_ptr<const Descriptor> file, const std::string& path);
 
+// Opens the input at `path`, and returns its content as a snapshot.
 // Errors: FailedPrecondition with advice for the operator; DataLoss with the location of the damage; file errors.
 absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenBackup(const std::string& path, bool skip_hash_check,
                                                            const RestoreContext& context);

@@ -50,7 +50,7 @@ void ScaleLimitsToMemory(Settings& settings) {
   settings.client_connections_max = memory / kMemoryPerConnection;
   settings.client_buffer_bytes_max = std::clamp(memory / 4, kClientBufferBytesMin, kClientBufferBytesDefault);
   settings.watch_bytes_max = memory / 8;
-  // The response limit must be large enough for any single key.
+  // The limit on a response's size must leave room for the largest key-value pair that a request can write.
   settings.response_bytes_max =
       std::clamp<uint64_t>(memory / 8, settings.request_bytes_max + 1024, kResponseBytesLimit);
 }
@@ -62,7 +62,7 @@ void DeriveZooKeeperLimits(Settings& settings) {
   options.connections_max = settings.client_connections_max;
   options.watch_bytes_max = settings.watch_bytes_max;
   options.connection_watch_bytes_max = std::min<uint64_t>(defaults.connection_watch_bytes_max, options.watch_bytes_max);
-  // The response limit must be large enough for any single znode, but the server requires it to be below 1 GiB.
+  // The limit on a response's size must leave room for the largest znode, but must stay below 1 GiB.
   const uint64_t wanted = std::min(settings.response_bytes_max, settings.client_buffer_bytes_max / 4);
   options.response_bytes_max = std::clamp<uint64_t>(wanted, options.request_bytes_max + 1024, INT32_MAX / 2);
 }

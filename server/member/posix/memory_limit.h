@@ -13,12 +13,12 @@ namespace lockstep::runtime {
 // ancestors, in bytes. `root` is the directory that holds proc/ and sys/.
 uint64_t MemoryLimit(const std::string& root = "");
 
-// A member sends no larger response than this, because protobuf cannot parse a message of 2 GiB.
+// A member sends no response of more than this many bytes, because protobuf cannot parse a message of 2 GiB.
 inline constexpr uint64_t kResponseBytesLimit = (uint64_t{2} << 30) - 1024;
 inline constexpr uint64_t kClientBufferBytesMin = 16 << 20;
 
-// Sets the limits of responses, client buffers, client connections and watches to defaults that scale with
-// MemoryLimit().
+// Sets defaults that scale with MemoryLimit() for the size of a response, the memory of client buffers and of watches,
+// and the number of client connections.
 // Requires: `settings.request_bytes_max` has its final value.
 void ScaleLimitsToMemory(Settings& settings);
 

@@ -27,7 +27,7 @@ TEST_F(MemoryLimitTest, TakesTheSmallestLimitAmongTheAncestors) {
   EXPECT_EQ(MemoryLimit(root), 3'000'000U);
 }
 
-// Within a container, only the root of the hierarchy is mounted.
+// Inside a container, only the root of the cgroup hierarchy is mounted.
 TEST_F(MemoryLimitTest, ReadsCgroupV1) {
   Write("/proc/self/cgroup", "5:cpu,cpuacct:/docker/abc\n4:memory:/docker/abc\n");
   Write("/sys/fs/cgroup/memory/memory.limit_in_bytes", "4000000\n");

@@ -29,7 +29,7 @@ class ThreadExecutor final : public Executor {
   ~ThreadExecutor() override { lifetime_.End(); }
 
   void Run(std::function<void()> work, std::function<void()> done) override {
-    // `work` is moved and never copied, because it may hold a million keys.
+    // `work` is moved and never copied, because its closure may hold a list of a million keys.
     worker_.Add([&loop = loop_, work = std::move(work), done = lifetime_.Guard(std::move(done))] {
       work();
       loop.Post(done);

@@ -17,7 +17,8 @@ namespace lockstep::runtime {
 
 class PosixEnvironment final : public MemberEnvironment {
  public:
-  // `loop` and `log` outlive this object. Exit calls `halt`, which must not return. Without it, Exit ends the process.
+  // `loop` and `log` must outlive this object. Exit() calls `halt`, which must not return. If `halt` is null, Exit()
+  // ends the process.
   PosixEnvironment(EventLoop& loop, const LogLines& log, std::function<void()> halt = nullptr)
       : loop_(loop), log_(log), halt_(std::move(halt)), entropy_(loop.calls()) {}
 

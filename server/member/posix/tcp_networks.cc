@@ -71,7 +71,7 @@ bool IsListenedFor(const Settings& settings, const Url& url) {
   return std::ranges::count(settings.listen_clients, url) + std::ranges::count(settings.listen_metrics, url) > 0;
 }
 
-// All contexts are null if clients use no TLS.
+// ClientTls holds the TLS contexts of the client ports. All of them are null if clients use no TLS.
 struct ClientTls {
   std::shared_ptr<TlsContext> required;
   std::shared_ptr<TlsContext> optional;  // This context is set if some address also serves clients without TLS.
@@ -172,7 +172,7 @@ absl::StatusOr<ClientNetworks> OpenTcpClientNetworks(EventLoop& loop, const Sett
           url.address, ClientNetworks::Port{std::make_unique<TcpNetwork>(loop, context, options), is_encrypted});
     }
   };
-  // There is no timeout for unacknowledged data, because a client may read slowly.
+  // Disable the TCP timeout for unacknowledged data on client connections, because a client may read slowly.
   const TcpOptions client_options{.keepalive_seconds = 30,
                                   .unacknowledged_seconds = 0,
                                   .reserved_files = kFilesReservedFromClients,

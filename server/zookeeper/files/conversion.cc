@@ -83,9 +83,9 @@ void DecodeOwner(const DataTree::Sessions& sessions, znodes::NodeRow& row) {
 }
 
 absl::StatusOr<znodes::Zxid> NextEpochStart(const Recovered& recovered) {
-  // Normally the result starts the epoch after that of the last zxid. But the last zxid can have a counter of 0,
-  // because ZooKeeper may name a snapshot after the start of a new epoch. Nothing was written in such an epoch, so
-  // that epoch itself can be used.
+  // Normally the result is the first zxid of the epoch after that of `last_zxid`. But `last_zxid` can have a counter of
+  // 0, because ZooKeeper may name a snapshot after the zxid that starts an epoch. That epoch has no transactions, so
+  // the result can lie in that same epoch.
   const znodes::Zxid last = recovered.last_zxid;
   const int64_t epoch = std::max({int64_t{1}, recovered.current_epoch, EpochOf(last) + (CounterOf(last) != 0 ? 1 : 0)});
   if (epoch >= std::numeric_limits<int32_t>::max()) {

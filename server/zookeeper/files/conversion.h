@@ -31,6 +31,7 @@ struct Converted {
 // Returns the password of a ZooKeeper session. ZooKeeper does not store it, but derives it from the id.
 znodes::Password PasswordOf(znodes::SessionId session);
 
+// Converts a recovered ZooKeeper state to key-value rows.
 // Errors: DataLoss if the ACL of a node is unknown, or if the epoch number of the zxids would overflow.
 absl::StatusOr<Converted> Convert(Recovered recovered);
 

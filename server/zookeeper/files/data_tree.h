@@ -45,10 +45,10 @@ class DataTree {
   // Sessions maps each session id to the session's timeout in milliseconds.
   using Sessions = std::map<znodes::SessionId, int32_t>;
 
-  // Returns the interned copy of `acl`. An empty list permits everything in ZooKeeper, and becomes world:anyone.
+  // Returns the interned copy of `acl`. An empty ACL permits everything in ZooKeeper, so it is stored as world:anyone.
   SharedAcl Share(std::span<const znodes::Acl> acl);
 
-  // Returns false if the node exists or its parent does not. Requires: IsWellFormedPath(path).
+  // Adds a znode. Returns false if it exists already or its parent does not. Requires: IsWellFormedPath(path).
   bool AddNode(std::string_view path, Node node);
   // Adds those of /, /zookeeper, /zookeeper/config and /zookeeper/quota that are missing.
   void AddBuiltInNodes();

@@ -64,7 +64,7 @@ std::string ErrorOf(const FileContents& files, const RecoveryOptions& options = 
   return Import(files, options).status().ToString();
 }
 
-// Returns a line in the format of served.txt.
+// Formats one znode as a line of served.txt, the test data file that lists what a real ZooKeeper server served.
 std::string Line(const std::string& path, std::optional<std::string_view> data, std::span<const znodes::Acl> acl,
                  const znodes::Stat& s) {
   std::vector<std::string> entries;
@@ -83,7 +83,7 @@ std::string SessionLine(znodes::SessionId id, const znodes::Password& password) 
   return absl::StrCat("session ", id, " ", absl::BytesToHexString({password.data(), password.size()}), "\n");
 }
 
-// Loads the rows, and returns what the state serves in the format of served.txt.
+// Loads the converted rows into a znode state, and returns one line for each znode, in the format of served.txt.
 std::string Served(const absl::StatusOr<Converted>& converted) {
   if (!converted.ok()) return converted.status().ToString();
   kvsm::Work work;
@@ -289,8 +289,8 @@ TEST(RealFiles, NoTruncationOrFlippedBitChangesASnapshotUnnoticed) {
       ASSERT_TRUE(check(bytes)) << suffix << " flipped at " << offset;
       bytes[offset] ^= static_cast<char>(1 << (offset % 8));
     }
-    // Of the damaged uncompressed snapshots, only the one truncated just before its digest section is valid. The count
-    // is not checked for compressed files, because a flip of an unused bit leaves them valid.
+    // Exactly one damaged uncompressed snapshot is still valid: the one truncated just before its optional digest
+    // section. For compressed files `accepted` is not checked, because flipping an unused bit leaves them valid.
     if (suffix.empty()) {
       EXPECT_EQ(accepted, 1);
     }
@@ -415,7 +415,7 @@ TEST(WrittenFiles, AllServersOfAnEnsembleYieldItsStateAndTheSameRows) {
   EXPECT_EQ(warnings["digests"], 0);
 }
 
-// Returns a log of failed requests with these zxids.
+// Returns a transaction log file with one failed request for each of `zxids`.
 std::string LogOf(const std::vector<Zxid>& zxids) {
   std::string log = FileHeader("ZKLG");
   for (const Zxid zxid : zxids) log += LogRecord(TransactionHeader(1, zxid, -1) + "code");

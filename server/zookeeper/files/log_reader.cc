@@ -13,7 +13,7 @@ constexpr std::string_view kLogSignature("ZKLG\0\0\0\2", 8);
 constexpr size_t kLogHeaderBytes = 16;
 constexpr size_t kFrameBytes = 12;
 constexpr char kEndOfRecord = 'B';
-// ContainsRecord tries at most this many candidates, which bounds its time on data that only resembles records.
+// ContainsRecord verifies the checksums of at most this many apparent records, which bounds its running time.
 constexpr int kRecordCandidatesMax = 64;
 
 struct Frame {
@@ -38,9 +38,9 @@ bool EndsWithZeros(Stream& stream) {
   }
 }
 
-// Distinguishes a damaged frame from a torn write. `body` follows a frame header with `checksum`, and seems to be one
-// incomplete transaction. Returns true if `body` contains the end of a complete record, either this frame's or a later
-// one, which means that the frame is damaged.
+// Distinguishes a damaged record header from a torn write. `body` holds the bytes after a header with `checksum`, and
+// appears to be one incomplete transaction. Returns true if a complete record ends inside `body`, either this header's
+// record or a later one. In that case the header is damaged.
 bool ContainsRecord(std::string_view body, uint64_t checksum) {
   uint32_t prefix_checksum = 1;
   int candidates = 0;
@@ -58,7 +58,7 @@ bool ContainsRecord(std::string_view body, uint64_t checksum) {
   return false;
 }
 
-// Sets `offset` to the start of each record before it reads that record.
+// Reads the records of a log file. Sets `offset` to the start of each record before it reads that record.
 absl::StatusOr<LogEnd> ReadRecords(Stream& stream, uint64_t& offset,
                                    absl::FunctionRef<absl::Status(const Transaction&)> visit) {
   const std::string_view header = stream.Take(kLogHeaderBytes);

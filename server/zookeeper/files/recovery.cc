@@ -36,7 +36,7 @@ struct Listing {
   std::string PathOf(const std::string& name) const { return absl::StrCat(directory, "/", name); }
 
   std::string directory;
-  std::vector<NumberedFile> snapshots;  // Both lists are in ascending order.
+  std::vector<NumberedFile> snapshots;  // The snapshots and the logs are each sorted by ascending zxid.
   std::vector<NumberedFile> logs;
   std::vector<std::string> unknown_logs;
   bool has_epoch_file = false;
@@ -301,7 +301,8 @@ class Recovery {
 
 bool IsDataDirectory(const FileSystem& file_system, const std::string& directory) {
   const auto listing = List(file_system, directory);
-  // If the directory cannot be listed, RecoverDirectory reports why.
+  // A directory that exists but cannot be listed counts as a data directory, so that RecoverDirectory reports the
+  // error.
   return listing.ok() ? !listing->snapshots.empty() || !listing->logs.empty() : !absl::IsNotFound(listing.status());
 }
 

@@ -44,8 +44,9 @@ struct Recovered {
 // Returns true if `directory` or its subdirectory version-2 has a file with the name of a snapshot or a log.
 bool IsDataDirectory(const FileSystem& file_system, const std::string& directory);
 
-// Errors: DataLoss if a file is damaged or transactions are missing; FailedPrecondition if the directories are not
-// those of one server; those of `file_system`.
+// Recovers a server's state from its newest valid snapshot and its transaction log.
+// Errors: DataLoss if a file is damaged or transactions are missing; FailedPrecondition if the two directories do not
+// belong to the same server; those of `file_system`.
 absl::StatusOr<Recovered> RecoverDirectory(const FileSystem& file_system, const RecoveryOptions& options);
 
 // Reads a snapshot without the log. The file may have any name. Errors: those of ReadSnapshot.

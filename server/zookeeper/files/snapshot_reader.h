@@ -28,7 +28,8 @@ struct Snapshot {
 // Returns true if `input` starts like a snapshot.
 bool IsSnapshot(const FileInput& input);
 
-// `path` is used in error messages. Errors: DataLoss with the offset; those of `input`.
+// Parses the snapshot in `input`. `path` is used in error messages.
+// Errors: DataLoss with the offset of the damage; read errors of `input`.
 absl::StatusOr<Snapshot> ReadSnapshot(const std::string& path, FileInput input);
 
 }  // namespace lockstep::zookeeper::files

@@ -25,7 +25,7 @@ constexpr std::string_view kGzipMagic = "\x1f\x8b";
 // The magic is followed by two version numbers, and then by blocks that each start with their compressed size.
 constexpr std::string_view kSnappyMagic("\x82SNAPPY\0", 8);
 constexpr size_t kSnappyHeaderBytes = 16;
-// This limit is generous, because ZooKeeper writes blocks of only 32 KiB.
+// This limit on a Snappy block's size is generous, because ZooKeeper writes blocks of only 32 KiB.
 constexpr size_t kSnappyBlockBytesMax = 4 << 20;
 
 class PlainSource final : public Stream::Source {
@@ -108,7 +108,7 @@ class SnappySource final : public Stream::Source {
 }  // namespace
 
 uint32_t ExtendAdler32(uint32_t checksum, std::string_view bytes) {
-  // zlib would restart the checksum if the pointer were null.
+  // Empty input may have a null data pointer, for which zlib would reset the checksum.
   if (bytes.empty()) return checksum;
   return static_cast<uint32_t>(adler32_z(checksum, reinterpret_cast<const Bytef*>(bytes.data()), bytes.size()));
 }

@@ -15,7 +15,8 @@ namespace lockstep::zookeeper::files {
 
 using FileInput = runtime::BboltInput;
 
-// A larger field or transaction is treated as damage. ZooKeeper's default limit, jute.maxbuffer, is 1 MiB.
+// A field or transaction of more bytes than this is treated as damage. ZooKeeper's own limit, jute.maxbuffer, is 1 MiB
+// by default.
 inline constexpr size_t kRecordBytesMax = 64 << 20;
 
 // Extends the Adler-32 `checksum` with `bytes`. The checksum of an empty input is 1.
@@ -36,7 +37,7 @@ class Stream {
   // after an error. Memory is allocated only for bytes actually read, so `count` may be an untrusted length.
   std::string_view Take(size_t count);
 
-  // Returns the number of bytes that have been taken.
+  // Returns the total number of bytes that Take has returned.
   uint64_t offset() const { return offset_; }
   bool is_compressed() const { return is_compressed_; }
   // Returns DataLoss if the compressed data is damaged, or the error of a failed read.
@@ -48,7 +49,7 @@ class Stream {
   std::unique_ptr<Source> source_;  // The source is null once it has been read to its end.
   const bool is_compressed_;
   std::string buffer_;
-  size_t taken_ = 0;  // This many bytes at the front of the buffer have been taken.
+  size_t taken_ = 0;  // Take has already returned this many bytes from the front of the buffer.
   uint64_t offset_ = 0;
   absl::Status status_;
 };

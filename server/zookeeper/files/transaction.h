@@ -50,7 +50,7 @@ struct Transaction {
   int64_t time = 0;
   std::optional<int32_t> new_session_timeout;
   bool closes_session = false;
-  // The list is empty for a failed request, including a multi of which only one step failed.
+  // Lists the changes to znodes. It is empty for a failed request, including a multi of which only one step failed.
   std::vector<Change> changes;
   // ZooKeeper 3.6 and later record the digest of the tree after the transaction.
   std::optional<uint64_t> digest;

@@ -1,4 +1,5 @@
-// TestServer runs a Server on a log that the test controls, and TestClient is the other end of one of its connections.
+// TestServer runs a ZooKeeper Server on a fake replicated log that the test controls. TestClient is the client's end of
+// one of its connections.
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_TESTING_TEST_SERVER_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_TESTING_TEST_SERVER_H_
 
@@ -68,7 +69,8 @@ class TestServer final : private Replica {
   // Connects, requests `session` to be opened or resumed, and advances time until the server has responded.
   std::shared_ptr<TestClient> Open(const ConnectResponse& session = {.timeout_millis = 4000});
 
-  // Lets time pass. Unless `is_cut_off` is set, it commits the submitted batches and answers AwaitFresh.
+  // Advances the clock. Unless `is_cut_off` simulates a partition, it also commits the submitted batches and completes
+  // the pending read barriers (AwaitFresh).
   void Run(int64_t millis = 1);
   // Applies a batch to the state in time slices, and runs the server's tasks between the slices.
   void Apply(std::string_view batch);

@@ -24,7 +24,7 @@ struct DeclaredVerdict {
   // the reason, unless the budget simply ran out.
   std::string words;
   report::Basis basis;
-  // These fields have the same meaning as in HistoryFile.
+  // As in HistoryFile, these list the assumptions about the file, its ignored input, and its other interpretations.
   std::vector<std::string> assumed;
   std::vector<std::string> ignored;
   std::vector<format::Reading> doubts;

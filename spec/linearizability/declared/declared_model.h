@@ -82,7 +82,8 @@ struct Fitting {
 
 class DeclaredModel {
  public:
-  // `source` must outlive the model. Errors: InvalidArgument `file:line:column: expected ..., found ...`.
+  // Parses a model file. `source` must outlive the model.
+  // Errors: InvalidArgument `file:line:column: expected ..., found ...`.
   static absl::StatusOr<DeclaredModel> Parse(const format::Source& source);
 
   bool Knows(std::string_view function) const;

@@ -1,4 +1,5 @@
-// Tests the example models, and that errors in a model report their position and the expected syntax.
+// Tests user-defined models: that the examples give the right verdicts, and that a syntax error in a model is reported
+// with its position and the expected syntax.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -10,7 +11,8 @@ namespace {
 
 using format::Source;
 
-// Returns "linearizable", "not: " and the explanation, "unknown", or the error message.
+// Checks `history` against the model in `file`. Returns "linearizable", "not: " followed by the explanation, "unknown",
+// or an error message.
 std::string Check(const Source& file, const std::string& history, const Budget& budget = {}) {
   absl::StatusOr<DeclaredModel> model = DeclaredModel::Parse(file);
   if (!model.ok()) return std::string(model.status().message());
@@ -125,8 +127,8 @@ TEST(DeclaredTest, AnUnansweredOperationHasOneOfItsPossibleAnswers) {
     EXPECT_EQ(tickets(rule, "1", "4"), "not:") << rule;
   }
   EXPECT_EQ(tickets("  n > last\n  last = n\n", "5", "5"), "not:");
-  // The lost response held n, and no equation determines it. The checker guesses values for n, but the rule uses
-  // arithmetic, so the guesses may miss the right one. The verdict must therefore be "unknown".
+  // The missing response contained the ticket number n, and no equation in this rule determines it. The checker guesses
+  // values for n, but with arithmetic in the rule it may miss the right one. The verdict must therefore be "unknown".
   EXPECT_EQ(tickets("  n * 2 > last * 2\n  last = n\n", "5", "5"), "unkn");
 
   const std::string weak = "state v = 0\nswap x -> ok false\nswap x -> ok true\n  v = x\nread -> ok x\n  v == x\n";

@@ -47,7 +47,8 @@ Scalar Evaluation::Of(const Expression& expression) {
 }
 
 Scalar Evaluation::Logic(const Expression& expression) {
-  const bool decides = expression.kind == Kind::kOr;  // An operand with this value short-circuits.
+  // This operand value ends the evaluation: true for `or`, false for `and`.
+  const bool decides = expression.kind == Kind::kOr;
   bool is_unknown = false;
   for (const Expression& part : expression.parts) {
     const Scalar value = Of(part);

@@ -60,7 +60,8 @@ RuleMachine::RuleMachine(const DeclaredModel& model, std::span<const RuleCall* c
       })) {}
 
 bool RuleMachine::ReadOnly(OperationId id) const {
-  // When several states are possible, even a read changes the set of states, because it rules some of them out.
+  // A call is read-only only if all calls are deterministic. Otherwise the checker tracks a set of possible states, and
+  // even a read changes that set by ruling some of them out.
   return calls_are_deterministic_ && std::ranges::none_of(calls_[id]->fitting, [&](const Fitting& one) {
            return Writes(model_.rules()[one.rule]);
          });
@@ -91,7 +92,7 @@ void RuleMachine::ApplyAnswered(const RuleCall& call, StateId state, State& outc
 
 void RuleMachine::ApplyUnanswered(const RuleCall& call, size_t index, StateId state, State& outcomes) {
   const Rule& rule = model_.rules()[call.fitting[index].rule];
-  if (!Writes(rule)) return;  // A rule without assignments is equivalent to no effect.
+  if (!Writes(rule)) return;  // A rule without assignments has no effect on the state.
   // Each Guess is a partly executed rule that needs the value of a variable from the missing response. It also holds
   // that variable and the next candidate value to try.
   struct Guess {
@@ -149,7 +150,7 @@ bool RuleMachine::Step(const Rule& rule, Run& run) {
     run.is_certain = run.is_certain && !IsUnknown(value);
     return value != Scalar(false);
   }
-  // A wildcard index may denote any element, which no single state can represent.
+  // If the assigned element's index is unknown, any element may change. No single state can represent that outcome.
   if (guessing_ == Guessing::kWildcard && std::ranges::any_of(slot.second, IsUnknown)) is_incomplete_ = true;
   run.state = store_.With(run.state, slot, value == model_.initial()[slot.first] ? nullptr : &value);
   return true;

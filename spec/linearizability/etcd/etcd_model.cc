@@ -104,8 +104,8 @@ class EtcdModel final : public Model {
   bool Apply(OperationId id, State& state) override {
     const EtcdOperation& op = operations_[id];
     if (op.revision != 0 && op.revision != state[0] && op.revision != state[0] + int64_t{1}) return false;
-    // A transaction without a response matters only if it creates the next revision. If IsFree shows that it cannot
-    // have created that revision, it is rejected here, which saves decoding the state.
+    // A transaction without a response matters only if it creates the next revision. If the other responses rule that
+    // out (see IsFree), the transaction is rejected here, before the cost of decoding the state.
     const bool is_unanswered = op.response == Response::kUnknown;
     if (is_unanswered && op.kind == EtcdOperation::Kind::kTransaction && !IsFree(state[0] + int64_t{1})) return false;
     store_.Decode(state);
@@ -207,12 +207,13 @@ class EtcdModel final : public Model {
   Dictionary<std::string_view> keys_;
   Dictionary<std::string_view> values_;
   Dictionary<int64_t> leases_;
-  absl::flat_hash_set<int64_t> claimed_;  // Holds the revisions that answered requests created.
+  absl::flat_hash_set<int64_t> claimed_;  // Holds the revisions that requests with a response created.
   absl::flat_hash_map<int64_t, const format::EtcdKeyValue*> seen_at_;
   int64_t last_revision_ = 0;
-  bool lacks_revision_ = false;  // Some response has no revision, so last_revision_ is no upper bound.
+  // If true, some response has no revision, so the store's revision may exceed last_revision_.
+  bool lacks_revision_ = false;
   Store store_;
-  bool changed_ = false;  // The operation being applied has changed a key.
+  bool changed_ = false;  // If true, the operation being applied has changed a key.
 };
 
 }  // namespace

@@ -1,4 +1,5 @@
-// This part of Assembler reads the steps, guards and results of transactions.
+// This part of Assembler, which builds a history from a file's events, reads the steps, guards (conditions) and results
+// of transactions.
 
 #include <algorithm>
 #include <utility>

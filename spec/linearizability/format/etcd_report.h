@@ -20,7 +20,7 @@ struct EtcdStep {
   enum class Kind : uint8_t { kRange, kPut, kDelete };
   Kind kind = Kind::kRange;
   std::string key;
-  std::string end;    // A range ends at this key, which is empty for a single key.
+  std::string end;    // Holds the end key of a range. It is empty if the step is on a single key.
   std::string value;  // A put stores this value, or its hash. The checker only compares it for equality.
   int64_t limit = 0;
   int64_t lease = 0;
@@ -30,7 +30,7 @@ struct EtcdStep {
 struct EtcdCondition {
   std::string key;
   int64_t mod_revision = 0;
-  int64_t version = 0;  // If this is positive, the condition tests it instead of mod_revision.
+  int64_t version = 0;  // If this is positive, the condition compares the key's version, not its mod_revision.
 };
 
 struct EtcdKeyValue {

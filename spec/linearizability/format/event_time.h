@@ -35,7 +35,7 @@ struct TimedEvent {
 // precede completions with the same time, so that an operation that begins when another ends overlaps it.
 std::vector<uint32_t> TimeOrder(std::span<const TimedEvent> events);
 
-// Requires: TimesOf(*file) is not kNone.
+// Sorts the events of `file` by their timestamps. Requires: every event has one (TimesOf(*file) is not kNone).
 void OrderByTime(HistoryFile* file);
 
 }  // namespace lockstep::linearizability::format

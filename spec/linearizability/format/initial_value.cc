@@ -31,7 +31,8 @@ void SettleInitialValue(const ReadOptions& options, HistoryFile* file) {
       for (const TransactionStep& step : *steps) take(step.kind, step.argument, step.expected, step.result, is_ok);
     }
   }
-  if (found.contains(kNil) && !written.contains(kNil)) return;  // The initial value must be nil.
+  // Nil was read but never written, so it is the initial value.
+  if (found.contains(kNil) && !written.contains(kNil)) return;
   ValuePool& values = file->history.mutable_values();
   const Value empty = values.String("");
   if (found.contains(empty) && !written.contains(empty)) {

@@ -13,7 +13,7 @@
 
 namespace lockstep::linearizability::format {
 
-// Requires: `file` was read with `options`.
+// Infers the initial value of the keys in `file`, as described above. Requires: `file` was read with `options`.
 void SettleInitialValue(const ReadOptions& options, HistoryFile* file);
 
 }  // namespace lockstep::linearizability::format

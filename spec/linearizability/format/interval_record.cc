@@ -214,7 +214,8 @@ class RecordParser {
     if (datum.kind == Kind::kInteger && datum.integer >= 0 && datum.integer <= INT32_MAX) {
       event->process = static_cast<uint32_t>(datum.integer);
     } else if (datum.kind == Kind::kInteger) {
-      event->process_name = data_.Keep(std::to_string(datum.integer));  // Random 64-bit ids are common.
+      // A client id that does not fit a process number, such as a random 64-bit id, is kept as a name.
+      event->process_name = data_.Keep(std::to_string(datum.integer));
     } else if (datum.kind == Kind::kText || datum.kind == Kind::kNumber) {
       event->process_name = datum.text;
     } else {
@@ -341,12 +342,12 @@ class RecordParser {
   const uint32_t output_index_;
   Fields input_;
   Fields output_;
-  std::optional<OperationKind> kind_;  // Custom and unknown functions have no kind.
+  std::optional<OperationKind> kind_;  // This is nullopt for a user-defined or unknown operation.
   uint32_t success_flag_ = kAbsent;
-  bool has_result_ = false;      // The function returns a value.
-  bool is_absent_ = false;       // An error says that the key does not exist.
-  bool lacks_end_ = false;       // The record has no field for its end time.
-  bool output_is_used_ = false;  // The whole output object is the result.
+  bool has_result_ = false;      // If true, the record's operation returns a value.
+  bool is_absent_ = false;       // If true, the record's error says that the key does not exist.
+  bool lacks_end_ = false;       // If true, the record has no field for its end time.
+  bool output_is_used_ = false;  // If true, the whole output object is the operation's result.
 };
 
 }  // namespace

@@ -20,8 +20,8 @@
 namespace lockstep::linearizability::format {
 namespace {
 
-// An Interval holds what the first pass keeps of a record. The second pass parses the record again for each of its
-// events.
+// The file is read in two passes. An Interval holds what the first pass keeps of a record. The second pass parses the
+// record again for its invocation and for its completion.
 struct Interval {
   long double begin = 0;
   long double end = 0;

@@ -26,7 +26,8 @@ struct Basis {
 
 Basis BasisOf(const History& history, const Semantics& semantics);
 
-// Returns why a pass would prove nothing for a history with these counts, or an empty string if it is meaningful.
+// Returns why a "linearizable" verdict would prove nothing for a history with these counts, or an empty string if the
+// verdict would be meaningful.
 std::string WhyVacuous(const Basis& basis);
 
 // Returns a summary such as "rests on 2 successful operations and 1 result; 1 failed, 3 of unknown outcome".

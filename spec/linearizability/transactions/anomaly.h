@@ -26,7 +26,7 @@ struct Anomaly {
   std::vector<OperationId> transactions;
   std::vector<std::string> reasons;  // A cycle has one reason for each edge. Other anomalies have a single reason.
   bool is_cycle = false;
-  bool is_shortest = false;  // The search for a shorter cycle of this kind ran to its end.
+  bool is_shortest = false;  // If true, the search for a shorter cycle of this kind was exhaustive.
 };
 
 // An ExplanationLine is one line of an anomaly's explanation. It concerns one transaction if `transaction` is set.

@@ -36,7 +36,7 @@ constexpr Shape kWritesOnly = {
 constexpr Shape kNoAnti = {0, [](uint32_t state, EdgeKind kind) {
                              return state == 0 && !IsAnti(kind) && kind != EdgeKind::kForcedWrite ? 0 : kNone;
                            }};
-// The automaton is in state 1 right after an anti-dependency, and rejects a second one there.
+// This shape matches cycles without two consecutive anti-dependencies. Its automaton is in state 1 right after one.
 constexpr Shape kNoAdjacentAnti = {
     0, [](uint32_t state, EdgeKind kind) { return state + IsAnti(kind) > 1 ? kNone : uint32_t{IsAnti(kind)}; }};
 constexpr Shape kOneAnti = {1, [](uint32_t state, EdgeKind kind) { return state + IsAnti(kind) == 1 ? 1 : kNone; }};
@@ -222,8 +222,8 @@ std::string NameOf(const Cycle& cycle) {
 }
 
 Anomaly AnomalyOf(const History& history, Cycle cycle) {
-  // If the source of a kForcedWrite edge also read the key, the edge is an anti-dependency too. Reporting it as one
-  // avoids an assumption about the order of the writes.
+  // A kForcedWrite edge is a write-write dependency that was inferred, not observed. If its source transaction also
+  // read the key, it is an anti-dependency too. Reporting it as one avoids an assumption about the order of the writes.
   for (Edge& edge : cycle) {
     if (std::ranges::any_of(cycle, IsAnti, &Edge::kind)) break;
     if (edge.kind == EdgeKind::kForcedWrite && !ValueText(history, edge.from, edge.key, true).empty()) {

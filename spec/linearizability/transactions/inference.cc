@@ -26,14 +26,15 @@ struct Write {
 struct Read {
   OperationId transaction = 0;
   Value result = kNil;
-  uint32_t length = 0;           // Holds the list's length without the transaction's own appends.
+  uint32_t length = 0;           // For a list, counts the elements read, without the reader's own appends.
   OperationId writer = kNobody;  // This transaction wrote the version that was read.
 };
 
 struct KeyHistory {
   std::vector<OperationId> writers;  // Lists the key's writers in ascending order, without failed transactions.
   std::vector<Read> reads;
-  std::vector<OperationId> observed;  // For a list, holds the writer of each element of the longest read.
+  // If the key holds a list, this has the writer of each element of the longest list that was read.
+  std::vector<OperationId> observed;
 };
 
 class Inference {
@@ -228,8 +229,8 @@ class Inference {
     if (from != kNobody && from != to) out_.graph.edges.push_back({from, to, key, kind});
   }
 
-  // A transaction that reads a version and also writes the key must write the next version, or an update is lost.
-  // Returns that transaction, or kNobody.
+  // Returns the transaction that both read a version and wrote the key, or kNobody. That transaction must have written
+  // the next version, because otherwise an update was lost.
   OperationId LinkSuccessor(Key key, const std::vector<OperationId>& readers, const std::vector<OperationId>& writers) {
     const auto writes = [&](OperationId id) { return std::ranges::binary_search(writers, id); };
     const auto successor = std::ranges::find_if(readers, writes);

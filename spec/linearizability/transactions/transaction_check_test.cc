@@ -29,7 +29,8 @@ TransactionResult Decide(const format::HistoryFile& file, Consistency level) {
   return *CheckTransactions(file.history, {.semantics = file.semantics}, level);
 }
 
-// Tries every commit order, and for each transaction every state that the level lets it read. It builds no graph.
+// Oracle is a brute-force reference checker that builds no dependency graph. It tries every commit order and, for each
+// transaction, every state that the consistency level lets it read.
 class Oracle {
  public:
   Oracle(const format::HistoryFile& file, Consistency level)
@@ -81,7 +82,7 @@ class Oracle {
     std::map<Key, bool> wrote;
     for (const TransactionStep& step : history_.TransactionOf(op).then) {
       if (step.kind != OperationKind::kRead) {
-        // The first committer wins.
+        // First committer wins: reject a write to a key that has changed since this transaction's snapshot.
         if (!std::exchange(wrote[step.key], true) && state[step.key] != states_.back()[step.key]) return false;
         state[step.key].push_back(step.argument);
       } else if (op.outcome == Outcome::kOk && !Shows(state[step.key], step.result)) {

@@ -29,9 +29,9 @@ struct VersionOrderOptions {
 
 struct VersionOrder {
   enum class Result : uint8_t {
-    kFound,      // `commits` is an order that explains every read.
+    kFound,      // `commits` holds a commit order that explains every read.
     kCycle,      // The graph, with the forced edges that were added to it, has a forbidden cycle.
-    kNone,       // Every choice leads to a forbidden cycle.
+    kNone,       // Every possible version order leads to a forbidden cycle.
     kUndecided,  // The budget ran out, or a guess was needed and `may_choose` is false.
   };
   Result result = Result::kUndecided;

@@ -48,7 +48,7 @@ struct LiveNode {
   znodes::Stat stat;  // The cversion and the owner are in the form that ZooKeeper stores on disk.
 };
 
-// LiveState is what every server has in memory.
+// LiveState holds the znodes and sessions that every simulated ZooKeeper server has in memory.
 struct LiveState {
   std::vector<std::string> ChildrenOf(const std::string& parent) const {
     std::vector<std::string> children;
@@ -183,7 +183,7 @@ class Disk {
   std::string last_record_;
   std::string snapshot_path_;
   std::string snapshot_;                  // The buffer is empty unless a snapshot is being written.
-  std::vector<std::string> pending_;      // The snapshot still lacks these nodes.
+  std::vector<std::string> pending_;      // The snapshot in progress has yet to write these znodes.
   std::vector<std::string> older_files_;  // The snapshot makes these files obsolete.
 };
 
@@ -297,7 +297,8 @@ class Leader {
     return multi;
   }
 
-  // There are few names, so that nodes are often deleted and created again during one snapshot.
+  // Generates a random write. It uses few znode names, so that znodes are often deleted and re-created during a
+  // snapshot.
   Step Write(bool is_in_multi) {
     std::string path = "/imported";
     while (state_.nodes.contains(path) && path.size() < 15 && below_(3) != 0) path += below_(2) == 0 ? "/a" : "/b";

@@ -18,7 +18,7 @@
 
 namespace lockstep::zookeeper::files {
 
-// Returns a number below `bound`.
+// This callback returns a random number below `bound`.
 using DrawBelow = std::function<uint64_t(uint64_t bound)>;
 
 // ServedNode is a node as ZooKeeper's clients see it.
@@ -34,7 +34,7 @@ struct ServedNode {
 struct ServerFiles {
   FileContents contents;
   RecoveryOptions options;
-  std::string last_log;  // This file has at least one complete record.
+  std::string last_log;  // Names the newest log file that has at least one complete record.
 };
 
 struct Ensemble {

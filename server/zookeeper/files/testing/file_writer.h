@@ -11,7 +11,7 @@
 
 namespace lockstep::zookeeper::files {
 
-// `magic` is "ZKSN" or "ZKLG".
+// Returns the header of a snapshot file (if `magic` is "ZKSN") or of a log file (if it is "ZKLG").
 std::string FileHeader(std::string_view magic);
 
 // Returns the header of a transaction.
