@@ -59,7 +59,7 @@ std::string StageInWords(Stage stage) {
 }
 
 // Describes the operations that cannot be linearized in the order of their log indices. Returns an empty string if
-// there are none, or if the history is not linearizable in any order.
+// there are none, or if the history is not linearizable at all.
 std::string LogOrderInWords(const HistoryFile& file, const CheckResult& result) {
   if (result.log_order != LogOrder::kViolated || result.verdict == Verdict::kNotLinearizable) return "";
   std::string text = "The order that the log indices claim does not explain the answers, though another order does";
@@ -158,8 +158,9 @@ class FileCheck {
     for (const Reading& doubt : doubts) {
       if (doubt.overturns == (holds ? Reading::Overturns::kViolation : Reading::Overturns::kPass)) continue;
       const absl::StatusOr<Verdict> other = judge(doubt);
-      // Skip an interpretation under which the file is malformed, because it is not plausible. If the checker cannot
-      // decide under this interpretation, a passing verdict becomes "ambiguous", but a violation is still reported.
+      // `other` is the verdict under an alternative interpretation of the file, and `verdict` is the original one. Skip
+      // the alternative if it makes the file malformed, because it is then not plausible. If the checker cannot decide
+      // under the alternative, a pass becomes "ambiguous", but a violation is still reported.
       if (!other.ok() || *other == verdict || (*other == Verdict::kUnknown && !holds)) continue;
       out_.deciding_options = {doubt.other_option, doubt.option};
       return Withhold("ambiguous", absl::StrCat("this file is ambiguous: ", doubt.words, " it is ", Words(verdict),

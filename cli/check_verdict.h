@@ -46,7 +46,8 @@ struct FileVerdict {
 // Returns the count and the noun in singular or plural, such as "1 key" or "2 keys".
 std::string Counted(size_t count, std::string_view noun);
 
-// Returns the deciding algorithm and the elapsed times, such as "zones 0.4 ms, read 1.2 ms".
+// Returns the name of the algorithm that reached the verdict, its running time, and the time taken to read the file. An
+// example for the algorithm named "zones" is "zones 0.4 ms, read 1.2 ms".
 std::string Timing(const FileVerdict& verdict);
 
 struct TextOptions {

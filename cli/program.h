@@ -10,8 +10,9 @@
 namespace lockstep::cli {
 
 struct Program {
-  std::string command;    // Holds the shell command that started the program.
-  sim::Program recorder;  // This object runs simulations, and names the program in their traces.
+  std::string command;  // Holds the shell command that started the program.
+  // Runs simulations and records a trace of each. A trace names this executable as the program that produced it.
+  sim::Program recorder;
   // This is true for a user's own simulator, which always simulates the same application. It is false for
   // `lockstep`, where --stack selects what to simulate.
   bool is_own = false;

@@ -39,7 +39,9 @@ class KeyNames {
 
   const RecordingCheckOptions& options_;
   std::map<uint64_t, std::string> names_;
-  std::set<uint64_t> read_for_;  // Lists the clusters for which the key names have already been hashed.
+  // Lists the clusters for which the file of key names has already been read into `names_`. The file is read once per
+  // cluster, because each cluster hashes keys with a different salt.
+  std::set<uint64_t> read_for_;
 };
 
 std::string Describe(const sim::AnswersReport& report, const linearizability::Contradiction& found, KeyNames& names) {

@@ -17,8 +17,9 @@ struct TimeWindow {
   double seconds = 4;  // Gives the window's total length.
 };
 
-// Writes the members' activity in a window of `seconds` around `micros` (Unix time) to `file`, with the timeline as a
-// comment. Errors: those of sim::Schedule::Write; Unavailable if the file cannot be written.
+// Writes a simulator scenario to `file`. The scenario is built from what the recordings in `paths` show in a window of
+// `seconds` around `micros` (Unix time), and starts with a comment that lists the recorded events. Errors: those of
+// sim::Schedule::Write; Unavailable if the file cannot be written.
 absl::Status WriteScenario(const std::vector<std::string>& paths, int64_t micros, double seconds,
                            const std::string& file);
 

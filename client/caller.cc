@@ -73,7 +73,7 @@ void Caller::Call(CallKind kind, std::string bytes, Done done, int64_t timeout_m
   if (!pump_timer_.is_set()) pump_timer_.Set(0, [this] { Pump(); });
 }
 
-// ---- Members -------------------------------------------------------------------------------------------
+// ---- Connections to cluster members --------------------------------------------------------------------
 
 void Caller::AddMember(const std::string& address) {
   std::unique_ptr<MemberConnection>& connection = connections_[address];
@@ -278,7 +278,8 @@ void Caller::OnReply(const ClientReply& reply) {
 void Caller::OnSession(const ClientReply& reply) {
   session_attempt_ = 0;
   if (reply.verdict != ClientVerdict::kDone) return BackOff(reply.why);
-  // If a session was open, this is the reply to the end-session command, and it carries no new session id.
+  // The client asks to open a session only when it has none. So if it has one, this reply answers the command that ends
+  // the session, and carries no new session id.
   if (std::exchange(session_, 0) != 0) return;
   const auto session = runtime::DecodeSessionReply(reply.bytes.view());
   if (!session.ok()) return BackOff(session.status());
@@ -309,7 +310,8 @@ void Caller::RequeueAttempts(const std::function<bool(const Attempt&)>& which) {
     }
     at = attempts_.erase(at);
     if (attempt.call == 0) {
-      // This attempt was to open or end a session. If it did open one, that session will expire unused.
+      // The abandoned attempt was a request to open or end a session. If the server did open a session, the client will
+      // never learn its id, so that session will expire unused.
       session_attempt_ = 0;
     } else {
       Requeue(attempt.call, open_.at(attempt.call), true);

@@ -271,8 +271,9 @@ TEST(CallerTest, ASessionThatEndedIsReplacedByAnother) {
 
 // ---- Under faults --------------------------------------------------------------------------------------
 
-// Load appends words and reads the list's length, with several requests in flight. It checks that no answer reflects
-// an older state than an answer that arrived before the request was sent.
+// A Load is a client that keeps several requests in flight. Each request appends a word to the replicated list that the
+// test cluster stores, or reads that list's length. The client checks that no answer reflects an older state than an
+// answer that arrived before the request was sent.
 class Load {
  public:
   Load(Members& members, uint64_t client, const CallerOptions& options)
@@ -313,7 +314,8 @@ class Load {
     });
   }
 
-  // All simulated clients share the longest list length seen so far, and the flag that stops the load.
+  // The test cluster replicates a list of words. `longest` is the greatest length of that list that any client has
+  // seen, and `stopped` tells all clients to stop sending requests.
   static uint64_t longest;
   static bool stopped;
 

@@ -134,7 +134,7 @@ void MultiCaller::RotateStaleMember(uint64_t group) {
   if (!ending_ && at != groups_.end()) at->second->caller->RotateStaleMember();
 }
 
-// ---- Processes -----------------------------------------------------------------------------------------
+// ---- Connections to server processes -------------------------------------------------------------------
 
 void MultiCaller::AddProcess(const std::string& address) {
   std::unique_ptr<Process>& entry = processes_[address];

@@ -73,8 +73,8 @@ bool QuorumIsStalled(const State& state) {
   if (std::all_of(peers.begin(), peers.end(), [&works](const Peer& peer) { return works(peer.progress); })) {
     return false;
   }
-  // Check whether a quorum is possible without the stalled peers. Unresponsive peers count toward that quorum,
-  // because they may be healthy and reachable from another leader.
+  // Check whether a quorum is possible without the stalled peers, which respond but do not store new entries. Peers
+  // that do not respond at all count toward that quorum, because they may be healthy and reachable from another leader.
   if (IsQuorum(state, /*with_leader=*/true, works)) return !HasWorkingQuorum(state, 1);
   const bool is_replaceable = IsQuorum(state, /*with_leader=*/false, [](const Progress&) { return true; });
   return is_replaceable && !HasWorkingQuorum(state, kIndispensableFactor);

@@ -97,7 +97,7 @@ Error Auth::IsRoot(const Asker& asker) const {
   return rights->is_root ? Error::kNone : Error::kPermissionDenied;
 }
 
-// ---- Changes.
+// ---- Changes to users, roles and authentication settings.
 
 Error Auth::Changed() {
   ++revision_;

@@ -18,7 +18,8 @@ namespace lockstep::kvsm {
 inline constexpr uint32_t kClusterVersionFirst = 1;
 // Version 2 adds users and roles, and commands that name the user who sent them.
 inline constexpr uint32_t kClusterVersionAuth = 2;
-// Version 3 stores the cluster version in the state, adds kCheckState, and gives each auth token its own row on disk.
+// From version 3 on, the replicated state records which cluster version is in effect. Version 3 also adds the
+// kCheckState command, and gives each auth token its own row on disk.
 inline constexpr uint32_t kClusterVersionChecks = 3;
 // Version 4 adds the ZooKeeper command (kZnodes). Once a cluster has applied such a command, the cluster version cannot
 // be lowered again.

@@ -62,7 +62,8 @@ class WriteResponse {
   };
 
   std::deque<Part> parts_;
-  std::optional<Query> query_;  // Executes the range read of the first remaining part.
+  // Executes the range read for `parts_.front()`, which is the next section of the response to be built.
+  std::optional<Query> query_;
   const size_t bytes_max_ = kUnlimitedBytes;
   bool is_too_large_ = false;
   Encoded response_;

@@ -1,5 +1,6 @@
-// This file saves Machine's state in the engine's named rows, and recovers it at startup. It does not cover key
-// versions, leases (leases.cc) or znodes (znode_host.cc).
+// This file saves Machine's state as rows, which are name-value pairs that the storage engine keeps apart from users'
+// keys, and recovers that state at startup. It does not cover key versions, leases (leases.cc) or znodes
+// (znode_host.cc).
 #include <algorithm>
 
 #include "kvsm/cluster_version.h"

@@ -23,7 +23,7 @@ Sorter::Rank Sorter::RankOf(const VersionView& version) const {
     case RangeRequest::VALUE:
       return {0, version.value};
     default:
-      return {added_, {}};  // Keys arrive in ascending order, so ranking them by arrival also ranks them by key.
+      return {added_, {}};  // Keys are added in ascending order, so sorting by arrival number sorts by key.
   }
 }
 

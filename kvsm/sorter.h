@@ -28,7 +28,7 @@ class Sorter {
 
   // Adds a pair. Pairs that compare equal stay in key order. Requires: keys are added in ascending order.
   void Add(const VersionView& version);
-  // Returns true if more than `limit` pairs were added.
+  // Returns true if the sorter has discarded a key-value pair because more than `limit` of them were added.
   bool has_dropped() const { return has_dropped_; }
 
   bool empty() const { return pairs_.empty(); }
@@ -36,7 +36,7 @@ class Sorter {
   const VersionView& front() const { return pairs_.begin()->second->version; }
   void Pop();
 
-  // Returns the bytes of memory that the kept key-value pairs take.
+  // Returns the memory in bytes taken by the key-value pairs that the sorter currently holds.
   size_t bytes() const { return bytes_; }
 
  private:
@@ -49,7 +49,7 @@ class Sorter {
     VersionView version;
     std::string copy;
   };
-  // A Rank holds the field to sort by, which is either a number or the pair's value.
+  // A Rank is the sort key of a key-value pair. The string is used when sorting by value, and the integer otherwise.
   using Rank = std::pair<int64_t, std::string_view>;
   struct Order {
     bool descends;

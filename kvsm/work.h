@@ -26,7 +26,8 @@ class Work {
   // Copies the count of work done and the settings from `other`, so that this object can take its place.
   void GoOnFrom(const Work& other) { *this = other; }
 
-  // Returns the number of units that a long operation may use in one loop iteration.
+  // Returns how many units of work a long operation may do in one event loop iteration. One unit is about the cost of
+  // reading one key.
   uint64_t slice() const { return slice_; }
   void SetSlice(uint64_t units) { slice_ = std::max<uint64_t>(1, units); }
 
@@ -35,7 +36,8 @@ class Work {
   uint64_t Threshold(uint64_t normal) const { return std::max<uint64_t>(1, normal / threshold_divisor_); }
   void SetThresholdDivisor(uint64_t divisor) { threshold_divisor_ = std::max<uint64_t>(1, divisor); }
 
-  // If a monotonic clock is set, a work budget (Slice) also expires after kSliceMicros. By default there is no clock.
+  // A work budget (Slice) ends when its units of work are spent. If a monotonic clock is set, it also ends after
+  // kSliceMicros of elapsed time. By default there is no clock.
   static constexpr int64_t kSliceMicros = 1000;
   void SetClock(std::function<int64_t()> clock_micros) { clock_micros_ = std::move(clock_micros); }
   const std::function<int64_t()>& clock_micros() const { return clock_micros_; }

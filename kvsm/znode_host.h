@@ -54,7 +54,7 @@ class ZnodeHost {
   std::optional<uint64_t> followed_changes_;  // Holds Members::changes() as of the last FollowMembers call.
 };
 
-// ZnodeLoader builds the znodes from a snapshot (image), and stores their rows in the engine as they arrive.
+// ZnodeLoader builds the znodes from the rows of a snapshot, and writes each row to the storage engine as it arrives.
 class ZnodeLoader {
  public:
   // `engine` must outlive the loader and its result.

@@ -17,7 +17,8 @@ class ZnodeReader {
   enum class Source : uint8_t {
     // The rows come from the tree in memory, so the reader must stay on the state machine's thread.
     kTree,
-    // If the engine is persistent, the rows come from the engine, and the reader may move to another thread.
+    // If the storage engine is persistent, the serialized znodes (rows) are read from it, and the reader may move to
+    // another thread. Otherwise this behaves like kTree.
     kEngineIfPersistent,
   };
 

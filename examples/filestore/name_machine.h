@@ -36,7 +36,8 @@ class NameMachine final : public lockstep::StateMachine {
   std::string SelectDead(const std::vector<uint64_t>& objects, int64_t now_millis);
 
   uint64_t last_object_ = 0;
-  // Maps each reserved object id to the log timestamp from which its reservation may be cancelled.
+  // Maps each reserved object id to the expiry time of its reservation, as a log timestamp. From that time on, the
+  // reservation may be cancelled.
   std::map<uint64_t, int64_t> reserved_;
   std::map<std::string, File> files_;
   std::set<uint64_t> named_;  // Holds the ids of the objects that `files_` refers to.

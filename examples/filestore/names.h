@@ -1,4 +1,4 @@
-// This header defines the layout of the file store's groups, and the messages of the group that holds the names.
+// This header defines the ids of the file store's Raft groups, and the messages of the group that stores file names.
 //
 // A request is one line: a verb and its arguments. Names are C-escaped, so they may contain any bytes.
 //
@@ -7,7 +7,7 @@
 //     renew OBJECT MILLIS   "ok", or "expired"
 //     publish FILE          "ok", or "expired"; replaces a file of the same name
 //     delete NAME           "ok", or "none"
-//     dead OBJECT...        those of the objects that no name refers to, or ever will
+//     dead OBJECT...        the given objects that are garbage: no name refers to them, and none ever will
 //
 //     query                 response
 //     stat NAME             the FILE, or "none"

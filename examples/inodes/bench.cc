@@ -50,7 +50,7 @@ double SecondsSince(Clock::time_point begin) { return std::chrono::duration<doub
   std::exit(1);
 }
 
-// ---- Masters.
+// ---- Starting and measuring the metadata server processes.
 
 int FreePort() {
   const int listener = socket(AF_INET, SOCK_STREAM, 0);
@@ -108,7 +108,8 @@ class Masters {
 
   const std::vector<std::string>& clients() const { return clients_; }
 
-  // Returns the resource usage of all master processes. Memory is the maximum, and every other field is the sum.
+  // Returns the combined resource usage of the metadata server processes (master.cc) that the benchmark started. Memory
+  // is the maximum, and every other field is the sum.
   Usage usage() const {
     Usage all;
     for (const pid_t pid : processes_) {

@@ -16,7 +16,8 @@ namespace inodes {
 
 class DiskStore final : public InodeStore {
  public:
-  // Opens the store. It sets the tables and their loaders in `options`. Errors: those of DiskTables::Make.
+  // Opens the store. The fields `tables`, `load` and `replaced` of `options` are ignored, because the store supplies
+  // its own. Errors: those of DiskTables::Make.
   static absl::StatusOr<std::unique_ptr<DiskStore>> Make(lockstep::runtime::DiskTablesOptions options);
 
   Entry Find(InodeId parent, std::string_view name) override;

@@ -1,10 +1,13 @@
 // MemoryStore keeps the tables of an inode tree in memory.
 //
-// Snapshots are copy-on-write. A snapshot reads the live table, and the store saves the old value of an edge before it
-// changes one that the snapshot has not read yet.
+// Snapshots are copy-on-write. A snapshot reads the live table of directory entries in order. Before the store changes
+// or removes an entry that the snapshot has not read yet, it saves the old value for the snapshot.
 //
-//     live table     a  b  c' d  f       c was changed and e removed after the snapshot began
-//     saved values         c     e       the snapshot has read a and b, and will read c, d, e, f
+// In this example, the snapshot has read a and b. Then c is changed to c', and e is removed. The snapshot goes on to
+// read the saved c, the live d, the saved e and the live f.
+//
+//     live table     a  b  c' d     f
+//     saved values         c     e
 #ifndef LOCKSTEP_EXAMPLES_INODES_MEMORY_STORE_H_
 #define LOCKSTEP_EXAMPLES_INODES_MEMORY_STORE_H_
 

@@ -35,9 +35,10 @@ using runtime::StateMachine;
 using runtime::TextSource;
 using runtime::TlsFiles;
 
-// With these options the state machine runs on its own thread, so that it never delays votes and heartbeats. Callbacks,
-// observers and `NodeThread::Run` must therefore not access the state machine directly; use Read instead. If they need
-// to, set `driver.machine_thread` to false, as runtime::NodeOptions does. Everything then runs on the node's thread.
+// By default, this struct runs the state machine on its own thread, so that it never delays votes and heartbeats.
+// Callbacks, observers and `NodeThread::Run` must therefore use Read instead of accessing the state machine directly.
+// If your code needs direct access, set `driver.machine_thread` to false, which is the default in the base struct.
+// Everything then runs on the node's thread.
 struct NodeOptions : runtime::NodeOptions {
   NodeOptions() {
     driver.machine_thread = true;

@@ -72,8 +72,8 @@ absl::Status DiskEngine::EndTurn() {
 
 void DiskEngine::SetRow(std::string_view name, std::string_view value) {
   rows_.Set(name, value);
-  // Crash recovery ignores a newly loaded state until its first commit makes it active. Before that commit, rows can
-  // therefore be written without undo records.
+  // A state that is being loaded from a snapshot is ignored by crash recovery until its first commit, which sets
+  // `is_active_`. Before that commit, rows can therefore be written without undo records.
   if (is_active_ || rows_.unwritten() < database_->thresholds().loaded_rows) return;
   rows_.Write();
   Flush();
@@ -109,7 +109,7 @@ void DiskEngine::AddRows() {
   database_->SetServing(state_, turn_->batch);
 }
 
-// ---- Recovery.
+// ---- Recovery of the last committed state from disk at startup.
 
 absl::Status DiskEngine::Load() {
   is_active_ = true;
@@ -153,7 +153,8 @@ bool DiskEngine::LoadRows() {
     KeyCounts::Bucket bucket{std::string(name.substr(kCountRow.size())), take(row)};
     if (!row.empty()) bucket.gone = take(row);
     if (!row.empty()) bucket.weight = {take(row), take(row), take(row)};
-    // The revision of the bucket's last deletion is not stored, so use the newest revision as an upper bound.
+    // `bucket` holds the key counts of one key range. The revision of the last deletion in that range is not stored, so
+    // use the newest revision as an upper bound.
     bucket.last_deleted = last_change_.revision;
     counts_.Load(bucket);
   });

@@ -23,8 +23,8 @@ bool Collector::Load(Revision changes_begin, std::string_view row) {
 
 bool Collector::Collect(Revision horizon, size_t versions_max, Work& work) {
   if (horizon > horizon_) {
-    // The horizon (the oldest revision that must remain readable) has advanced. Revisit the changes at the previous
-    // horizon's revision: they now lie before the horizon, which makes more versions obsolete.
+    // The horizon (the oldest revision that must remain readable) has advanced. Process the changes made at the old
+    // horizon again: their deletion markers had to be kept while that revision was readable, and can now be removed.
     if (next_.revision >= horizon_) next_ = {horizon_, 0};
     horizon_ = horizon;
     is_collecting_ = true;

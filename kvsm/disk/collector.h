@@ -1,9 +1,11 @@
 // Collector is the garbage collector. It removes compacted versions incrementally, over many loop iterations.
 //
 // The horizon is the oldest revision that must remain readable. Each change up to the horizon makes the key's previous
-// version obsolete, and a deletion marker before the horizon is obsolete itself. At the end of a collection, all change
-// records before the horizon are removed. The values in those records are first moved to the `versions` column family,
-// unless the key cache holds a later version which shows that this collection will remove them anyway.
+// version obsolete, and a deletion marker before the horizon is obsolete itself.
+//
+// Values are first stored in change records, which form the history of writes in revision order. A collection ends by
+// removing all change records before the horizon, so it first copies their values to the `versions` column family. It
+// skips the copy if the key cache shows that a later version of the key makes the value obsolete.
 #ifndef LOCKSTEP_KVSM_DISK_COLLECTOR_H_
 #define LOCKSTEP_KVSM_DISK_COLLECTOR_H_
 
@@ -26,14 +28,15 @@ class Collector {
   Collector(const DiskDatabase& database, StateNumber state, rocksdb::WriteBatch& batch, std::function<void()> flush)
       : database_(database), state_(state), batch_(batch), flush_(std::move(flush)) {}
 
-  // This is the name of the row that records the collector's progress. The row is written with each collection step,
-  // without waiting for the engine's commit.
+  // This is the name of the row that records the collector's progress. Each collection step adds the row to the same
+  // write batch as its removals, so the row may reach the database before the engine's next commit.
   static constexpr std::string_view kRow = "\1d";
   // Resumes from the progress `row`, which is empty if none was stored. Returns false if the row is corrupt.
   bool Load(Revision changes_begin, std::string_view row);
 
-  // Removes versions that are visible only at revisions before `horizon`. One call handles about `versions_max`
-  // versions, or fewer if it moves large values. Returns true if work remains.
+  // Removes versions that are visible only at revisions before `horizon`, and moves the surviving values from the
+  // `changes` column family to `versions`. One call handles about `versions_max` versions, or fewer if the moved values
+  // are large. Returns true if work remains.
   bool Collect(Revision horizon, size_t versions_max, Work& work);
   // Returns the revision before which all change records have been removed.
   Revision changes_begin() const { return changes_begin_; }

@@ -14,7 +14,7 @@ VersionView VersionAt(const rocksdb::Iterator& files, std::string_view key, Valu
   return version;
 }
 
-// ---- Keys.
+// ---- KeyCursor: iteration over keys in key order.
 
 KeyCursor::KeyCursor(const DiskDatabase& database, StateNumber state, const rocksdb::Snapshot* snapshot,
                      const Tombstones& tombstones, const KeyRange& range)
@@ -123,7 +123,7 @@ void KeyCursor::Settle() {
   key_ = KeyIn(prefix_, space_);
 }
 
-// ---- Changes.
+// ---- ChangeCursor: iteration over puts and deletions in revision order.
 
 ChangeCursor::ChangeCursor(const DiskDatabase& database, StateNumber state, const rocksdb::Snapshot* snapshot,
                            ChangePosition first)

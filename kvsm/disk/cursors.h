@@ -28,8 +28,8 @@ inline std::string_view View(const rocksdb::Slice& slice) { return {slice.data()
 VersionView VersionAt(const rocksdb::Iterator& files, std::string_view key, ValueInfo& value);
 
 // KeyCursor iterates over keys in order. It reads from `snapshot`, or the current data if that is null. To bound the
-// time of one step, the cursor occasionally stops while it skips many consecutive garbage-collected keys. It is then
-// positioned at a key that has no versions.
+// time of one step, the cursor may stop partway through a long run of garbage-collected keys. Its current key is then
+// only a placeholder: Find returns false for it, and the caller should move on with Next.
 class KeyCursor {
  public:
   KeyCursor(const DiskDatabase& database, StateNumber state, const rocksdb::Snapshot* snapshot,

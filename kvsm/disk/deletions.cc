@@ -1,5 +1,6 @@
-// The disk engine deletes a range either key by key, or with one range tombstone (tombstones.h) for each whole bucket
-// of adjacent keys (key_counts.h).
+// This file implements range deletion in the disk engine. The key space is divided into buckets of adjacent keys
+// (key_counts.h). A bucket that lies entirely inside the deleted range can be deleted with one range tombstone
+// (tombstones.h). All other keys are deleted one by one.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -11,9 +12,9 @@
 namespace lockstep::kvsm {
 namespace {
 
-// A range tombstone is expanded into per-key deletions in steps, and each step costs a seek. To amortize the seek,
-// the work allowed for expansion is saved up over several calls. A step runs only once the saved amount exceeds
-// 1/kExpansionsPerSlice of one event loop iteration's work budget.
+// A range tombstone is expanded into per-key deletions in steps, and each step costs a seek. To amortize the seek, each
+// call of ExpandTombstone adds to a work budget, and a step runs only when that budget is large enough. It must exceed
+// the work budget of one event loop iteration divided by this constant.
 constexpr uint64_t kExpansionsPerSlice = 32;
 
 }  // namespace
@@ -40,7 +41,7 @@ bool DiskEngine::DeleteSome(const KeyRange& range, Revision revision, uint32_t& 
     const bool reaches_end = range.kind == KeyRange::Kind::kFrom || (!whole.end.empty() && whole.end <= range.end);
     const bool wants_each = range.wants_values || bucket.weight.leased > 0 || bucket.last_changed == revision;
     if (bucket.count == 0) {
-      // The bucket has no keys to delete.
+      // This bucket (a range of adjacent keys) has no live keys, so there is nothing to delete in it.
     } else if (from == whole.begin && reaches_end && !wants_each && !tombstones_.Overlap(whole)) {
       DeleteBucket(place, whole);
       sub = whole.end_sub;
@@ -102,7 +103,7 @@ void DiskEngine::DeleteBucket(KeyCounts::Place place, const Tombstone& tombstone
 
 bool DiskEngine::ScanTombstone(const Tombstone& tombstone, uint32_t first, Visitor visitor) const {
   // A reader usually continues where its previous scan stopped. If `stops_` has saved the key at that position, seek to
-  // that key instead of scanning the tombstone from its start.
+  // that key instead of iterating from the first key that the tombstone covers.
   const auto stop = stops_.lower_bound(std::pair(tombstone.revision, first));
   const bool goes_on = stop != stops_.end() && stop->first >= std::pair(tombstone.revision, tombstone.sub);
   uint32_t sub = goes_on ? stop->first.second : tombstone.sub;

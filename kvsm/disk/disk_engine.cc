@@ -30,8 +30,8 @@ DiskEngine::DiskEngine(std::shared_ptr<DiskDatabase> database, StateNumber state
 }
 
 DiskEngine::~DiskEngine() {
-  // Delete this engine's data unless a restart would recover it. A restart recovers only a persistent state that has
-  // been committed.
+  // Delete this engine's data unless a restart would recover it. A restart recovers the data only if the engine is
+  // persistent and has committed at least one write batch, which sets `is_active_`.
   if (snapshot_ == nullptr && !(is_active_ && is_persistent())) Dismantle(Slice::Whole(work()));
 }
 
@@ -178,7 +178,7 @@ void DiskEngine::ScanChanges(ChangePosition first, Revision last, Visitor visito
   }
 }
 
-// ---- Counting.
+// ---- Counting the keys in a range.
 
 int64_t DiskEngine::CountWithin(std::string_view begin, std::string_view end) const {
   int64_t count = 0;
@@ -250,8 +250,8 @@ void DiskEngine::Measure(const VersionView& version) {
   bytes_ += bytes;
   garbage_.BeginAt(version.mod_revision);
   if (version.sub == counts_.keys_max()) garbage_.Summarize();
-  // A replaced version is freed by a compaction at the revision that replaced it. A deletion marker is freed by a
-  // compaction at the revision after its own.
+  // If a version is replaced at revision R, an MVCC compaction to revision R or later frees it. A deletion marker
+  // written at revision R is freed only by a compaction to R + 1 or later.
   if (version.is_deletion()) garbage_.AddOf(version.mod_revision, {.later = bytes});
 }
 
@@ -320,7 +320,8 @@ absl::Status DiskEngine::EndLoad(Visitor visitor) {
   absl::Status status = loader_->Finish();
   loader_.reset();
   if (!status.ok()) return status;
-  // A new key-count bucket starts whenever the current one is half full.
+  // Rebuild `counts_`, which counts keys in buckets of adjacent keys. Fill each bucket to half of its capacity, so that
+  // it has room for new keys before it must be split.
   const int64_t enough = std::max<int64_t>(1, counts_.keys_max() / 2);
   int64_t passed = 0;
   bool goes_on = true;
@@ -410,9 +411,9 @@ bool DiskEngine::Collect(size_t versions_max) {
   const bool has_ended = collector_->changes_begin() != before;
   if (has_ended) Flush();
   if (more && turn_->batch.Count() >= database_->thresholds().collected_records) TryFlush();
-  // Merge small key-count buckets, disregarding only the deleted keys that earlier collections have removed. The keys
-  // that this collection removed still count toward a bucket's size, because they slow down scans until RocksDB
-  // compacts their files.
+  // Merge adjacent buckets of `counts_` that hold few keys. For this purpose a bucket's size excludes the deleted keys
+  // that earlier garbage collections purged. It still includes the keys that this collection purged, because they slow
+  // down scans until RocksDB compacts their files.
   if (has_ended) counts_.Join(before);
   return more;
 }

@@ -1,10 +1,12 @@
 // DiskEngine stores one complete state of the key-value store in a DiskDatabase. The state may be larger than memory.
 //
 // The changes of one event loop iteration (a turn) form a batch, which EndTurn commits atomically. Parts of the batch
-// are written earlier if it grows large or a read misses the cache; recovery rolls them back if the batch was never
-// committed.
-// A value is written once, to the `changes` column family, and the `versions` column family stores its size. After a
-// compaction, the garbage collector moves the surviving values to `versions`.
+// are written to RocksDB earlier if it grows large, or if a read misses the cache and so must find them in RocksDB.
+// Recovery rolls those parts back if the batch was never committed.
+//
+// A put writes its value only to the `changes` column family, and stores the value's size in the `versions` column
+// family. When an MVCC compaction discards old history, the garbage collector moves the values that are still needed
+// from `changes` to `versions`.
 #ifndef LOCKSTEP_KVSM_DISK_DISK_ENGINE_H_
 #define LOCKSTEP_KVSM_DISK_DISK_ENGINE_H_
 
@@ -87,8 +89,8 @@ class DiskEngine final : public Engine {
   // Turn holds the changes of the current loop iteration that have not been written to the database yet.
   struct Turn {
     rocksdb::WriteBatch batch;
-    // `held` pins the changed keys in the cache until the batch is written. `holds_all` is false if some changed keys
-    // are not pinned.
+    // `held` pins the keys that `batch` changes in the key cache, so that reads find their new versions until `batch`
+    // is written to RocksDB. `holds_all` is false if some of those keys are not pinned.
     std::vector<HeldVersion> held;
     bool holds_all = true;
 
@@ -134,31 +136,38 @@ class DiskEngine final : public Engine {
   // ---- deletions.cc
   bool DeleteEach(const KeyRange& range, Revision revision, uint32_t& sub, const Slice& slice, Visitor before,
                   std::string& next);
-  // Writes a deletion marker for the version that the cursor `walk` has just found.
+  // Deletes the key at the cursor `walk` by writing the deletion marker `deletion`. `found` is the version that the
+  // marker replaces. Returns that version's revision, sub-revision and size.
   Predecessor WriteDeletion(const KeyCursor& walk, const VersionView& found, const VersionView& deletion);
   void DeleteBucket(KeyCounts::Place place, const Tombstone& tombstone);
-  // Visits the tombstone's deletions from sub-revision `first` on. Returns false if the visitor stopped the scan.
+  // A range tombstone stands for one deletion per key in its range, each with its own sub-revision. This method visits
+  // those deletions from sub-revision `first` on. Returns false if the visitor stopped the scan.
   bool ScanTombstone(const Tombstone& tombstone, uint32_t first, Visitor visitor) const;
-  // Replaces the next part of the oldest range tombstone with per-key deletions.
+  // Writes per-key deletion markers for the first keys that the oldest range tombstone covers, and removes those keys
+  // from its range. Each call adds up to `keys_max` units to the work budget for this task.
   void ExpandTombstone(size_t keys_max);
 
   // ---- batches.cc
-  // Writes the batch before it is committed, so that iterators see its versions.
+  // Writes the pending write batch to RocksDB, so that iterators see its versions. This does not commit the changes:
+  // recovery rolls them back after a crash unless EndTurn has committed them.
   void Flush() const;
   // Like Flush, but returns false without writing if the disk is full or RocksDB applies backpressure.
   bool TryFlush() const;
-  // Writes the batch before its commit if it is large, so that the commit has little left to write.
+  // Writes the pending write batch to RocksDB if it is large, so that EndTurn has little left to write. Recovery rolls
+  // these changes back after a crash unless EndTurn has committed them.
   void WriteEarly();
   // Adds the engine's own metadata rows and the caller's rows to the batch.
   void AddRows();
   void SetCountRows();
-  // Changes the stored format to kFormatWithBulkRows with the next commit.
+  // Records that the state has rows written by SetBulkRow, such as ZooKeeper's znodes. The next commit then changes the
+  // on-disk format version to kFormatWithBulkRows.
   void MarkHasBulkRows();
   // Loads the engine's metadata rows. Returns false if one is corrupt.
   bool LoadRows();
   // Removes the versions of a batch that was never committed.
   void RemoveUnended();
-  // Computes the byte and lease totals (KeyWeight) of every bucket of keys. On-disk format 2 did not store them.
+  // Computes the size in bytes and the number of leased keys (KeyWeight) for every bucket of adjacent keys. On-disk
+  // format 2 did not store these totals.
   void WeighAll();
 
   const std::shared_ptr<DiskDatabase> database_;
@@ -166,7 +175,9 @@ class DiskEngine final : public Engine {
   std::shared_ptr<const rocksdb::Snapshot> snapshot_;  // Only a read-only view made by Freeze has a snapshot.
   const std::unique_ptr<Turn> turn_;
   Rows rows_;
-  bool is_active_ = false;  // Is true if a restart would recover this state.
+  // Is true if this engine's data is what a restart would recover. The database can also hold other engines' data, such
+  // as a snapshot that is still being loaded.
+  bool is_active_ = false;
   bool has_bulk_rows_ = false;
   std::unique_ptr<Loader> loader_;  // The loader exists only between BeginLoad and EndLoad.
   KeyCounts counts_;
@@ -175,9 +186,11 @@ class DiskEngine final : public Engine {
   int64_t unsynced_ = 0;  // Counts the changes since the last sync was started.
 
   Tombstones tombstones_;
-  // Holds the units of work that Collect has saved up for expanding a range tombstone into per-key deletions.
+  // Holds the unspent work budget for expanding a range tombstone into per-key deletions. The budget accumulates over
+  // calls of Collect until it is large enough to be worth a seek.
   uint64_t expansion_budget_ = 0;
-  // Caches where recent scans of range tombstones stopped. It maps a (revision, sub-revision) to the key deleted there.
+  // Lets ScanTombstone resume where a recent call stopped. Each entry maps the (revision, sub-revision) of the last
+  // deletion that a call visited to the key of that deletion.
   mutable std::map<std::pair<Revision, uint32_t>, std::string, std::greater<>> stops_;
 
   Revision compacted_ = 0;

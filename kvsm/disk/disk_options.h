@@ -80,8 +80,8 @@ struct DiskThresholds {
   // Before a prefetch, the calling thread filters out the keys that are already cached. If a batch of commands names
   // more keys than this, the prefetch threads do that check instead.
   size_t prefetch_probes = 512;
-  // The engine remembers this many positions at which scans of range tombstones have stopped, so that they resume
-  // cheaply.
+  // A reader may stop partway through the keys that a range tombstone deleted. The engine remembers this many such
+  // positions, so that readers can resume cheaply.
   size_t tombstone_positions = 64;
   // KeyCounts (key_counts.h) keeps a subtotal for each group of at most this many buckets. It must be at least 2.
   size_t buckets_per_group = 512;

@@ -1,8 +1,10 @@
-// Garbage tracks how many bytes a compaction will free, in buckets of consecutive revisions.
+// Garbage tracks how many bytes an MVCC compaction will free. It keeps one total for each bucket, which is a range of
+// consecutive revisions.
 //
-// A compaction must report the new size of the state at once, long before the collector has removed anything. It takes
-// the totals of whole buckets from here, and reads only the change records of its last bucket. For a revision with very
-// many changes, Garbage also keeps that revision's own totals (a summary), so that its changes need not be read.
+// A compaction must report the new size of the state at once, long before the collector has removed anything. It adds
+// up the totals of the buckets that it covers completely, and reads change records only for the bucket that contains
+// its target revision. For a revision with very many changes, Garbage also keeps that revision's own totals (a
+// summary), so that its changes need not be read.
 #ifndef LOCKSTEP_KVSM_DISK_GARBAGE_H_
 #define LOCKSTEP_KVSM_DISK_GARBAGE_H_
 
@@ -32,8 +34,8 @@ class Garbage {
   // Starts the accounting for the changes of `revision`, which becomes the newest revision. If there are no buckets
   // yet, the bucket that contains `revision` becomes the first.
   void BeginAt(int64_t revision);
-  // Adds `bytes`, which may be negative, to what a compaction at `revision` or later frees. Requires: `revision` is not
-  // before the first bucket.
+  // Records that an MVCC compaction to `revision` or later frees `bytes` more bytes. `bytes` may be negative. Requires:
+  // `revision` >= first_revision().
   void Add(int64_t revision, int64_t bytes);
   // Records the bytes that the changes of `revision` make obsolete. A compaction at `revision` frees `freed.at_once`,
   // and a compaction at `revision` + 1 also frees `freed.later`.
@@ -45,11 +47,12 @@ class Garbage {
   const std::map<int64_t, Freed>& summaries() const { return summaries_; }
   void DropSummariesBefore(int64_t revision);
 
-  // Returns true if a compaction at `revision` frees all of the first bucket.
+  // Returns true if an MVCC compaction to `revision` frees all the garbage in the oldest bucket (range of revisions).
   bool FirstEndsBy(int64_t revision) const { return !empty() && first_revision() + kRevisions <= revision + 1; }
   bool FirstContains(int64_t revision) const { return !empty() && first_ == revision / kRevisions; }
   int64_t first_revision() const { return first_ * kRevisions; }
-  // Removes the first bucket and returns its bytes. Requires: !empty().
+  // Removes the oldest bucket (range of revisions), and returns the number of garbage bytes counted in it. Requires:
+  // !empty().
   int64_t TakeFirst();
 
   // Visits the buckets that have changed since the last call. For a removed bucket, `bytes` is nullopt.
@@ -65,7 +68,9 @@ class Garbage {
   int64_t first_ = 0;
   std::set<int64_t> changed_;
   int64_t newest_ = 0;
-  Freed of_newest_;  // Sums the bytes that revision newest_ makes obsolete, until Summarize stores them.
+  // Counts the bytes that the changes of revision `newest_` make obsolete. Summarize copies these counts into
+  // `summaries_`, where they are updated from then on.
+  Freed of_newest_;
   std::map<int64_t, Freed> summaries_;
   std::set<int64_t> changed_summaries_;
 };

@@ -17,10 +17,11 @@
 
 namespace lockstep::kvsm {
 
-// KeyWeight sums the sizes and leases of a set of keys, so that the keys can be deleted without reading them.
+// KeyWeight holds the total size of a set of keys and the number of them that have a lease. With these totals, the keys
+// can be deleted without reading them.
 struct KeyWeight {
   int64_t bytes = 0;           // Sums the accounted sizes (BytesOf) of the keys' newest versions.
-  int64_t deletion_bytes = 0;  // Sums the accounted sizes that the keys' deletion markers would have.
+  int64_t deletion_bytes = 0;  // Sums what the keys' deletion markers would add to the store's reported size.
   int64_t leased = 0;          // Counts the keys that have a lease.
 
   KeyWeight& operator+=(const KeyWeight& more) {
@@ -34,8 +35,9 @@ struct KeyWeight {
 
 class KeyCounts {
  public:
-  // A bucket must be split when it has more than `keys_max` live keys, or twice as many including deleted ones. A group
-  // of buckets is split when it has more than `group_max` of them.
+  // Keys are counted in buckets of adjacent keys. A bucket must be split when it has more than `keys_max` live keys, or
+  // more than 2 * `keys_max` live and deleted keys together. Buckets are stored in groups, and a group is split when it
+  // has more than `group_max` buckets.
   explicit KeyCounts(int64_t keys_max, size_t group_max = 512);
 
   struct Bucket {
@@ -43,7 +45,7 @@ class KeyCounts {
     int64_t count = 0;
     int64_t gone = 0;          // This is an upper bound on the bucket's deleted keys that are still on disk.
     int64_t last_deleted = 0;  // No key of the bucket was deleted after this revision.
-    KeyWeight weight;          // Sums the KeyWeight totals of the bucket's live keys.
+    KeyWeight weight;          // Holds the total size of the bucket's live keys, and how many have a lease.
     int64_t last_changed = 0;  // Holds the revision of the bucket's latest change since startup, or 0.
     bool is_changed = false;   // Is true if the bucket has changed since the last TakeChanged.
   };
@@ -72,15 +74,18 @@ class KeyCounts {
   // Splits a bucket in two, so that a new bucket starts at the key `first`. `count` (live keys), `gone` (deleted keys)
   // and `weight` describe the new bucket.
   void Split(std::string_view first, int64_t count, int64_t gone, const KeyWeight& weight = {});
-  // Sets the bucket's number of deleted keys to an exact count. Remove overcounts a key that is deleted several times.
+  // Sets the number of deleted keys in the bucket at `place` to the exact value `gone`. The running count can be too
+  // high, because the Remove method counts a key again each time that it is deleted.
   void SetGone(Place place, int64_t gone);
-  // Stops counting the keys that were deleted before revision `horizon`, and merges small adjacent buckets.
+  // Merges small adjacent buckets. Deleted keys normally count toward a bucket's size, but this method first resets
+  // that count in each bucket whose deletions all precede revision `horizon`.
   void Join(int64_t horizon);
 
   // Visits the buckets that have changed since the last call. `bucket` is null if no bucket starts at `first` any more.
   void TakeChanged(absl::FunctionRef<void(const std::string& first, const Bucket* bucket)> visitor);
   size_t changed() const { return changed_.size(); }
-  // Appends a bucket that TakeChanged reported earlier. Requires: buckets are loaded in order, starting at "".
+  // Restores a bucket that TakeChanged reported earlier. Requires: buckets are loaded in ascending order of their start
+  // keys (Bucket::first), and the first bucket's start key is the empty string.
   void Load(const Bucket& bucket);
 
   // Returns the number of keys before the bucket at `place`. Buckets are stored in groups, so it adds the totals of the
@@ -102,7 +107,9 @@ class KeyCounts {
   const size_t group_max_;
   std::vector<Group> groups_;
   int64_t total_ = 0;
-  std::vector<std::string> changed_;  // Lists the lower bounds of changed buckets, including removed ones.
+  // Lists the start key of each bucket (range of adjacent keys) that has been changed or removed since the last call of
+  // TakeChanged.
+  std::vector<std::string> changed_;
 };
 
 }  // namespace lockstep::kvsm

@@ -56,7 +56,8 @@ class Loader {
 
   const uint64_t bytes_max_;
   uint64_t bytes_ = 0;
-  // `space_` copies keys and values into this buffer first, and reuses it after each write.
+  // This is the initial buffer of the arena allocator `space_`, which holds copies of the keys and values waiting to be
+  // written. The buffer is reused after each write.
   const std::unique_ptr<char[]> first_space_;
   std::pmr::monotonic_buffer_resource space_;
   std::vector<Change> run_;

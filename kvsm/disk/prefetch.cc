@@ -17,7 +17,9 @@ bool SatisfiesLookup(const HeldVersion& held, bool wants_value) {
 }  // namespace
 
 bool DiskEngine::IsAtHand(const WantedKey& wanted) const {
-  LOCKSTEP_CHECK(snapshot_ == nullptr);  // The result goes into the cache, which must hold only the newest versions.
+  // This method must not run on a read-only snapshot. It adds the version that it reads to the key cache, which must
+  // hold only the newest version of each key, and a snapshot's version may be older.
+  LOCKSTEP_CHECK(snapshot_ == nullptr);
   const std::string prefix = KeyPrefix(state_, wanted.key);
   HeldVersion held(*database_->keys_, prefix);
   if (SatisfiesLookup(held, wanted.wants_value)) return true;
@@ -38,7 +40,8 @@ bool DiskEngine::IsAtHand(const WantedKey& wanted) const {
   return is_at_hand;
 }
 
-// The returned task first reads the keys that are not cached, and then the values that are stored in change records.
+// The returned task reads in two passes. It first looks up the uncached keys in the `versions` column family, and then
+// reads the values that are stored separately in the `changes` column family.
 std::function<void()> DiskEngine::Prefetch(std::vector<WantedKey> keys) const {
   std::vector<std::string> places;
   std::vector<std::string> with_values;
@@ -70,8 +73,8 @@ std::function<void()> DiskEngine::Prefetch(std::vector<WantedKey> keys) const {
   };
 }
 
-// The returned task puts the versions that it reads into the key cache. That cache may hold only the newest version of
-// a key, and these versions stay the newest until the prefetched commands are applied.
+// The returned task puts the versions that it reads into the key cache, which must never hold an outdated version of a
+// key. This is safe because these versions stay the newest until the prefetched commands are applied.
 std::function<void()> DiskEngine::PrefetchForCommands(std::vector<WantedKey> keys) const {
   // Skip the keys that a range tombstone covers. While the task runs, the tombstone may be expanded into per-key
   // deletions, which are newer versions of those keys.

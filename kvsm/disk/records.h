@@ -42,7 +42,8 @@ ChangePosition PositionOfChange(std::string_view place);
 
 // ---- RocksDB values.
 
-// Encodes a version record. If `with_value` is false, the value is in the change record at the same position.
+// Encodes a version record. If `with_value` is false, the record omits the value, which is then found in the `changes`
+// column family under the same revision and sub-revision.
 void AppendVersion(const VersionView& version, bool with_value, std::string& to);
 struct ValueInfo {
   bool is_elsewhere = false;

@@ -33,8 +33,9 @@ class Rows {
 
   // Adds all pending rows to the batch for its commit, and removes the undo records.
   void Write();
-  // Adds some pending rows to the batch before its commit, with an undo record. Requires: the batch has none of these
-  // rows yet.
+  // Moves the first pending rows, in name order and up to `rows_per_undo_record` of them, into a write batch that will
+  // reach the database before the commit. It adds an undo record of their old values, which recovery restores if a
+  // crash prevents the commit. Requires: the batch has none of these rows yet.
   void WriteUndoably();
   // Adds one row to the batch immediately, without an undo record. The row is written atomically with the key versions
   // in the batch, even if the batch is written before its commit and that commit never happens.

@@ -1,10 +1,16 @@
-// A tombstone deletes a whole range of keys without reading them.
+// A tombstone deletes a whole range of keys without reading them. It stands for one deletion, in key order, for each
+// key that was in its range just before its revision. Each deletion has its own sub-revision (sequence number within
+// the revision).
 //
-//     buckets:     | a b c | d e f | g h i | j k l |        deleting [b, k) at revision 9:
-//     deletions:       b c  [ 3 keys ] [ 3 keys ] j         9.0 9.1, tombstones for 9.2 to 9.4 and 9.5 to 9.7, 9.8
+// This example deletes the range [b, k). Keys are grouped in buckets (key_counts.h), and each bucket that lies entirely
+// inside the range gets a tombstone. The other keys are deleted one by one.
 //
-// A tombstone represents one deletion, in key order, for each key that was in its range just before its revision. It is
-// later expanded in the background: the deletions are written one by one, and the tombstone shrinks from the front.
+//     buckets:         | a b c |   d e f   |   g h i   | j k l |
+//     deleted as:          b c   tombstone   tombstone   j
+//     sub-revisions:       0 1     2 3 4       5 6 7     8
+//
+// A tombstone is later expanded in the background: its deletions are written one by one, and the start of its range
+// advances past them.
 #ifndef LOCKSTEP_KVSM_DISK_TOMBSTONES_H_
 #define LOCKSTEP_KVSM_DISK_TOMBSTONES_H_
 
@@ -27,21 +33,22 @@ struct Tombstone {
   std::string begin;
   std::string end;  // An empty `end` means that the range has no upper bound.
   Revision revision = 0;
-  uint32_t sub = 0;      // The tombstone's first key is deleted at this sub-revision.
+  uint32_t sub = 0;      // The first key in the range [begin, end) is deleted at this sub-revision.
   uint32_t end_sub = 0;  // The tombstone's last key is deleted at the sub-revision end_sub - 1.
 
   // Returns the part of the tombstone's key range that starts at the key `first`. A scan of it reads no values.
   KeyRange From(std::string_view first) const {
     return (end.empty() ? KeyRange::From(first) : KeyRange::Between(first, end)).WithValues(false);
   }
-  // Returns the name of the row that stores this tombstone. The name does not change while the tombstone shrinks.
+  // Returns the name of the row that stores this tombstone. The name stays the same when `begin` advances, which
+  // happens as the tombstone is replaced with per-key deletions.
   std::string RowName() const;
   std::string ToRow() const;
   // Returns nullopt if the row is corrupt.
   static std::optional<Tombstone> FromRow(std::string_view row);
 };
 
-// Tombstones is a set of tombstones whose ranges do not overlap.
+// Tombstones is a set of range tombstones whose key ranges do not overlap.
 class Tombstones {
  public:
   bool empty() const { return by_begin_.empty(); }

@@ -77,7 +77,7 @@ std::optional<Record> TakeRecord(JuteReader& in);
 // Returns true if `batch` is a header followed by complete records.
 bool IsWellFormedBatch(std::string_view batch);
 
-// Returns a copy of a well-formed batch with `no_space` set.
+// Returns a copy of `batch` in which the header's `no_space` flag is set. Requires: `batch` is well-formed.
 std::string WithNoSpace(std::string_view batch);
 
 }  // namespace lockstep::znodes

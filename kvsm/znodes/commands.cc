@@ -32,7 +32,7 @@ bool DecodeIdentities(std::string_view encoded, std::vector<Id>& identities) {
 
 }  // namespace
 
-// ---- Batches.
+// ---- Applying batches of client writes and session changes.
 
 bool Commands::ApplySome(std::string_view batch, int64_t log_millis, bool no_space, const kvsm::Slice& slice,
                          Observer* observer) {
@@ -171,7 +171,7 @@ bool Commands::EndSome(SessionId session, const kvsm::Slice& slice, Observer* ob
   return false;
 }
 
-// ---- Configuration.
+// ---- The /zookeeper/config node.
 
 // Writes /zookeeper/config as a ZooKeeper ensemble does: the node's Stat always has the version -1, and the last line
 // of its data is "version=" followed by the node's mzxid.

@@ -19,8 +19,8 @@
 
 namespace lockstep::znodes {
 
-// Sessions expire if the server that their clients are connected to stops renewing its lease (batch.h). A new leader
-// extends every such lease to at least this long, which gives the servers time to find the new leader.
+// Each server holds a lease that keeps its clients' sessions alive (batch.h). A new leader extends every lease so that
+// at least this much time remains on it, which gives the servers time to find the new leader.
 inline constexpr int64_t kLeaseExtensionMillis = 3000;
 // One command expires at most this many sessions, container nodes and TTL nodes.
 inline constexpr int kExpiriesPerCommandMax = 1000;

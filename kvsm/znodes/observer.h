@@ -32,8 +32,8 @@ class Observer {
   // response is encoded.
   virtual bool OnBatch(const BatchHeader& header) = 0;
 
-  // Reports each record that creates or resumes a session (Open), whichever server sent it. `epoch` is the session's
-  // new epoch, or 0 if the record was refused.
+  // Reports each request in the log to create or resume a session (Open), whichever server sent it. `epoch` is the
+  // session's new epoch, a number that increases each time the session is resumed. It is 0 if the request was refused.
   virtual void OnOpen(OwnerId owner, const Open& open, int64_t epoch) = 0;
 
   // Reports each change of a successful transaction, in order, and before OnWrite or OnSessionEnded.

@@ -72,8 +72,9 @@ bool LacksId(const Acl& acl) {
   return IsNull(acl.id.id) && (scheme == "world" || scheme == "digest" || scheme == "ip" || scheme == "x509");
 }
 
-// Returns true if a step of a multi has a TTL mode but no TTL field, which only the opcode kCreateTtl carries. Within a
-// multi, the mode decides what a step creates, so such a step is malformed.
+// Returns true if an operation in a multi request asks for a TTL node in its CreateMode, but has no TTL field. Only the
+// opcode kCreateTtl carries that field. Within a multi, the kind of node to create is chosen by the CreateMode and not
+// by the opcode, so such an operation is malformed.
 bool LacksTtl(const Operation& step) {
   const auto mode = static_cast<CreateMode>(step.mode);
   return step.op != OpCode::kCreateTtl &&

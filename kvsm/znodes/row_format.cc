@@ -54,7 +54,7 @@ class FieldReader {
 
 }  // namespace
 
-// ---- Names.
+// ---- Encoding and parsing row names.
 
 void SetIdRowName(char tag, int64_t id, std::string& name) {
   name.assign(1, tag);
@@ -175,7 +175,7 @@ std::optional<BranchValue> ParseBranchValue(std::string_view value) {
   return branch;
 }
 
-// ---- Whole records.
+// ---- Encoding the head, a session or a znode as rows (names and values).
 
 void EncodeRows(const HeadRow& head, RowVisitor visitor) {
   std::string value;

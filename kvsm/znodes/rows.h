@@ -21,7 +21,8 @@ struct HeadRow {
   // Holds the state machine's logical clock, on which all deadlines are measured. It advances with the timestamps of
   // the log's commands, but never goes back.
   int64_t clock_millis = 0;
-  // Holds the log timestamp that corresponds to `clock_millis`, or -1 before the first command.
+  // Holds the log timestamp of the command that last updated `clock_millis`, or -1 before the first command. The next
+  // command advances `clock_millis` by the time that has passed since this timestamp.
   int64_t log_millis = -1;
 };
 
@@ -33,7 +34,8 @@ struct SessionRow {
   // expires unless its client resumes it.
   OwnerId owner = 0;
   int64_t epoch = 1;
-  int64_t last_number = 0;  // Holds the sequence number of the session's last write in its current epoch.
+  // Holds the sequence number of the session's last write since its client created or last resumed it.
+  int64_t last_number = 0;
 };
 
 enum class NodeKind : uint8_t { kPersistent = 0, kEphemeral = 1, kContainer = 2, kTtl = 3 };

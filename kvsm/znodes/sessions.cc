@@ -39,8 +39,8 @@ std::optional<SessionId> Sessions::FirstExpired(int64_t clock_millis) const {
 
 void Sessions::Put(const SessionRow& session, int64_t deadline_millis) {
   if (const SessionRow* const old = Find(session.id)) {
-    // Removing a server's only session also drops that server's lease, so keep the lease's deadline for the resumed
-    // session.
+    // A resumed session replaces its old entry. Each server that owns sessions has a lease that keeps them alive, and
+    // removing its last session drops the lease. So if the owner stays the same, carry over the lease's deadline.
     if (old->owner == session.owner) {
       deadline_millis = std::max(deadline_millis, owners_.at(old->owner).deadline_millis.value_or(0));
     }

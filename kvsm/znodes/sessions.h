@@ -38,7 +38,8 @@ class Sessions final : public RowSource {
   void Put(const SessionRow& session, int64_t deadline_millis);
   // Requires: the session exists.
   void Remove(SessionId id);
-  // Returns true, and consumes its sequence number, if `write` is the next write in its session's current epoch.
+  // Returns true if `write` has its session's current epoch and next sequence number, and then marks that number as
+  // used. A session starts a new epoch each time that its client resumes it.
   bool ConsumeWriteNumber(const Write& write);
   // Renew extends the lease of one server (`owner`) to `deadline_millis`, and RenewAll extends every server's lease. A
   // lease that already ends later is left unchanged. A server without sessions has no lease, so Renew then does
@@ -49,7 +50,8 @@ class Sessions final : public RowSource {
   // These methods load stored rows. They do not notify the journal.
   void LoadLease(OwnerId owner, int64_t deadline_millis);
   void LoadSession(const SessionRow& session);
-  // Returns true if a lease has been loaded for a server that owns no sessions.
+  // Returns true if LoadLease restored a lease for a server that owns no sessions. A server's lease exists only to keep
+  // its sessions alive, so this means that the stored rows are inconsistent.
   bool HasUnusedLease() const;
 
   void ReadRow(std::string_view name, std::string& value) const override;
@@ -60,8 +62,9 @@ class Sessions final : public RowSource {
 
  private:
   struct Owner {
-    // The server's lease lapses at this time. Imported sessions belong to a placeholder owner that has no deadline
-    // until the first RenewAll, so they cannot expire before that call.
+    // The lease that keeps this server's client sessions alive lapses at this time. Sessions imported from ZooKeeper
+    // have no server yet, and belong to a placeholder owner. That owner has no deadline until RenewAll is first called,
+    // so its sessions cannot expire before then.
     std::optional<int64_t> deadline_millis;
     absl::btree_set<std::pair<int32_t, SessionId>> by_timeout;
   };

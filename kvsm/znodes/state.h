@@ -62,9 +62,9 @@ class State {
 
   // Returns true if ExpireSome would expire a session or node at the log timestamp `log_millis`.
   bool HasExpired(int64_t log_millis) const;
-  // Ends each session whose server (its owner, see batch.h) has had no valid lease for longer than the session's
-  // timeout. Also deletes the container and TTL nodes whose deadline has passed. One command expires a bounded number
-  // of them.
+  // Expires sessions and nodes. Each server renews a lease through the log to keep its clients' sessions alive
+  // (batch.h), and a session ends once that lease has been lapsed for longer than the session's timeout. Container and
+  // TTL nodes are deleted once their deadline has passed. One command expires a bounded number of sessions and nodes.
   bool ExpireSome(int64_t log_millis, const kvsm::Slice& slice, Observer* observer);
   // Gives every session a full timeout from `log_millis` on. It is called when a new leader takes over.
   void ExtendLeases(int64_t log_millis);
@@ -114,8 +114,8 @@ class State {
   std::unique_ptr<Parts> parts_;
 };
 
-// Frozen reads the rows that a State had when it was frozen, while later commands are applied. Equal states have the
-// same rows.
+// Frozen is a point-in-time view of a State, which stays readable while later commands are applied. It yields the
+// state's znodes and sessions serialized as name-value pairs (rows). Equal states yield the same rows.
 class State::Frozen {
  public:
   virtual ~Frozen() = default;
