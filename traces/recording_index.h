@@ -12,7 +12,8 @@
 
 namespace lockstep::traces {
 
-// A RingFile is one of the rotating files of a recording. Unreadable bytes count as part of the preceding ring file.
+// A member writes its recording as a series of rotating log files, which may later be concatenated into one file
+// on disk. A RingFile is the byte range of one such log file, including any unreadable bytes that follow it.
 struct RingFile {
   RecordingPiece piece;
   proto::Recording header;  // The header is empty for damaged bytes at the start of a recording.
@@ -26,9 +27,10 @@ struct MemberRecording {
   std::vector<RecordingPiece> pieces;
 };
 
-// Returns one recording for each member. Where saved recordings of a member overlap, each rotating file appears once,
-// in its longest copy. A member's clusters before and after --force-new-cluster count as related. Errors: those of
-// RecordingFiles; InvalidArgument for members of unrelated clusters.
+// Returns one recording for each member. A recording is a series of rotating log files, and recordings saved at
+// different times may hold copies of the same log file. Only the longest copy is kept. A member's clusters
+// before and after --force-new-cluster count as related. Errors: those of RecordingFiles; InvalidArgument for
+// members of unrelated clusters.
 absl::StatusOr<std::vector<MemberRecording>> MergeRecordings(const std::vector<std::string>& paths);
 
 }  // namespace lockstep::traces

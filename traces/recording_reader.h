@@ -53,8 +53,9 @@ class RecordingReader {
  private:
   absl::StatusOr<bool> ReadHere(proto::Record* record);
   absl::Status ReadFirstLine();
-  // Advances to the next rotating file of the recording. Returns true if that one is concatenated in the open file, at
-  // or after offset `from`. Otherwise returns false, and reading continues with the next of `files_`.
+  // Skips to the recording's next log file. One file on disk may hold several concatenated log files. Returns true
+  // if another one starts in the open file at or after offset `from`. Otherwise returns false, and reading
+  // continues with the next entry of `files_`.
   bool SkipToNextFile(uint64_t from);
   bool OpenNext();
   std::string Read(size_t bytes);

@@ -17,7 +17,8 @@ namespace lockstep::sim {
 uint64_t EventsOf(const RunResult& result);
 // Returns the number of events in a scenario file. Not every line is an event.
 uint64_t EventsOf(const Script& script);
-// Returns true if the directive is normal work of a healthy disk or state machine.
+// Returns true if the scenario directive only makes a healthy disk or state machine do its routine work, such as
+// completing a write or applying entries.
 bool WorksByItself(const Directive& directive);
 
 }  // namespace lockstep::sim

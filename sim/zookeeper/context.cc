@@ -8,8 +8,8 @@ namespace lockstep::sim::zk {
 zookeeper::Options DrawOptions(Choices& choices, const Scenario& scenario) {
   const auto election_millis = static_cast<int32_t>(scenario.election_timeout_micros / 1000);
   zookeeper::Options options;
-  // A member would override a shorter `lease_millis` or a different `cut_off_millis`, so only values that it accepts
-  // are chosen.
+  // A member raises `lease_millis` to at least two election timeouts and always sets `cut_off_millis` to four. The
+  // values chosen here obey both rules, so the member does not override them.
   options.lease_millis = election_millis * static_cast<int32_t>(choices.Between(2, 3));
   options.cut_off_millis = election_millis * 4;
   options.session_timeout_millis_min = options.lease_millis * static_cast<int32_t>(choices.Between(1, 4)) / 2;

@@ -112,8 +112,9 @@ void Judge::OnConnectResponse(const Handshake& response) {
 }
 
 void Judge::Rely(int64_t sent_micros) {
-  // A member learns that its lease was renewed only by applying the log. If it has applied nothing for a whole lease
-  // period, it must not answer, because the session may be about to expire.
+  // A member keeps its clients' sessions alive by renewing a lease through the Raft log, and learns of a renewal
+  // only by applying the log. If it has applied nothing for a whole lease period, the session may be about to
+  // expire, so the member must not answer.
   const int64_t idle_micros = sent_micros - ledger_.applied_micros(server_);
   if (idle_micros > int64_t{context_.options.lease_millis} * 1000) {
     Fail("LeaseConfirmed", absl::StrCat("the member answers a request that was sent ", idle_micros,
@@ -164,8 +165,9 @@ void Judge::OnClosed() {
   const bool is_unknown =
       !pending_.empty() && (IsSetWatches(pending_.front().op) || pending_.front().op == OpCode::kAuth);
   if (events_.empty() || is_unknown) return;
-  // The events are checked on a copy of this judge, because checking them removes the triggered watches. A reconnect
-  // must restore the watches as they were at the last response.
+  // Checking the watch events received since the last response removes the watches that they triggered, so it is
+  // done on a copy of this judge. The original keeps the watches as of the last response, which are the ones that
+  // a reconnect must restore.
   Judge ahead = *this;
   ahead.CheckEvents(ahead.AdvanceTo(events_.back().zxid), /*is_complete=*/false);
 }

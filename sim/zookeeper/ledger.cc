@@ -46,7 +46,7 @@ Ledger::Ledger(Context& context) : context_(context), versions_{{0, {}}} {}
 
 Ledger::~Ledger() = default;
 
-// ---- The cluster's start.
+// ---- Checks of the cluster's initial znodes and sessions.
 
 void Ledger::CopyMachine(const std::shared_ptr<kvsm::Machine>& first) {
   kvsm::Image image(first);
@@ -91,8 +91,8 @@ void Ledger::Inherit(const std::shared_ptr<kvsm::Machine>& first, const Ledger* 
     if (session.password == parent->sessions_.at(id).password) continue;
     Fail("InheritedZnodes", absl::StrCat("session ", absl::Hex(id), " has another password in the new cluster"));
   }
-  // A cluster made by --force-new-cluster replays a log that may hold further writes from the parent's clients, so
-  // it needs their write streams.
+  // A cluster made by --force-new-cluster replays a log that may hold further writes from clients of the old
+  // (parent) cluster. It therefore needs the old cluster's record of each connection's writes.
   streams_ = parent->streams_;
   for (auto& [address, stream] : streams_) {
     std::erase_if(stream.applied, [this](const WriteStream::Applied& write) { return write.zxid > parent_zxid_; });
@@ -114,7 +114,7 @@ void Ledger::Import(const std::shared_ptr<kvsm::Machine>& first, const Model& im
   if (!difference.empty()) Fail("InheritedZnodes", "at the start of the cluster, " + difference);
 }
 
-// ---- The log.
+// ---- Applying committed Raft log commands to the reference model.
 
 void Ledger::Follow(uint32_t server, const runtime::Command& command) {
   applied_micros_[server] = context_.world.now;
@@ -288,7 +288,7 @@ void Ledger::RecordSequentialNode(std::string_view path, Zxid at) {
   Fail("SequenceUnique", absl::StrCat("another child of ", parent, " has had the number of ", std::string(path)));
 }
 
-// ---- The history.
+// ---- Queries on the recorded history of znodes and sessions.
 
 const Ledger::Session* Ledger::FindSession(SessionId id) const {
   const auto found = sessions_.find(id);

@@ -64,19 +64,22 @@ class Ledger final : private znodes::Observer {
   explicit Ledger(Context& context);
   ~Ledger() override;
 
-  // ---- The cluster's start. `first` is the state of a member before the cluster's first command. Inherit or Import
-  // must be called before Follow.
+  // ---- Checks of the cluster's initial state. Call Inherit or Import before Follow. Their argument `first` is a
+  // member's state machine before the cluster's first command.
 
-  // Checks that `first` has the znodes that `parent` had at some zxid. `parent` is null for a bootstrapped cluster.
+  // Checks that the initial state machine `first` has the znodes that `parent` recorded at some zxid. `parent` is
+  // the ledger of the cluster whose data this cluster starts from, or null for a bootstrapped cluster.
   void Inherit(const std::shared_ptr<kvsm::Machine>& first, const Ledger* parent);
-  // Checks that `first` has the znodes of `imported`.
+  // Starts the ledger of a cluster that was created from imported data. Checks that the initial state machine
+  // `first` has the znodes of `imported`.
   void Import(const std::shared_ptr<kvsm::Machine>& first, const znodes::model::Model& imported);
   bool has_begun() const { return machine_ != nullptr; }
-  // Checks that this history includes the parent cluster's history up to `zxid_min`. A cluster made by
-  // --force-new-cluster first replays the surviving member's log, so call this only once a member is ready.
+  // Checks that this cluster has inherited every transaction up to `zxid_min` from the cluster whose data it
+  // started from. A cluster made by --force-new-cluster first replays the surviving member's log, so call this
+  // only once a member is ready.
   void CheckInheritedUpTo(znodes::Zxid zxid_min);
 
-  // ---- The log.
+  // ---- Applying committed Raft log commands to the reference model.
 
   // Processes a command that the member on `server` is about to apply. The command is executed only once, when the
   // first member reports it.
@@ -97,7 +100,7 @@ class Ledger final : private znodes::Observer {
   // not been used under that parent before.
   void RecordSequentialNode(std::string_view path, znodes::Zxid zxid);
 
-  // ---- The history.
+  // ---- Queries on the recorded history of znodes and sessions.
 
   znodes::Zxid zxid() const { return versions_.rbegin()->first; }
   Term term() const { return term_; }
@@ -127,11 +130,12 @@ class Ledger final : private znodes::Observer {
   void OnSessionEnded(znodes::SessionId session) override;
 
   void CopyMachine(const std::shared_ptr<kvsm::Machine>& first);
-  // Starts the history with `tree` and returns an empty string, if `machine_` has the same znodes as `tree`. Otherwise
-  // it returns a description of the difference.
+  // Compares the znodes of `machine_` with `tree`. If they match, records `tree` as the first version of the znode
+  // tree and returns an empty string. Otherwise returns a description of the difference.
   std::string TryToBeginWith(const znodes::model::Model& tree);
-  // Executes on the model the queued server-generated transactions, such as TTL node deletions, whose zxid is below
-  // `end`. Discards the queued transactions from `end` on.
+  // Applies to the reference model the queued changes with a zxid below `end`. The server made these by itself,
+  // for example to delete a TTL node. The rest of the queue is dropped, because it comes from the transaction at
+  // `end`, which the caller applies.
   void ExecuteUnrequested(znodes::Zxid end);
   // Runs `transaction` on a copy of the newest tree, and adds the result as the version `zxid`.
   void AddVersion(znodes::Zxid zxid,
@@ -143,8 +147,10 @@ class Ledger final : private znodes::Observer {
 
   Context& context_;
   std::unique_ptr<kvsm::Machine> machine_;
-  const Ledger* parent_ = nullptr;  // CheckInheritedUpTo resets this to null.
-  znodes::Zxid parent_zxid_ = 0;    // The history starts with the tree that the parent cluster had at this zxid.
+  // Points to the ledger of the cluster whose data this cluster started from, if any. CheckInheritedUpTo resets it
+  // to null.
+  const Ledger* parent_ = nullptr;
+  znodes::Zxid parent_zxid_ = 0;  // The history starts with the tree that the parent cluster had at this zxid.
   std::map<znodes::Zxid, Version> versions_;
   std::map<Index, znodes::Zxid> zxids_before_;  // Maps each command's log index to the zxid before that command.
   std::map<znodes::SessionId, Session> sessions_;

@@ -50,7 +50,8 @@ void RandomClient::LeaveSoon() {
 
 void RandomClient::Act() {
   SendBurst();
-  // Each call of is_due returns true about once in four seconds of simulated time.
+  // The probability is scaled to how often Act runs, so that each call site of is_due below fires about once in
+  // four seconds of simulated time.
   const auto is_due = [&] { return context_.OneIn(static_cast<uint64_t>(12'000'000 / think_micros_max_)); };
   if (is_due()) {
     session_.LogIn(context_.Pick({kAlice, kAlice, kBob, kSuper}));

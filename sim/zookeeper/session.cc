@@ -58,8 +58,8 @@ void Session::Connect() {
       .event = callbacks_.event,
       .closed =
           [this] {
-            // Some clients back off for a long time, so that their sessions depend on the lease of a member that they
-            // are no longer connected to.
+            // Some clients wait a long time before they reconnect. Meanwhile, their sessions stay alive only through
+            // the member that they left, which keeps sessions alive by renewing a lease in the Raft log.
             if (id() != 0 && context_.OneIn(3)) FallSilent(world_.choices.Between(0, 2 * timeout_micros_));
             Disconnect();
           },

@@ -1,5 +1,6 @@
-// Visitors are the short-lived clients of a ZooKeeper port. They send wrong passwords, zxids from the future, bad
-// frames and four-letter words. A probe also shows that a member serves a new session.
+// Visitors are short-lived simulated clients of a member's ZooKeeper port. Most send wrong passwords, zxids from
+// the future, bad frames or four-letter words. The one started by Probe behaves normally, to check that a member
+// serves a new session.
 #ifndef LOCKSTEP_SIM_ZOOKEEPER_VISITORS_H_
 #define LOCKSTEP_SIM_ZOOKEEPER_VISITORS_H_
 
@@ -19,7 +20,8 @@ class Visitors {
   // `context` outlives this object.
   explicit Visitors(Context& context) : context_(context) {}
 
-  // Starts one random visitor. It may try to resume `other` with a wrong password.
+  // Starts one short-lived client of a random kind, such as one that sends a bad frame. The client may try to
+  // resume the session `other` with a wrong password.
   void Visit(const Session& other);
   // Opens a session, writes, syncs, reads and closes it. Calls `done` once, with true if all of that was answered.
   void Probe(const Target& target, std::function<void(bool)> done);

@@ -36,12 +36,13 @@ class Contest {
   Contest(const History& history, const Semantics& semantics, std::span<const OperationId> ids,
           std::unique_ptr<Model> model, std::span<const Access> accesses, bool want_order, Meter* meter);
 
-  // Runs each algorithm for about `steps` steps. If `steps` is 0, runs only one pass of the register frontier
-  // algorithm. Returns true if there is a result, or if every algorithm has given up.
+  // Runs each checking algorithm for about `steps` steps. If `steps` is 0, only makes one pass over the history
+  // with the algorithm that tracks all possible states of a register (frontier.h). Returns true if there is a
+  // result, or if every algorithm has given up.
   bool Advance(uint64_t steps);
 
-  // Returns the result. If no engine has one yet, the decision is kExhausted, and `event` shows how far into the
-  // history the check has advanced.
+  // Returns the result. Until some checking algorithm reaches a verdict, the decision is kExhausted (the steps
+  // given so far were not enough), and `event` shows how far into the history the check has advanced.
   const Answer& answer() const { return answer_; }
   // Returns the checking algorithm that produced the result.
   Engine engine() const { return engine_; }

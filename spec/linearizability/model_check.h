@@ -1,5 +1,5 @@
-// Decides whether a history of calls is linearizable for any Model, by running the state frontier (state_frontier.h)
-// and the search (search.h) alternately.
+// Decides whether a history of calls is linearizable for any Model. Two algorithms take turns: just-in-time
+// linearization, which tracks all possible states (state_frontier.h), and a search for a valid order (search.h).
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_MODEL_CHECK_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_MODEL_CHECK_H_
 

@@ -161,8 +161,9 @@ void RevisionCheck::CheckFact(const AnswerName& name, const KeyFact& fact) {
       return;
     }
   }
-  // The response shows a write to this key that the checker has not seen. That is a contradiction if the request that
-  // created the write's revision was recorded, because that request changed only other keys.
+  // The response says that this key was written at `mod_revision`, but the checker knows of no such write. If the
+  // request that created that revision was recorded, the checker knows which keys it changed. This key is not one
+  // of them, so the response is a contradiction.
   const auto back = static_cast<size_t>(last_ - fact.mod_revision);
   if (fact.mod_revision > std::max(known_from_, forgotten_) && back < changes_.size()) {
     return ReportContradiction(

@@ -26,8 +26,9 @@ namespace lockstep::linearizability {
 
 // An AnswerName identifies a response in violation reports.
 struct AnswerName {
-  uint32_t server = 0;  // This server sent the response, and its clock measured the request's begin and end.
-  uint32_t kind = 0;    // Holds a label from the caller, which the checker does not interpret.
+  // Identifies the server that sent the response. `begin_micros` and `end_micros` come from that server's clock.
+  uint32_t server = 0;
+  uint32_t kind = 0;  // Holds a label from the caller, which the checker does not interpret.
   int64_t begin_micros = 0;
   int64_t end_micros = 0;
   int64_t revision = 0;  // The response reflects the store at this revision.
@@ -39,14 +40,16 @@ struct AnswerName {
 // A KeyFact is the state of one key according to a response.
 struct KeyFact {
   uint64_t key = 0;
-  uint32_t value = 0;                 // Holds a hash of the value, or 0 if the value is unknown.
-  int64_t mod_revision = 0;           // This revision wrote the key. Zero means that the key is absent.
-  bool changed = false;               // Is true if the request wrote the key, and false if it read it.
-  std::vector<uint64_t> ranges = {};  // Lists some ranges that are known to contain the key.
+  uint32_t value = 0;        // Holds a hash of the value, or 0 if the value is unknown.
+  int64_t mod_revision = 0;  // This revision wrote the key. Zero means that the key is absent.
+  bool changed = false;      // Is true if the request wrote the key, and false if it read it.
+  // Holds the ids of key ranges that the caller knows to contain the key. The list need not be complete.
+  std::vector<uint64_t> ranges = {};
 };
 
-// A RangeFact is the contents of a key range according to a read-only response. `range` identifies the range. If that
-// number is also the id of a key, the range is known to contain that key.
+// A RangeFact is the contents of a key range according to a read-only response. `range` is the range's id. The
+// checker assumes that a range contains the key with the same id, so the caller may reuse a key's id only for a
+// range that contains that key.
 struct RangeFact {
   uint64_t range = 0;
   uint64_t count = 0;          // The range holds this many keys.
@@ -69,9 +72,11 @@ struct Contradiction {
 };
 
 struct RevisionOptions {
-  int64_t clock_error_micros = 100'000;     // The clocks of two servers differ by at most this much.
-  int64_t request_micros_max = 15'000'000;  // A request that takes longer than this is only partly checked.
-  size_t keys_max = size_t{4} << 20;        // At most this many keys are tracked. Evicted keys are only partly checked.
+  int64_t clock_error_micros = 100'000;  // The clocks of two servers differ by at most this much.
+  // The checker waits this long for a request's response before it moves on to later revisions. A slower response
+  // may come too late for its keys and values to be checked.
+  int64_t request_micros_max = 15'000'000;
+  size_t keys_max = size_t{4} << 20;  // At most this many keys are tracked. Evicted keys are only partly checked.
   // At most this many responses are buffered while they wait for the responses of lower revisions.
   size_t waiting_max = size_t{1} << 20;
   // The checker remembers the responses that created this many of the latest revisions.
@@ -81,7 +86,7 @@ struct RevisionOptions {
 struct RevisionTotals {
   uint64_t answers = 0;
   uint64_t changes = 0;         // Counts the responses that created a revision.
-  uint64_t facts = 0;           // Counts the key states and range contents from responses that were checked.
+  uint64_t facts = 0;           // Counts the key states and range contents that the checker has checked.
   uint64_t late = 0;            // Counts the responses that arrived after the checker had moved past their revision.
   uint64_t forgotten = 0;       // Counts how often the checker evicted keys to limit its memory.
   uint64_t contradictions = 0;  // Counts all contradictions that were found.

@@ -193,8 +193,8 @@ TEST(ScheduleTest, AnAcknowledgementLeavesAfterALaterTermTruncatedItsEntry) {
   schedule.Take(1, "WriteDone 1");
   EXPECT_EQ(schedule.local(1).disk.log.last_index(), 0u);
 
-  // Until a later term is on disk, it is a violation if the acknowledged entry is missing from the disk. This applies
-  // whether the acknowledgement is still held back or has been sent.
+  // An entry that a node has acknowledged must be on that node's disk, unless the disk holds a term later than the
+  // acknowledgement's. This applies whether the acknowledgement is still held back or has been sent.
   const auto holds = FindProperty("EntryDurableBeforeAckProp")->step;
   Local broken = holding;
   broken.disk.log.TruncateAfter(0);

@@ -23,8 +23,9 @@ class FollowedNode {
   // Starts checking at `state`, which is taken to be valid.
   explicit FollowedNode(const State& state);
 
-  // Reports that the node restarted in `state`, and checks that durable data survived (DiskMatchesState,
-  // VoteOncePerTermInv). `is_whole` is true if all steps before the restart were reported.
+  // Call this when the node has restarted in `state`. Returns a violation if durable data did not survive
+  // (DiskMatchesState, VoteOncePerTermInv). `is_whole` is true if every step before the restart was passed to
+  // Stepped.
   std::optional<Violation> Restarted(const State& state, bool is_whole);
 
   // Checks a step with `input`. `after` is the resulting state, `effects` holds only this step's effects, and `step` is

@@ -1,5 +1,5 @@
-// This file checks how a Raft node handles stale messages in one step: replies to outdated requests, and TimeoutNow
-// from a former leader.
+// Each check in this file examines a single step of a Raft node that receives a stale message: a reply to an
+// outdated request, or TimeoutNow from a former leader.
 #include "absl/strings/str_cat.h"
 #include "spec/properties/step_laws.h"
 

@@ -109,8 +109,8 @@ commands() {
       END { exit !found }' examples/README.md || { echo "no commands under '$title'" >&2; return 1; }
   done
 }
-# Follows the quick start on an overlay of the root file system, up to and including its "Kill the leader" section.
-# $1 is the heading of the build instructions to use.
+# Runs the commands of the quick start guide, up to and including its "Kill the leader" section, in a throwaway
+# overlay of the root file system. $1 is the heading of the build instructions to use.
 with_packages() {
   local home
   home="$(mktemp -d "$folder/home-XXX")"

@@ -133,7 +133,7 @@ series >"$folder/etcds.out" 2>&1
 stop_cluster
 expect_equal_outputs "$folder" '^\[status 0\]' 40 commands
 
-# ---- The following behaviour is specific to lockstepd, or Debian's etcdctl does not show it.
+# ---- Tests of lockstepd alone, for behaviour that is specific to it or not visible through Debian's etcdctl.
 ctl() { etcdctl --endpoints="${client_url[1]}" --command-timeout=5s "$@"; }
 as_root() { ctl --user=root:secret "$@"; }
 as_ann() { ctl --user=ann:hers "$@"; }

@@ -17,8 +17,8 @@ SERVER = os.path.abspath(os.environ['FILESTORE_SERVER'])
 CLIENT = os.path.abspath(os.environ['FILESTORE'])
 HOST = '127.%d.%d.%d' % tuple(random.SystemRandom().randrange(1, 255) for _ in range(3))
 MIB = 1 << 20
-# After this many bytes of input, an upload must have reported progress, because they exceed the eight chunks that
-# it may have in flight.
+# An upload has at most eight chunks in flight. This size is more than eight chunks, so an upload that has read
+# this much input must have reported progress.
 PREFIX_BYTES = 9 * MIB
 # The timeout only keeps a failing test from hanging. It is long enough for an overloaded machine.
 TIMEOUT_SECONDS = 240

@@ -66,8 +66,8 @@ class ZooKeeperClient final : private runtime::ConnectionHandler {
  private:
   static std::shared_ptr<runtime::TlsContext> LoadContext(const TlsOptions& tls) {
     if (tls.ca_file.empty()) return nullptr;
-    // To connect without a certificate, this client poses as a gRPC client, as TlsContext requires. It then offers
-    // HTTP/2 in the TLS handshake, which the ZooKeeper port must ignore.
+    // TlsContext allows only gRPC clients to have no certificate, so a client without one sets `is_grpc_client`. It
+    // then offers HTTP/2 in the TLS handshake, which the ZooKeeper port must ignore.
     return Must(runtime::TlsContext::Load({tls.cert_file, tls.key_file, tls.ca_file, ""},
                                           {.checks_host = true, .is_grpc_client = tls.cert_file.empty()}));
   }

@@ -25,7 +25,8 @@ conda_prefix() {
   echo "$prefix"
 }
 
-# A project fetches the last commit with CMake, links a node into a shared library, and does without RocksDB.
+# Checks that a sample CMake project can fetch this repository's HEAD commit, link Lockstep::node into a shared
+# library, and build without RocksDB.
 check_cmake() {
   install_debian cmake
   cat >CMakeLists.txt <<END
@@ -83,7 +84,8 @@ check_module() {
   { sleep 3 && echo 40 && echo 2; } | bazel-bin/counter 1 data 127.0.0.1:0 | grep -x 42
 }
 
-# Without dpkg, ./run names what is missing, and builds with a library that only pkg-config knows of.
+# Checks ./run on a system without dpkg. It must name a missing dependency (RocksDB), and it must build with an
+# Abseil installation that can be found only through pkg-config.
 check_no_dpkg() {
   local prefix
   prefix="$(conda_prefix)"
@@ -99,7 +101,8 @@ check_no_dpkg() {
   (cd clone && bazel clean --expunge)
 }
 
-# The static programs run in the image's root: the daemon with DNS and TLS, and the simulator with the same results.
+# Checks the statically linked release programs. The daemon must work with DNS and TLS in the root file system
+# of the OCI image, and the simulator must give the same results as the default build.
 check_static() {
   local packages="$root/.build/packages"
   install_debian dnsmasq-base
@@ -134,7 +137,8 @@ for name in "$@"; do
   rm -rf "${work:?}/$name"
   mkdir -p "$work/$name"
   SECONDS=0
-  # A subshell in a condition would ignore `set -e`, so the check runs in the background.
+  # Bash ignores `set -e` in a subshell that is the condition of an `if`. Running the subshell in the background
+  # and testing `wait` instead keeps `set -e` in effect.
   (
     cd "$work/$name"
     set -x

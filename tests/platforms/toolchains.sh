@@ -11,7 +11,8 @@ build_programs() {
     --copt=-O0 --copt=-U_FORTIFY_SOURCE "$@" //cli:lockstep //server/lockstepd)
 }
 
-# Prints the counts of ten seeds of stack $1, without their duration and command line. The other arguments start the simulator.
+# Runs the simulator on ten seeds and prints its JSON statistics, without the duration and command line. $1
+# selects the software layers to simulate (--stack). The other arguments are the command that starts the simulator.
 seed_results() {
   "${@:2}" fuzz --stack="$1" --start-seed=1 --seeds=10 --json | python3 -m json.tool | grep -vE '"(seconds|again)"'
 }
@@ -58,8 +59,8 @@ check_aarch64() {
   expect_same_runs qemu-aarch64 -L /usr/aarch64-linux-gnu -E "LD_LIBRARY_PATH=$PWD/libraries" bazel-bin/cli/lockstep
 }
 
-# The programs are built with conda-forge's current compiler and libraries. Another RocksDB makes other file
-# operations, so its runs differ from the default build's, and only have to pass.
+# Builds the programs with conda-forge's current compiler and libraries. A different RocksDB version performs
+# different file operations, so the simulator's runs must pass but need not match those of the default build.
 check_newest() {
   local prefix="${LOCKSTEP_NEWEST_PREFIX:-$HOME/.cache/lockstep-newest}" stack
   [[ -d $prefix ]] || micromamba create -y -q -p "$prefix" -c conda-forge gxx_impl_linux-64=16 sysroot_linux-64=2.28 \

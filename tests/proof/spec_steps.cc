@@ -35,7 +35,9 @@ model::Bounds DrawBounds(sim::Choices& choices) {
   model::Bounds bounds = model::Configs()[choices.Below(model::Configs().size())];
   bounds.settle = bounds.all_pages = false;
   bounds.commands = bounds.applying = bounds.snapshots = bounds.quorum_checks = bounds.transfers = true;
-  bounds.max_crashes = bounds.max_failures = bounds.max_reads = bounds.max_round = 1;  // Walks ignore the limits.
+  // A nonzero limit enables the corresponding action. The random walks in this file do not enforce the limits, so 1
+  // is enough.
+  bounds.max_crashes = bounds.max_failures = bounds.max_reads = bounds.max_round = 1;
   bounds.starters = bounds.servers;
   bounds.values = bounds.page_max = 2;
   return bounds;
@@ -93,7 +95,7 @@ class Walk {
 
   void Act(model::Local& local) {
     std::vector<model::LocalStep> steps = model::Transitions(bounds_, local, next_read_, /*only_settle=*/false);
-    uint32_t total = 12;  // The initial 12 is the weight of taking no step.
+    uint32_t total = 12;  // The step is a weighted random choice, in which doing nothing has weight 12.
     for (const model::LocalStep& step : steps) total += WeightOf(step.action);
     uint32_t draw = choices_.Below(total);
     for (model::LocalStep& step : steps) {
@@ -130,8 +132,8 @@ class Walk {
     while (network_.size() > kMessagesMax) network_.erase(network_.begin() + choices_.Below(network_.size()));
   }
 
-  // Returns the Raft core's effects for `step`. It omits the first `released` messages that the step sends. Those were
-  // held back until a disk write completed, and were already printed by the step that created them.
+  // Returns the Raft core's effects for `step`, without the first `released` messages that it sends. An earlier
+  // step created those messages and held them back for a disk write, so that step's effects already include them.
   EffectSink EffectsOf(const model::Local& before, model::LocalStep& step, size_t released, const State& state) {
     EffectSink effects;
     for (model::Pending& write : step.after.writes) {

@@ -13,7 +13,9 @@ constexpr size_t kFlushBytes = 1 << 15;
 
 // These message kinds are numbered as in spec/proof/checker/reader.ml.
 enum Kind : uint64_t {
-  kOther,  // Pre-votes, rejections, snapshot progress and TimeoutNow can at most raise a term.
+  // kOther covers pre-votes, rejections, snapshot progress and TimeoutNow. In the proof's model, their only
+  // possible effect is to raise the receiver's term.
+  kOther,
   kRequestVote,
   kVote,
   kAppendEntries,

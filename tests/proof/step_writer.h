@@ -38,9 +38,10 @@ class StepWriter final : public sim::Observer {
 
   // Call exactly one of End, EndStopped and EndOutside to end the run.
   void End();
-  // Ends a run that something other than the proof's checker has stopped early.
+  // Ends a simulated or replayed run that stopped early for a reason outside the proof's checker, such as a
+  // property violation in the simulator or a recording that could not be replayed.
   void EndStopped(std::string_view reason);
-  // Ends a run that has violated an assumption of the proof, so that its later steps cannot be checked.
+  // Ends a run that has violated an assumption of the proof. The proof does not cover the steps after that point.
   void EndOutside(std::string_view reason);
 
  private:

@@ -60,7 +60,7 @@ mv "$folder/one/older" "$folder/one/m1"
 lockstep check "$folder/one/before" || fail 'it was right until then'
 start_member 1
 await_ready 1
-client get secret       # This read is stale.
+client get secret       # The member now runs on an older copy of its data, so this returns an outdated value.
 client put another word # Revision 3 is reused, so the earlier write is lost.
 client get secret
 record

@@ -19,11 +19,12 @@
 namespace lockstep::sim {
 namespace {
 
-// A crash can lose the last 250 ms of a recording. The tolerance is that time plus one heartbeat interval, within which
-// the followers learn of all earlier events.
+// This is the tolerance for comparing times in a recording with the true times. It covers the last 250 ms of a
+// recording, which a crash can lose, plus one heartbeat interval for the followers to learn of an event.
 constexpr int64_t kSlackMicros = 350'000;
 
-// Truth records a run as real members do, and also collects the ground truth that only the simulator knows.
+// This observer writes the same recordings of a simulated run that real members would write. It also collects
+// the ground truth that only the simulator knows.
 class Truth final : public Observer {
  public:
   struct Span {
@@ -37,7 +38,8 @@ class Truth final : public Observer {
     recording.OnCrash(event);
     crashes.push_back({event.node, event.time_micros, event.time_micros});
     for (Span& pause : pauses) {
-      // A member that crashes while paused never resumes, so the pause is given a length of zero.
+      // A member that crashes while paused never resumes and so never records the pause. Setting the length to
+      // zero keeps the test from expecting that pause in the recording.
       if (pause.node == event.node && pause.until > event.time_micros) pause.until = pause.from;
     }
   }
@@ -113,8 +115,8 @@ void ExpectOutages(const Truth& truth, const Story& story) {
 
 void ExpectCauses(const Truth& truth, const Story& story, std::map<OutageCause, int>& seen) {
   for (const Pause& outage : story.outages()) {
-    // When fault injection ends, the simulator restores a healthy majority without reporting what it does to the
-    // members. Later outages cannot be compared with the reported faults, and are skipped.
+    // When fault injection ends, the simulator restores a healthy majority, but does not pass those actions to the
+    // observer as fault events. Later outages therefore have no known cause to compare with, and are skipped.
     if (outage.heard_micros > truth.healed - kSlackMicros) continue;
     SCOPED_TRACE(std::to_string(outage.heard_micros) + ": " + CauseText(outage));
     ++seen[outage.cause];

@@ -39,8 +39,8 @@ class RestartTest(MemberTest):
         newcomer.stop()
         for member in members:
             member.kill()
-        # Only two of the four members run, so there is no leader. The new member therefore contacts the other three
-        # in turn, one every 2 s.
+        # Only `stale` and `newcomer` run, two of four members, so there is no leader. Because `newcomer` hears
+        # from no leader, it contacts the other three members in turn, one every 2 s.
         stale.launch()
         newcomer.engine = 'memory'
         newcomer.launch()

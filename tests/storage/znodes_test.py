@@ -36,8 +36,8 @@ class ZnodesTest(MemberTest):
         identity = member.directory / 'member.json'
         self.assertIn('cluster_id', json.loads(identity.read_text()))
         handshake, expected = self.fill(member)
-        # Earlier releases require `cluster_id` in the identity file. Its absence keeps them from opening a data
-        # directory that contains znodes.
+        # A member that holds znodes deliberately omits `cluster_id` from its identity file. Earlier releases
+        # require that field, so they refuse to open the data directory.
         self.assertNotIn('cluster_id', json.loads(identity.read_text()))
         for engine in 'memory', 'disk', 'disk', 'memory', 'disk':
             member.kill()

@@ -14,7 +14,8 @@ source "$here/../etcdctl/cluster.sh"
 # shellcheck source=/dev/null
 source "$here/../etcdctl/checks.sh"
 trap 'stop_cluster; rm -rf "$folder"' EXIT
-# The corruption check interval is set in the environment, which the first release ignores. It would refuse the flag.
+# The corruption check interval is set through ETCD_CORRUPT_CHECK_TIME, because the oldest release under test
+# ($first) ignores that variable but would refuse the equivalent command-line flag.
 export ETCDCTL_API=3 ETCD_CORRUPT_CHECK_TIME=2s
 user=()
 written=0
@@ -142,8 +143,8 @@ for release in "$first" "$second"; do
 done
 roll 'upgraded again' "$current" 3
 
-# m3 runs the first release, which skips the authenticated writes that the second release accepts. The upgraded cluster
-# must detect that divergence.
+# m3 runs the oldest release ($first), which skips authenticated writes. m1 and m2 run its successor ($second),
+# which applies them. After all three are upgraded to the current build, the cluster must detect the divergence.
 begin already-diverged "$first"
 roll 'second release' "$second" 1 2
 replace 3 "$first"

@@ -179,7 +179,8 @@ class Reference(Side):
             if replies[-1] is None:
                 break
             if request.op == Op.CLOSE or replies[-1].error in (UNIMPLEMENTED, AUTH_FAILED):
-                # Wait for ZooKeeper to close the connection, because it might answer another request until then.
+                # Wait for ZooKeeper to close the connection. If the test sent its next request sooner,
+                # ZooKeeper might still answer it, and the result would depend on timing.
                 connection.socket.recv(1, socket.MSG_PEEK)
             # Emulate the fix for ZOOKEEPER-4472: checkWatches ignores the watches of other connections, so it returns
             # the same error as removeWatches.

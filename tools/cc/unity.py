@@ -61,7 +61,8 @@ def isolate(path: str, text: str) -> str:
 def join(texts: dict[str, str], paths: list[str]) -> str:
     """Concatenates sources. Diagnostics, __FILE__ and coverage still name the original files."""
     joined = "".join(f'#line 1 "{path}"\n{texts[path]}\n' for path in paths)
-    # g++ treats a file that #line names as a header, and warns if a class in it has a member of a file-local type.
+    # After a #line directive, g++ treats the code as if it came from a header. It then warns about any class that
+    # has a member of a file-local type, so that warning is disabled.
     return '#pragma GCC diagnostic ignored "-Wsubobject-linkage"\n' + joined
 
 

@@ -12,8 +12,9 @@
 
 namespace lockstep::linearizability::declared {
 
-// Returns groups of ascending indices into `calls`. `objects[i]` identifies the copy of the model's state on which
-// calls[i] acts. Elements such as balance[account] are independent if their indices come from the request or response.
+// Partitions `calls` into groups that share no state. Each group lists positions in `calls` in ascending order.
+// `objects[i]` identifies the copy of the model's state on which calls[i] acts. Elements such as
+// balance[account] count as separate state if their subscripts come from the request or response.
 std::vector<std::vector<OperationId>> Components(const DeclaredModel& model, std::span<const RuleCall* const> calls,
                                                  std::span<const Key> objects);
 

@@ -66,8 +66,9 @@ class Matcher final : public format::CustomFunctions {
   const std::string& function(uint32_t index) const { return *functions_[index]; }
 
  private:
-  // If the event's value is a whole input or output record whose fields were not recognized, drops the rules whose
-  // pattern is a single variable. Such a pattern would bind the variable to the entire record.
+  // If the history parser finds no value field in an operation's input or output object, it uses the whole object
+  // as the event's value. In that case, this function drops the rules whose pattern is a single variable, because
+  // the variable would be bound to the whole object.
   void DropScalarPatterns(const Event& event, Pattern Rule::*pattern, RuleCall& call) const {
     if (!event.value_is_record) return;
     std::erase_if(call.fitting,
@@ -88,7 +89,8 @@ struct Component {
 };
 
 struct Finding {
-  // kInapplicable means that the values of missing responses could not be enumerated.
+  // The decision is set to kInapplicable if no linearization was found, but the checker could not try every value
+  // that an operation without a response might have returned.
   Decision decision = Decision::kExhausted;
   Position event = kNever;
   absl::Status error;

@@ -36,7 +36,7 @@ struct Pattern {
   size_t local = 0;               // A kName pattern binds the local variable with this index.
   Scalar constant;                // A kConstant pattern matches this value.
   std::vector<Pattern> parts;     // Only kList and kMap patterns have parts.
-  std::vector<std::string> keys;  // A kMap pattern has a field name for each part.
+  std::vector<std::string> keys;  // In a kMap pattern, parts[i] matches the field named keys[i].
 };
 
 // A Line of a rule's body is a condition or an assignment.

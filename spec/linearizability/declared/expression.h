@@ -29,7 +29,7 @@ struct Expression {
     kUnequal,
     kLess,
     kLessOrEqual,
-    // Like kOr, kAnd and kTimes, a sum has any number of parts, so that long chains do not nest.
+    // kSum, kTimes, kOr and kAnd take any number of operands, so that a + b + c + ... does not form a deep tree.
     kSum,
     kTimes,
   };

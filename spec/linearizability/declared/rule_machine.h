@@ -27,11 +27,11 @@ struct RuleCall {
 };
 
 enum class Guessing : uint8_t {
-  // Tries the constants of the model and the history, their neighbors, and new strings. A verdict of "linearizable" is
-  // then always sound.
+  // Guesses an unknown value in a missing response by trying the constants of the model and the history, integers
+  // close to them, and new strings. A verdict of "linearizable" is then always sound.
   kCandidates,
-  // Treats the variable, and everything computed from it, as satisfying every condition. A verdict of "not
-  // linearizable" is then always sound.
+  // Treats an unknown value in a missing response, and everything computed from it, as satisfying every condition.
+  // A verdict of "not linearizable" is then always sound.
   kWildcard,
 };
 
@@ -68,8 +68,9 @@ class RuleMachine final : public Model {
   // Executes one line of the rule. Returns false if the rule does not apply in this state.
   bool Step(const Rule& rule, Run& run);
   bool Finish(const Rule& rule, Run& run);
-  // Binds the variables of the missing response that the equation in `line` determines. Returns a variable that `line`
-  // needs and that must be guessed, or nullopt if there is none.
+  // If a call got no response, the variables in its rule's response pattern are unbound. This function binds those
+  // that the equation in `line` determines. Returns a variable that `line` needs and that must be guessed, or
+  // nullopt if there is none.
   std::optional<size_t> BindNames(const Line& line, Run& run);
   bool Solve(const Expression& condition, Run& run);
   bool Invert(const Expression& expression, const Scalar& value, Run& run);

@@ -18,13 +18,14 @@ namespace {
 using format::EtcdOperation;
 using Response = EtcdOperation::Response;
 
-// Splits each read of a past revision in two: a read of the current revision number, and a read of the keys that is
-// moved to the time at which the store had the past revision. The read of the keys may therefore take effect long
-// before its request was sent.
+// Splits each read of a past revision in two. One half stays in place and checks the response header, which
+// reports the store's current revision. The other half reads the keys and is moved to the time at which the
+// store had the past revision, so it may take effect long before its request was sent.
 std::vector<EtcdOperation> WithoutPastReads(const std::vector<EtcdOperation>& operations) {
-  // For each revision r, `first` is the latest call time of a request that saw revision r or lower, and `second` is
-  // the earliest return time of a request that saw r or higher. The store can have been at revision r only between
-  // `first` of r - 1 and `second` of r + 1.
+  // `bounds` maps each revision r to two times. `first` is the latest invocation of a request that saw r or lower,
+  // so the store passed r only after that time. `second` is the earliest return of a request that saw r or higher,
+  // so the store had reached r by then. Revision r was thus current only within the interval from
+  // bounds[r - 1].first to bounds[r + 1].second.
   std::map<int64_t, std::pair<int64_t, int64_t>> bounds;
   for (const EtcdOperation& op : operations) {
     if (op.revision == 0) continue;

@@ -32,7 +32,7 @@ class Dictionary {
     std::ranges::sort(values_);
     values_.erase(std::unique(values_.begin(), values_.end()), values_.end());
   }
-  // Returns the number of the first value that is not less than `value`.
+  // Returns the index in the sorted `values_` of the first element that is not less than `value`.
   uint32_t NumberOf(T value) const {
     return static_cast<uint32_t>(std::ranges::lower_bound(values_, value) - values_.begin());
   }
@@ -123,8 +123,9 @@ class EtcdModel final : public Model {
   }
 
  private:
-  // Returns true if a request without a response may have created `revision`: no answered request created it, and
-  // some response may have observed it.
+  // Returns true if the search may assign `revision` to a request that got no response. No answered request may
+  // have created that revision. Revisions too high for any response to have observed are also excluded, because
+  // they cannot affect the verdict.
   bool IsFree(int64_t revision) const {
     return !claimed_.contains(revision) && (revision <= last_revision_ || lacks_revision_);
   }
@@ -207,7 +208,7 @@ class EtcdModel final : public Model {
   Dictionary<std::string_view> keys_;
   Dictionary<std::string_view> values_;
   Dictionary<int64_t> leases_;
-  absl::flat_hash_set<int64_t> claimed_;  // Holds the revisions that requests with a response created.
+  absl::flat_hash_set<int64_t> claimed_;  // Holds each revision that an answered request created.
   absl::flat_hash_map<int64_t, const format::EtcdKeyValue*> seen_at_;
   int64_t last_revision_ = 0;
   // If true, some response has no revision, so the store's revision may exceed last_revision_.

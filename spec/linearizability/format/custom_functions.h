@@ -1,7 +1,8 @@
-// Lets a caller replace the built-in functions (read, write, ...) and keep everything else that the readers do:
-// formats, processes, keys, event order and the accounting of ignored input.
+// Lets a caller define its own operation types in place of the built-in ones (read, write, ...). The history
+// file parsers still handle formats, processes, keys, event order and the accounting of ignored input.
 //
-// Each operation appears in the resulting History as a write whose argument is the integer that Invoke returned.
+// Each operation appears in the resulting History as a write. Its argument is the integer that the caller's
+// implementation of Invoke, declared below, returned for the operation.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_CUSTOM_FUNCTIONS_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_CUSTOM_FUNCTIONS_H_
 

@@ -33,8 +33,8 @@ Times TimesOf(const HistoryFile& file) {
 }
 
 std::vector<uint32_t> TimeOrder(std::span<const TimedEvent> events) {
-  // Rank orders the events that share a timestamp. If a process's first such event is an invocation, it is kFirst.
-  // If its last such event is a completion, it is kLast. All its other events are kMiddle.
+  // Rank orders the events that share a timestamp. Among one process's events at that timestamp, the first has
+  // rank kFirst if it is an invocation, and the last has rank kLast if it is a completion. The rest have kMiddle.
   enum Rank : uint8_t { kFirst, kMiddle, kLast };
   struct Place {
     long double time;

@@ -20,7 +20,7 @@ enum class Times : uint8_t {
   kNone,     // Some event has no timestamp.
   kForward,  // The timestamps ascend in file order.
   kJoined,   // The file concatenates several logs that share no client.
-  kBack,     // The timestamps go back in some other way.
+  kBack,     // The timestamps decrease somewhere, and concatenation of independent logs does not explain it.
 };
 
 Times TimesOf(const HistoryFile& file);

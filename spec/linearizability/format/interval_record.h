@@ -1,7 +1,8 @@
 // Interprets one record of the `intervals` format, whose field names differ from program to program.
 //
-// Every field is used, known to be irrelevant, reported as ignored, or refused. An unknown field is refused if the
-// record lacks an argument, a result or an end time, and the field might hold it. FORMATS.md lists the known names.
+// Each field is handled in one of four ways: it is used, skipped as known to be irrelevant, reported as ignored,
+// or refused. An unknown field is refused if the record lacks an argument, a result or an end time, and the
+// field might hold it. FORMATS.md lists the known names.
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_INTERVAL_RECORD_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_FORMAT_INTERVAL_RECORD_H_
 

@@ -138,7 +138,9 @@ absl::Status ReadIntervals(const Source& source, size_t begin, EventTaker& taker
     Event& event = index % 2 == 0 ? record.invocation : record.completion;
     event.line = interval.line;
     event.lane = interval.lane;
-    event.process_told = true;  // If the record has no client id, its lane number serves as one.
+    // Every event counts as having a process id. If the record has no client id, the id is the number of its lane,
+    // which is the sequence of non-overlapping operations that it was assigned to.
+    event.process_told = true;
     if (absl::Status added = taker.Add(data, event); !added.ok()) return added;
   }
   return absl::OkStatus();

@@ -12,7 +12,7 @@ Basis BasisOf(const History& history, const Semantics& semantics) {
     if (kind == K::kRead || kind == K::kRange || kind == K::kDequeue) {
       ++(result == kUnknownValue ? basis.missing_results : basis.results);
     } else if (kind == K::kCompareAndSet || kind == K::kAcquire || kind == K::kRenew) {
-      ++basis.results;  // The success or failure of these operations is their result.
+      ++basis.results;  // The result of a compare-and-set, acquire or renew is its success or failure.
     }
   };
   for (const Operation& op : history.operations()) {

@@ -14,7 +14,7 @@ struct Basis {
   size_t succeeded = 0;
   size_t failed = 0;
   size_t unknown = 0;
-  // Counts the returned values that the verdict had to explain. A transaction has one for each read.
+  // Counts the returned values that the checker had to match against the model. A transaction has one per read.
   size_t results = 0;
   size_t missing_results = 0;  // Counts the successful reads whose result the file does not record.
 

@@ -107,8 +107,10 @@ class ShapeSearch {
   // Returns the shortest matching cycle found, or an empty one if there is none. Sets *is_shortest unless the search
   // stopped at kArcsMax.
   Cycle Run(bool* is_shortest) {
-    // A search starts at a transaction only if the product node (transaction, goal state) has an incoming arc. If the
-    // goal is the start state 0, that node must lie on a cycle of the product graph.
+    // `product_` is the product of the dependency graph and the automaton that matches the wanted kind of cycle, so
+    // its nodes are pairs (transaction, automaton state). A search starts at a transaction only if the node
+    // (transaction, accepting state) has an incoming arc. If the accepting state is also the initial state 0, that
+    // node must lie on a cycle of `product_`.
     std::vector<uint32_t> viable = goal_ == 0 ? Components(product_) : std::vector<uint32_t>(product_.size(), kNone);
     for (uint32_t point = 0; goal_ != 0 && point < product_.size(); ++point) {
       for (const Adjacency::Arc& arc : product_.ArcsOf(point)) viable[arc.to] = 0;

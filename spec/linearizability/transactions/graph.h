@@ -17,13 +17,13 @@ namespace lockstep::linearizability::transactions {
 using Node = uint32_t;
 
 enum class EdgeKind : uint8_t {
-  kWriteWrite,   // A read shows that `to` wrote after `from`.
+  kWriteWrite,   // `to` wrote the key after `from`, as the result of some transaction's read reveals.
   kWriteRead,    // `to` read what `from` wrote.
   kReadWrite,    // `from` read a version that `to` replaced.
   kRealTime,     // `from` completed before `to` was invoked.
-  kForcedWrite,  // `to` wrote after `from`, because the opposite order closes a cycle.
-  kJunction,     // The edge leaves a junction and continues the anti-dependency that entered it.
-  kLater,        // The edge leaves a junction and continues the real-time edge that entered it.
+  kForcedWrite,  // `to` must have written after `from`, since the opposite order would create a cycle.
+  kJunction,     // This is the second half of an anti-dependency routed through an auxiliary node.
+  kLater,        // This is the second half of a real-time edge routed through an auxiliary node.
 };
 
 inline bool LeavesJunction(EdgeKind kind) { return kind == EdgeKind::kJunction || kind == EdgeKind::kLater; }

@@ -229,8 +229,8 @@ class Inference {
     if (from != kNobody && from != to) out_.graph.edges.push_back({from, to, key, kind});
   }
 
-  // Returns the transaction that both read a version and wrote the key, or kNobody. That transaction must have written
-  // the next version, because otherwise an update was lost.
+  // `readers` all read the same version of `key`. Returns one of them that also wrote the key, or kNobody. That
+  // transaction must have written the next version, because otherwise an update was lost.
   OperationId LinkSuccessor(Key key, const std::vector<OperationId>& readers, const std::vector<OperationId>& writers) {
     const auto writes = [&](OperationId id) { return std::ranges::binary_search(writers, id); };
     const auto successor = std::ranges::find_if(readers, writes);

@@ -20,7 +20,7 @@ namespace lockstep::linearizability::transactions {
 struct Chain {
   OperationId first = 0;
   OperationId last = 0;
-  std::vector<OperationId> readers;  // These transactions read the chain's last version.
+  std::vector<OperationId> readers;  // These transactions read the version of the key that `last` wrote.
 };
 
 // UnorderedChains holds one key's runs of consecutive versions (chains) whose relative order no read reveals.

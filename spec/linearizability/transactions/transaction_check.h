@@ -1,8 +1,9 @@
 // Checks a history of list-append or read-write-register transactions against a consistency level.
 //
-// If all written values are unique, the verdict comes from the dependency graph. Otherwise, or if the search for a
-// version order runs out of budget, the general linearizability search takes over. That search cannot show a violation
-// of snapshot isolation or read committed, so the verdict at those levels is then "holds" or "unknown".
+// If all written values are unique, the verdict comes from the dependency graph. Otherwise, or if the search for
+// a version order runs out of budget, the general linearizability search takes over and treats each transaction
+// as one atomic operation. Its success proves the weaker levels too, but its failure does not refute snapshot
+// isolation or read committed. The verdict at those two levels is then "holds" or "unknown".
 #ifndef LOCKSTEP_SPEC_LINEARIZABILITY_TRANSACTIONS_TRANSACTION_CHECK_H_
 #define LOCKSTEP_SPEC_LINEARIZABILITY_TRANSACTIONS_TRANSACTION_CHECK_H_
 
@@ -17,9 +18,9 @@
 namespace lockstep::linearizability::transactions {
 
 struct TransactionResult {
-  // Verdict::kLinearizable means that the consistency level holds. If the graph refutes the level, the conflict lists
-  // the transactions of the first anomaly; that list is not a certificate that can be checked by itself. Orders are set
-  // for strict serializability only.
+  // Verdict::kLinearizable means that the consistency level holds. If the dependency graph refutes the level, the
+  // conflict reported in `check` lists the transactions of the first anomaly; that list is not a certificate that
+  // can be checked by itself. `check` holds serial orders of the transactions only for strict serializability.
   CheckResult check;
   std::vector<Anomaly> anomalies;
   std::string fallback;  // Explains why the dependency graph gave no verdict. It is empty if the graph gave one.

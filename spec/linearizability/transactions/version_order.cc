@@ -166,8 +166,8 @@ class Solver {
     return Result::kUndecided;
   }
 
-  // Guesses the order of all undecided pairs at once. Most pairs are independent of each other, so this usually
-  // succeeds.
+  // Guesses, all at once, the order of every pair of version chains (runs of consecutive versions of one key) that
+  // is still unordered. Most pairs are independent of each other, so this usually succeeds.
   Result ChooseGreedily() {
     Result result = Result::kUndecided;
     while (result == Result::kUndecided && !meter_.exhausted()) {
@@ -206,7 +206,9 @@ class Solver {
   Meter& meter_;
   std::optional<Adjacency> graph_;  // Holds the graph as of the last call of Sort.
   std::vector<uint32_t> rank_;
-  std::vector<uint64_t> visited_;  // Holds, for each point, the value of visit_ when it was last reached.
+  // Holds, for each graph node (such as a transaction's start or commit), the value of visit_ when a search last
+  // reached it.
+  std::vector<uint64_t> visited_;
   uint64_t visit_ = 0;
   std::vector<Pair> open_;
 };

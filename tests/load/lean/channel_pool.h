@@ -40,7 +40,8 @@ class ChannelPool {
   void Poll();
   void FailAll(std::string_view error);
 
-  // Returns the time of the latest read. Callbacks use it instead of reading the clock for each call.
+  // Returns a cached time, which is refreshed after each socket read, idle poll and disconnect. Callbacks use it
+  // instead of reading the clock for each call.
   int64_t now_nanos() const { return now_nanos_; }
 
  private:

@@ -60,7 +60,7 @@ class ClosedLoop {
   }
 
   std::string Run() {
-    // Connections are set up with a read before the measurement begins.
+    // One warm-up Range request on each channel establishes the connections before the measurement begins.
     pool_.SetMethod(kRangeMethod);
     EncodeRange(Key(0).text(), /*is_serializable=*/true, request_);
     for (; in_flight_ < channels_; ++in_flight_) pool_.Start(in_flight_, 0, request_);

@@ -14,8 +14,8 @@ namespace {
 using znodes::OpCode;
 
 constexpr size_t kEphemeralsPerSession = 10;
-// A ping's latency is measured if the ping was in flight while the idle sessions expired. That interval runs from the
-// first to the last observed disconnect or deletion of ephemeral nodes, and is extended by this margin.
+// The expiry period runs from the first to the last observed disconnect or deletion of ephemeral nodes, and is
+// extended by this margin. Latency is measured only for pings that were in flight during that period.
 constexpr int64_t kExpiryMarginNanos = 100 * kNanosPerMilli;
 
 // The odd-numbered sessions stop sending pings and expire, and the even-numbered ones survive. Session 0 also polls

@@ -66,7 +66,8 @@ class OrderRun {
     Client& client = clients_[session];
     const std::string data = absl::StrCat(++client.sent);
     pool_.Send(session, {{.op = OpCode::kSetData, .path = client.path, .data = data}});
-    // Only some writes are followed by a read, because a server may finish the read before it proposes the next write.
+    // Only some writes are followed by a read. A server may hold back the next write until the read is done, so a
+    // read after every write would keep the writes from being pipelined.
     if (client.sent % kWritesPerRead == 0) pool_.Send(session, {{.op = OpCode::kGetData, .path = client.path}});
   }
 
