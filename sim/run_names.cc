@@ -1,5 +1,5 @@
-// This file names a simulation run's actions (the inputs of the Raft core) for reports and traces, and sums the
-// counters of several runs.
+// This file defines the names under which reports and traces show a simulation run's actions (the inputs of the
+// Raft core). It also contains the code that sums the counters of several runs.
 #include <type_traits>
 #include <utility>
 

@@ -31,7 +31,7 @@ class AuthClients {
 
   // The first call enables authentication, and a later call revokes the guest user's permission.
   void Change();
-  // Stops sending the requests that the members must refuse.
+  // Stops sending the unauthorized requests that test whether the members enforce authentication.
   void Stop() { is_stopped_ = true; }
 
  private:

@@ -110,8 +110,9 @@ void CheckBufferBytes(Context& context, const Host& host, const HttpResult& metr
   }
   const double bytes = ReadMetric(metrics.body, "lockstep_client_buffer_bytes");
   if (8 * bytes > kClientBufferBytes) context.Reach(Goal::kUnreadResponsesHeld);
-  // The limit is twice the budget, because oversized buffers have an additional pool (runtime/buffer_budget.h). That
-  // pool is as large as the largest response, which is half the budget here, and may be exceeded by one response.
+  // The client buffers may hold twice kClientBufferBytes, which is the sum of three parts (runtime/buffer_budget.h):
+  // the budget itself, an extra pool for oversized buffers, and one response by which that pool may overflow. The
+  // last two parts each have the size of the largest response, which is half the budget here.
   constexpr uint64_t kBytesMax = 2 * kClientBufferBytes;
   if (bytes <= kBytesMax) return;
   context.world.Fail("BuffersBounded", {host.number(), 0},

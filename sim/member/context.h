@@ -32,11 +32,12 @@ namespace lockstep::sim::member {
 // cluster, with a new id and a new record.
 struct ClusterRecord {
   uint32_t number = 0;  // Clusters are numbered from 0 in the order of their creation.
-  uint64_t id = 0;      // The id is 0 until a member has started.
+  uint64_t id = 0;      // Holds the cluster id, or 0 until the first member has started.
   // If this cluster was created from `parent`, it must hold all of the parent's writes up to `inherited_revision`.
   const ClusterRecord* parent = nullptr;
   int64_t inherited_revision = 0;
-  // The cluster must start with the znodes that `parent` had at this zxid or later, or with `imported_znodes` if set.
+  // This cluster's initial znodes must equal those of the `parent` cluster at some zxid >= `inherited_zxid`. If
+  // `imported_znodes` is set, they must equal the imported ones instead.
   int64_t inherited_zxid = 0;
   std::shared_ptr<const znodes::model::Model> imported_znodes;
 

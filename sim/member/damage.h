@@ -16,7 +16,8 @@ class Damage {
   // Each of these changes `disk`, and returns nothing if the directory has no suitable file.
   static std::optional<Damage> RemoveFile(Context& context, runtime::MemoryDisk& disk);
   static std::optional<Damage> TruncateFile(Context& context, runtime::MemoryDisk& disk);
-  // Replaces member.json, member/ or keys/ by that of `foreign`, which belongs to another cluster.
+  // Picks one of member.json, member/ and keys/ at random, and overwrites it on `disk` with the same path from
+  // `foreign`, which is the disk of a member of another cluster.
   static std::optional<Damage> MixIn(Context& context, runtime::MemoryDisk& disk, const runtime::MemoryDisk& foreign);
 
   // Puts the original files back.

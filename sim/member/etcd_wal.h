@@ -14,13 +14,13 @@ inline constexpr const char* kEtcdWalMetadata = "metadata";
 
 struct EtcdWal {
   std::map<std::string, std::string> files;  // The key is the file's name.
-  // Holds the keys and values that result from the member's Raft log. `files` also contains entries that Raft has
-  // truncated, and may end within a record.
+  // Holds the keys and values that replaying the WAL in `files` must produce. The replay must ignore the WAL's
+  // entries that Raft has truncated, and an incomplete record at its end.
   std::map<std::string, std::string> keys;
 };
 
-// Draws a WAL whose first entry has index 1. The entries change only keys that begin with `prefix`, and no such key may
-// exist yet.
+// Generates a random WAL whose first entry has index 1. Its entries change only keys that begin with `prefix`. The
+// database onto which the WAL is replayed must contain no such key.
 EtcdWal DrawEtcdWal(Choices& choices, const std::string& prefix);
 
 }  // namespace lockstep::sim::member

@@ -118,7 +118,7 @@ void Host::Shutdown() {
   });
 }
 
-// ---- The embedding program.
+// ---- Access for application code that embeds the member as a library.
 
 const runtime::MemberServer* Host::server() const {
   return program_ != nullptr && program_->server.has_value() ? &*program_->server : nullptr;

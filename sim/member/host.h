@@ -78,15 +78,16 @@ class Host {
   // Calls `started` in a separate scheduler task whenever a process on this host begins to listen.
   void OnStart(std::function<void()> started) { started_callback_ = std::move(started); }
 
-  // ---- The embedding program.
+  // ---- Access for application code that embeds the member as a library.
 
   // Returns the server, which need not have started yet, or null if no process runs one.
   const runtime::MemberServer* server() const;
-  // SetGuest and has_guest require that server() is not null.
+  // SetGuest attaches application code (a Guest) to the member's process, and has_guest tells whether any is
+  // attached. Both require that server() is not null.
   void SetGuest(std::unique_ptr<Guest> guest);
   bool has_guest() const;
 
-  // ---- The run loop.
+  // ---- Methods that the simulation's main loop calls.
 
   std::optional<int64_t> next_due() const;
   void RunNextTask();
@@ -141,7 +142,7 @@ class Host {
   std::function<void()> started_callback_;
   uint64_t generation_ = 0;
 
-  // These fields describe the installed member.
+  // These fields describe the member that Install has set up on this host, whether or not it is running.
   ClusterRecord* cluster_ = nullptr;
   CommandLine line_;
   std::shared_ptr<runtime::MemoryDisk> disk_;

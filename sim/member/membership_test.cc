@@ -106,9 +106,9 @@ TEST(MembershipTest, AVotersAddressIsStoredBeforeTheConfigurationChanges) {
   }
 }
 
-// One of two members is removed. The remaining member updates its member table, but cannot store the new configuration.
-// After a restart it would need the removed member's vote, so that member must not exit yet. One of the two test
-// cases removes the leader.
+// One of two members is removed. The remaining member updates its member table, but cannot store the new
+// configuration. If it restarted now, it would need the removed member's vote. The removed member must therefore
+// keep running. One of the two test cases removes the leader.
 TEST(MembershipTest, ARemovedMemberStaysUntilTheConfigurationIsCommitted) {
   for (const uint32_t number : {1u, 2u}) {
     SCOPED_TRACE(number);

@@ -97,7 +97,8 @@ void Nemesis::MaybePause(Fault fault) {
   fault == Fault::kPause ? tasks.PauseUntil(world_.now + duration) : tasks.SuspendUntil(world_.now + duration);
 }
 
-// A process can detect a suspend only from its wall clock, so that clock is never set back in a run with suspends.
+// Makes a random host's wall clock jump. In runs that also suspend machines, the clock only jumps forward, because
+// a process relies on its wall clock to detect that its machine was suspended.
 void Nemesis::MaybeSetWallClock() {
   constexpr int64_t kOffsetMillisMax = 1000;
   Host* const host = Victim(Fault::kClockJump);

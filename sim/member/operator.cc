@@ -27,8 +27,9 @@ constexpr Method kSnapshot{"/etcdserverpb.Maintenance/Snapshot", "/v3/maintenanc
 
 // A restored member logs twice per second which peers it is waiting for. This wait is long enough for it to do so.
 constexpr int64_t kRefusalReportMicros = 1'200'000;
-// If the operator starts a member before running `member add`, that command follows within this time. A joining
-// member exits if it does not appear in the member list within half of this time.
+// The operator sometimes starts a new member first and runs `member add` up to this much later. A joining member
+// that is not in the member list gives up and exits after about half of this time, so the delay tests both
+// outcomes: the member joins, or it exits first.
 constexpr int64_t kLateAdditionMicrosMax = 5'000'000;
 constexpr size_t kMembersMax = 5;
 constexpr size_t kClustersMax = 3;
@@ -155,8 +156,8 @@ void Operator::Announce(const std::string& peer_url, bool as_learner) {
   add.add_peerurls(peer_url);
   add.set_islearner(as_learner);
   procedure_.RetryOnMember("the member is added", [this, add](const Host& asked, const Procedure::Done& done) {
-    // Once the addition takes effect, the cluster may have no quorum until the new member starts. The /members page is
-    // then the only way to learn that an earlier attempt succeeded.
+    // An earlier MemberAdd request may have succeeded although its response was lost. The cluster may then have no
+    // quorum until the new member starts, so only the /members page can show that the member was added.
     api_.Fetch({.address = StackWires::Address(asked.number()), .method = "GET", .target = "/members"},
                world_.scenario.request_timeout_micros, [this, &asked, add, done](const HttpResult& page) {
                  if (ListsUnstartedMember(page, add.peerurls(0))) return done(true);
@@ -260,8 +261,8 @@ void Operator::InstallRestored(const std::vector<uint32_t>& servers,
   if (begins_wrong) InstallDifferently(servers, backups.back());
   for (size_t i = 0; i < servers.size(); ++i) {
     const uint32_t server = servers[i];
-    // The last server was first restored with the wrong data or flags. Its correct restore is delayed, so that the
-    // other members connect to it while it is still wrong.
+    // InstallDifferently has restored servers.back() with the wrong data or flags. Wait before restoring it correctly,
+    // so that the other members connect to it while it is misconfigured.
     if (begins_wrong && server == servers.back()) procedure_.Sleep(kRefusalReportMicros);
     procedure_.Do([this, server, servers, backup = backups[i]] {
       Host& host = fleet_[server];

@@ -51,8 +51,8 @@ class Operator {
   CommandLine DrawCommandLine(std::vector<uint32_t> initial_cluster);
   std::vector<uint32_t> MemberNumbers();
   ClusterRecord& AddCluster();
-  // Each of these methods appends steps to the procedure. Add must be called last, because its steps append more
-  // steps when they run.
+  // The methods below append steps to the queue `procedure_`. No steps may be appended after a call of Add(), because
+  // the steps of Add() append further steps when they run.
   void Add(Host& host);
   // Runs `member add`.
   void Announce(const std::string& peer_url, bool as_learner);
@@ -61,11 +61,12 @@ class Operator {
   void ImportFromZooKeeper(const std::vector<uint32_t>& servers);
   // Restores the newest cluster's members, each from its element of `backups`, and waits until they are ready.
   void InstallRestored(const std::vector<uint32_t>& servers, const std::vector<std::shared_ptr<const Backup>>& backups);
-  // Restores the last of `servers` with data or flags that differ from the other servers'. That server must not
-  // become ready.
+  // Restores only servers.back(), and gives it data or flags that differ from those that the other servers will get.
+  // That server must not become ready.
   void InstallDifferently(const std::vector<uint32_t>& servers, const std::shared_ptr<const Backup>& backup);
   void CheckImportedKeys(const std::string& prefix, const std::map<std::string, std::string>& expected);
-  // Waits until every member has been ready, and has stored a committed configuration of exactly these members.
+  // Waits until each current member of the cluster has become ready at least once, and has stored a committed
+  // configuration whose voters are exactly the current members.
   void Settle();
   bool LeaderKnowsNewerState(const OlderCopy& copy);
 

@@ -1,4 +1,5 @@
-// Procedure is a StepQueue whose steps can call the members of the newest cluster.
+// Procedure runs the steps of an operator's task in order, and lets them send RPCs to cluster members. A restore or
+// --force-new-cluster creates a new cluster during a simulation run; the RPCs go to the one created last.
 #ifndef LOCKSTEP_SIM_MEMBER_PROCEDURE_H_
 #define LOCKSTEP_SIM_MEMBER_PROCEDURE_H_
 
@@ -20,7 +21,8 @@ class Procedure : public StepQueue {
   // The arguments outlive this object.
   Procedure(Context& context, Fleet& fleet, Api& api);
 
-  // Makes each attempt on a randomly chosen member of the newest cluster that accepts connections.
+  // Appends a step that repeats `attempt` until it succeeds. Each attempt gets a random member that is accepting
+  // connections and belongs to the most recently created cluster.
   void RetryOnMember(std::string what, std::function<void(const Host&, Done)> attempt);
   // Sends a request as root through RetryOnMember, until it succeeds or fails with `already_done`.
   template <typename Response, typename Request>
@@ -30,8 +32,9 @@ class Procedure : public StepQueue {
     });
   }
 
-  // Makes one call as root, within an attempt. The attempt succeeds if the call does, or if the call fails with
-  // `already_done`. `inspect`, which may be null, first receives the responses of a successful call.
+  // Sends one RPC to `host` as the root user. Calls done(true) if the RPC succeeds or fails with `already_done`, and
+  // done(false) otherwise. If the RPC succeeds and `inspect` is not null, `inspect` receives the responses before
+  // `done` is called.
   template <typename Response>
   void Call(const Host& host, const Method& method, const google::protobuf::Message& request, kvsm::Error already_done,
             Done done, const std::function<void(const std::vector<Response>&)>& inspect = nullptr) {

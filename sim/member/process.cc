@@ -85,8 +85,9 @@ void Process::DrawStartupFaults(bool rewrites_directory) {
   // backup has hundreds, so it is given a higher probability of crashing.
   const bool may_die = world_.faults_on && world_.scenario.fault_ppm[Fault::kCrashAtStartup] != 0;
   const bool dies = rewrites_directory && may_die ? choices.Below(3) != 0 : world_.Strikes(Fault::kCrashAtStartup);
-  // Startup commits each of its phases by atomically replacing a small file. A third of the crashes happen just
-  // before such a replacement, because that leaves the most for the next start to repair.
+  // A starting member records each completed stage of its work on the data directory by atomically replacing a small
+  // file. A third of the crashes happen just before such a replacement, because that leaves the most for the next
+  // start to repair.
   if (dies && choices.Below(3) == 2) {
     replacements_until_death_ = 1 + choices.Below(3);
   } else if (dies) {

@@ -36,11 +36,12 @@ class Process final : public runtime::MemberEnvironment, private runtime::DiskFa
 
   // ---- Faults.
 
-  // Chooses this process's startup faults at random: a full disk, and a crash or a failed stat call before EndStartup
-  // is called. Starts that rewrite the data directory are rare, so they get a higher probability of crashing.
+  // Decides at random which faults this process meets during startup: a full disk, a crash, or a failed stat() call.
+  // The last two can happen only until EndStartup is called. A crash is more likely if `rewrites_directory` is true,
+  // because a startup that rewrites the data directory is rare.
   void DrawStartupFaults(bool rewrites_directory);
-  // Cancels the crash and the stat failure that DrawStartupFaults chose. The process may still crash at any later
-  // file operation.
+  // Cancels the startup crash and the stat() failure that DrawStartupFaults scheduled, if they have not happened yet.
+  // Ordinary crash injection, which can hit any file operation, is not affected.
   void EndStartup();
   void SlowDiskUntil(int64_t micros) { slow_until_ = micros; }
   // Leaves the disk almost no free space until the time `micros`. A restart also ends this fault.
@@ -101,7 +102,8 @@ class Process final : public runtime::MemberEnvironment, private runtime::DiskFa
   uint64_t capacity_bytes() override { return world_.now < full_until_ ? full_bytes_ : UINT64_MAX; }
   int64_t DelayMicros() override;
 
-  // Returns true on the extra host that creates a foreign cluster's directory (Fleet::stranger). It gets no faults.
+  // Returns true if this process runs on Fleet::stranger, a host outside the cluster under test. That host only
+  // creates a data directory that belongs to a different cluster, and no faults are injected into it.
   bool is_stranger() const { return server_ > kServersMax; }
   // Decides at random whether the process dies before a file operation. It always returns OK.
   absl::Status MaybeDie(uint32_t weight);

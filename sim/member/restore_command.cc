@@ -15,8 +15,8 @@
 namespace lockstep::sim::member {
 namespace {
 
-// Opens `backup` as if it were an etcd data directory. The backup's bytes serve as etcd's database file, which has
-// the same format except that it lacks the trailing SHA-256.
+// Opens `backup` as if it were an etcd data directory. A backup is an etcd database file followed by a SHA-256
+// hash, so this function strips the hash and reads the rest as the database.
 absl::StatusOr<std::unique_ptr<runtime::SnapshotSource>> OpenEtcdDirectory(const Backup& backup,
                                                                            const runtime::RestoreContext& context) {
   const std::string_view bytes(backup.bytes.data(), backup.bytes.size() - runtime::Sha256::kBytes);
@@ -78,7 +78,8 @@ void RestoreCommand::Run(Process& process, const runtime::MemoryDisk& disk, cons
     stage_ = Stage::kInterrupted;
     context_.Reach(Goal::kRestoreInterrupted);
   } else if (status.ok() || (is_repeated && absl::IsFailedPrecondition(status))) {
-    // If a repeated restore is refused, an earlier attempt had already written enough for the server to start.
+    // The restore is finished. A repeated restore that is refused with FailedPrecondition also counts as finished: the
+    // refusal means that the interrupted attempt had already written enough for the server to start.
     End();
   } else if (!process.has_failed_stat() && !process.has_had_io_error() &&
              !(process.has_had_full_disk() && absl::IsResourceExhausted(status))) {

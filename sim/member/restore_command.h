@@ -27,7 +27,7 @@ struct Backup {
   runtime::RestoreOptions options;
   // If there are WAL files, the restore imports the data directory of an etcd member with `bytes` as its database.
   std::map<std::string, std::string> etcd_wal;
-  // If this is set, the restore imports these files of a ZooKeeper server instead.
+  // If this is set, the restore imports these files of a ZooKeeper server, and not `bytes` or `etcd_wal`.
   std::optional<zookeeper::files::ServerFiles> zookeeper;
 };
 
@@ -36,7 +36,7 @@ class RestoreCommand {
   // `context` outlives this object.
   RestoreCommand(Context& context, uint32_t server) : context_(context), server_(server) {}
 
-  // Makes the next process run the restore, with `backup` as its input.
+  // Schedules a restore from `backup`. It runs the next time that a process starts on this server.
   void Begin(Backup backup) {
     backup_ = std::move(backup);
     stage_ = Stage::kDue;

@@ -147,7 +147,8 @@ class Simulation {
     if (std::ranges::any_of(members, is_old)) recovery_.Do([this] { context_.Reach(Goal::kVersionRaised); });
   }
 
-  // Reports whether the cluster is at the newest version. Cancels any downgrade that the administrator has left active.
+  // If a cluster version downgrade is still active, requests its cancellation and calls done(false), so that the
+  // caller retries. Otherwise, tells `done` whether `host` is ready and at the newest cluster version.
   void ReachNewestVersion(const Host& host, const Workload::Done& done) {
     if (!host.is_ready() || !host.is_listening()) return done(false);
     if (!host.store()->is_downgraded()) return done(host.store()->cluster_version() == kvsm::kClusterVersionMax);

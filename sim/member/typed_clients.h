@@ -1,5 +1,6 @@
-// TypedClients runs the logic of the typed C++ API (server/kv) in half of all runs: in a remote client of the newest
-// cluster, and inside the processes of its members, as an embedding program does.
+// TypedClients exercises the typed C++ API (server/kv) in half of all simulation runs. It calls the API both from a
+// remote client and from inside the members' processes, as a program that embeds a member does. If a restore or
+// --force-new-cluster has replaced the cluster, it uses the cluster that was created last.
 #ifndef LOCKSTEP_SIM_MEMBER_TYPED_CLIENTS_H_
 #define LOCKSTEP_SIM_MEMBER_TYPED_CLIENTS_H_
 

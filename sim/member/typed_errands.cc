@@ -101,8 +101,8 @@ void AskAboutMembers(const TypedContext& client, Fleet& fleet, int64_t deadline)
                     client.Track<Empty>("an update", deadline));
 }
 
-// Only AuthClients may turn authentication on. So this function calls EnableAuth only if authentication is already
-// enabled, as an embedded member does at every start.
+// Tests a redundant call of EnableAuth, which an embedded member makes when it restarts. The call is made only if
+// authentication is already on, because no simulated client other than AuthClients may turn it on.
 void ConfirmAuth(const TypedContext& client, Fleet& fleet, int64_t deadline) {
   const Host* const host = fleet.PickListeningMember();
   if (host == nullptr || host->cluster() != &client.cluster || !host->store()->auth().enabled()) {

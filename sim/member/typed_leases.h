@@ -10,7 +10,7 @@ namespace lockstep::sim::member {
 // once, fencing tokens must grow, and a holder that has released the lock must not be able to write under it.
 void UseLock(const TypedContext& client);
 
-// Waits until the cluster's lock has a holder, as the observer of an election does.
+// Waits until some client holds the distributed lock that UseLock acquires, as the observer of an election does.
 void ObserveElection(const TypedContext& client);
 
 // Grants a lease, keeps it alive for a while, and revokes it. The lease must exist while the client considers it valid.

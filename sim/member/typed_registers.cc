@@ -80,7 +80,7 @@ void TypedRegisters::Complete(uint32_t client, const kv::Failure& failure, uint6
   workload_.EndGuest(client_.cluster, operation, answer, result, revision);
 }
 
-// ---- The watch.
+// ---- Watching the registers' keys for changes.
 
 void TypedRegisters::StartWatch() {
   is_watching_ = true;

@@ -16,7 +16,8 @@ class Visitors {
   Visitors(Context& context, Fleet& fleet, Api& api)
       : context_(context), fleet_(fleet), api_(api), administrator_(context, fleet, api), timer_(context.tasks) {}
 
-  // Visitors make calls from Start until Stop.
+  // Starts sending the members occasional requests from simulated monitoring tools, watchers, an administrator and
+  // faulty clients. The requests continue until Stop is called.
   void Start();
   void Stop() { timer_.Stop(); }
 

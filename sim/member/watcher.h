@@ -8,7 +8,7 @@
 
 namespace lockstep::sim::member {
 
-// Starts one watch at `host`. The arguments must outlive the run.
+// Starts one watch at `host`. The arguments must stay valid until the simulation ends.
 void StartWatch(Context& context, Api& api, const Host& host);
 
 }  // namespace lockstep::sim::member

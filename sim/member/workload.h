@@ -53,8 +53,8 @@ class Workload {
   // Generates a random operation for an outside client, such as TypedRegisters, and adds its invocation to the history.
   // The operation gets a client number that no pending operation has.
   Command BeginGuest(ClusterRecord& cluster);
-  // Completes an operation that BeginGuest has returned. `revision` is the revision of the write that the operation
-  // made or read, or 0 if there is none.
+  // Records in the history the outcome of `operation`, which a client outside this class obtained from BeginGuest and
+  // executed. `revision` is the revision of the write that the operation made or read, or 0 if there is none.
   void EndGuest(ClusterRecord& cluster, const Command& operation, Answer answer, uint64_t result, int64_t revision);
   // Encodes a register's integer value as the string that is stored under its key.
   std::string TextOf(uint64_t value) const;
@@ -82,7 +82,9 @@ class Workload {
   Api& api_;
   const uint32_t clients_;
   std::vector<uint64_t> last_seen_;  // Holds the last value seen for each key, which a compare-and-set expects.
-  std::set<uint32_t> guests_;        // Holds the client numbers of the pending operations of BeginGuest.
+  // BeginGuest gives each operation of an outside client a temporary client number for the history. This set holds the
+  // numbers that are in use.
+  std::set<uint32_t> guests_;
   uint64_t next_value_ = 1;
   uint64_t next_sequence_ = 1;
   bool is_stopped_ = false;

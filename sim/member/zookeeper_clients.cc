@@ -113,8 +113,9 @@ std::optional<zk::Target> ZooKeeperClients::Parts::PickTarget(const zk::Ledger* 
 }
 
 void ZooKeeperClients::Parts::BeforeApply(const Host& host, std::span<const runtime::Command> commands) {
-  // The commands applied on some hosts are ignored. A dead process has no effect, and a member that is expected to
-  // exit without becoming ready does not have the cluster's state.
+  // This check skips some hosts. A process that the simulator has killed keeps running until its current task ends,
+  // but what it applies has no effect. A member that is expected to refuse to start does not have the cluster's
+  // state.
   if (world_.over || &host == &fleet_.stranger() || host.cluster() == nullptr || host.process()->is_dead() ||
       host.expectation() == Host::Expectation::kRefusal) {
     return;

@@ -35,8 +35,9 @@ class Host {
 
   // ---- The operator's actions.
 
-  // Runs `action` in a task of the process. `done` runs later, outside the process, with the status that the action has
-  // passed to its completion, or with Unavailable if the process is not running or ends before that.
+  // Runs `action` in a task of the process, and gives it a callback to which it reports its status. `done` later
+  // receives that status, outside the process. It receives Unavailable if the process is not running, or ends before
+  // `action` has reported.
   void Call(std::function<void(runtime::Completion)> action, runtime::Completion done);
   // Makes the backup disk `disk` accessible to the running process, and returns its files. No faults are injected
   // there.

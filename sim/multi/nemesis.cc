@@ -107,8 +107,8 @@ void Nemesis::InjectDiskFaults() {
   }
 }
 
-// Flips a bit in a snapshot or in a pack file (which holds the data chunks of objects). Only a replica whose whole log
-// is committed is damaged, because each of its chunks has then also been stored by another replica.
+// Flips a bit in a snapshot or in a pack file (which holds the data chunks of objects). Does nothing unless the
+// chosen replica's whole log is committed, which guarantees that another replica has also stored each chunk.
 void Nemesis::DamageFile() {
   Host& host = hosts_[context_.tuning.rotting_server - 1];
   GroupRecord* const group = PickGroup();

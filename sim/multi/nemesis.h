@@ -14,7 +14,8 @@
 
 namespace lockstep::sim::multi {
 
-// OlderCopy is an early copy of a server's disk. The last phase of the run restores it to simulate a rollback.
+// OlderCopy is a copy of a server's disk, taken while faults are being injected. At the end of the simulation run,
+// the server is restarted on this copy, as if its disk had been rolled back to an old backup.
 struct OlderCopy {
   NodeId process;
   std::shared_ptr<runtime::MemoryDisk> disk;

@@ -30,10 +30,10 @@ class Procedure : public StepQueue {
   Procedure(Context& context, Hosts& hosts, GroupRecord& group);
 
   GroupRecord& group() { return group_; }
-  // Returns the servers to which the current procedure sends requests, or an empty set if no steps are queued.
+  // Returns the servers to which this object's queued steps send requests, or an empty set if the queue is empty.
   ServerSet servers() const { return is_idle() ? 0 : servers_; }
 
-  // ---- Each of the following appends steps.
+  // ---- Operator actions. Each method queues steps, which run later in order.
 
   // Repeats `action` on `server` until it succeeds.
   void RetryOn(uint32_t server, const std::string& what, Action action);

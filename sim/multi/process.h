@@ -30,8 +30,8 @@ std::string DirectoryOfReplica(const Tuning& tuning, runtime::DiskRole disk, Gro
 
 class Process final : public runtime::ReplicaDisks, public runtime::Entropy {
  public:
-  // Cleanups says which kinds of disk space reclamation are in progress. The fault `crash-at-cleanup` crashes the
-  // process during their file operations.
+  // Cleanups says which kinds of disk space reclamation are in progress. The fault `crash-at-cleanup` uses it to
+  // crash the process in the middle of a reclamation, at one of its file operations.
   struct Cleanups {
     bool rewrites_log = false;
     bool removes_replica = false;
@@ -49,7 +49,7 @@ class Process final : public runtime::ReplicaDisks, public runtime::Entropy {
 
   // ---- Faults. Each `micros` is an absolute simulated time, and 0 ends the fault.
 
-  // Ends the faults that occur only during startup, and allows reads to be damaged from now on.
+  // Ends the faults that occur only during startup. From now on, fault injection may corrupt disk reads.
   void EndStartup();
   void SlowDiskUntil(int64_t micros) { slow_until_ = micros; }
   // Writes and background work that begin before the time `micros` do not complete before it.
@@ -109,7 +109,8 @@ class Process final : public runtime::ReplicaDisks, public runtime::Entropy {
   int64_t syncs_fail_until_ = 0;
   int64_t full_until_ = 0;
   uint64_t full_bytes_ = 0;
-  std::optional<runtime::DiskRole> full_disk_;  // Names the disk that is full, or is empty if both disks are full.
+  // Until the time `full_until_`, this says which disk is full, and nullopt means both. Afterwards it is unused.
+  std::optional<runtime::DiskRole> full_disk_;
   std::map<std::pair<runtime::DiskRole, GroupId>, std::unique_ptr<ViewFaults>> view_faults_;
   TaskList tasks_;
   ProcessNetwork network_;

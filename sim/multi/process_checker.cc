@@ -11,9 +11,9 @@
 namespace lockstep::sim::multi {
 namespace {
 
-// The limit on concurrent snapshot transfers counts as violated after this many rounds in a short time. A round ends
-// each time that more groups than the limit allows have each stored a snapshot chunk. A few rounds are tolerated,
-// because a chunk may still be in flight when its group's transfer is suspended.
+// OnSnapshotChunk fails the run if it sees this many suspected violations ("rounds") of the limit on concurrent
+// snapshot transfers within half of CatchUpOptions::stall_micros. Fewer are tolerated, because a chunk may still be
+// in flight when its group's transfer is suspended.
 constexpr size_t kRoundsMax = 4;
 
 }  // namespace
@@ -44,16 +44,17 @@ void ProcessChecker::OnStep(GroupRecord& group, NodeId replica, const Input& inp
     if (std::holds_alternative<effect::StoreSnapshotChunk>(effect)) OnSnapshotChunk(group, replica);
   }
   if (const auto* installed = std::get_if<input::SnapshotInstalled>(&input.event)) {
-    // The next group starts its snapshot transfer when this one ends, so the two can look concurrent although they
-    // never overlapped. To compensate, forget the latest suspected overlap (a "round"; see OnSnapshotChunk).
+    // When one group's snapshot transfer ends, another group's transfer starts. OnSnapshotChunk may mistake the two for
+    // concurrent transfers, so discard the latest suspected violation that it has recorded.
     if (!round_ends_.empty()) round_ends_.pop_back();
     if (installed->ok) context_.Reach(Goal::kSnapshotInstalled);
   }
 }
 
-// Checks the limit on concurrent snapshot transfers, without relying on the transport's own count. The check counts
-// rounds: a round ends each time that more groups than the limit allows have each stored a snapshot chunk. Sequential
-// transfers complete few rounds in a short time, and concurrent transfers complete many.
+// Checks the limit on concurrent snapshot transfers, without relying on the transport's own count. It collects the
+// groups that store snapshot chunks. When there are more of them than the limit, it records a suspected violation
+// (a "round") and starts collecting again. Sequential transfers cause few rounds and concurrent ones cause many, so
+// the run fails if kRoundsMax rounds occur within half of `stall_micros`.
 void ProcessChecker::OnSnapshotChunk(GroupRecord& group, NodeId replica) {
   const runtime::CatchUpOptions& limits = context_.tuning.process.catch_up;
   const int64_t now = context_.world.now;
@@ -74,8 +75,9 @@ void ProcessChecker::AfterTask(runtime::GroupSet& groups) {
   stepped_.clear();
 }
 
-// Tracks the shared log's garbage collection, which copies live records out of old segments. A collection counts as
-// in progress from the first copied record until a log sync releases a segment and copies nothing more.
+// Tracks the shared log's garbage collection, which copies live records out of old segments. The log's statistics
+// are compared after each sync. A collection starts when they show newly copied records. It ends when they show a
+// newly released segment and no records copied since the previous comparison.
 void ProcessChecker::ObserveLog(runtime::GroupSet& groups) {
   const runtime::SharedLogStats before = std::exchange(log_, groups.log().stats());
   if (log_.syncs == before.syncs) return;
@@ -133,7 +135,8 @@ void ProcessChecker::CheckChunks(const GroupRecord& group, const State& state,
     context_.Fail("ChunksHeld", group, state.id,
                   absl::StrCat("the packs lack the data of entry ", entry.position.index, ", which ", user, " needs"));
   };
-  // While a snapshot is being installed, the chunks that are still to be fetched count as missing.
+  // Skip this check while a snapshot is being installed, because ListMissing then also returns the chunks of object
+  // data that the replica has yet to fetch for that snapshot.
   if (!state.incoming.has_value()) {
     for (const runtime::DataReference& entry : packs.ListMissing(1)) fail(entry, "the log or a snapshot");
   }

@@ -29,7 +29,8 @@ class ProcessChecker {
   // Checks that a restarted process still has every replica that it ran before and that no operator has removed.
   void CheckStart(runtime::GroupSet& groups);
   void OnStep(GroupRecord& group, NodeId replica, const Input& input, const EffectSink& effects);
-  // Call this after each task of the process. It also updates Process::cleanups(), which crash injection targets.
+  // Call this after each task of the process. It also records in Process::cleanups() which kinds of garbage
+  // collection are in progress, so that the simulator can inject crashes during them.
   void AfterTask(runtime::GroupSet& groups);
 
  private:
@@ -42,8 +43,9 @@ class ProcessChecker {
   Context& context_;
   Process& process_;
   const bool& was_full_;
-  // This set collects the groups that have stored a snapshot chunk. It is cleared whenever its size exceeds the limit
-  // on concurrent snapshot transfers.
+  // Holds the groups that have stored a snapshot chunk since this set was last cleared. When it holds more groups
+  // than may receive snapshots at once, the time of this suspected violation is added to `round_ends_`, and the set
+  // is cleared.
   std::set<GroupId> round_;
   std::vector<int64_t> round_ends_;
   std::set<GroupId> stepped_;  // These groups have taken a Raft step in the current scheduler task.

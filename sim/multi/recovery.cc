@@ -185,8 +185,8 @@ bool Recovery::RepairRottenPacks() {
 // Returns OK once the scrub has completed `passes` passes, and the disk has the chunks of all objects intact.
 absl::Status Recovery::Scrub(Host& host, const GroupRecord& group, uint64_t passes) {
   runtime::objects::ObjectReplica* const objects = FindObjects(*host.groups(), group.id);
-  // Nothing is left to check if the damaged replica has stopped or been replaced. That happens when it loses a
-  // chunk that its log needs.
+  // Nothing is left to check if the damaged replica has stopped or been replaced. That happens when the damage
+  // destroys a chunk of object data to which an entry in the replica's Raft log refers.
   if (host.FindWorking(group.id) == nullptr || !group.replicas.at(host.FindWorking(group.id)->state().id).is_damaged) {
     return absl::OkStatus();
   }
@@ -257,7 +257,7 @@ bool Recovery::ReturnSpace() {
   return Finish("Liveness");
 }
 
-// ---- A stalled group.
+// ---- Checking that a stalled group does not block the other groups.
 
 // Sends proposals to a group until the group refuses one.
 void Recovery::Flood(Host& host, const GroupRecord& group) {

@@ -22,14 +22,15 @@ class Recovery {
   // `run_next_task` runs one task of the simulation. All arguments outlive this object.
   Recovery(Context& context, Hosts& hosts, Operator& person, Workload& workload, std::function<void()> run_next_task);
 
-  // Runs all phases, or those up to the first violation.
+  // Runs the checks that must pass once fault injection has ended, one after the other. Stops at the first violation.
   void Run(const std::optional<OlderCopy>& older_copy);
 
  private:
   // A Condition returns an empty string if it holds, and otherwise describes what is wrong.
   using Condition = std::function<std::string()>;
 
-  // Runs the steps in the queue. If they take longer than `bound_micros`, `property` is violated.
+  // Runs the simulation until all actions and waits queued in `steps_` have completed. If that takes longer than
+  // `bound_micros`, reports a violation of `property`.
   bool Finish(const char* property, int64_t bound_micros);
   bool Finish(const char* property) { return Finish(property, world_.scenario.liveness_bound_micros); }
   void Await(const std::string& what, Condition condition);

@@ -20,7 +20,8 @@ inline constexpr uint32_t kObjectBytesMax = 1500;
 
 // Each simulator run chooses these parameters at random when it starts, in addition to its Scenario.
 struct Tuning {
-  runtime::GroupSetOptions process;  // Each host adds its own identity and the addresses to these options.
+  // Each host copies these options, and adds its own id, its listen address and the other hosts' addresses.
+  runtime::GroupSetOptions process;
   runtime::PlacementOptions placement;
   runtime::objects::ObjectOptions objects;
   client::MultiCallerOptions caller;

@@ -12,8 +12,9 @@ BatchingReplica::BatchingReplica(std::unique_ptr<runtime::StateMachine> machine,
 
 void BatchingReplica::Add(Applied applied) {
   batch_.push_back(std::move(applied));
-  // A batch should end at a command for which a node has reported a state hash. It may grow to twice `batch_size_`
-  // while waiting for such a command.
+  // After applying a batch, this replica can compare its state with the simulated cluster's only if some node has
+  // reported a state hash for the batch's last command. So the batch may grow to twice `batch_size_` while it waits
+  // for such a command.
   if (batch_.size() < (batch_.back().state.has_value() ? batch_size_ : 2 * batch_size_)) return;
   ApplyBatch();
   batch_.clear();

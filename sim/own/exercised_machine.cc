@@ -75,8 +75,9 @@ void ExercisedMachine::ApplyBatch(std::span<const runtime::Command> commands, st
 }
 
 void ExercisedMachine::ApplyInSlices(std::span<const runtime::Command> commands, std::vector<std::string>& replies) {
-  // The most recent query is run before the batch, and again between calls of ApplySome. Its result must not change
-  // until the batch's first command has been applied completely.
+  // To check that a partly applied command is invisible, repeat the last query that Lookup received: once before the
+  // batch, and again between calls of ApplySome. Its result must not change until the batch's first command has been
+  // applied completely.
   std::optional<std::string> answer;
   if (last_query_.has_value()) answer = TextOf(inner_.Lookup(*last_query_));
   for (uint64_t slices = 0; !commands.empty(); ++slices) {
@@ -114,8 +115,9 @@ absl::StatusOr<std::string> ExercisedMachine::Lookup(std::string_view query) {
   return answer;
 }
 
-// The snapshot source in `held_` can be dropped here. Only a durable state machine must keep its snapshot sources
-// readable across a restore, and a durable state machine is not restored through this method.
+// `held_` is a snapshot that is kept open to check that later commands do not change it. Restore abandons that
+// check, because an in-memory state machine need not keep its snapshots readable across a restore. A durable one
+// must, but it is never restored through this method.
 absl::Status ExercisedMachine::Restore(runtime::SnapshotSource& source) {
   held_.reset();
   return inner_.Restore(source);
@@ -130,7 +132,8 @@ void ExercisedMachine::ReadHeldState() {
   const bool reads_all = choices_.Below(3) == 0;
   do {
     if (choices_.Below(2) == 0) held_->source->Seek();
-    // The read sizes grow with the bytes read so far, so that a large state takes few reads.
+    // The pieces read from the snapshot source grow with the bytes read so far, so that a large snapshot takes few
+    // calls of Read.
     const uint64_t scale = (uint64_t{1} << choices_.Below(8)) + held_->read.size() / 8;
     const absl::StatusOr<std::string> piece = held_->source->Read(1 + choices_.Below(scale));
     if (piece.ok() && !piece->empty()) {

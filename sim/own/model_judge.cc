@@ -30,7 +30,7 @@ MachineContext ModelJudge::ContextOutsideNodes() {
   return {world_, images_, kNoNode, 0, [] { return false; }, nullptr};
 }
 
-// ---- The application -----------------------------------------------------------------------------------
+// ---- Calls into the user's application and model ----
 
 std::unique_ptr<runtime::StateMachine> ModelJudge::MakeMemoryMachine(NodeId node) {
   return CallUser(world_, {"MakeMachine", node}, [&] {
@@ -179,7 +179,7 @@ void ModelJudge::Note(uint32_t client, const Exchange& exchange, Answer answer, 
   world_.observer->OnClient(event);
 }
 
-// ---- Bytes ---------------------------------------------------------------------------------------------
+// ---- Encoding commands and numbering replies ----
 
 std::string ModelJudge::EncodePlain(Payload payload) {
   std::string bytes;
@@ -202,7 +202,7 @@ uint64_t ModelJudge::NumberOf(std::string_view answer) {
   return answers_.size();
 }
 
-// ---- Nodes ---------------------------------------------------------------------------------------------
+// ---- Checking the commands that nodes apply ----
 
 void ModelJudge::Apply(NodeId node, const Carried& carried) {
   LOCKSTEP_CHECK(carried.number != 0 && carried.number <= exchanges_.size());

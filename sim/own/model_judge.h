@@ -44,7 +44,8 @@ class ModelJudge final : public Conversation, public SessionCodec {
 
   World& world() { return world_; }
   StateImages& images() { return images_; }
-  // Returns the context for a state machine that belongs to no simulated node.
+  // Returns the context for a state machine that the simulator uses only for checks, and that runs on no simulated
+  // node. Examples are the BatchingReplica's machine, and one that is opened to inspect a server's disk.
   MachineContext ContextOutsideNodes();
   // Calls the application's MakeMachine. The result may be null.
   std::unique_ptr<runtime::StateMachine> MakeMemoryMachine(NodeId node);
@@ -58,7 +59,7 @@ class ModelJudge final : public Conversation, public SessionCodec {
   void Finish() override {}
   Verdict verdict() const override { return failed_ ? Verdict::kNotLinearizable : Verdict::kLinearizable; }
 
-  // ---- Encoding. A command starts with its operation's number, and each distinct reply gets a number too. ----
+  // ---- Encoding. Each command is prefixed with its operation's serial number. Each distinct reply gets an id. ----
   std::string EncodePlain(Payload payload) override;
   std::string EncodeQuery(uint32_t key) override { return exchanges_[key - 1].operation.bytes; }
   uint64_t DecodePlain(Payload, std::string_view reply) override { return NumberOf(reply); }
@@ -66,11 +67,11 @@ class ModelJudge final : public Conversation, public SessionCodec {
   // Removes the operation's number from the front of a command, and returns it.
   static Payload TakeNumber(std::string_view& command);
   // Returns true if all nodes compare their states after the operation `number`. Comparisons are frequent at first,
-  // when states are small, so that short runs find bugs. They are rarer later, because each one ends a batch of
-  // commands.
+  // when states are small, so that short runs find bugs. They are rarer later, because a batch of commands must be
+  // split at each comparison, and large batches need testing too.
   static bool ComparesStates(Payload number) { return number % (number <= 16 ? 2 : 8) == 0; }
 
-  // ---- Nodes ----
+  // ---- Checks that run when a node applies commands ----
   void Apply(NodeId node, const Carried& carried);
   // Checks the application's invariant (ModelledApplication::WrongWith) on `machine`.
   void CheckInvariant(UserMachine& machine);

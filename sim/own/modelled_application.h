@@ -26,8 +26,8 @@ namespace lockstep::sim {
 struct Operation {
   bool is_question = false;
   std::string bytes;
-  // When the model receives a command, these fields are copied from the runtime::Command that the state machine
-  // received. Otherwise they are 0.
+  // For a command that is passed to the model, these fields are copied from the runtime::Command that the state
+  // machine received. They are 0 in queries, and in commands that have not been applied yet.
   Index index = 0;
   int64_t log_millis = 0;
   uint32_t cluster_version = 0;
@@ -98,9 +98,10 @@ class ModelledApplication : public Application {
   // ---- Optional methods ----
 
   // Opens a state machine that keeps its state on a server's disk, which outlives the server's restarts
-  // (lockstep/sim_disk.h). In a third of the runs, some or all servers call this instead of MakeMachine; without a
-  // MakeMachine, all of them always do. If the result is null, the server uses MakeMachine. If it is an error, the
-  // server's start fails.
+  // (lockstep/sim_disk.h). Returning an error makes the server's start fail.
+  //
+  // If you also override MakeMachine, some or all servers call this method in a third of the runs, and fall back to
+  // MakeMachine if it returns null. If you do not, every server calls this method, and it must not return null.
   virtual absl::StatusOr<std::unique_ptr<runtime::StateMachine>> MakeDurableMachine(const ServerDisk& /*disk*/) {
     return nullptr;
   }
@@ -112,7 +113,8 @@ class ModelledApplication : public Application {
   uint32_t drawing_client() const;
   // Returns a human-readable description of the operation.
   virtual std::string Describe(const Operation& operation);
-  // Checks an invariant of the state machine. Returns a description of the violation, or an empty string.
+  // Override this to check your own invariants on the state machine. Return a description of the violation, or an
+  // empty string if there is none.
   virtual std::string WrongWith(runtime::StateMachine& /*machine*/) { return ""; }
 
   // ---- Methods that the simulator calls ----

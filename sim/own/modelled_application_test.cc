@@ -20,7 +20,7 @@ enum class Mistake {
   kRepliesByNode,  // The reply sometimes differs between nodes.
   kCountsByNode,   // The reply is right, but the state differs between nodes.
   kForgets,        // A restored counter begins at 0.
-  kLooksUpLate,    // Queries see the previous state.
+  kLooksUpLate,    // Queries see the value from before the last command.
   kTwoReplies,     // One command gets two replies.
   kThrows,
 };

@@ -45,8 +45,8 @@ class UnjudgedMachine : public runtime::ForwardingMachine {
   const std::unique_ptr<runtime::StateMachine> owned_;
 };
 
-// NumberedMachine is an UnjudgedMachine that also keeps each command's result, until the node reports the command as
-// executed.
+// NumberedMachine is an UnjudgedMachine that also saves the result of each command that it applies. The result is
+// kept until ModelledReplica::Executed, which the node calls afterwards, takes it for checking.
 class NumberedMachine final : public UnjudgedMachine {
  public:
   NumberedMachine(UserMachine& user, ModelJudge& judge, const ReplicaHost& host)
@@ -99,7 +99,7 @@ class NumberedMachine final : public UnjudgedMachine {
   UserMachine& user_;
   ModelJudge& judge_;
   const std::function<void(const runtime::Command&)> on_command_;
-  std::deque<Carried> carried_;  // The results are in log order.
+  std::deque<Carried> carried_;  // Holds the results of the applied commands, in log order.
 };
 
 class ModelledReplica final : public Replica {

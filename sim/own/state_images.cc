@@ -23,7 +23,8 @@ std::string Excerpt(std::string_view image, size_t difference) {
 }  // namespace
 
 uint64_t StateImages::Hash(runtime::StateMachine& machine) {
-  // A local pointer is kept, because other nodes may run and overwrite `copy_` while a state is read from disk.
+  // While HashOf waits for a simulated disk read, the simulator may run other nodes. They share this object and may
+  // call Hash, which overwrites `copy_`, so this call keeps its own pointer to the buffer.
   const auto image = copy_ = std::make_shared<std::string>();
   const uint64_t hash = HashOf(machine);
   if (images_.contains(hash)) return hash;

@@ -18,13 +18,15 @@ namespace lockstep::sim {
 
 class StateImages {
  public:
-  // Returns HashOf(machine), and keeps the serialized state of the UserMachine that `machine` wraps.
+  // Returns HashOf(machine). Also stores the serialized state of the UserMachine that `machine` wraps under that
+  // hash, so that DescribeDifference can show it later.
   uint64_t Hash(runtime::StateMachine& machine);
   // Returns the buffer for the state that is being hashed, or null. UserMachine::Freeze calls this, and its snapshot
   // source must append all bytes that it yields to the buffer.
   std::shared_ptr<std::string> TakeCopy() { return std::move(copy_); }
 
-  // Returns lines that show where the states with these hashes differ. Each begins with a newline.
+  // Looks up the two serialized states that Hash stored under the hashes `here` and `there`, and returns lines of
+  // text that show where they differ. Each line begins with a newline.
   std::string DescribeDifference(uint64_t here, uint64_t there) const;
 
  private:

@@ -39,8 +39,8 @@ class UserCallListener {
 // Sets the listener for the runs of this thread. It may be null.
 void SetUserCallListener(UserCallListener* listener);
 
-// A UserCallScope exists while a call into the user's code runs. Destructors use it instead of CallUser, because
-// they cannot throw.
+// A UserCallScope exists while a call into the user's code runs. Most callers use CallUser, which creates one and
+// rethrows the user's exceptions. The simulator's destructors must not throw, so they create one directly.
 class UserCallScope {
  public:
   UserCallScope(World& world, const UserCall& call);

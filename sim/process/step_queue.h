@@ -23,7 +23,8 @@ class StepQueue {
   StepQueue(runtime::Scheduler& scheduler, int64_t retry_micros, Log log)
       : scheduler_(scheduler), retry_micros_(retry_micros), log_(std::move(log)), timer_(scheduler) {}
 
-  // Each of the following appends a step. `what` names the step in the trace and in violations.
+  // Each of these four methods appends a step. Await and Retry take `what`, the step's name in the trace and in
+  // violation reports.
   void Do(std::function<void()> action);
   void Await(std::string what, std::function<bool()> condition);
   void Sleep(int64_t micros);

@@ -16,8 +16,9 @@ kvsm::DiskOptions SimulatedDiskOptions(const ServerDisk& disk, uint64_t variant)
   options.thresholds.memtable_bytes = storage.memtable_bytes;
   options.thresholds.flush_bytes = storage.flush_bytes;
   options.thresholds.level0_files_max = storage.level0_files_max;
-  // The cache keeps either every block or none. A block's charge against the cache size depends on the memory
-  // allocator, so evictions at any size in between would not be deterministic.
+  // The block cache is either large enough for every block or, at 1 byte, too small for any. A cache that held only
+  // some blocks would evict nondeterministically, because a block's size in the cache depends on the memory
+  // allocator.
   options.thresholds.block_cache_bytes = variant % 11 == 10 ? 1 : options.cache_bytes;
   return options;
 }

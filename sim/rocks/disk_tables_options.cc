@@ -15,7 +15,8 @@ runtime::DiskTablesOptions SimulatedTablesOptions(const ServerDisk& disk) {
   options.failed = ExitProcess;
   options.iterator_steps = 3;
   options.loaded_bytes_max = 500;
-  // Reducing the process id modulo a prime lets all of its bits affect the choice of thresholds.
+  // The process id serves as a seed, so that different processes get different flush and compaction thresholds.
+  // Reducing it modulo a prime lets all of its bits affect that choice.
   constexpr uint64_t kPrime = 1009;
   options.thresholds = SimulatedThresholds(disk.process_id % kPrime);
   return options;

@@ -298,7 +298,8 @@ TEST(RecoveryTest, ASyncCoversWritesBehindAPendingFlush) {
   }
 }
 
-// A restore that fails on a full disk is retried. The retry may replace a state that is committed but not yet durable.
+// A restore that fails on a full disk is retried. The failed restore may already have switched the tables to the
+// new state (DiskTables::Commit) without syncing it to disk, and the retry then replaces that state.
 TEST(RecoveryTest, ARestoreThatMeetsAFullDiskCanBeRepeatedOrLost) {
   for (uint64_t room = 0; room < 16'000 && !HasFailure(); room += 500) {
     SCOPED_TRACE(room);
@@ -374,8 +375,9 @@ TEST(RecoveryTest, AMisreadCheckpointDoesNotReplaceTheState) {
   }
 }
 
-// A failed flush must be reported at once, because there may be no next write to report it. A leader may be unable to
-// commit until a follower has received its checkpoint, and until then it applies nothing.
+// A failed flush must be reported at once, because there may be no next write to report it. For example, a leader
+// flushes to create a checkpoint for a follower that it needs for a quorum. Until the follower has that checkpoint,
+// the leader commits no entry, and so writes nothing to its tables.
 TEST(RecoveryTest, AFailedFlushEndsTheProcess) {
   for (const bool copies : {false, true}) {
     Host host(1);

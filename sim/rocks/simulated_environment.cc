@@ -127,8 +127,8 @@ std::shared_ptr<runtime::StorageEnvironment> MakeSimulatedEnvironment(const Serv
   return std::make_shared<SimulatedEnvironment>(disk);
 }
 
-// `flush_bytes` must always start a flush long before a memtable is full. RocksDB gets a memtable's size from the
-// allocator, so a flush that RocksDB triggered itself would not be deterministic.
+// `flush_bytes` must always start a flush long before a memtable is full. RocksDB measures a memtable's current
+// memory usage through the allocator, so a flush that RocksDB triggered itself would not be deterministic.
 runtime::StorageThresholds SimulatedThresholds(uint64_t variant) {
   constexpr std::array<uint64_t, 3> kFlushBytes = {700, 4000, 20'000};
   return {.table_file_bytes = 2000,

@@ -23,7 +23,8 @@ using runtime::OpenMode;
 // Runs one operation on the disk, and translates its result.
 IOStatus Operate(SimulatedThreads& process, absl::FunctionRef<absl::Status()> operation) {
   if (process.HasEnded()) return IOStatus::IOError("the process has ended");
-  // The simulator must not run other servers from here: this may be a fiber's stack, and RocksDB may hold locks.
+  // The simulator may run other servers while a caller waits for a disk operation. SetAwaited(false) prevents that,
+  // because this code may be on a fiber's stack, and RocksDB may hold locks.
   process.disk().faults.SetAwaited(false);
   const absl::Status status = operation();
   process.disk().faults.SetAwaited(true);

@@ -49,8 +49,9 @@ class SimulatedThreads final : public std::enable_shared_from_this<SimulatedThre
   // In a job, lets other work run for the duration of one disk operation. Outside a job, it does nothing. The caller
   // must hold no lock.
   void AwaitDisk();
-  // Records that a write has failed because the disk is full. If a wait outside a background job then makes no
-  // progress, the process is killed. Without a failed write, such a wait is a deadlock and throws std::runtime_error.
+  // Records that a write has failed because the disk is full. If a foreground call into RocksDB then blocks for too
+  // long on background jobs that make no progress, the simulated process is killed. Without a failed write, the same
+  // situation is a deadlock and throws std::runtime_error.
   void RecordFullDisk() { is_disk_full_ = true; }
 
  private:
@@ -87,7 +88,8 @@ class SimulatedThreads final : public std::enable_shared_from_this<SimulatedThre
   uint64_t last_id_ = 0;
   Job* running_ = nullptr;
   int64_t blocked_micros_ = 0;  // Code outside the jobs has waited this long without progress.
-  bool is_disk_full_ = false;   // The disk has refused a write since a wait last made progress.
+  // This is true if a write has found the disk full since a background job last finished or waited for the disk.
+  bool is_disk_full_ = false;
 };
 
 }  // namespace lockstep::sim

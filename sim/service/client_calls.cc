@@ -64,7 +64,7 @@ ClientCalls::ClientCalls(World& world, uint64_t request_bytes_max, Servers& serv
       judge_(judge),
       clients_(world.scenario.clients) {}
 
-// ---- One operation.
+// ---- Starting and completing a client's operation.
 
 void ClientCalls::Open(uint32_t number, OperationKind kind, std::string words) {
   Client& client = clients_[number];

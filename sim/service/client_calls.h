@@ -92,7 +92,10 @@ class ClientCalls {
     return bytes;
   }
 
-  // ---- The liveness phase. After WriteTo, a write must succeed on `servers`. After Stop, no operation starts.
+  // ---- The liveness check after the faults end.
+  //
+  // WriteTo directs all later requests to `servers`; at least one write that starts afterwards must then succeed.
+  // Stop prevents new operations from starting.
   void WriteTo(ServerSet servers);
   bool is_healed() const { return write_to_ != 0; }
   std::optional<int64_t> first_write_at() const { return first_write_at_; }
@@ -133,7 +136,8 @@ class ClientCalls {
   bool wants_room_ = false;
   bool room_made_ = false;  // This is true if space was freed and no put has succeeded since.
   bool stopped_ = false;
-  ServerSet write_to_ = 0;  // This set is empty until the liveness phase.
+  // Holds the servers that clients may contact after the faults end. It is empty (any server) until WriteTo sets it.
+  ServerSet write_to_ = 0;
   int64_t write_to_since_ = 0;
   std::optional<int64_t> first_write_at_;
 };

@@ -1,5 +1,6 @@
-// KeyClients issues puts, reads, deletions, transactions and compactions. The responses for plain keys form a separate
-// history (plain_history.h), which is checked at the end of the run.
+// KeyClients issues puts, reads, deletions, transactions and compactions. Some keys ("plain" keys) never have a
+// lease, and never get the same value twice. The operations on those keys are also recorded in a history
+// (plain_history.h), which is checked for linearizability at the end of the run.
 #ifndef LOCKSTEP_SIM_SERVICE_CLIENT_KEYS_H_
 #define LOCKSTEP_SIM_SERVICE_CLIENT_KEYS_H_
 

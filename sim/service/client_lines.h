@@ -1,4 +1,5 @@
-// LineClients exercises locks and elections: clients wait in the queue, acquire and release.
+// LineClients exercises locks and elections. Each client joins the queue of waiters for a lock or for leadership,
+// acquires it in its turn, and releases it.
 #ifndef LOCKSTEP_SIM_SERVICE_CLIENT_LINES_H_
 #define LOCKSTEP_SIM_SERVICE_CLIENT_LINES_H_
 

@@ -47,7 +47,8 @@ class MemberClients final : public MemberPlans {
   void RemoveMember(uint32_t number);
   void PromoteMember(uint32_t number);
   void UpdateMember(uint32_t number);
-  // If the membership change is safe to request, records it and returns true.
+  // If the membership change `plan` cannot cost the cluster its quorum, adds it to `plans_` (the requested changes)
+  // and returns true. Otherwise, changes nothing and returns false.
   bool Planned(Plan plan);
   bool MayCome(const Plan& plan) const;
   template <typename Response, typename Request>

@@ -44,10 +44,12 @@ class UserClients {
   Connections& connections_;
   Judge& judge_;
   ClientCalls& calls_;
-  size_t users_made_ = 0;             // Counts the completed steps toward enabling authentication.
+  // Counts the completed setup steps for authentication, such as adding a user or granting a role, not just users.
+  size_t users_made_ = 0;
   size_t password_ = 0;               // Identifies the password that the operator set last.
   std::map<uint32_t, Login> logins_;  // The key is the client's number.
-  std::vector<uint64_t> watches_;     // Identifies each client's watch call as a guest, or is 0 if it has none.
+  // Holds, for each client, the id of the Watch call that it has opened as the user "guest", or 0 if it has none.
+  std::vector<uint64_t> watches_;
 };
 
 }  // namespace lockstep::sim

@@ -22,7 +22,8 @@ class WatchClients {
   void WatchOrCancel(uint32_t number);
   // Moves all watch streams to `servers`, and makes the clients read every event from then on.
   void MoveTo(ServerSet servers);
-  // Stops the client from creating watches. Its existing ones must still receive all events.
+  // Call this when client `number` has stopped issuing operations. Its existing watches must still receive all
+  // events, so KeepMoving periodically moves its watch stream to another server while events are missing.
   void Stop(uint32_t number) { KeepMoving(number); }
   // Describes what some watch is still waiting for, or returns an empty string.
   std::string Waits() const;

@@ -14,7 +14,8 @@ using kvsm::Error;
 // This is the largest size of a response's header, which the response size limit does not count.
 constexpr size_t kHeaderBytesMax = 46;
 
-// Returns the text by which a response-too-large error must describe the effect of the write in `entry`.
+// A write can be applied although its response is too large to send, and the error must then say what the write
+// did. Returns the text that this error must contain for the write in `entry`.
 std::string EffectOf(const Ledger::Entry& entry) {
   std::string effect = "the key was written";
   if (etcdserverpb::TxnResponse txn; entry.kind == CommandKind::kTxn && txn.ParseFromString(entry.response)) {

@@ -16,8 +16,9 @@ std::string Text(const std::string& user, const std::string& key, const std::str
 
 }  // namespace
 
-// Checks a read that succeeded at `revision`. The user must have had the permission at some log position at which the
-// store had that revision.
+// Checks that `user` was allowed to read the range from `key` to `end`, in a read that succeeded at `revision`. The
+// store can stay at one revision for several log positions. The user must have had read permission at one or more
+// of them.
 void Judge::ShownTo(const std::string& user, const Asked& asked, bool fresh, const std::string& key,
                     const std::string& end, int64_t revision) {
   Reached(ServiceGoal::kGuestServed);
@@ -30,8 +31,8 @@ void Judge::ShownTo(const std::string& user, const Asked& asked, bool fresh, con
                                   first, " to ", ledger_.LastAt(revision)));
 }
 
-// Checks a watch event for a change at `revision`. The user must have had the permission at some log position between
-// that change and now.
+// Checks a watch event for a change of `key` at `revision`. `user` must have had permission to read `key` at some
+// log position between that change and now.
 void Judge::ToldTo(const std::string& user, const std::string& key, int64_t revision) {
   Reached(ServiceGoal::kGuestWatchTold);
   const std::optional<size_t> first = ledger_.FirstWith(revision);
