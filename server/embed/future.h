@@ -29,7 +29,8 @@ class FutureStateBase {
   // Waits for the result. Returns false if there is still no result well after the call's deadline, which means that
   // the event loop thread is stalled.
   bool Wait();
-  // Arranges for ScheduleCallback to be called once the result is ready.
+  // Makes this object call its ScheduleCallback method once the result is ready. That method schedules the user's
+  // completion callback.
   void ExpectCallback();
   virtual void Cancel() = 0;
 

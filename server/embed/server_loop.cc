@@ -170,7 +170,7 @@ void ServerLoop::BeginStop() {
   core_->caller.Shutdown(ServerStopped(), [this] { member_->Shutdown([this] { loop_->Stop(); }); });
 }
 
-// ---- Methods for any thread.
+// ---- Methods that any thread may call.
 
 void ServerLoop::Halt() {
   const absl::Status why = absl::DataLossError(

@@ -47,7 +47,8 @@ class ServerLoop : public std::enable_shared_from_this<ServerLoop> {
  private:
   ServerLoop(const ServerOptions& options, runtime::Settings settings, runtime::LogLevel level);
 
-  // The following methods run on the loop's thread. `stop_fd` is negative if the server runs on its own thread.
+  // The following methods run on the event loop's thread. `stop_fd` is a file descriptor that becomes readable to
+  // request a stop. Server::Run supplies one; with Server::Start there is none, and it is negative.
   absl::Status Serve(int stop_fd);
   void WatchForStop(int stop_fd);
   void OnStarted(const absl::Status& status);

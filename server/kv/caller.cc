@@ -217,7 +217,7 @@ void Caller::LogIn() {
        });
 }
 
-// ---- Activities and shutdown.
+// ---- Starting and aborting multi-call operations (such as watches), and shutdown.
 
 void Caller::Adopt(const std::shared_ptr<Activity>& activity) {
   activity->number_ = ++last_number_;
@@ -238,7 +238,8 @@ void Caller::Shutdown(const absl::Status& why, std::function<void()> done) {
 }
 
 void Caller::AwaitIdle(int polls, std::function<void()> done) {
-  // Even the first check for unfinished calls runs in a later task, so that it sees the calls that are about to start.
+  // Even the first check for unfinished calls runs in a later task. Tasks that are already queued may start calls,
+  // such as the release of a lock, and the check must see those.
   scheduler_.RunAfter(polls == kIdlePolls ? 0 : kIdlePollMicros, lifetime_.Guard([this, polls, done = std::move(done)] {
     if (!calls_.empty() && polls > 0) return AwaitIdle(polls - 1, done);
     Close(shutdown_);

@@ -59,7 +59,8 @@ class Caller;
 class Activity {
  public:
   virtual ~Activity() = default;
-  // Ends the activity, and reports `why` to whoever waits for it. It does nothing if the activity has ended.
+  // Ends this multi-call operation (such as a watch), and reports `why` to whoever waits for it. It does nothing if
+  // the operation has already ended.
   void Abort(const absl::Status& why);
 
  protected:
@@ -68,7 +69,8 @@ class Activity {
   virtual void Start() = 0;
   // Called by Abort to end the activity. By then, the callbacks that `lifetime_` guards are disabled.
   virtual void OnAborted(const absl::Status& why) = 0;
-  // Disables the callbacks that `lifetime_` guards. The Caller drops its reference to this activity in a later task.
+  // Marks this multi-call operation as ended, which disables the callbacks that `lifetime_` guards. The Caller drops
+  // its reference to this object in a later task.
   void Retire();
   bool has_ended() const { return lifetime_.has_ended(); }
 
@@ -113,10 +115,10 @@ class Caller {
 
   // ---- Shutdown.
 
-  // Aborts the activities, waits up to a second for open calls such as the release of locks, and then calls Close and
-  // `done`.
+  // Aborts every Activity (an operation that spans several calls, such as a watch), waits up to a second for open
+  // calls such as the release of locks, and then calls Close and `done`.
   void Shutdown(const absl::Status& why, std::function<void()> done);
-  // Fails all activities, all open calls and all later calls with `why`.
+  // Fails all open calls, all later calls and every Activity (a multi-call operation such as a watch) with `why`.
   void Close(const absl::Status& why);
 
   int64_t now() const { return clock_.ReadMonotonic().micros; }

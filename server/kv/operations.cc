@@ -89,8 +89,8 @@ void RunAuthSteps(Caller& caller, int step, const std::string& password, int64_t
     return send("/etcdserverpb.Auth/UserGrantRole", grant);
   }
   if (step == 3) return send("/etcdserverpb.Auth/AuthEnable", pb::AuthEnableRequest());
-  // Finish by checking the password. WaitUntilReady needs a login, so it fails if the user root already existed with
-  // another password.
+  // As the last step of enabling authentication, check that root's password is the one given. WaitUntilReady needs a
+  // login, so it fails if the user root already existed with another password.
   WaitUntilReady(caller, deadline, std::move(done));
 }
 
@@ -196,7 +196,7 @@ void RevokeLease(Caller& caller, LeaseId lease, int64_t deadline, Done<Empty> do
                   });
 }
 
-// ---- The cluster.
+// ---- Cluster membership, readiness and enabling authentication.
 
 void ListMembers(Caller& caller, int64_t deadline, Done<std::vector<Member>> done) {
   pb::MemberListRequest request;

@@ -35,7 +35,8 @@ namespace lockstep::runtime {
 struct PackStoreOptions {
   // The store owns this directory, and creates it with the first write.
   std::string directory = "packs";
-  // Commands below this size stay in the Raft log. A state machine can still store them here with Put.
+  // The Raft log keeps commands below this size in its own files, and puts the others in this store. A state machine
+  // can still add a smaller command to this store with Put.
   uint32_t bytes_min = 1;
   // A pack is sealed (closed to appends) at this size, which must be between 1 KiB and 1 GiB. Smaller packs free
   // space sooner; larger packs need fewer files. Open scans at most the packs that were not sealed.
@@ -76,14 +77,16 @@ class PackStore final : public DataStore {
   // ---- Methods that the Raft log calls (the DataStore interface) ----
 
   bool Takes(uint32_t bytes) const override;
-  // Blocks. Unlike other DataStores, this one removes no entry when it opens. Returns InvalidArgument for invalid
-  // options.
+  // Opens the store, blocking on disk I/O. `held` lists the entries that the Raft log refers to. The DataStore
+  // interface allows Open to remove all other entries, but this store keeps them. Returns InvalidArgument for
+  // invalid options.
   absl::Status Open(std::span<const DataReference> held) override;
   // Blocks. After an error, such as ResourceExhausted for a full disk, earlier entries are intact and the call may be
   // repeated.
   absl::Status Store(std::span<const Datum> data) override;
-  // Blocks. Returns the entry after verifying its checksum. Returns NotFound if it is not stored, DataLoss if it is
-  // damaged, or the disk's error. After any error, ListMissing reports the entry while it is live.
+  // Reads the entry, blocking on disk I/O, and verifies its checksum. Returns NotFound if it is not stored, DataLoss
+  // if it is damaged, or the disk's error. After any error, ListMissing reports the entry for as long as the Raft
+  // log refers to it or it is pinned.
   absl::StatusOr<SharedBytes> Load(const DataReference& reference) override;
   void Forget(std::span<const DataReference> references) override;
 
@@ -106,9 +109,9 @@ class PackStore final : public DataStore {
   // OutOfRange if the range exceeds the entry, and otherwise the errors of Load.
   absl::StatusOr<SharedBytes> Read(const DataReference& reference, uint32_t offset, uint32_t bytes);
 
-  // Blocks. Durably stores entries that do not come from the log, such as those fetched from a peer, and replaces
-  // damaged copies. Pin them first. Returns InvalidArgument, and stores nothing, if some data does not match its
-  // reference; otherwise it behaves like Store.
+  // Durably stores entries that do not come from the log, such as those fetched from a peer, and replaces damaged
+  // copies. The call blocks on disk I/O. The caller must Pin the entries in `data` first. Returns InvalidArgument,
+  // and stores nothing, if some data does not match its reference; otherwise it behaves like Store.
   absl::Status Put(std::span<const Datum> data);
 
   // Returns up to `count_max` live entries that are absent or damaged, in ascending order of log index.
@@ -123,10 +126,10 @@ class PackStore final : public DataStore {
   void EnableCollection();
   // Returns true if Collect has work to do.
   bool NeedsCollection() const;
-  // Blocks. Performs one step of garbage collection: it removes packs without live entries, or else moves live entries
-  // out of the pack with the smallest live fraction. Call it again while NeedsCollection is true, with a delay after an
-  // error. It works on a full disk, by using space that the store reserves once it has filled a pack. No error or crash
-  // loses a live entry.
+  // Performs one step of garbage collection, blocking on disk I/O. It removes packs without live entries, or else
+  // moves live entries out of the pack with the smallest live fraction. Call it again while NeedsCollection is true,
+  // with a delay after an error. It works even on a full disk, because the store preallocates a file for this
+  // purpose once its total size reaches `pack_bytes`. No error or crash loses a live entry.
   absl::Status Collect();
 
   PackStoreStats stats() const;

@@ -173,7 +173,8 @@ absl::Status PackWriter::RemoveObsolete() {
 }
 
 // Creates or removes the reserve, a preallocated file into which mostly dead packs are rewritten on a full disk.
-// The store keeps a reserve only while its packs are large enough for such a rewrite to free space.
+// The reserve is removed when all packs together are no larger than it, because it would then take at least as
+// much space as garbage collection could free.
 void PackWriter::AdjustReserve() {
   const uint64_t wanted_bytes = kPackHeaderBytes + options_.pack_bytes * options_.rewrite_live_percent / 100;
   uint64_t disk_bytes = 0;
@@ -194,8 +195,9 @@ void PackWriter::AdjustReserve() {
   if (!is_reserved) files_.Remove(path).IgnoreError();
 }
 
-// The reserve file is renamed to a pack only once it is completely written. A crash therefore cannot consume the
-// reserved space without making an old pack removable.
+// The reserve file receives the live entries of an old pack, and is renamed to a pack only once it is completely
+// written. After a crash, therefore, either the reserve is still available, or the copy is complete and the old
+// pack can be deleted to free space.
 absl::Status PackWriter::WriteIntoReserve(const std::function<absl::Status(RecordWriter&)>& fill) {
   Seal();  // Close the active pack, because later records must go into a pack with a higher number.
   const PackId id = NextId();

@@ -49,7 +49,8 @@ class PackWriter {
 
   // Returns the size of the reserve file (space set aside for garbage collection), or 0 if there is none.
   uint64_t reserved_bytes() const { return reserved_bytes_; }
-  // Turns the preallocated reserve file into a sealed pack with the records that `fill` adds, which must fit.
+  // Turns the reserve file (space set aside for garbage collection on a full disk) into a sealed pack that holds the
+  // records that `fill` adds. The records must fit into the file.
   absl::Status WriteIntoReserve(const std::function<absl::Status(RecordWriter&)>& fill);
 
   // Returns the path of a pack. This method is thread-safe, and does not block.

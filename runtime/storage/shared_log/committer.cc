@@ -78,7 +78,7 @@ void Committer::Answer(std::vector<Request> requests, const absl::Status& status
   ScheduleFrame();
 }
 
-// ---- Frames --------------------------------------------------------------------------------------------
+// ---- Writing frames (one batch of records per disk write) ----------------------------------------------
 
 void Committer::ScheduleFrame() {
   if (!is_writing_ && !frame_timer_.is_set()) frame_timer_.Set(0, [this] { StartFrame(); });
@@ -100,15 +100,16 @@ void Committer::StartFrame() {
 
   const uint64_t request_bytes = queue_.empty() ? 0 : queue_.front().bytes;
   const uint64_t ready_bytes = may_maintain ? rewriter_.NextCopyBytes() : 0;
-  // While segment allocation is failing, garbage collection may add its copies of live records only if they fit
-  // into the current segment. Otherwise they would block the queued requests.
+  // While segment allocation is failing, the live records that garbage collection is relocating join this write only
+  // if they fit into the current segment along with the first queued request. Otherwise they would block the queue.
   const uint64_t limit = pool_.allocation().ok() ? kRequestBytesMax : writer_.room();
   const uint64_t copy_bytes = request_bytes + ready_bytes <= limit ? ready_bytes : 0;
   if (request_bytes + copy_bytes > 0 && MakeRoom(request_bytes + copy_bytes)) {
     return WriteFrame(copy_bytes == 0 ? 0 : writer_.room() - request_bytes, true);
   }
-  // No request can be written now. Write only the live records that garbage collection is relocating, because that
-  // may free a segment.
+  // Either the queue is empty, or the next write must wait for a new segment. The live records that garbage
+  // collection is relocating may still fit into the current segment. Write them alone, because that may free an old
+  // segment.
   if (ready_bytes > 0 && ready_bytes <= writer_.room()) return WriteFrame(writer_.room(), false);
 
   // An empty frame is written to release old segments, or to record that the next segment exists.
@@ -190,8 +191,9 @@ void Committer::Allocate(uint64_t record_bytes) {
   pool_.Allocate(needed, std::max(needed, usual * growth));
 }
 
-// If the allocation failed, only the leading requests that do not fit into the current segment fail. A small
-// request behind them, such as a vote or a compaction, may still succeed.
+// Handles the result of allocating the next segment file. On an error, it fails the write requests at the front of
+// the queue until it reaches one that fits into the current segment. Such a small request, for example a vote or a
+// compaction, may still succeed.
 void Committer::OnAllocated(const absl::Status& status) {
   if (status.ok()) return ScheduleFrame();
   allocation_timer_.Set(options_.retry_micros, [this] { ScheduleFrame(); });
@@ -219,7 +221,7 @@ SharedLogStats Committer::stats() const {
   return stats;
 }
 
-// ---- Rewriting -----------------------------------------------------------------------------------------
+// ---- Garbage collection of old segments ----------------------------------------------------------------
 
 uint32_t Committer::FirstNeededSegment() const {
   return index_.first_live_segment().value_or(writer_.synced_segment());
@@ -232,8 +234,9 @@ bool Committer::WantsRewriting(uint32_t oldest) const {
   if (oldest >= writer_.current_segment()) return false;
   uint64_t garbage = 0;
   for (auto at = writer_.segments().find(oldest); at->first < writer_.current_segment(); ++at) {
-    // The unused end of a segment, left when a large request did not fit, does not count as garbage, because
-    // rewriting the records could leave such gaps again. Unused space in the first half of a segment does count.
+    // Count a segment as filled up to its used size, but as at least half full; whatever of that is not live is
+    // garbage. The rest is a gap left when a large request did not fit. It is not counted, because rewriting the
+    // records could leave such gaps again.
     garbage += std::max(at->second.used_bytes, at->second.file_bytes / 2) - index_.LiveBytesIn(at->first);
   }
   if (absl::IsResourceExhausted(pool_.allocation())) {

@@ -1,5 +1,6 @@
-// Committer is the group commit of the shared log. It decides what goes into each frame, when the next segment begins,
-// and when the oldest one is rewritten.
+// Committer implements group commit for the shared log. It decides which records go into each frame (a batch that
+// is written and synced as a unit), when the next segment file begins, and when the oldest segment is
+// garbage-collected.
 #ifndef LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_COMMITTER_H_
 #define LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_COMMITTER_H_
 
@@ -86,8 +87,8 @@ class Committer {
 
   Timer frame_timer_;
   Timer mark_timer_;
-  // This timer is set after an error. Until it fires, the log writes only requests and does no garbage collection,
-  // so that a failing disk is not kept busy.
+  // This timer is set after an error. Until it fires, garbage collection is suspended and only the records that
+  // callers submit are written, so that a failing disk is not kept busy.
   Timer retry_timer_;
   // This timer is set after a failed allocation. Until it fires, a segment is allocated only if a request needs it.
   Timer allocation_timer_;

@@ -198,7 +198,8 @@ absl::StatusOr<std::vector<GroupRecord>> DecodeFrameRecords(const SharedBytes& s
     if (!LoadHead(head, record) || used + payload_bytes > header.bytes) {
       return absl::InvalidArgumentError(absl::StrCat("record ", i, " of the frame is malformed"));
     }
-    // Do not verify an empty payload: its checksum may be that of a command stored in the DataStore.
+    // Do not verify an empty payload. If an entry's command is stored outside the log, in the DataStore, its record
+    // has no payload but still carries the checksum of that command.
     if (payload_bytes == 0) continue;
     record.payload.bytes = segment.Part(offset + used, payload_bytes);
     used += payload_bytes;

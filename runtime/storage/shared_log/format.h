@@ -55,14 +55,16 @@ absl::StatusOr<FileHeader> DecodeFileHeader(std::string_view bytes);
 
 // These values are part of the on-disk format.
 enum class Op : uint8_t {
-  kReplica = 1,  // Sets the group's state and replica id. A tombstone discards the group's other records.
-  kVote,         // Replaces the term and the vote.
-  kAppend,       // Stores an entry, and discards those from its index on.
-  kCopy,         // Relocates an existing entry during garbage collection, and discards nothing.
-  kTruncate,     // Discards the entries after an index.
-  kCompact,      // Sets the log's base (its last compacted position), and discards the entries up to it.
-  kReset,        // Sets the log's base, and discards all entries.
-  kMetadata,     // Sets or erases one key.
+  // Sets the replica id, and whether the group is live, removed or destroyed. A record with one of the last two
+  // states is a tombstone, which discards the group's other records.
+  kReplica = 1,
+  kVote,      // Replaces the term and the vote.
+  kAppend,    // Stores an entry, and discards those from its index on.
+  kCopy,      // Relocates an existing entry during garbage collection, and discards nothing.
+  kTruncate,  // Discards the entries after an index.
+  kCompact,   // Sets the log's base (its last compacted position), and discards the entries up to it.
+  kReset,     // Sets the log's base, and discards all entries.
+  kMetadata,  // Sets or erases one key.
 };
 
 // A GroupRecord is one change to one group. Each field's comment names the operations that use it.
@@ -111,7 +113,8 @@ inline uint64_t FirstPayloadOffset(uint64_t records) { return kFrameHeaderBytes 
 // GatheredBytes is a sequence of bytes that refers to large payloads instead of copying them.
 struct GatheredBytes {
   std::vector<SharedBytes> parts;
-  std::string last;  // Holds the final bytes of the sequence, which follow all of `parts`.
+  // The complete contents are all of `parts` in order, followed by the bytes in this string.
+  std::string last;
 };
 
 // Encodes `records` as the frame to be written at `address`, appends it to `out`, and fills in the computed

@@ -31,8 +31,9 @@ absl::Status FrameWriter::Resume(const RecoveredFiles& recovered) {
   if (!file.ok()) return file.status();
   file_ = *std::move(file);
   // Write the last frame again, because a killed process or a failed sync may have left it only in the page cache.
-  // Also zero the next two frame headers. They may belong to a torn empty frame (see Mark) and to an intact frame
-  // after it, which a later recovery could otherwise accept.
+  // Also zero the space of two frame headers after it. A crash may have left a torn empty frame there (see Mark),
+  // followed by an intact frame that this recovery discarded. Once the torn frame is overwritten, a later recovery
+  // could otherwise reach the discarded frame and bring its records back.
   const std::string bytes = recovered.unproven + std::string(std::min(free_bytes(), 2 * kFrameHeaderBytes), '\0');
   absl::Status status = file_->Write(end_.address.offset - recovered.unproven.size(), bytes);
   if (status.ok()) status = file_->Sync();
@@ -43,8 +44,9 @@ absl::Status FrameWriter::Resume(const RecoveredFiles& recovered) {
   return status.ok() ? AdoptNextSegment(recovered) : status;
 }
 
-// Hands the highest recovered segment to the pool as the next segment, but only if nothing was ever written to
-// it. In a used segment, old frames could be mistaken for new ones.
+// Tells the pool which segment comes next. If the highest-numbered segment file found at recovery was preallocated
+// but never written, it is reused. Otherwise a new file is needed, because old frames could be mistaken for new
+// ones.
 absl::Status FrameWriter::AdoptNextSegment(const RecoveredFiles& recovered) {
   const auto [highest, size] = *recovered.segments.rbegin();
   if (!recovered.ends_with_unused_segment) {

@@ -81,8 +81,8 @@ class FrameWriter {
 
   std::unique_ptr<File> file_;  // Frames are appended to this segment file.
   End synced_;
-  // Holds the end of the written data. It is ahead of `synced_` after Mark() has written an unsynced empty frame,
-  // and at the start of a segment.
+  // Holds the end of the written data. It is ahead of `synced_` in two cases: Mark() has written an empty frame
+  // without syncing it, or the writer has moved to a new segment and has not synced a frame there yet.
   End end_;
   // Holds the bytes before `end_` that the next write must repeat, because synced writes cover whole blocks.
   std::string tail_;

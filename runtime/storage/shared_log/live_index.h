@@ -80,7 +80,7 @@ class LiveIndex {
   // Completes a replay. Call it once. Errors: InvalidArgument if records of a group are missing.
   absl::Status FinishReplay();
 
-  // ---- Groups.
+  // ---- Looking up the stored state of Raft groups.
 
   std::vector<uint64_t> LiveGroups() const;
   LoggedGroup Find(uint64_t group) const;
@@ -96,18 +96,20 @@ class LiveIndex {
   uint64_t LiveBytesIn(uint32_t segment) const;
   // Returns the first segment that has a live record.
   std::optional<uint32_t> first_live_segment() const;
-  // Returns the items of group state whose live record is in `segment`, ordered by payload offset. The running time
-  // is proportional to the number of entries that were written to the segment.
+  // Returns the pieces of Raft group state (such as a vote, a log entry or a metadata value) whose current record is
+  // stored in `segment`, ordered by payload offset. The running time is proportional to the number of entries that
+  // were written to the segment.
   std::vector<SlotName> SlotsIn(uint32_t segment) const;
 
   struct Copy {
     GroupRecord record;
     Location at;
-    // Returns true if the record's payload is a command, which must be read from `at`.
+    // Returns true if `record` still lacks its payload, which must then be read from the disk at `at`. This applies to
+    // commands stored in the log, because the index does not keep them in memory.
     bool needs_read() const { return record.payload.bytes.size() != at.payload_bytes; }
   };
-  // Returns a new record with the current value of the state item `slot`, for garbage collection to write. Returns
-  // nullopt if the item's live record is not in `segment`.
+  // Returns a new record with the current value of `slot` (such as a group's vote or one of its log entries), for
+  // garbage collection to write. Returns nullopt if the current record of `slot` is not in `segment`.
   std::optional<Copy> CopyFrom(uint32_t segment, const SlotName& slot) const;
 
  private:
@@ -142,7 +144,9 @@ class LiveIndex {
   void Relocate(Location& slot, const Location& to, GroupSlots& group);
 
   std::map<uint64_t, GroupSlots> groups_;
-  std::map<uint32_t, SegmentUse> segments_;  // After each frame, the first segment in this map has a live record.
+  // Tracks the use of each segment. Whenever a frame has been applied, the first segment in this map has a live
+  // record.
+  std::map<uint32_t, SegmentUse> segments_;
   uint64_t live_bytes_ = 0;
 };
 

@@ -152,7 +152,7 @@ class ModelRun {
     if (choice == 3) log_->RemoveSpares();
   }
 
-  // ---- Requests.
+  // ---- Submitting writes to the log and tracking them in the model.
 
   void Submit(Change change, const std::function<absl::Status(Completion)>& request) {
     const absl::Status status = request([this](const absl::Status& outcome) { Finish(outcome.ok()); });

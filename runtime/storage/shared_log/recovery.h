@@ -23,7 +23,8 @@ struct SegmentSize {
 // RecoveredFiles holds what a writer needs to continue the log.
 struct RecoveredFiles {
   uint32_t salt = 0;
-  // Lists all segments from the first needed one on. Those after `end` do not start with a complete frame.
+  // Lists the segment files by number, from the oldest one that recovery had to replay. The list includes any files
+  // beyond the log's `end`, such as a preallocated segment; those do not start with a complete frame.
   std::map<uint32_t, SegmentSize> segments;
   bool ends_with_unused_segment = false;  // Nothing has been written to the highest segment.
   // Lists the paths of the files that recovery does not need: released segments and spares kept for reuse.

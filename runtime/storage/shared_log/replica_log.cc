@@ -67,10 +67,10 @@ void ReplicaLog::Compact(LogPosition base, const ConfigurationEntry& configurati
   Collect(MakeBaseRecord(Op::kCompact, group_, base, configuration));
 }
 
-// Turns a compaction into a reset (which discards all entries) if no entry has the index and term of the new log base.
-// This is decided before the write, because a replay may not see that entry's segment and so could not decide it.
-// The method also validates each record, because one record that a replay rejects would prevent all groups from
-// starting.
+// Turns a compaction into a reset (which discards all entries) unless the entry at the index of the new log base
+// has the base's term. This is decided before the write, because the segment that holds that index may be deleted
+// before recovery replays the record. The method also validates each record, because one record that a replay
+// rejects would prevent all groups from starting.
 void ReplicaLog::Resolve(std::vector<GroupRecord>& records) const {
   LogPosition base = durable_.base;
   Index last = durable_.last_index();

@@ -87,7 +87,8 @@ void SegmentPool::Allocate(uint64_t needed, uint64_t wanted) {
   // If a next segment is already open, it is too small for this request. Close it now, because its file may be
   // replaced even if the allocation fails.
   next_.file.reset();
-  // If the previous allocation failed, accept a spare file of only `needed` bytes instead of requiring `wanted`.
+  // `wanted` is the preferred segment size, and `needed` is the minimum. If the previous allocation failed, accept a
+  // spare file of the minimum size.
   const uint64_t least = allocation_.ok() ? wanted : needed;
   Spare spare;
   const auto fits = std::ranges::find_if(spares_, [least](const Spare& other) { return other.bytes >= least; });

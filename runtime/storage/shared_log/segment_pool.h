@@ -1,7 +1,8 @@
 // SegmentPool preallocates the next segment of the shared log in the background, and recycles released ones.
 //
-// A file gets a segment's name only once it has its full size, and is written only once that name is durable. Files
-// runs background work in order, so a read that was queued before a segment's release finds the segment intact.
+// A file gets a segment's name only once it has its full size, and is written only once that name is durable. The
+// `Files` interface runs background work in order, so a read that was queued before a segment's release finds the
+// segment intact.
 #ifndef LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_SEGMENT_POOL_H_
 #define LOCKSTEP_RUNTIME_STORAGE_SHARED_LOG_SEGMENT_POOL_H_
 
@@ -74,7 +75,8 @@ class SegmentPool {
   // Lists the released segment files that are kept for reuse, oldest first. The rename of a file to its spare name may
   // still be queued.
   std::deque<Spare> spares_;
-  // Holds the number in the newest spare file's name. Number 0 is the temporary name of a segment being created.
+  // Holds the number in the newest spare file's name, or 0 before the first one. Spare files are numbered from 1,
+  // because the file name with number 0 is used temporarily for a segment that is being created.
   uint32_t last_spare_ = 0;
   std::vector<std::string> unremoved_;  // Lists the paths that could not be removed or renamed.
   uint64_t released_segments_ = 0;

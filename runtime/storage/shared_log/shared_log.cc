@@ -157,7 +157,7 @@ absl::Status SharedLog::WriteTombstone(uint64_t group, GroupState state, Complet
   return absl::OkStatus();
 }
 
-// ---- Metadata ------------------------------------------------------------------------------------------
+// ---- Key-value metadata of a group or of the process ---------------------------------------------------
 
 absl::Status SharedLog::SetMetadata(uint64_t group, const Metadata& metadata, Completion done) {
   if (absl::Status status = CheckNotChanging(group); !status.ok()) return status;

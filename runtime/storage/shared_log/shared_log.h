@@ -68,7 +68,9 @@ class SharedLog {
   SharedLog(const SharedLog&) = delete;
   SharedLog& operator=(const SharedLog&) = delete;
 
-  // ---- Replicas. While a creation or removal is pending, all other requests for its group return Unavailable.
+  // ---- Creating, opening and removing replicas.
+  //
+  // While a replica is being created or removed, all other requests for the same Raft group return Unavailable.
 
   // Returns the groups that have a live replica, in ascending order.
   std::vector<uint64_t> LiveGroups() const;
@@ -92,17 +94,18 @@ class SharedLog {
   // Replaces a replica's vote, entries and metadata with a tombstone. Delete its other files only after `done`
   // reports success. Errors: NotFound without a live replica; FailedPrecondition if its LogStore is still open.
   absl::Status RemoveReplica(uint64_t group, Completion done);
-  // Works like RemoveReplica, but also prevents the group from ever being created again. It need not have a replica.
+  // Works like RemoveReplica, but also prevents the group from ever being created again. It may be called even if
+  // this log holds no replica of the group.
   absl::Status DestroyGroup(uint64_t group, Completion done);
 
   // ---- Metadata: small values that are stored and removed with a replica.
 
-  // Sets the given keys atomically, and leaves the others. An empty value erases its key.
-  // Errors: NotFound without a live replica; InvalidArgument for an oversized key or value.
+  // Sets the given keys atomically, and leaves the others. An empty value erases its key. Errors: NotFound if this
+  // log holds no replica of `group` (kProcess needs none); InvalidArgument for an oversized key or value.
   absl::Status SetMetadata(uint64_t group, const Metadata& metadata, Completion done);
   std::optional<std::string> GetMetadata(uint64_t group, std::string_view key) const;
 
-  // ---- The log as a whole.
+  // ---- Operations on the whole log rather than on one group.
 
   // Calls `done` once all earlier requests have completed. The status that `done` gets does not reflect their results.
   void AwaitPending(Completion done);

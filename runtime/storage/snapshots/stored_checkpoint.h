@@ -1,7 +1,7 @@
 // StoredCheckpoint is a checkpoint that was received from another node and is kept in the snapshot store.
 //
-//     snapshots/snapshot-…              its head (checkpoint_image.h), which is created last
-//     snapshots/snapshot-….CRC32C.0     its numbered files, whose names contain the head's checksum
+//     snapshots/snapshot-…              the head: a manifest of the data files (checkpoint_image.h), created last
+//     snapshots/snapshot-….CRC32C.0     the numbered data files, whose names contain the manifest's checksum
 #ifndef LOCKSTEP_RUNTIME_STORAGE_SNAPSHOTS_STORED_CHECKPOINT_H_
 #define LOCKSTEP_RUNTIME_STORAGE_SNAPSHOTS_STORED_CHECKPOINT_H_
 
@@ -20,8 +20,8 @@ namespace lockstep::runtime {
 
 class StoredCheckpoint final : public Checkpoint {
  public:
-  // Opens the checkpoint whose head is at `path` and whose file names derive from `name`. Errors: DataLoss if a file is
-  // missing or has the wrong size; I/O errors.
+  // Opens a checkpoint. `path` is its head, the manifest file that lists its data files, and the names of those
+  // files derive from `name`. Errors: DataLoss if a file is missing or has the wrong size; I/O errors.
   static absl::StatusOr<std::shared_ptr<const StoredCheckpoint>> Open(Files& files, const std::string& path,
                                                                       const std::string& name);
   // Returns the common prefix of the checkpoint's file names.

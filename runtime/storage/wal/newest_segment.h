@@ -1,7 +1,8 @@
 // The file `newest` names the newest segment that holds acknowledged records.
 //
-// Nothing in a segment says that a later one exists. Without this file, a log that has lost its newest segment would
-// therefore look complete whenever the segment after that one has not been preallocated yet.
+// Nothing in a segment says that a later one exists. If segment N is the newest and is lost, a preallocated
+// segment N+1 reveals the gap in the numbering. But N+1 may not exist yet, and without this file the log would
+// then look complete.
 #ifndef LOCKSTEP_RUNTIME_STORAGE_WAL_NEWEST_SEGMENT_H_
 #define LOCKSTEP_RUNTIME_STORAGE_WAL_NEWEST_SEGMENT_H_
 

@@ -32,7 +32,7 @@ size_t PageBytesAt(std::string_view bytes, size_t at) {
 
 }  // namespace
 
-// ---- The file.
+// ---- Opening a bbolt file and finding its buckets.
 
 BboltInput BboltInput::Of(std::string_view bytes) {
   return {bytes.size(), [bytes](uint64_t offset, std::span<char> out) {
@@ -106,7 +106,7 @@ BboltReader::Cursor BboltReader::Bucket(std::string_view name) const {
   return buckets;  // This cursor is at its end, or holds an error.
 }
 
-// ---- One tree.
+// ---- Iterating over the entries of one B+tree.
 
 void BboltReader::Cursor::Fail(uint64_t page, const std::string& what) {
   status_ = absl::DataLossError(absl::StrCat("page ", page, ": ", what));

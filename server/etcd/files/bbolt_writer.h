@@ -4,8 +4,12 @@
 // known before writing starts. The caller therefore passes all entries twice: first their sizes, which determine every
 // page, and then their contents.
 //
-//     tree.Plan(key, value.size()) ...    next = tree.Place(first)    tree.Write(key, value, file) ...
-//     tree.Finish(file) ...               a file: BboltHeaders, then the pages of the root's tree and of each bucket
+//     1. Call Plan for each entry, with its key and the size of its value.
+//     2. Call Place with the tree's first page number. It returns the first page number for the next tree.
+//     3. Call Write for each entry, in the same order.
+//     4. Call Finish until it returns false.
+//
+// A complete file consists of BboltHeaders, the pages of the root tree, and then the pages of each bucket.
 #ifndef LOCKSTEP_SERVER_ETCD_FILES_BBOLT_WRITER_H_
 #define LOCKSTEP_SERVER_ETCD_FILES_BBOLT_WRITER_H_
 
@@ -34,7 +38,8 @@ class BboltTree {
 
   // Adds the next entry to the layout. Requires: keys ascend.
   void Plan(std::string_view key, size_t value_bytes);
-  // Assigns page numbers from `first` on, after all entries are planned. Returns the first unused page number.
+  // Assigns page numbers from `first` on, and returns the first unused one. Requires: Plan has been called for every
+  // entry.
   uint64_t Place(uint64_t first);
   // Returns the root page, or 0 if the tree has no entries and therefore no pages.
   uint64_t root() const { return root_; }
@@ -65,10 +70,11 @@ class BboltTree {
   void AppendBranch(const Level& children, uint64_t page, size_t begin, size_t end, std::string& file) const;
 
   const bool of_buckets_;
-  std::vector<Level> levels_;        // The leaves come first, and the root last.
-  std::deque<uint32_t> leaf_pages_;  // Holds the page count of each leaf, until Place is called.
-  size_t entries_ = 0;               // Counts the entries in the leaf that is being planned.
-  size_t bytes_ = 0;                 // Sums the sizes of the keys and values in the leaf that is being planned.
+  std::vector<Level> levels_;  // The leaves come first, and the root last.
+  // Holds the page count of each leaf. Plan fills it, and Place uses and then empties it.
+  std::deque<uint32_t> leaf_pages_;
+  size_t entries_ = 0;  // Counts the entries in the leaf that is being planned.
+  size_t bytes_ = 0;    // Sums the sizes of the keys and values in the leaf that is being planned.
   uint64_t root_ = 0;
 
   size_t leaf_ = 0;  // Holds the index of the next leaf to write.

@@ -216,7 +216,7 @@ bool EtcdBackup::ForLeases(const kvsm::Slice& slice,
   return true;
 }
 
-// ---- The base: the versions that have survived the last compaction.
+// ---- Indexing and writing the key versions that survived the last compaction.
 
 size_t EtcdBackup::Indexed::bytes() const {
   return sizeof(Indexed) + (key_bytes + kAllocationBytes - 1) / kAllocationBytes * kAllocationBytes;
@@ -276,8 +276,9 @@ void EtcdBackup::ForgetFirst() {
 }
 
 void EtcdBackup::PlanBase(const kvsm::Slice& slice) {
-  // If all versions that survived compaction fit into the in-memory index at once, keep the index after this layout
-  // pass, so that the pass that writes the pages can reuse it.
+  // `base_` is the in-memory index of the key versions that survived the last compaction, and holds one range of
+  // revisions (a window) at a time. If a single window covers them all, keep the index after this pass, which
+  // computes the page layout, so that the pass that writes the pages can reuse it.
   const bool is_whole = window_first_ == Place() && !window_end_.has_value();
   while (next_base_ < base_.size()) {
     if (slice.is_over()) return;
@@ -291,7 +292,8 @@ void EtcdBackup::PlanBase(const kvsm::Slice& slice) {
     }
   }
   if (window_end_.has_value()) return BeginWindow(*window_end_, Part::kPlanBase);
-  // Layout planning has emptied the in-memory index. Make WriteBase refill it, starting from the lowest revision.
+  // If the key versions did not all fit into `base_` at once, the loop above has dropped each one to make room for
+  // the next batch. Make WriteBase load them again, starting from the lowest revision.
   if (!is_whole) window_end_ = Place();
   part_ = Part::kPlanChanges;
 }
@@ -312,7 +314,7 @@ void EtcdBackup::WriteBase(const kvsm::Slice& slice) {
   part_ = Part::kWriteChanges;
 }
 
-// ---- The changes since the compaction.
+// ---- Scanning the key versions written since the store's last compaction.
 
 template <typename Visit>
 bool EtcdBackup::ForChanges(const kvsm::Slice& slice, Visit visit) {

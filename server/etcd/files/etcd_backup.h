@@ -1,10 +1,13 @@
 // EtcdBackup streams the key-value state as an etcd database file, while later commands continue to be applied.
 //
-// The page layout must be known before the first page is written (bbolt_writer.h), so every version is visited twice.
-// etcd orders all versions by revision, but the state machine orders the base (the versions that survive compaction) by
-// key, so an index in memory maps revisions to keys. If the whole base does not fit into that index, it is handled in
-// windows of consecutive revisions, and each window costs two scans of the base. Leases are stored with their remaining
-// time. Znodes get a bucket that etcd ignores. Members and auth tokens are not included.
+// The page layout must be known before the first page is written (bbolt_writer.h), so every key version is visited
+// twice. The "base" is the set of versions that were current at the revision of the last compaction. etcd's file
+// orders all versions by revision, but the state machine orders the base by key, so the backup sorts the base in
+// an in-memory index from revisions to keys. If the base does not fit into that index, it is handled one range of
+// revisions (a "window") at a time, and each window costs two scans of the base.
+//
+// Leases are stored with their remaining time. Znodes get a bucket that etcd ignores. Members and auth tokens are
+// not included.
 #ifndef LOCKSTEP_SERVER_ETCD_FILES_ETCD_BACKUP_H_
 #define LOCKSTEP_SERVER_ETCD_FILES_ETCD_BACKUP_H_
 
@@ -37,8 +40,8 @@ class EtcdBackup final : public SnapshotSource {
   EtcdBackup& operator=(const EtcdBackup&) = delete;
 
   bool Seek() override;
-  // Returns the next bytes of the file. It ignores `bytes_wanted`, and runs time slices until one produces output or
-  // the file ends.
+  // Returns the next bytes of the file, and ignores `bytes_wanted`. It advances the backup step by step until a step
+  // produces output or the file ends.
   absl::StatusOr<std::string> Read(size_t bytes_wanted) override;
 
  private:
@@ -83,8 +86,9 @@ class EtcdBackup final : public SnapshotSource {
 
   // Advances the backup by one time slice (kvsm::Slice).
   void Step();
-  // Starts to fill the in-memory index with as many versions as fit, from revision `first` on. The index covers only
-  // the versions that survived compaction. Once it is sorted, the backup continues with phase `then`.
+  // Starts to fill `base_`, the in-memory index from revisions to keys, with as many key versions as fit, from
+  // revision `first` on. The index covers only the versions that survived the last compaction. Once it is sorted,
+  // the backup continues with phase `then`.
   void BeginWindow(Place first, Part then);
   void GatherBase();
   void AddToWindow(const kvsm::VersionView& version);
@@ -99,8 +103,8 @@ class EtcdBackup final : public SnapshotSource {
   bool ForChanges(const kvsm::Slice& slice, Visit visit);
   // Visits the entries of the lease bucket until the time slice expires. Returns true if more remain.
   bool ForLeases(const kvsm::Slice& slice, absl::FunctionRef<void(std::string_view key, std::string_view value)> visit);
-  // Visits the entries of the znode bucket until the time slice expires, and resets `rows` after the last one. Returns
-  // true if more remain.
+  // Visits the entries of the znode bucket until the time slice expires. Returns true if more remain; otherwise it
+  // sets `rows` to null.
   bool ForZnodes(std::unique_ptr<kvsm::ZnodeReader>& rows, kvsm::Engine::RowVisitor visit);
   // Writes the remaining branch pages of `tree` until the time slice expires. Returns true if more remain.
   bool WriteBranches(BboltTree& tree, const kvsm::Slice& slice);
@@ -133,7 +137,8 @@ class EtcdBackup final : public SnapshotSource {
   size_t unsorted_ = 0;  // This many entries at the front of `base_` are not sorted yet and still form a heap.
   size_t index_bytes_ = 0;
   Place window_first_;
-  // Holds the lowest revision and sub-revision that did not fit into the in-memory index, if any.
+  // `base_` holds the key versions of one range of revisions (a window) at a time. This is the revision and
+  // sub-revision at which the next window starts, or empty if all remaining versions fit into the current one.
   std::optional<Place> window_end_;
   Part after_window_ = Part::kPlanBase;
   size_t next_base_ = 0;

@@ -76,7 +76,8 @@ void ApplyEtcdEntry(const proto::EtcdEntry& entry, const HashPasswordOf& hash, k
     machine.Apply(kvsm::EncodeCommand(kind, 0, body), reply);
   };
   const auto change_keys = [&](CommandKind kind, const std::string& body) {
-    // Skip the request if it was authorized before the latest change to users or roles, because etcd refuses it too.
+    // Apply the request only if auth is disabled or the request's auth revision is current. etcd likewise refuses a
+    // request if users or roles have changed since it was authorized.
     if (!machine.auth().enabled() || header.auth_revision() >= machine.auth().revision()) apply(user, kind, body);
   };
   if (command.has_put()) return change_keys(CommandKind::kPut, command.put());

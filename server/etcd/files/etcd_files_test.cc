@@ -220,7 +220,7 @@ TEST(EtcdFilesTest, LeasesKeepTheirRemainingTime) {
   EXPECT_EQ(lease->deadline_millis - (*restored)->log_millis(), 40'000);
 }
 
-// ---- The log.
+// ---- Reading etcd's write-ahead log.
 
 std::string Record(int64_t type, const std::string& data, uint32_t& crc) {
   if (type != 4) crc = ExtendCrc32c(crc, data);

@@ -29,8 +29,8 @@ inline constexpr std::string_view kLogIndex = "consistent_index";
 inline constexpr std::string_view kCompactionBegun = "scheduledCompactRev";
 inline constexpr std::string_view kCompactionEnded = "finishedCompactRev";
 
-// The key of a version in the "key" bucket is | revision 8 | '_' | sub-revision 8 |, followed by 't' for a deletion (a
-// tombstone).
+// In the "key" bucket, a version's key consists of the revision (8 bytes), '_' and the sub-revision (8 bytes),
+// followed by 't' for a deletion (a tombstone).
 inline constexpr size_t kVersionPlaceBytes = 17;
 inline constexpr char kDeletionMark = 't';
 

@@ -87,8 +87,8 @@ absl::Status EtcdLog::TakeSnapshot(const proto::EtcdLogRecord& record) {
   proto::EtcdSnapshotMarker snapshot;
   if (!snapshot.ParseFromString(record.data())) return absl::DataLossError("the snapshot marker cannot be parsed");
   if (snapshot.index() <= after_) {
-    // Drop the collected entries if their term is older than the snapshot's. They follow the snapshot in the log, and
-    // terms never decrease along a log, so they are stale.
+    // The collected entries have higher indexes than the snapshot, and terms never decrease as the index grows. If
+    // their first term is older than the snapshot's, they are therefore stale and must be dropped.
     if (!entries_.empty() && entries_.front().term() < snapshot.term()) entries_.clear();
     return absl::OkStatus();
   }

@@ -81,7 +81,7 @@ absl::Status EtcdState::Load(BboltInput database) {
   return absl::OkStatus();
 }
 
-// ---- Small buckets.
+// ---- Reading etcd's metadata, lease, auth and alarm buckets.
 
 absl::Status EtcdState::ReadMeta() {
   return ForEach(*file_, etcd::kMeta, [this](std::string_view key, std::string_view value) {

@@ -35,12 +35,13 @@ class GatewayCall final : public RpcCall, public std::enable_shared_from_this<Ga
   void Send(std::string message) override;
   void SendPieces(std::vector<std::string> pieces) override;
   void Finish(RpcStatus status) override;
-  // Returns the size of the responses whose JSON has not been sent yet. If the buffers are too full for another
-  // response, it adds kCongestedBytes, so that the service pauses.
+  // Returns the size of the responses whose JSON has not been sent yet. If the gateway's memory budget has no room
+  // for another response, the result is inflated by kCongestedBytes, so that the service pauses.
   size_t unsent_bytes() const override;
 
  private:
-  // Runs `work` and then `done`. `work` runs on another thread if `bytes` is large, and must not touch this object.
+  // Runs `work`, a conversion between JSON and protobuf, and then `done`. `bytes` is the size of the input to
+  // convert. If it is large, `work` runs on another thread, so `work` must not touch this object.
   void Convert(size_t bytes, std::function<void()> work, std::function<void()> done);
   void ParseRequests(std::string text);
   void ConvertResponse();

@@ -51,8 +51,8 @@ std::string RangeName(const RangeRequest& request) {
                                                             : request.key() + zero + "to" + zero + request.range_end();
 }
 
-// Collects what a response reveals about the store: which keys exist, and at which revisions. It first records every
-// read as if the request wrote nothing. Finish then drops the reads that may reflect the request's own writes.
+// Collects what a response reveals about the store: which keys exist, and at which revisions. It first records
+// every such fact in the response. Finish then drops the facts that may result from the request's own writes.
 class FactCollector {
  public:
   FactCollector(const SaltedHash& hash, Told& summary) : hash_(hash), summary_(summary) {}

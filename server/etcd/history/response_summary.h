@@ -12,7 +12,8 @@
 
 namespace lockstep::runtime {
 
-// Returns the salt for the hashes in a cluster's recorded history. `word` is the value of --record-answers-salt.
+// Returns the salt for hashing the keys and values in a cluster's recorded history of responses. `word` is the
+// value of --record-answers-salt.
 std::string AnswersSalt(uint64_t cluster, std::string_view word);
 
 // SaltedHash is a truncated, salted SHA-256, which does not reveal the text to anyone who lacks the salt.

@@ -23,8 +23,8 @@ std::string ChecksumLine(std::string_view text) { return absl::StrFormat("crc32c
 
 uint64_t RestoredClusterId(const RestorePlan& plan) {
   LOCKSTEP_CHECK(!plan.founding.disks.empty());
-  // Each mixing step is a bijection, so the cluster id is uniformly random as long as the id of at least one member's
-  // data directory is uniformly random.
+  // Each member's data directory has a random id (`disk`), and the loop hashes these ids into the cluster id. Each
+  // step is a bijection, so the result is uniformly random as long as at least one of the ids is.
   uint64_t id = 0;
   for (const auto& [node, disk] : plan.founding.disks) {
     id = (id ^ disk) * 0xff51afd7ed558ccd;

@@ -1,8 +1,11 @@
 // This file implements the steps of a restore in a data directory. A crash at any point leaves a directory that cannot
 // serve partial data.
 //
-//     step            restore.state   restore.staging  member/              a start
-//     BeginRestore    empty           anything         anything             is refused
+// The table shows the files after each step, and what a member does if it is started at that point. The plan is
+// the RestorePlan (plan.h). To install is to create the node's files in member/ from the staged snapshot.
+//
+//     step            restore.state   restore.staging  member/              a member that is started now
+//     BeginRestore    empty           anything         anything             refuses to run
 //     StageRestore    the plan        the snapshot     anything             agrees on a cluster id, then installs
 //     InstallRestore  the plan        the snapshot     the node's files     installs again, or ends the restore
 //     EndRestore      gone            empty            the node's files     serves

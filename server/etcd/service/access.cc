@@ -297,9 +297,10 @@ class Access::Held final : public RpcStream {
   }
 
  private:
-  // Starts the service's stream and replays the buffered messages to it, a bounded number per event loop iteration.
-  // The transport does not know that a replay is running, so it may destroy this object as soon as the call finishes.
-  // The local shared pointers keep the call and the stream alive in that case.
+  // Starts the RPC method's stream handler, and passes it the client's messages that were buffered while the call
+  // waited for the access check, a bounded number per event loop iteration. If the handler finishes the call
+  // meanwhile, the transport may destroy this object at once. The local shared pointers keep the call and the stream
+  // alive in that case.
   void StartStream() {
     const std::shared_ptr<RpcCall> call = call_;
     const std::shared_ptr<const bool> alive = lifetime_.alive();

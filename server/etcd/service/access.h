@@ -8,9 +8,10 @@
 // A lagging member does not refuse a caller because of stale state: it first waits until its state is up to date. Any
 // member that sees a token in use extends the token's lifetime.
 //
-// After a restart the member's state may be older than it was before, so calls are held back until the member has
-// caught up. Calls that return keys also wait until Open is called. On a member that has never had users, calls that
-// return no keys do not wait.
+// After a restart the member's state may be older than it was before, so calls are held back:
+//   - A call that returns keys waits until the member has caught up and Access::Open has been called. The startup
+//     corruption check calls Open when it passes, times out or is skipped.
+//   - Any other call waits only until the member has caught up, and not at all if the member has never had users.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_ACCESS_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_ACCESS_H_
 
@@ -46,7 +47,8 @@ class Access {
         keep_(scheduler),
         release_(scheduler) {}
 
-  // Returns `method` wrapped in the access check. Requires: the table has a row for `name`.
+  // Returns `method` wrapped in the access check. Requires: `name` is listed in the table of per-method access
+  // requirements in access.cc.
   RpcMethod Guard(const std::string& name, const RpcMethod& method);
 
   // Called when the member has caught up after its start.

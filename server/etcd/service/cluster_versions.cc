@@ -28,7 +28,8 @@ RpcStatus VersionTooLow(uint32_t needed, uint32_t current) {
 
 ClusterVersions::ClusterVersions(ServiceContext& context)
     : context_(context), announce_(context.scheduler), raise_(context.scheduler) {
-  // The leader checks the cluster version for forwarded commands, because followers on an older release do not.
+  // The leader rejects a forwarded command that requires a higher cluster version than the current one, because
+  // followers on an older release do not check this before forwarding.
   context_.submitter.SetForwardedCheck([this](kvsm::CommandKind kind) {
     const uint32_t needed = kvsm::RequiredVersion(kind);
     const uint32_t current = context_.keys().cluster_version();
@@ -73,8 +74,9 @@ void ClusterVersions::AwaitVersion(uint32_t version, int64_t deadline_micros, st
     if (!status.ok()) return call->Finish(status);
     const uint32_t current = context_.keys().cluster_version();
     if (current >= version) return then();
-    // A leader election may have used up the time allowed for the cluster version to rise, so the version is checked
-    // once more after the deadline. `deadline_micros` is 0 for that last check.
+    // A leader election may have used up the time allowed for the cluster version to rise, so this function runs one
+    // more time after the deadline, with `deadline_micros` set to 0. If the version is still too low then, the call
+    // fails.
     if (deadline_micros == 0) return call->Finish(VersionTooLow(version, current));
     const bool is_late = context_.clock.ReadMonotonic().micros >= deadline_micros;
     context_.scheduler.RunAfter(context_.options.election_timeout_micros / (is_late ? 2 : kPollsPerElectionTimeout),
@@ -146,8 +148,8 @@ void ClusterVersions::Downgrade(const kvsm::Asker& asker, std::string_view bytes
       return refuse(keys.is_downgraded() ? Error::kDowngradeInProcess : Error::kInvalidDowngradeTargetVersion);
     }
   }
-  // A downgrade requires all members to be connected. A member that missed it would keep refusing connections from its
-  // downgraded peers, and so could never learn of it.
+  // A downgrade requires all members to be connected. A member that was offline during the downgrade would keep
+  // refusing connections from its downgraded peers, and so could never learn of the downgrade.
   if (const std::optional<NodeId> member = FindMemberBelow(std::max(target, kvsm::kClusterVersionChecks));
       member.has_value()) {
     return done({RpcCode::kFailedPrecondition,

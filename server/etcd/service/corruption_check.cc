@@ -17,8 +17,8 @@ constexpr int64_t kCreditMicrosMax = 500'000;
 // One hashing step deducts at most this much from the time budget for hashing. If a step took longer, the process was
 // probably suspended.
 constexpr int64_t kChargeMicrosMax = 100'000;
-// If hashing takes longer than the election timeout divided by this number, a member first reports only its quick
-// checksum (StateHasher::summary) to its peers.
+// If hashing the state takes longer than the election timeout divided by this number, a member sends its peers an
+// early report with only its quick checksum (StateHasher::summary). The full hash follows when it is ready.
 constexpr int64_t kFirstReportDivisor = 10;
 
 }  // namespace
@@ -146,9 +146,9 @@ void CorruptionCheck::Evaluate(bool is_overdue) {
     }
   }
   const bool is_summary_confirmed = Compare(summaries, is_overdue);
-  // Treat missing full hashes as overdue only if all summaries agree. A summary is a quick checksum of the state's
-  // metadata, which the full hash covers too. So if the summaries differ, the hashes must differ as well, and need no
-  // separate alarm.
+  // Passing true as the second argument lets Compare raise an alarm without waiting for the missing full hashes. Do
+  // that only if all summaries (quick checksums of the state's metadata) agree. If they differ, the Compare call
+  // above already handles the mismatch, and the full hashes, which cover the same metadata, would only repeat it.
   const bool is_hash_confirmed = Compare(hashes, is_overdue && !is_anyone_hashing && summaries.size() == 1);
   if (is_hash_confirmed && !std::exchange(has_passed_, true)) ++passed_;
   if (start_.is_set() && (is_hash_confirmed || (is_summary_confirmed && hashes.size() <= 1))) {

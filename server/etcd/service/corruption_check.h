@@ -54,8 +54,8 @@ class CorruptionCheck {
   void SendReport();
 
   void Evaluate(bool is_overdue);
-  // Raises CORRUPT alarms if the members have reported different hashes or checksums. Returns true if a majority of the
-  // voters has reported the same one as this member.
+  // Compares the values (full hashes or quick checksums) that the members have reported, and raises CORRUPT alarms
+  // if they differ. Returns true if a majority of the voters has reported the same value as this member.
   bool Compare(const Groups& groups, bool is_overdue);
   void RaiseAlarm(uint64_t member, const Groups& groups);
 

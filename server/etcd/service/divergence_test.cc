@@ -236,8 +236,8 @@ TEST_F(DivergenceTest, LeaseIdsDoNotDependOnTheReplicatedState) {
   etcdserverpb::LeaseGrantResponse granted;
   ASSERT_EQ(Call(1, "Lease/LeaseGrant", grant, &granted), "");
   EXPECT_GT(granted.id(), 0);
-  // The id must not be SpreadLeaseId(1). The state machine would choose that id itself, and would reuse it after a
-  // restore had rolled the state back.
+  // The server must pick the lease id before it proposes the grant. If it left that to the state machine, the first
+  // id would be SpreadLeaseId(1), and would be issued again after a restore had rolled the state back.
   EXPECT_NE(granted.id(), kvsm::SpreadLeaseId(1));
   std::set<int64_t> ids = {granted.id()};
   for (int i = 0; i < 3; ++i) {

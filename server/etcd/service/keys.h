@@ -5,8 +5,10 @@
 //     kv::ChangeOf(node->Propose(kv::Put("colour", "red"), timeout).reply)
 //     kv::KeysOf(node->Read(kv::Get("colour"), ReadLevel::kLinearizable, timeout).reply)
 //
-// Every change to the store has a sequence number, its revision. For transactions, watches, leases, a disk engine and
-// writes on any member, use lockstep/kv_server.h instead.
+// Every change to the store has a sequence number, its revision.
+//
+// Use lockstep/kv_server.h instead if you need transactions, watches, leases or on-disk storage of keys, or if
+// followers must accept writes too.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_KEYS_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_KEYS_H_
 
@@ -40,8 +42,9 @@ std::string PutIfUnchanged(std::string_view key, int64_t modified, std::string_v
 std::string Delete(std::string_view key);
 // Deletes all keys that begin with `prefix`. An empty prefix deletes every key.
 std::string DeletePrefix(std::string_view prefix);
-// Frees the values that were overwritten or deleted before `revision`. When ChangeOf decodes the reply, only the status
-// is meaningful: OutOfRange if that revision is compacted already or lies in the future.
+// Returns a command that frees the values that were overwritten or deleted before `revision`. Decode the command's
+// reply with ChangeOf, and use only the status: it is OutOfRange if that revision is compacted already or lies in
+// the future.
 std::string Compact(int64_t revision);
 
 struct Change {

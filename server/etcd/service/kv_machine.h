@@ -54,10 +54,12 @@ class KvMachine final : public StateMachine, private DurableMachine {
   // `reply_limit` is called before a command is applied, and returns the size limit of its reply
   // (kvsm::Machine::SetReplyLimit). By default, replies have no limit.
   void SetReplyLimit(std::function<size_t(const Command&)> reply_limit) { reply_limit_ = std::move(reply_limit); }
-  // `check_applied` is called with the log index of each kCheckState command (corruption_check.h), right after it.
+  // `check_applied` is called right after each kCheckState command (corruption_check.h) has been applied, and
+  // receives that command's log index.
   void SetCheckApplied(std::function<void(Index)> check_applied) { check_applied_ = std::move(check_applied); }
-  // `unsupported` is called once, instead of applying a command that this release does not know. ApplySome then applies
-  // nothing more, so the owner must stop the node. By default, such a command is refused like a malformed one.
+  // Sets the callback for a command that this release does not know. The first such command is not applied:
+  // `unsupported` is called once, and ApplySome applies nothing more, so the owner must stop the node. If no
+  // callback is set, such a command is refused like a malformed one.
   void SetUnsupported(std::function<void(const absl::Status&)> unsupported) { unsupported_ = std::move(unsupported); }
   // Reports every change that a command makes to the znodes to `observer`, even after a snapshot has been restored.
   // `replaced` is called when a snapshot has replaced the state. Either argument may be null.
@@ -82,8 +84,8 @@ class KvMachine final : public StateMachine, private DurableMachine {
   std::string checkpoint_form() const override { return storage_->checkpoint_form(); }
   std::function<absl::StatusOr<Copied>()> Copy() override;
   absl::Status RestoreFiles(LogPosition last, const Checkpoint& files, std::vector<Note>& notes) override;
-  // Opens the persistent state in `storage`, which the next OnRestored makes current. Returns its log position, or
-  // {0, 0} if `storage` holds no state.
+  // Opens the key-value state persisted in `storage`. The next call of OnRestored replaces the current state with
+  // it. Returns the log position of the opened state, or {0, 0} if `storage` holds no state.
   absl::StatusOr<LogPosition> Find(kvsm::Storage& storage, std::vector<Note>& notes);
   static absl::Status Keep(kvsm::Machine& machine, LogPosition last, std::span<const Note> notes);
 
@@ -92,7 +94,8 @@ class KvMachine final : public StateMachine, private DurableMachine {
 
   void EnforceHistoryLimit();
 
-  // Destroys the old stores that snapshots have replaced, once nothing reads them. Returns false if there are none.
+  // Does one step of destroying an old store that a snapshot has replaced, skipping stores that still have readers.
+  // Returns true if any old store remains, with or without readers.
   bool EndOld();
 
   std::shared_ptr<kvsm::Storage> storage_;
@@ -107,8 +110,9 @@ class KvMachine final : public StateMachine, private DurableMachine {
   std::function<size_t(const Command&)> reply_limit_;
   std::shared_ptr<kvsm::Machine> state_;
   uint64_t restores_ = 0;
-  std::shared_ptr<kvsm::Machine> restored_;          // Holds the new state from Restore until OnRestored.
-  std::shared_ptr<kvsm::Storage> restored_storage_;  // Holds the storage of `restored_`, unless it uses `storage_`.
+  std::shared_ptr<kvsm::Machine> restored_;  // Holds the new state from Restore until OnRestored.
+  // Holds the storage that backs `restored_`. It is null if `restored_` is backed by the current `storage_`.
+  std::shared_ptr<kvsm::Storage> restored_storage_;
   Retired<kvsm::Storage> retired_;
   std::vector<std::shared_ptr<kvsm::Machine>> old_;
 };

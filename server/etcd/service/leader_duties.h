@@ -1,8 +1,9 @@
 // LeaderDuties runs the leader's background tasks. It starts the LogClock, which timestamps commands, and expires
 // leases that are not renewed.
 //
-// A new leader first proposes a command that expires leases. The reply contains the log's latest timestamp, from which
-// the clock resumes, and proves that all entries of earlier terms have been applied.
+// A new leader first proposes a command that expires leases. The reply to that command proves that all entries of
+// earlier terms have been applied. The reply also contains the log's latest timestamp, and the clock resumes from
+// there.
 #ifndef LOCKSTEP_SERVER_ETCD_SERVICE_LEADER_DUTIES_H_
 #define LOCKSTEP_SERVER_ETCD_SERVICE_LEADER_DUTIES_H_
 

@@ -39,8 +39,8 @@ class ResponseBudget {
   // Returns the maximum size in bytes that the budget currently allows for the reply to a write.
   size_t WriteRoom() const;
   // Returns the part of the time slice `slice` that a new read may use immediately. A read that needs more time must
-  // continue through Build. While the memory budget is exhausted, the result allows only enough time to build a small
-  // response.
+  // continue through Build. While the memory budget is exhausted, the returned slice is very short. That limits
+  // memory use, because a read can build only a small response in so little time.
   kvsm::Slice FirstSlice(const kvsm::Slice& slice) const;
 
   // Response describes a response that is built over several event loop iterations.

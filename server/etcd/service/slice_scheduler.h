@@ -39,8 +39,9 @@ class SliceScheduler {
   // A Step does part of a request's work, until the time slice expires. It returns true if work remains.
   using Step = std::function<bool(const kvsm::Slice& slice)>;
   // Runs `step` in later event loop iterations until it returns false. `keys` is the store that `step` reads, by
-  // default the current one. Even if a snapshot replaces that store, it is kept alive, and its work counter still
-  // determines when the time slices of `step` expire.
+  // default the current one. Each store counts the work done on it (kvsm::Work), and a time slice expires after a
+  // set amount of work. Even if a snapshot replaces `keys`, it is kept alive, and the slices of `step` still use its
+  // count.
   void Later(std::shared_ptr<kvsm::Machine> keys, Step step);
   void Later(Step step) { Later(machine_.state(), std::move(step)); }
 
@@ -57,13 +58,15 @@ class SliceScheduler {
   int64_t PauseMicros();
 
   const KvMachine& machine_;
-  // The current time slice, `now_`, is measured in units of work done on this store.
+  // A time slice expires after a set amount of work on a store, not after a clock interval. This points to the store
+  // whose work counts against the current slice, `now_`.
   std::shared_ptr<kvsm::Machine> counted_;
   std::optional<kvsm::Slice> now_;
   std::deque<Waiting> waiting_;
   size_t long_ = 0;              // Counts the requests in `waiting_` that have used kLongSlices time slices.
   kvsm::Revision revision_ = 0;  // Holds the store's revision after the last time slice, to detect new writes.
-  // Counts the pauses that long-running requests still take between time slices. Other clients' activity refills it.
+  // Holds how many more times long-running requests will pause between time slices to make way for other clients.
+  // Each pause decrements it, and activity of other clients resets it to kPausesAfterOthers.
   int pauses_left_ = 0;
   Timer next_iteration_;
   Timer run_timer_;

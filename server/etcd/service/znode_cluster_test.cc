@@ -102,7 +102,7 @@ TEST_F(ZnodeClusterTest, ZnodesAndADowngradeExcludeEachOther) {
   const std::string batch = writer_.Batch();
   EXPECT_FALSE(Submit(batch));
 
-  // A downgrade cannot be cancelled while a member runs a release that lacks the newest version.
+  // A downgrade cannot be cancelled while a member runs a release that does not support the newest cluster version.
   const uint32_t third = 6 - leader_ - follower_;
   cluster_.Stop(third);
   cluster_.options.cluster_version_max = kvsm::kClusterVersionChecks;
