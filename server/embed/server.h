@@ -33,8 +33,8 @@ class Server {
 
   // Runs a member on the calling thread, for a dedicated server program such as lockstepd. The first time that
   // `stop_fd` (a signalfd, an eventfd or a pipe) is readable, the member stops gracefully, as with Stop; the second
-  // time it stops at once. Run returns the same status as Wait. The callbacks in `options` run on the calling thread
-  // too, whereas Start uses a separate callback thread. Unlike Start, Run also ignores SIGPIPE and SIGXFSZ, and
+  // time it stops at once. Run returns the same status as Wait. Notifications such as `on_stopping` run on the calling
+  // thread too, whereas Start uses a separate callback thread. Unlike Start, Run also ignores SIGPIPE and SIGXFSZ, and
   // exits the process if the disk engine fails.
   static absl::Status Run(const ServerOptions& options, int stop_fd);
 
