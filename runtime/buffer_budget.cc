@@ -213,8 +213,8 @@ bool BufferCharge::MayStart() {
     Wait();
     return false;
   }
-  // A buffer that already has unsent bytes must pause well before the connection's memory share is full. Streams that
-  // the client does not read then leave room for the connection's other RPCs.
+  // If this buffer already has unsent bytes, stop its producer well before the connection reaches its memory limit.
+  // This way, a stream that the client does not read leaves memory for the connection's other RPCs.
   const size_t share = account_->share_bytes();
   if (unsent_ < share / 4 && account_->unsent_ < share / 2 && !account_->is_congested()) return true;
   waits_for_drain_ = true;

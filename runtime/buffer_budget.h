@@ -51,7 +51,8 @@ class BufferBudget {
   // Every connection may hold this many bytes without counting against a pool.
   static constexpr size_t kAllowanceBytes = 32 << 10;
 
-  // The budget must outlive its accounts' connections and every charge that has not been released.
+  // The budget must outlive every connection whose memory it tracks, and every BufferCharge (one buffer's memory
+  // reservation) that has not been released.
   BufferBudget(Scheduler& scheduler, size_t bytes_max, size_t oversize_bytes_max);
   BufferBudget(const BufferBudget&) = delete;
   BufferBudget& operator=(const BufferBudget&) = delete;
@@ -78,7 +79,10 @@ class BufferBudget {
 
   bool is_under_pressure() const { return used_[kShared] >= limits_[kShared] / 2; }
   bool is_nearly_full() const { return used_[kShared] >= limits_[kShared] / 4 * 3; }
-  // Returns true if `pool` holds less than its limit plus `own_bytes`. Evicts other connections if necessary.
+  // Returns true if `pool` is below its limit, evicting other connections if necessary. `own_bytes` is what the
+  // requesting buffer already has in the pool, and does not count against the limit. `wanted_bytes` is the total that
+  // the requester wants to hold: a connection with over twice that in the shared pool may be evicted even if it is
+  // active.
   bool MakeRoom(Pool pool, const BufferAccount& requester, size_t wanted_bytes, size_t own_bytes);
   // Evicts the largest accounts that `may_evict` accepts until `pool` holds less than `target_bytes`.
   void Evict(Pool pool, size_t target_bytes, const std::function<bool(const BufferAccount&)>& may_evict);
@@ -99,7 +103,7 @@ class BufferBudget {
   uint64_t next_account_ = 1;
   // Lists the accounts of open connections that have bytes charged to a memory pool.
   std::map<uint64_t, BufferAccount*> holders_;
-  // Lists the accounts whose buffers wait for memory and are to be retried by the next Wake.
+  // Lists the connections (by their BufferAccount) that have buffers waiting for memory. The next Wake retries them.
   std::map<uint64_t, std::shared_ptr<BufferAccount>> to_wake_;
   Timer tick_timer_;
   Timer wake_timer_;
@@ -174,14 +178,16 @@ class BufferCharge {
  private:
   friend class BufferBudget;
 
-  // Returns how many of a buffer's bytes may count against its connection's share. The rest go to the oversize pool.
+  // Returns how many bytes of one buffer may count against its connection's memory quota (share_bytes). Any further
+  // bytes count against the oversize pool, a separate server-wide limit for very large buffers.
   size_t regular_bytes_max() const { return account_->share_bytes() / 2; }
 
   std::shared_ptr<BufferAccount> account_;
   std::function<void()> on_room_;
   size_t held_ = 0;
   size_t unsent_ = 0;
-  bool waits_for_drain_ = false;  // If true, Set schedules `on_room_` once all unsent bytes are sent.
+  // If true, the `on_room_` callback is scheduled once a call to Set() reports that no unsent bytes remain.
+  bool waits_for_drain_ = false;
   // Points to this charge in the account's `waiting_` list, if the charge is waiting.
   std::optional<std::list<BufferCharge*>::iterator> position_;
 };

@@ -16,7 +16,8 @@ int64_t ClampLogTime(int64_t log_millis) { return std::clamp<int64_t>(log_millis
 
 }  // namespace
 
-// ZooKeeper does not count the system nodes as created children, so the root's cversion starts at -1.
+// A node's cversion (its count of child creations and deletions) equals 2 * children created - current children. As in
+// ZooKeeper, the system nodes do not count as created, so the root, with its one system child, starts at -1.
 void Tables::AddSystemNodes() {
   for (const std::string_view path : {kRootPath, kSystemPath, kConfigPath, kQuotaPath}) {
     const bool is_config = path == kConfigPath;

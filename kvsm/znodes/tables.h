@@ -22,12 +22,14 @@ struct Tables final : RowSource {
   // Adds the four nodes that always exist to an empty tree.
   void AddSystemNodes();
 
-  // Returns the value that head.clock_millis would have for a command with the log timestamp `log_millis`.
+  // Returns the time that the state machine's logical clock, on which all deadlines are measured, would show after a
+  // command with the log timestamp `log_millis`. Does not advance the clock.
   int64_t ClockAt(int64_t log_millis) const;
-  // Call this method before a command changes `head`.
+  // Tells the journal that the `head` row, which holds the last zxid and the logical clock, is about to change. Call
+  // this method before a command changes that row.
   void WillChangeHead();
-  // Advances the state machine's clock, head.clock_millis, for a command with the log timestamp `log_millis`. The
-  // command may then change `head` without calling WillChangeHead.
+  // Advances the state machine's logical clock for a command with the log timestamp `log_millis`. This method calls
+  // WillChangeHead, so the command need not call it again before changing the `head` row (last zxid and clock).
   void AdvanceClock(int64_t log_millis);
 
   void ReadRow(std::string_view name, std::string& value) const override;

@@ -194,7 +194,7 @@ void Tree::Unschedule(Node& node) {
   if (IsRemovable(node)) scheduled_.erase(Indexed{node.branch->due_millis, &node});
 }
 
-// ---- Rows.
+// ---- Storing the tree's nodes as key-value rows.
 
 void Tree::WillChange(const Node& node, bool is_branch) {
   if (!journal_.is_active()) return;

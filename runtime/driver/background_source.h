@@ -46,7 +46,8 @@ class BackgroundSource final : public SnapshotSource {
     return true;
   }
 
-  // Returns the chunk that was read in the background. Requires: Seek has returned false, so that a chunk is ready.
+  // Returns the chunk that was read in the background. Call it only when that read has finished. (Seek returns true
+  // while the caller still has to wait, and false once the chunk is ready.)
   absl::StatusOr<std::string> Read(size_t /*bytes_wanted*/) override {
     next_->is_ready = false;
     return std::exchange(next_->piece, std::string());

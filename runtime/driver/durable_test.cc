@@ -67,8 +67,8 @@ class FullMachine final : public StateMachine, private DurableMachine {
   int& refusals_;
 };
 
-// StallingMachine takes checkpoints. If `stall` is kAfterCopy, it refuses commits after the next checkpoint, as if the
-// disk were full.
+// StallingMachine is a state machine that takes checkpoints. If `stall` is kAfterCopy, its DurableMachine::Commit calls
+// fail after the next checkpoint, as if the disk were full.
 class StallingMachine final : public ForwardingMachine, private DurableMachine {
  public:
   enum class Stall { kNo, kAfterCopy, kYes };
@@ -358,8 +358,8 @@ TEST_F(DurableTest, AFormerLeadersCheckpointDoesNotReplaceTheSnapshotThatItInsta
   cluster->cut_off = {leader % 3 + 1};
   ASSERT_EQ(Put(35, "w"), leader);
 
-  // The follower returns and needs a checkpoint. While the slow disk writes the checkpoint, a command is applied and
-  // stalls the leader's state machine.
+  // The follower reconnects and needs a checkpoint from the leader. While the leader's slow disk writes that
+  // checkpoint, the leader applies a command, and its state machine stalls.
   auto& machine = dynamic_cast<StallingMachine&>(cluster->state_machine(leader));
   machine.stall = StallingMachine::Stall::kAfterCopy;
   cluster->disk(leader).delay = 5000;

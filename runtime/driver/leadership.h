@@ -1,11 +1,12 @@
 // Leadership tells a program when it may act as the leader, so that it can fence its writes to external systems.
 //
-//     elected ... earlier entries applied, confirmed by a quorum          the lease expires or is revoked
-//                 OnLeading(term)  ====================================  OnSteppingDown(term)  ... the next OnLeading
+// A node gets OnLeading(term) once it is elected, has applied the entries of earlier terms, and is confirmed by a
+// quorum. It may then act as the leader until OnSteppingDown(term), which it gets when its lease expires or is revoked.
 //
 // No other node is elected while a leader's lease is valid (core/read.h). So as long as this node's thread runs, it
-// gets OnSteppingDown before the next leader gets OnLeading. A process that was paused is notified before its node does
-// anything else, but the program's other threads resume at the same moment. To be safe in that case too, the external
+// gets OnSteppingDown before the next leader gets OnLeading. If the whole process is paused, however, the lease may
+// expire meanwhile. On resuming, the node calls OnSteppingDown first, but the program's other threads may write before
+// that call, although there is a new leader. To be safe, the external storage must reject writes from earlier terms.
 // storage must reject writes from earlier terms.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_LEADERSHIP_H_
 #define LOCKSTEP_RUNTIME_DRIVER_LEADERSHIP_H_

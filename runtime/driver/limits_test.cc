@@ -1,4 +1,5 @@
-// Tests that a command too large for the followers is rejected before it enters the log, and that all others replicate.
+// Tests that a command too large for the followers is rejected before it enters the log, and that every command within
+// the size limit is replicated.
 #include "runtime/driver/limits.h"
 
 #include <gtest/gtest.h>

@@ -29,7 +29,8 @@ class LogClock {
   void Begin(Term term, int64_t log_millis);
   // Returns true if this node assigns the commands' timestamps, that is, it still leads in the term passed to Begin.
   bool is_running(const State& state) const { return state.role == Role::kLeader && term_ == state.current_term; }
-  // Returns the timestamp for a command that is proposed now, or 0 if the clock is not running.
+  // Returns the timestamp for a command that is proposed now. Returns 0 unless this node is the leader and Begin has
+  // been called for its current term.
   int64_t Millis(const State& state) const;
 
   // Calls Begin if this node is a new leader that has caught up. Call it when all entries up to `applied` are applied

@@ -1,8 +1,8 @@
 // MachineCalls runs the driver's calls to the state machine one at a time, in submission order.
 //
-//     on the event loop          Apply  loop  Lookup  loop  Freeze ...     a call is complete when Run returns
-//     on a thread of its own     loop  loop  loop  loop ...                votes, heartbeats and log writes continue
-//                                  Apply    Lookup    Freeze ...
+// By default, a call (Apply, Lookup, Freeze, ...) runs on the event loop, and is complete when MachineCalls::Run
+// returns. If the state machine has its own thread, the calls run there instead, and the event loop meanwhile continues
+// to handle votes, heartbeats and log writes.
 #ifndef LOCKSTEP_RUNTIME_DRIVER_MACHINE_CALLS_H_
 #define LOCKSTEP_RUNTIME_DRIVER_MACHINE_CALLS_H_
 

@@ -12,8 +12,8 @@ absl::Status RestoreMachine(StateMachine& machine, LogPosition last, SnapshotSou
   DurableMachine* const durable = machine.durable();
   if (durable == nullptr) return CatchExceptions("Restore", [&] { return machine.Restore(source); });
   const Checkpoint* const files = source.checkpoint();
-  // A checkpoint whose storage format the state machine does not support is read as if it were a serialized snapshot.
-  // That read fails, and its error tells the operator what to do.
+  // A serialized snapshot goes to Restore. So does, deliberately, a checkpoint in a storage format that the state
+  // machine does not support: reading it as a byte stream fails with an error that tells the operator what to do.
   if (files == nullptr || files->form() != durable->checkpoint_form())
     return CatchExceptions("Restore", [&] { return durable->Restore(last, ClusterNotes(cluster), source); });
   std::vector<Note> notes;

@@ -47,7 +47,8 @@ class BudgetShare {
 struct SharedResources {
   // This scheduler runs timeouts and polls. It may run a task a few milliseconds late, together with others.
   Scheduler& timeouts;
-  // This scheduler runs heartbeats. It may run a task early, at a tick that all groups have in common.
+  // This scheduler runs heartbeats. It may run a task before its deadline, on a periodic timer that all groups share,
+  // so that the heartbeats of different groups are sent together.
   Scheduler& heartbeats;
   SharedBudget requests;
   SharedBudget request_bytes;

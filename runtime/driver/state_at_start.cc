@@ -20,8 +20,8 @@ absl::StatusOr<bool> GoesOnFrom(LogPosition state, const std::optional<Snapshot>
         "incarnation; or the state is another node's or an earlier incarnation's: remove it"));
   }
   if (has_snapshot) {
-    // An on-disk state newer than the snapshot is usable only if the log contains both positions. A log that lacks the
-    // snapshot's last entry is about to be discarded in favor of the snapshot.
+    // An on-disk state newer than the snapshot is usable only if the log contains both the state's last applied entry
+    // and the snapshot's last entry. A log that lacks the latter is about to be discarded in favor of the snapshot.
     return state == taken || (state.index > taken.index && log.Matches(taken) && log.Matches(state));
   }
   if (log.Matches(state)) return true;

@@ -25,7 +25,9 @@ TEST(StateAtStartTest, ResumesFromAStateThatMatchesTheLog) {
   for (const LogPosition state : {LogPosition{4, 1}, LogPosition{5, 2}, LogPosition{7, 3}}) {
     EXPECT_EQ(*GoesOnFrom(state, kNone, log), true);
     EXPECT_EQ(*GoesOnFrom(state, At(4, 1), log), true);
-    EXPECT_EQ(*GoesOnFrom(state, At(2, 1), log), true);  // The snapshot predates the log's compaction point.
+    // The snapshot (the second argument) ends at index 2, before the log's compaction point at index 4. The snapshot is
+    // therefore obsolete, and the node continues from its on-disk state.
+    EXPECT_EQ(*GoesOnFrom(state, At(2, 1), log), true);
   }
   EXPECT_EQ(*GoesOnFrom({}, kNone, LogOf({}, {1, 1})), true);  // The node is new.
 }

@@ -36,7 +36,8 @@ void StateExporter::Poll() {
     Refuse(*waiting_, absl::AbortedError("this node's state is already past the requested index"));
     return waiting_.reset();
   }
-  // `term` is briefly empty right after a snapshot is installed, while the Raft log lacks the last applied entry.
+  // `term` is empty if the Raft log does not know the last applied entry. This happens briefly when a snapshot is
+  // installed: the state machine is already restored, but the log has not yet been reset to the snapshot's position.
   const std::optional<Term> term = state_.log.TermAt(applied);
   const bool can_freeze = !running_.has_value() && applier_.is_whole() && !snapshotter_.taking() &&
                           !snapshotter_.restoring() && term.has_value();

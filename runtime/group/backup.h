@@ -24,7 +24,8 @@ namespace lockstep::runtime {
 // it is complete and durable, and an existing backup is never replaced.
 std::shared_ptr<StateSink> MakeBackupSink(Files& destination, const GroupOptions& options, MachineKind kind);
 
-// OpenedBackup gives access to the serialized state in a backup: `first_piece`, followed by the bytes from `reader`.
+// OpenedBackup gives access to the serialized state in a backup. OpenBackup has already read the state's first block
+// into `first_piece`, to adapt it to the kind of state machine. `reader` returns the rest of the state.
 struct OpenedBackup {
   std::unique_ptr<ImageReader> reader;
   std::string first_piece;

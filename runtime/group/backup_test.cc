@@ -133,8 +133,8 @@ TEST_F(BackupTest, AStateOnDiskSurvivesALostMajorityAfterCompaction) {
   processes_.clear();
   options_.former = {options_.cluster++, {"told=yes"}};
   Start(1);
-  // The operator restarts the node at once without the recovery option `former`, before it has applied anything in the
-  // new cluster.
+  // The operator restarts the node at once, before it has applied anything in the new cluster, and omits the recovery
+  // option `former`, which names the old cluster whose data the node takes over.
   options_.former.reset();
   Start(1);
   ExpectNewCluster(1);

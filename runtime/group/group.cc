@@ -196,7 +196,8 @@ absl::Status Group::StartPeers() {
 
 absl::Status Group::StartFounder() {
   if (options_.unsafe_may_vote_twice && !data_.founding.formed) {
-    // Clearing the disk ids keeps this node from telling other founders that the bootstrap has completed.
+    // This node skips the bootstrap, so it must not tell the other initial members that the bootstrap has completed.
+    // Clearing its list of the members' disk identifiers prevents that.
     data_.founding.disks.clear();
     data_.founding.formed = true;
     if (absl::Status status = SaveFounding(host_.files, identity(), data_.founding); !status.ok()) return status;
@@ -239,9 +240,9 @@ absl::Status Group::StartDriver() {
                                parts_->machine, sender, parts_->machine_files, host_.shared},
                               options, data_.stored, relay_.get());
   if (!driver.ok()) return NamingDirectory(options_, driver.status());
-  // Record on disk whether the state machine has sessions. This is done only after the driver has accepted the on-disk
-  // state, because until then it may only have been inferred that the data matches the state machine. If the write
-  // fails, the next start infers it again.
+  // Record on disk whether the state machine has sessions. If the directory had no such record, CheckMachineKind only
+  // inferred the answer from the log or the snapshot. To avoid making a wrong guess permanent, write the record only
+  // now that the driver has accepted the on-disk state. If the write fails, the next start infers the answer again.
   if (records_ == nullptr) RecordMachineKind(host_.files, MachineKindOf(parts_->machine)).IgnoreError();
   driver_ = *std::move(driver);
   data_.stored = {};

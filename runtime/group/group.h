@@ -84,8 +84,8 @@ struct GroupParts {
   Network& network;  // This network carries the connections between members.
   StateMachine& machine;
   NodeObserver* observer = nullptr;
-  // A state machine that needs its own thread (NeedsMachineFiles) runs on the background thread of `machine_files`. If
-  // this is null, the state machine shares the background thread of GroupHost::files.
+  // Each Files object has a thread for background work. A state machine that needs its own thread (NeedsMachineFiles)
+  // uses that of `machine_files`. If `machine_files` is null, the state machine shares the thread of GroupHost::files.
   Files* machine_files = nullptr;
   GroupHooks hooks;
   // If `transport` is not null, the group reaches its members through it, and neither listens nor uses `network`.
@@ -140,9 +140,10 @@ class Group final : public Consensus {
 
   // ---- Backups and state comparisons.
 
-  // Writes a backup of this node's state to the root of `destination` (backup.h), which outlives the group. If `level`
-  // is kStale, the backup needs no quorum and holds whatever the node has applied. Otherwise it includes everything
-  // committed before the call. The answer has the log index of the saved state.
+  // Writes a backup of this node's state to the root of `destination` (see backup.h). The caller must keep
+  // `destination` alive until the group is destroyed. If `level` is kStale, the backup needs no quorum and holds
+  // whatever the node has applied. Otherwise it includes everything committed before the call. The answer has the log
+  // index of the saved state.
   void Backup(Files& destination, ReadLevel level, AnswerDone done);
   // Makes all members compare their states (state_comparison.h). Only the leader accepts the request. The answer is OK
   // if all agree, DataLoss if two differ, and Unavailable if a member did not report.
@@ -226,7 +227,7 @@ class Group final : public Consensus {
   void StopAsOlderCopy(const absl::Status& why);
   absl::StatusOr<RequestId> ProposeEncoded(SharedBytes command, AnswerDone done);
   void ExportBackup(Files& destination, const AnswerDone& done);
-  // Queues the refusal of a request that arrives while the node is not ready for it.
+  // Rejects a request that arrives before the node is ready. `done` gets the error later, from a scheduled task.
   absl::StatusOr<RequestId> Refuse(uint64_t bytes, AnswerDone done);
   void AnswerRefused();
   bool RefusesWithoutDriver(const AnswerDone& done);
@@ -257,8 +258,10 @@ class Group final : public Consensus {
   std::unique_ptr<ClusterVersionKeeper> version_keeper_;
   std::unique_ptr<StateComparison> comparison_;
   uint64_t leader_changes_ = 0;
-  std::unique_ptr<Consensus> encoded_requests_;  // Receives the client port's requests.
-  Consensus* wrapped_requests_ = nullptr;        // Points to `encoded_requests_`, or to the hook's wrapper around it.
+  // The client port submits remote clients' requests to this adapter, which forwards them to this Group.
+  std::unique_ptr<Consensus> encoded_requests_;
+  // Points to `encoded_requests_`, or to a wrapper around it if GroupParts::hooks supplies a wrapping function.
+  Consensus* wrapped_requests_ = nullptr;
   std::unique_ptr<ClientPort> client_port_;
   std::unique_ptr<ClientAddresses> client_addresses_;
 };

@@ -23,12 +23,14 @@ enum class CommandEncoding : uint8_t {
   kDetect,
   // Every command goes to the wrapped state machine. Choose this if commands can begin with bytes from untrusted users.
   kPlain,
-  // Every command already has a session header. Choose this to relay commands that an earlier release encoded in
-  // another process.
+  // Every command already has a session header. Choose this if the program forwards commands that another process
+  // encoded with an earlier release of this library. Such commands lack the marker that kDetect looks for.
   kSession,
 };
 
-// Returns true if `command` counts as already having a session header, so that a SessionMachine gets it unchanged.
+// Returns true if `command` is to be passed to a SessionMachine unchanged, without adding a session header. That is
+// always so for kSession and never for kPlain. For kDetect, it is so if the command begins with a marked session
+// header.
 bool IsEncoded(CommandEncoding encoding, std::string_view command);
 
 struct GroupOptions {
@@ -42,7 +44,7 @@ struct GroupOptions {
 
   // The cluster id is a random non-zero number, the same on all nodes. Nodes of other clusters are refused.
   ClusterId cluster = 0;
-  // Several groups may share a cluster id.
+  // This id identifies the Raft group within its cluster. Several groups may share a cluster id.
   uint64_t group = 0;
   // Nodes are numbered from 1. A node that lost its disk returns with the next incarnation and an empty directory, and
   // joins as a new member.
@@ -54,13 +56,15 @@ struct GroupOptions {
   // others whether it has lost an earlier disk. If it has, it may vote twice in a term, and acknowledged writes may be
   // lost.
   bool unsafe_may_vote_twice = false;
-  // After the permanent loss of a majority, set this on the surviving node to the cluster that its files belong to. The
-  // node becomes the only member of `cluster`, which must be a new id, and keeps its whole log. Writes that the lost
-  // members acknowledged and the survivor never received are gone. The option is ignored once this takeover is done.
+  // This option recovers from the permanent loss of a majority. On the surviving node, put the old cluster's id here,
+  // and set the `cluster` option to a new id. The node becomes the only member of the new cluster, and keeps its whole
+  // log. Writes that the lost members acknowledged and the survivor never received are gone. The option is ignored once
+  // this takeover is done.
   std::optional<FormerCluster> former;
-  // Set this to the newest version of the replicated application that the program supports. Peers learn it when they
-  // connect (ApplicationVersionOf). Start numbering at 3, because a peer that announces no version counts as version 1
-  // or 2. With a SessionMachine, that state machine's supported version is used instead of this option.
+  // Set this to the newest version of the replicated application that the program supports. Peers learn it when
+  // they connect (ApplicationVersionOf). Start numbering at 3: a peer that announces no application version is
+  // treated as having its wire protocol version, which is 1 or 2 depending on its release. With a SessionMachine,
+  // that state machine's supported version is used instead of this option.
   uint32_t application_version = 0;
 
   // ---- The state machine.
@@ -74,18 +78,19 @@ struct GroupOptions {
   int64_t state_check_micros = 0;
   // If true, a node stops when a majority of the voters agree on a state that differs from its own.
   bool stops_if_diverged = false;
-  // If true and `driver.core.lease_micros` is 0, the leader lease lasts 4/5 of the election timeout. The observer's
-  // OnLeading is called only if there is a lease. Reads do not rely on this derived lease.
+  // If true and no leader lease is configured (`driver.core.lease_micros` is 0), the leader gets a lease of 4/5 of the
+  // election timeout. This enables the observer's OnLeading, which is called only if there is a lease. Lease reads use
+  // only an explicitly configured lease; without one, they are served as linearizable reads.
   bool derives_lease = false;
 
-  // ---- Locations.
+  // ---- The data directory, network addresses and TLS certificate checks.
 
   // Node creates and locks the data directory at this path. Group uses the path only in error messages.
   std::string directory;
   std::string listen_address = "127.0.0.1:0";  // The form is "host:port". Port 0 selects a free port.
   std::string announced_address;               // Peers connect to this address. The default is the listening one.
-  // Maps the other members to their addresses. A member that is not listed is reached at the address that AddMember
-  // replicated, or at the one that it announces in its handshake.
+  // Maps the other members to their addresses. For a member that is not listed, this node uses the address that was
+  // passed to AddMember and replicated, or the address that the member announces in its handshake.
   std::map<NodeId, std::string> addresses;
   // If false, a peer's certificate need not name that peer: any certificate that the CA has signed is accepted.
   bool checks_certificate_names = true;

@@ -40,8 +40,9 @@ absl::StatusOr<RequestId> Group::Read(std::string query, ReadLevel level, Answer
   if (driver_ == nullptr) return Refuse(query.size(), std::move(done));
   if (level == ReadLevel::kStale && driver_->stopped().ok() && !ready().ok())
     return Refuse(query.size(), std::move(done));
-  // Unless a lease is configured explicitly, serve lease reads as linearizable reads. A lease derived from the election
-  // timeout (`derives_lease`) is safe only if all members have the same timeout, which is not guaranteed.
+  // Serve lease reads as linearizable reads unless the lease duration is configured explicitly. The duration that
+  // `derives_lease` computes from the election timeout is safe for reads only if all members have the same timeout,
+  // which is not guaranteed.
   if (level == ReadLevel::kLease && options_.driver.core.lease_micros == 0) level = ReadLevel::kLinearizable;
   return driver_->Read(std::move(query), level, std::move(done));
 }
@@ -97,12 +98,14 @@ absl::StatusOr<RequestId> Group::Refuse(uint64_t bytes, AnswerDone done) {
   auto id = refused_.Add({RequestKind::kOther, bytes, "", std::move(done)});
   if (!id.ok()) return id;
   if (!refuse_timer_.is_set()) refuse_timer_.Set(0, [this] { AnswerRefused(); });
-  return RequestId{0};  // The refusal is already scheduled, so the caller needs no id to cancel the request.
+  // `done` is already scheduled to run with an error, so the caller needs no id with which to cancel the request.
+  return RequestId{0};
 }
 
 void Group::AnswerRefused() {
   if (!stopped_.ok()) return refused_.EndAll(stopped_, effect::Reason::kHalted);
-  // ready() can be OK here if the node became ready after the requests were refused. They still fail with Unavailable.
+  // `refused_` holds the requests that arrived before the node was ready. They fail with Unavailable even if the node
+  // has become ready since then, in which case ready() is OK here.
   const absl::Status why = ready();
   refused_.EndAll(absl::UnavailableError(why.ok() ? "this node has only just started: try again" : why.message()),
                   effect::Reason::kNone);

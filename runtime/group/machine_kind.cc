@@ -73,9 +73,9 @@ absl::Status CheckSnapshotHasSessions(SnapshotStore& snapshots) {
   return KindMismatch(MachineKind::kSessions, absl::StrCat("or its snapshot is damaged: ", status.message()));
 }
 
-// Infers from the log whether a SessionMachine wrote it, and returns an error if not. A command that refers to a
-// session registered earlier in the log proves that one did. If there is no such command, a single command that is not
-// in the session format counts as proof that a state machine without sessions wrote the log.
+// Returns an error if the log appears to have been written by a state machine without sessions. The log is accepted if
+// any command refers to a session that was registered earlier in the log. Otherwise, it is rejected if at least one
+// command is not in the session format, and accepted if all are.
 absl::Status CheckLogHasSessions(DataDirectory& data) {
   const Log& log = data.stored.log;
   std::set<SessionId> registered;
@@ -118,8 +118,8 @@ absl::Status CheckMachineKind(Files& files, DataDirectory& data, MachineKind kin
   if (*recorded == kind) return absl::OkStatus();
   if (!HasCommands(data)) {
     const absl::Status status = RecordMachineKind(files, kind);
-    // Ignore a failure to record the state machine's kind on a full disk, so that the node can still start. The
-    // exception is a directory that already records the wrong kind.
+    // The directory has no commands yet, so its record of the state machine's kind may be overwritten. If the disk is
+    // too full for that write, the node may still start, unless the failure leaves a record of the other kind in place.
     return absl::IsResourceExhausted(status) && !recorded->has_value() ? absl::OkStatus() : status;
   }
   if (recorded->has_value()) return KindMismatch(kind, "according to the file 'machine'");
@@ -130,7 +130,7 @@ absl::Status CheckMachineKind(Files& files, DataDirectory& data, MachineKind kin
     return CheckSnapshotHasSessions(*data.snapshots);
   }
   // If the log was compacted but there is no snapshot image, the state machine keeps its state on disk. SessionMachine
-  // checks such a state itself, so only an uncompacted log is inspected here.
+  // itself checks that such a state was written with sessions, so only an uncompacted log is inspected here.
   return data.stored.log.base_index() == 0 ? CheckLogHasSessions(data) : absl::OkStatus();
 }
 

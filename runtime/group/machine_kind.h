@@ -29,8 +29,9 @@ inline MachineKind MachineKindOf(StateMachine& machine) {
 // Returns FailedPrecondition if the directory records a kind of state machine (with or without sessions) other than
 // `kind`. Other errors: DataLoss; I/O errors.
 absl::Status CheckRecordedKind(Files& files, MachineKind kind);
-// Works like CheckRecordedKind, but on an open directory, and infers the kind if none is recorded. A directory without
-// commands is accepted for both kinds, and `kind` is recorded in it.
+// Checks that the open directory `data` was written by a state machine of `kind` (with or without client sessions).
+// Unlike CheckRecordedKind, it infers the kind from the data if none is recorded. A directory without commands is
+// accepted whatever `kind` is, and `kind` is recorded in it.
 absl::Status CheckMachineKind(Files& files, DataDirectory& data, MachineKind kind);
 // Durably records whether the state machine has sessions (`kind`), unless that is recorded. Returns any I/O error.
 absl::Status RecordMachineKind(Files& files, MachineKind kind);

@@ -139,8 +139,9 @@ TEST_F(MachineKindTest, AReleasedDirectoryWithSessionsOpens) {
   ExpectValueAfterRestart();
 }
 
-// Earlier releases could log commands without a session header, which a SessionMachine dropped when applying them.
-// This test builds such a log with a state machine that has no sessions.
+// Earlier releases could log commands without a session header, which a SessionMachine dropped when applying them. This
+// test builds a log with one such command followed by valid session commands. It writes them through a state machine
+// without sessions, which logs any bytes unchanged, and then reopens the log with a SessionMachine.
 TEST_F(MachineKindTest, AReleasedLogWithAStrayCommandOpensIfItShowsASession) {
   Bootstrap();
   ASSERT_EQ(Propose(1, "stray").status, absl::OkStatus());

@@ -121,7 +121,8 @@ void Members::Join(NodeId node) {
   // An existing voter stays a voter; only its address changes.
   change.members.push_back({now.IsVoter(node) ? ChangeKind::kAddVoter : ChangeKind::kAddLearner, node});
   for (NodeId member : now.Members()) {
-    // If another Add is still probing a new address for this member, replicate the member's previous address instead.
+    // A concurrent Add call for `member` may still be probing a new address. Replicate the member's previous address in
+    // that case, because the new one is not confirmed yet.
     const auto tried = joining_.find(member);
     const std::string known = tried == joining_.end() ? host_.peers.AddressOf(member) : tried->second.previous_address;
     const bool is_anywhere = known.starts_with("0.0.0.0:") || known.starts_with("[::]:");
@@ -166,7 +167,7 @@ absl::Status Members::CheckQuorumWithout(NodeId removed) const {
       absl::StrAppend(&silent, silent.empty() ? "" : ", ", ToString(voter));
     }
   }
-  // A removal that would leave no voter passes this check, because the Raft core refuses it later.
+  // The case of removing the last voter (`remaining` is 0) is left to the Raft core, which rejects that change.
   if (remaining == 0 || responsive > remaining / 2) return absl::OkStatus();
   return absl::UnavailableError(
       absl::StrCat("without node ", ToString(removed), ", only ", responsive, " of ", remaining,

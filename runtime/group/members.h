@@ -2,7 +2,7 @@
 //
 //     Add(4, "host4:7001")    node 4 becomes a learner once it has responded at that address
 //     Promote(4)              it becomes a voter once it has caught up
-//     Remove(4)               it is notified, now or when it returns
+//     Remove(4)               node 4 is told of its removal, at once or when it is next reachable
 //
 // Addresses are replicated with the configuration, so that every member knows them after a restart. Probes and removal
 // notices are peer messages outside Raft, and are repeated until they arrive.
@@ -54,10 +54,11 @@ class Members {
   // Adds a node as a learner. The node must already be running, so that an unreachable node is never added.
   // Errors, besides those of a configuration change: InvalidArgument; Unavailable if it does not respond at `address`.
   void Add(NodeId node, const std::string& address, AnswerDone done);
-  // Makes a learner a voter. Additional errors: FailedPrecondition if it is not a learner; Unavailable until it has
-  // caught up.
+  // Makes a learner a voter. Errors, besides those of any configuration change: FailedPrecondition if the node is not a
+  // learner; Unavailable until it has caught up.
   void Promote(NodeId node, AnswerDone done);
-  // Removes a member. Additional error: Unavailable if the remaining responsive voters would not be a majority.
+  // Removes a member. Errors, besides those of any configuration change: Unavailable if the remaining responsive voters
+  // would not be a majority.
   void Remove(NodeId node, AnswerDone done);
 
   // Call when the configuration has changed. It is safe to call from a driver observer.
@@ -72,7 +73,8 @@ class Members {
     AnswerDone done;
     int tries = 0;
     std::unique_ptr<Timer> timer;
-    // Holds the node's address before the Add. It is restored if the node does not respond at the new address.
+    // Add may be called for a node whose address is already known. This field holds that earlier address, if any, which
+    // is restored if the node does not respond at the new one.
     std::string previous_address;
     bool previous_was_set = false;
   };
@@ -94,8 +96,8 @@ class Members {
   const Host host_;
   Lifetime lifetime_;
   std::map<NodeId, Joining> joining_;
-  // Holds the addresses that Add has set. An address in the replicated configuration overrides these, whereas it does
-  // not override an address that the program has set.
+  // Holds the peer addresses that came from Add calls. An address in the replicated configuration may replace one of
+  // these. It never replaces an address that the program configured directly, such as in GroupOptions::addresses.
   std::map<NodeId, std::string> added_addresses_;
   std::optional<Index> joined_;  // Holds the log index of the membership change that last added this node.
   // Holds the log index of the membership change that removed this node, or 0 if none is known.

@@ -20,8 +20,9 @@ namespace {
 
 // The new files are staged in this directory. Once they are complete, it also holds one of the two marker files below.
 constexpr const char* kStagingDirectory = "new-cluster";
-constexpr const char* kCompleteMarker = "whole";  // This marker means: remove the old files next.
-constexpr const char* kMoving = "moving";         // This marker means: the old files are removed; move the new ones in.
+// This marker file means that all of the new cluster's files are staged, so the former cluster's can be removed.
+constexpr const char* kCompleteMarker = "whole";
+constexpr const char* kMoving = "moving";  // This marker means: the old files are removed; move the new ones in.
 constexpr const char* kStagedSubdirectories[] = {"log", "snapshots"};
 // These files describe the former members (/runtime/group/bootstrap), so they are obsolete in the new cluster.
 constexpr const char* kFormerMemberFiles[] = {"refused", "testimonies"};
@@ -80,8 +81,9 @@ absl::StatusOr<DataDirectory> OpenStaged(OfflineFiles& staged, Entropy& entropy,
   return OpenDataDirectory(staged, entropy, options);
 }
 
-// A checkpoint contains its cluster's id, so it cannot be copied to the new cluster. This function instead makes sure
-// that the on-disk state durably includes everything in the checkpoint.
+// A checkpoint (a snapshot made of copies of the state machine's files) contains its cluster's id, so it cannot be
+// copied to the new cluster. This function instead makes sure that the state machine's live files durably include
+// everything in the checkpoint.
 absl::Status AbsorbCheckpoint(const DataDirectory& data, StateMachine& machine, ClusterId cluster) {
   DurableMachine& durable = *machine.durable();
   std::vector<Note> notes;
@@ -99,7 +101,7 @@ absl::Status AbsorbCheckpoint(const DataDirectory& data, StateMachine& machine, 
 }
 
 // Returns the state with which the Raft core would start from this directory. If the compacted entries exist only in
-// the state machine's on-disk state, the returned snapshot has a size of 0.
+// the state machine's on-disk state, the `snapshot` field of the returned State has a size of 0.
 absl::StatusOr<State> Begin(const DataDirectory& data, NodeId id, bool has_state_on_disk) {
   DurableState durable{data.stored.term, data.stored.voted_for, {}, data.stored.log};
   const Log& log = data.stored.log;
@@ -306,8 +308,8 @@ absl::Status FinishNewCluster(Files& files) {
     }
     if (status = files.SyncDirectory(""); !status.ok()) return status;
   }
-  // If the conversion to a new cluster was incomplete, this removes all staged files. If it was complete, only the
-  // marker file is left to remove.
+  // Clean up the staging directory. If the conversion to a new cluster was incomplete, this discards all staged files.
+  // Otherwise they have been moved into place, and the final Empty call removes just the progress marker file.
   for (const char* directory : kStagedSubdirectories) {
     if (status = Empty(files, In(kStagingDirectory, directory)); !status.ok()) return status;
   }

@@ -3,7 +3,7 @@
 //
 //     log        [ snapshot | 5 6 C 8 9 ]      all entries count as committed, since any of them may have been;
 //     becomes    [ snapshot | 5 6 - 8 9 + ]    configuration entries (C) become no-ops, which drops the old members;
-//                                              commands that inform the state machine are appended (+)
+//                                              caller-supplied commands that announce the recovery are appended (+)
 //
 // The new cluster has its own id, so it rejects returning members of the former one. The new files are staged next to
 // the old ones and then moved into place; the next open completes an interrupted move. After a crash at any point, the

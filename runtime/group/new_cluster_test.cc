@@ -155,8 +155,8 @@ TEST_F(NewClusterTest, CommandsOutsideTheLogStayWhereTheyAre) {
   EXPECT_EQ(cluster.Read(leader, "small", ReadLevel::kLinearizable).reply, "2");
 }
 
-// A directory that was marked as rolled back may seed a new cluster: it may be the only data left, and no other member
-// remains whose data it could contradict.
+// A node marks its directory as an older copy when it finds that it has lost acknowledged entries. Such a directory may
+// still seed a new cluster: it may be the only data left, and no other member remains whose data it could contradict.
 TEST_F(NewClusterTest, AcceptsADirectoryMarkedAsAnOlderCopy) {
   const uint32_t left = Lose(5, true);
   {

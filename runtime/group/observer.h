@@ -17,8 +17,9 @@ namespace lockstep::runtime {
 // declared below. A callback must not call the node or the group: schedule such work with RunAfter.
 class NodeObserver : public DriverObserver, public PeersObserver {
  public:
-  // Reports that the bootstrap status (NodeStatus::founding) has changed, or why this node has rejected another
-  // initial member.
+  // Reports a change of this node's bootstrap status (NodeStatus::founding). Once that status has become OK, an error
+  // passed here is about another initial member: it says why this node refuses to let that member take part in the
+  // cluster.
   virtual void OnFounding(const absl::Status& /*status*/) {}
   // Reports that this node has been removed from the cluster. It keeps running, without voting, until it is stopped.
   virtual void OnRemoved(const absl::Status& /*why*/) {}
@@ -41,7 +42,7 @@ struct NodeStatus {
   ConfigurationEntry configuration;
   Snapshot snapshot;
   // This status is OK once the bootstrap is complete. Until then the node neither votes nor acknowledges entries, the
-  // error says what an operator can do, and `awaited` lists the missing founders.
+  // error says what an operator can do, and `awaited` lists the initial members that this node is still waiting for.
   absl::Status founding;
   std::vector<NodeId> awaited;
   absl::Status storage;        // Holds an error while the disk fails or is full.

@@ -1,4 +1,5 @@
-// PartHost gives a Group's periodically running components access to the rest of the Group.
+// PartHost gives three helpers of a Group (StateComparison, ClusterVersionKeeper and KindExchange) access to the rest
+// of the Group.
 #ifndef LOCKSTEP_RUNTIME_GROUP_PART_HOST_H_
 #define LOCKSTEP_RUNTIME_GROUP_PART_HOST_H_
 

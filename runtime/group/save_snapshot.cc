@@ -13,8 +13,8 @@
 namespace lockstep::runtime {
 namespace {
 
-// Checks that the current snapshot is readable, because the caller is about to delete the on-disk state and rely on
-// the snapshot alone.
+// Checks that the current snapshot is readable, because the caller is about to delete the state machine's own files and
+// rely on the snapshot alone.
 absl::Status VerifyCurrent(SnapshotStore& snapshots) {
   constexpr size_t kPieceBytes = 1 << 20;
   if (!snapshots.current().has_value()) return absl::OkStatus();

@@ -13,8 +13,8 @@
 namespace lockstep::runtime {
 
 // Opens the state of `machine`, which must be freshly constructed, and saves it as the snapshot in `files`, unless that
-// snapshot is already up to date. No other process may use either. After an interruption the call can be repeated, and
-// a start with `machine` works as before.
+// snapshot is already up to date. No other process may use `files` or the state machine's files meanwhile. If the call
+// is interrupted, it can be repeated, and the node can still be started with the same state machine.
 // Errors: those of OpenDataDirectory and of the state machine; an error if the state does not match the log.
 absl::Status SaveSnapshot(Files& files, Entropy& entropy, const DataDirectoryOptions& options, StateMachine& machine);
 

@@ -11,12 +11,14 @@
 
 namespace lockstep::runtime {
 
-// GroupRecords stores the records that a data directory would keep in small files. No method blocks.
+// GroupRecords stores the metadata of a replica that has no data directory of its own: its bootstrap record, the
+// members' acknowledged log positions and its rollback marker. GroupSet keeps them in the shared log. No method blocks.
 class GroupRecords : public PositionStore {
  public:
   // Replaces the bootstrap record. `done` runs once it is durable or has failed, and never within the call.
   virtual void SaveFounding(const FoundingRecord& record, Completion done) = 0;
-  // Records that the replica was rolled back to an older copy, and must not be opened again.
+  // Records that the replica's data was rolled back to an older copy. This record makes later attempts to open the
+  // replica fail.
   virtual void SaveRefusal(const absl::Status& why) = 0;
   // Returns ResourceExhausted if the disk is full and the log's preallocated space is nearly used up.
   virtual absl::Status log_space() const = 0;

@@ -13,8 +13,9 @@ namespace {
 
 // A message consists of one of these bytes, followed by 64-bit numbers.
 constexpr char kRoundRequested = 'q';  // Asks the leader to start a state comparison. No number follows.
-constexpr char kRoundBegins = 'b';     // The log index at which to compare the states follows.
-constexpr char kStateReport = 'r';     // Reports the sender's state hash. The four fields of a Report follow.
+// Starts a comparison. The number after this byte is the log index at which to compare the states.
+constexpr char kRoundBegins = 'b';
+constexpr char kStateReport = 'r';  // Reports the sender's state hash. The four fields of a Report follow.
 
 constexpr int kFirstRoundRequests = 3;
 // A node waits this many poll intervals for the other members' hashes, plus twice the time that its own hash took.
@@ -116,7 +117,8 @@ void StateComparison::Announce() {
 
 void StateComparison::BeginRound(Index index) {
   Finish(absl::AbortedError("another leader has begun a new comparison"));
-  // If the previous comparison was at the same log index, discard its hashes: the states may have diverged since then.
+  // If the previous comparison was at the same log index, discard its hashes. A state can change without any new log
+  // entry, for example through corruption, so every member must be hashed again.
   if (index == round_.index) reports_.clear();
   round_lifetime_.Renew();
   overdue_timer_.Stop();

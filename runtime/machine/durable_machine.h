@@ -55,9 +55,9 @@ class DurableMachine {
   // Any other error stops the node.
   virtual absl::Status Commit(LogPosition last, std::span<const Note> notes) = 0;
 
-  // Returns a task that makes everything committed so far durable. The task runs once, in the background, while
-  // commands are applied. Afterwards the log may discard the entries that led to this state. Sync is called only when
-  // all applied commands have been committed.
+  // Returns a task that makes durable everything that this object's Commit method has stored so far. The task runs
+  // once, in the background, while commands are applied. Afterwards the log may discard the entries that led to this
+  // state. Sync is called only when Commit has been called for all applied commands.
   virtual std::function<absl::Status()> Sync() = 0;
 
   // Replaces the state with the snapshot in `source`. It is called instead of StateMachine::Restore. The new state must

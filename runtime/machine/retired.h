@@ -20,7 +20,8 @@ class Retired {
 
   // Returns a background task that closes the files that no longer have readers, and then runs `sync`.
   std::function<absl::Status()> CloseWith(std::function<absl::Status()> sync) {
-    // All copies of the task share this list, so that clearing it in one copy releases the files.
+    // The std::function returned below may be copied. Its copies share this list through a pointer, so that the copy
+    // that runs can clear the list and no other copy keeps the files open.
     const auto free = std::make_shared<std::vector<std::shared_ptr<Files>>>();
     std::erase_if(all_, [&free](std::shared_ptr<Files>& files) {
       if (files.use_count() > 1) return false;

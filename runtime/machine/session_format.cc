@@ -14,9 +14,10 @@ using session_format::Kind;
 using session_format::KindOf;
 using session_format::Verdict;
 
-// A command's 64-bit time field holds a timestamp in its low bits, and the Encode functions put the constant kMark in
-// its high bits. kMark makes the field negative, so an earlier release, which does not know kMark, ignores the
-// timestamp. The leader overwrites the whole field with its own time.
+// The Encode functions fill a command's 64-bit time field with their caller's timestamp (low bits) and the constant
+// kMark (high bits). kMark lets IsMarkedSessionCommand recognize an encoded command before it is proposed. The leader
+// normally then overwrites the whole field with its own time. If the marked field does reach an earlier release, which
+// does not know kMark, that release sees a negative time and ignores it.
 constexpr int kTimeBits = 44;
 constexpr int64_t kMillisMax = (int64_t{1} << kTimeBits) - 1;
 constexpr uint64_t kMark = 0xC5E55;

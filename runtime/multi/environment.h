@@ -50,7 +50,7 @@ struct GroupSetHooks {
   std::function<void(GroupId group, NodeId replica, const absl::Status& why)> replica_failed;
   // Reports that the removal of a replica begins. Its Group is destroyed in the scheduler's next task.
   std::function<void(GroupId group, NodeId replica)> replica_removing;
-  // Reports that a replica's tombstone is durable and its files are gone.
+  // Reports that a replica's removal is durably recorded in the log and that its files are deleted.
   std::function<void(GroupId group, NodeId replica)> replica_removed;
 
   // ---- For test harnesses.
@@ -69,7 +69,9 @@ struct GroupSetEnvironment {
   Scheduler& scheduler;
   Entropy& entropy;
   Network& network;  // This network carries the connections between processes.
-  Files& files;      // The root of `files` is the process's directory. Only the shared log uses its background queue.
+  // The root of `files` is the process's directory. The background work queue of `files` is reserved for the shared
+  // log.
+  Files& files;
   ReplicaDisks& disks;
   MachineFactory make_machine;
   PeersObserver* peers_observer = nullptr;

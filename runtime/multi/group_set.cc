@@ -218,7 +218,7 @@ std::string GroupSet::client_address() const {
   return impl_->client_port == nullptr ? "" : impl_->client_port->address();
 }
 
-// ---- The process ---------------------------------------------------------------------------------------
+// ---- Accessors for options, address and resource usage -------------------------------------------------
 
 const GroupSetOptions& GroupSet::options() const { return impl_->options; }
 

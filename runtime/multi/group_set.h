@@ -1,4 +1,5 @@
-// GroupSet hosts this process's replicas of many Raft groups, assembled on the abstract interfaces.
+// GroupSet hosts this process's replicas of many Raft groups. It reaches the operating system only through abstract
+// interfaces such as Clock, Files and Network.
 //
 //     Find(7)->Propose --> Group 7 --+--> SharedLog        one write and one sync for all groups
 //     client port -------> Group 8 --+--> MultiTransport   one port and one set of connections
@@ -109,9 +110,9 @@ class GroupSet final {
   // member (Group::AddMember).
   void AddReplica(GroupId group, const std::string& kind, ReplicaDone done);
   // Creates a new group whose only member is on this process, and whose state is that of a backup (Group::Backup).
-  // `backup` must outlive the completion. A restore that fails or is interrupted can be repeated; one that has
-  // succeeded is then refused with AlreadyExists. Further errors: FailedPrecondition if `group` is the backup's group
-  // or ever had a replica here; NotFound and DataLoss for the backup.
+  // `backup` must outlive the completion. A restore that fails or is interrupted can be repeated. Repeating a
+  // successful restore fails with AlreadyExists. Further errors: FailedPrecondition if `group` is the backup's group or
+  // ever had a replica here; NotFound and DataLoss for the backup.
   void RestoreGroup(GroupId group, const std::string& kind, Files& backup, ReplicaDone done);
 
   // ---- Removing replicas. The replica stops at once. Its files are deleted once its tombstone is durable, and
@@ -150,7 +151,7 @@ class GroupSet final {
   // Returns the address at which clients are served, or an empty string.
   std::string client_address() const;
 
-  // ---- The process.
+  // ---- Accessors for this GroupSet's options, address, resource usage and shared components.
 
   const GroupSetOptions& options() const;
   // Returns the address at which this process listens for its peers.

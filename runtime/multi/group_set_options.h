@@ -46,7 +46,7 @@ struct GroupSetOptions {
   // empty directory and the next incarnation number.
   NodeId id;
 
-  // ---- Locations.
+  // ---- The data directory, network addresses and TLS certificate checks.
 
   std::string directory;                       // GroupSet uses this path only in error messages.
   std::string listen_address = "127.0.0.1:0";  // The form is "host:port". Port 0 selects a free port.
@@ -58,7 +58,7 @@ struct GroupSetOptions {
   bool checks_certificate_names = true;
   bool checks_certificate_hosts = false;
 
-  // ---- Groups.
+  // ---- Default replica options, automatic replica deletion and the limit on the number of replicas.
 
   // These options apply to every replica whose state machine does not adjust them (ReplicaMachine::AdjustOptions).
   // The election timeout also sets the timeouts of the connections.
@@ -68,9 +68,9 @@ struct GroupSetOptions {
   // Creating more replicas than this fails with ResourceExhausted.
   uint64_t replicas_max = 100'000;
 
-  // ---- Budgets that all groups of the process share. One group may use at most as much of a budget as is still
-  // free. A stuck group thus cannot starve the others, and a single busy group can use half of the budget. The
-  // limits in `replica.driver` apply as well.
+  // ---- Budgets that all groups of the process share. A group's total use of a budget may not exceed the part of that
+  // budget that remains unused. A single busy group can thus use half of the budget, and a stuck group cannot starve
+  // the others. The limits in `replica.driver` apply as well.
 
   uint64_t requests_max = 200'000;         // Limits the number of pending requests.
   uint64_t request_bytes_max = 512 << 20;  // Limits the total size of the pending requests.
@@ -102,7 +102,7 @@ struct GroupSetOptions {
   int64_t hello_timeout_micros = 2'000'000;
 };
 
-// Returns InvalidArgument, naming the field, if no process can run with these options.
+// Returns InvalidArgument, naming the field, if the options are invalid.
 absl::Status ValidateGroupSetOptions(const GroupSetOptions& options);
 
 // Returns the options of the Group that runs the replica `id` of `group`.

@@ -110,8 +110,8 @@ std::optional<ReplicaName> ParseReplicaName(DiskRole disk, const std::string& te
 
 bool WasRemoved(const LoggedGroup& logged, uint32_t incarnation) {
   if (logged.replica == kNoNode) return false;
-  // A live replica replaces the group's tombstone in the log, and implies that all earlier incarnations were
-  // removed.
+  // The log remembers only a group's latest replica: creating one supersedes the removal record of the previous one. A
+  // live replica therefore implies that all earlier incarnations were removed.
   if (logged.state == LoggedGroup::State::kLive) return incarnation < logged.replica.incarnation;
   return incarnation <= logged.replica.incarnation;
 }

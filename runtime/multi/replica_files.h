@@ -1,8 +1,9 @@
-// ReplicaFiles is a replica's view of one of its directories, with a queue of background work that can be closed.
+// ReplicaFiles wraps the Files object for one of a replica's directories. It adds a Close method, after which newly
+// submitted background work no longer runs.
 //
-// The directory is created with its first file, so a replica that has taken no snapshot costs no directory and no sync.
-// The blocking methods are as thread-safe as those of the wrapped view. All other methods must be called on the
-// scheduler's thread.
+// The directory is created only when the first file is created in it, so a replica that has taken no snapshot costs no
+// directory and no sync. The blocking methods are as thread-safe as those of the wrapped Files object. All other
+// methods must be called on the scheduler's thread.
 #ifndef LOCKSTEP_RUNTIME_MULTI_REPLICA_FILES_H_
 #define LOCKSTEP_RUNTIME_MULTI_REPLICA_FILES_H_
 
@@ -26,8 +27,9 @@ class ReplicaFiles final : public Files {
   explicit ReplicaFiles(std::unique_ptr<Files> view, std::string lazy = "")
       : view_(std::move(view)), lazy_(std::move(lazy)) {}
 
-  // Closes the background queue: work that is submitted from now on is kept but never run. `drained` runs when
-  // the earlier work has ended.
+  // Closes the background queue: work that is submitted from now on never runs. It is stored until DropHeldWork, so
+  // that the objects it owns are not destroyed while earlier work is running. `drained` runs when the earlier work has
+  // ended.
   void Close(std::function<void()> drained);
   // Destroys the work that was submitted after Close, and whatever it owns. No background work may be running.
   void DropHeldWork();
@@ -49,7 +51,8 @@ class ReplicaFiles final : public Files {
 
   const std::unique_ptr<Files> view_;
   const std::string lazy_;
-  // These flags record whether `lazy_` and the root have been created. Any thread may set them.
+  // These flags record whether the subdirectory `lazy_` and the replica's directory itself have been created on disk.
+  // Any thread may set them.
   std::array<std::atomic<bool>, 2> is_made_{};
   Queue queue_ = Queue::kOpen;
   std::vector<std::pair<std::function<absl::Status()>, Completion>> held_;

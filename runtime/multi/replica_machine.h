@@ -35,9 +35,9 @@ struct ReplicaContext {
   // replica. The subdirectory `snapshots` is reserved. If the state machine runs on its own thread, its calls run
   // on the background queue of `files`.
   Files& files;
-  // `data_files` is the replica's directory for bulk data, which may be on another disk. It is created with its
-  // first file, and deleted with the replica. The calls of the state machine's DataStore run on its background
-  // queue.
+  // `data_files` is the replica's directory for bulk data, which may be on another disk. The directory is created when
+  // the first file is created in it, and deleted with the replica. The calls of the state machine's DataStore run on
+  // the background queue of `data_files`.
   Files& data_files;
 };
 

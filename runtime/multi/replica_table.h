@@ -57,7 +57,8 @@ class ReplicaTable {
     GroupId group = 0;
     NodeId id;  // The id is kNoNode while DestroyGroup runs for a group that has no local replica.
     std::string kind;
-    Configuration founders;  // The initial configuration is empty unless the replica bootstraps its group.
+    // `founders` is the group's initial configuration if this replica bootstraps the group, and empty otherwise.
+    Configuration founders;
     ReplicaPhase phase = ReplicaPhase::kCreating;
     absl::Status failure;
     std::unique_ptr<Replica> replica;

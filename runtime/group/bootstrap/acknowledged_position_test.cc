@@ -31,7 +31,8 @@ TEST(AcknowledgedPositionTest, ALeaderKnowsWhatWasAcknowledged) {
   EXPECT_TRUE(Learn(Leader(3, 5, 9, 7), known));
   EXPECT_EQ(known.at({2, 0}), (AcknowledgedPosition{3, 9, 7}));
   EXPECT_FALSE(Learn(Leader(3, 5, 9, 7), known));
-  // If a node has only acknowledged entries of earlier terms, only the committed ones are guaranteed to remain.
+  // Here the follower has acknowledged no entry of the leader's current term. Its uncommitted entries may still be
+  // overwritten, so only the committed ones are guaranteed to stay in its log.
   EXPECT_TRUE(Learn(Leader(4, 12, 10, 8), known));
   EXPECT_EQ(known.at({2, 0}), (AcknowledgedPosition{3, 9, 8}));
   EXPECT_TRUE(Learn(Leader(4, 12, 12, 8), known));

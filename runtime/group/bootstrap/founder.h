@@ -30,8 +30,8 @@ class Founder final {
     // This callback runs once, when the cluster has formed and this node may participate. It is never called from
     // within a method of this object or of Peers.
     std::function<void()> formed;
-    // This callback runs when status() changes. It also runs when this node, having completed the bootstrap, rejects
-    // another initial member.
+    // This callback runs when status() changes. After the bootstrap, it also reports the error if this node refuses to
+    // let another initial member take part in the cluster, for example because that member has lost its disk.
     std::function<void(const absl::Status&)> news;
     // If set, this is used instead of `save`. The completion runs later, once the record is durable or the write fails.
     std::function<void(const FoundingRecord&, Completion)> save_async;

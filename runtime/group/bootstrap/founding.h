@@ -13,8 +13,9 @@
 // other founders is enough. A majority cannot replace unanimity: with three members, two may acknowledge a write while
 // the third is down. If one of the two loses its disk, it forms a majority with the third, and neither has the write.
 //
-// All founders are needed only until the cluster is formed. After that, a restart needs no other node. A founder that
-// has recorded the ids but missed the end of the bootstrap participates as soon as any participant sends its record.
+// All founders are needed only until the cluster is formed. After that, a restart needs no other node. A founder may
+// have recorded the disk ids but missed the end of the bootstrap. It participates as soon as it receives the bootstrap
+// record (the disk ids and the "formed" flag) of any founder that already participates.
 //
 // These functions perform no I/O. founder.h drives them, and /spec/Founding.tla specifies the protocol.
 #ifndef LOCKSTEP_RUNTIME_GROUP_BOOTSTRAP_FOUNDING_H_
@@ -48,8 +49,8 @@ struct FoundingRecord {
   friend bool operator==(const FoundingRecord&, const FoundingRecord&) = default;
 };
 
-// Returns the initial bootstrap record of a node with the empty disk `disk`. The only initial member of a cluster, or a
-// node that joins an existing cluster, may participate in Raft immediately.
+// Returns the initial bootstrap record of a node with the empty disk `disk`. The record lets the node participate in
+// Raft immediately in two cases: the node starts a single-node cluster, or it joins an existing cluster.
 FoundingRecord FirstRecord(NodeId self, DiskId disk, const Configuration& founders);
 
 struct Founding {
@@ -57,7 +58,8 @@ struct Founding {
   FoundingRecord record;
   // The following fields are not stored on disk.
   std::map<NodeId, DiskId> heard;  // Maps each initial member whose bootstrap record has arrived to its disk id.
-  std::set<NodeId> agreed;         // These initial members have recorded the same disk ids as this node.
+  // Each initial member's disk has a random id. These members have recorded the same list of those ids as this node.
+  std::set<NodeId> agreed;
 };
 
 // Processes the bootstrap record that `source` has sent. Afterwards `founding.record` must be made durable before it is

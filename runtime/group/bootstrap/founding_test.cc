@@ -199,7 +199,8 @@ Explored Explore(const Rule& rule) {
     open.pop_front();
     ++result.states;
     size_t taking_part = 0;
-    bool is_intact = false;  // This becomes true if a participating node has an intact disk.
+    // This becomes true if at least one node has completed the bootstrap and has not had its disk erased.
+    bool is_intact = false;
     for (uint32_t n = 0; n < kNodes; ++n) {
       taking_part += cluster.nodes[n].record.formed ? 1 : 0;
       is_intact = is_intact || (cluster.nodes[n].record.formed && cluster.emptied != n + 1);

@@ -13,10 +13,11 @@ class PositionStore {
  public:
   virtual ~PositionStore() = default;
 
-  // Returns the text-encoded log positions that SavePositions last saved, or an empty string.
+  // Returns the text that SavePositions last saved, or an empty string. The text says, for each member, up to which
+  // position that member is known to have acknowledged the Raft log.
   virtual std::string LoadPositions() const = 0;
-  // Replaces the saved log positions with `text`. `done` runs once the text is durable or the write has failed, and
-  // never within the call.
+  // Saves `text`, the serialized list of how far each member has acknowledged the Raft log, replacing the previous
+  // list. `done` runs once the text is durable or the write has failed, and never within the call.
   virtual void SavePositions(std::string text, Completion done) = 0;
 };
 

@@ -88,8 +88,9 @@ void RollbackDetector::Receive(NodeId source, std::string_view bytes) {
   if (bytes[0] == kPositionsRequest) SendPositions(source, kPositionsResponse);
   const auto received = ParseAcknowledgedPositions(bytes.substr(1));
   const State& state = host_.state();
-  // Check this node's log against the received position even if the sender is outside this node's configuration. If
-  // this node's disk was rolled back to an older copy, the node does not know the members that joined afterwards.
+  // The sender reports how far this node once acknowledged the log. Check this node's log against that position even if
+  // the sender is outside this node's configuration: if this node's disk was rolled back to an older copy, the node
+  // does not know the members that joined afterwards.
   if (!received.ok() || !received->contains(state.id) || refused_) return;
   const absl::Status examined = Examine(state, source, received->at(state.id));
   if (examined.ok()) return;

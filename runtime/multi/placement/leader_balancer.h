@@ -43,7 +43,8 @@ class LeaderBalancer {
   using Candidates = std::map<NodeId, std::vector<GroupId>>;
   struct Report {
     uint64_t leaders = 0;
-    uint64_t round = 0;  // Holds the number of the local balancing round in which the peer's report arrived.
+    // Holds the number of this process's balancing round in which the peer reported how many groups it leads.
+    uint64_t round = 0;
   };
 
   void ScheduleRound();

@@ -1,8 +1,8 @@
 // Placement spreads the leaders of a GroupSet's groups over the processes, and moves replicas between processes.
 //
 // The owner of a GroupSet constructs one Placement after GroupSet::Open, and destroys it before the GroupSet. It keeps
-// nothing on disk and needs no coordinator. A process without a Placement attracts no leaders. All calls and callbacks
-// happen on the scheduler's thread.
+// nothing on disk and needs no coordinator. A process without a Placement can still win elections, but balancing never
+// transfers leadership to it. All calls and callbacks happen on the scheduler's thread.
 #ifndef LOCKSTEP_RUNTIME_MULTI_PLACEMENT_PLACEMENT_H_
 #define LOCKSTEP_RUNTIME_MULTI_PLACEMENT_PLACEMENT_H_
 

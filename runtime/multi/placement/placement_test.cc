@@ -180,7 +180,7 @@ TEST_F(PlacementTest, RefusesInvalidOptions) {
   }
 }
 
-// ---- Moving --------------------------------------------------------------------------------------------
+// ---- Moving replicas between processes -----------------------------------------------------------------
 
 TEST_F(PlacementTest, MovesAFollowerAndSucceedsWhenRepeated) {
   const ReplicaMove move = PrepareMove(3);

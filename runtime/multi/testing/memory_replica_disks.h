@@ -24,8 +24,8 @@ class MemoryReplicaDisks final : public ReplicaDisks {
   absl::StatusOr<std::vector<std::string>> ListDirectories(DiskRole disk, const std::string& directory) override;
   absl::Status RemoveTree(DiskRole disk, const std::string& directory) override;
 
-  // Between Hang and Resume, background work that is queued on the views of `directory` waits, as if an earlier
-  // call were blocked.
+  // Between Hang and Resume, background work waits, as if an earlier call were blocked. This affects all Files objects
+  // that OpenView returns for `directory`.
   void Hang(const std::string& directory) { hanging_.insert(directory); }
   void Resume(const std::string& directory);
 

@@ -97,7 +97,8 @@ class FakeGroups {
       state_.role = leads ? Role::kLeader : Role::kFollower;
     }
 
-    // A command that was accepted takes effect. Its outcome is unknown if the group has changed its leader meanwhile.
+    // Always applies a command that it has accepted. If the group's leader has changed meanwhile, the caller
+    // nevertheless gets an Unknown error instead of the reply.
     absl::StatusOr<RequestId> Propose(SharedBytes command, AnswerDone done) override {
       if (state_.role != Role::kLeader) return absl::UnavailableError("this replica does not lead");
       return Later([&group = group_, term = group_.term, command = std::move(command), done = std::move(done)] {
