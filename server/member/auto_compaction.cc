@@ -34,8 +34,8 @@ void AutoCompaction::LimitRevisions() {
   const kvsm::Machine& keys = *machine_.state();
   int64_t limit = settings_.compaction_revisions;
   if (keys.bytes() > settings_.quota_bytes / 2) limit = std::min(limit, settings_.compaction_revisions_near_quota);
-  // Each compaction is itself a replicated write. So if this function runs often, postpone the compaction until it
-  // would free at least `limit` / 10 revisions.
+  // `limit` is the number of recent revisions to keep. Each compaction is itself a replicated write, so if this
+  // function runs often, postpone the compaction until it would free at least a tenth of that number.
   const bool checks_often = settings_.compaction_check_micros < kSampleMicrosMax;
   if (checks_often && keys.revision() - limit - keys.compact_revision() < limit / 10) return;
   CompactTo(keys.revision() - limit);

@@ -20,9 +20,10 @@ namespace lockstep::runtime {
 
 class BootstrapMonitor {
  public:
-  // If the bootstrap is incomplete, client calls wait during the first `wait_micros`, as they would for a leader.
-  // After that they are refused with the message from apart(). `status` returns the node's status, and is called
-  // only after the node has started. All references must outlive this object.
+  // If the cluster's bootstrap is incomplete, client calls wait during the first `wait_micros`, as they would for
+  // a leader. After that they are refused with a message that says why this member does not participate yet.
+  // `status` returns the node's status, and is called only after the node has started. All references must outlive
+  // this object.
   BootstrapMonitor(MemberEnvironment& env, const Settings& settings, const LogLines& log, const MemberBook& book,
                    int64_t wait_micros, std::function<NodeStatus()> status)
       : env_(env),
@@ -35,8 +36,9 @@ class BootstrapMonitor {
   // Handles NodeObserver::OnFounding, which reports the progress of the bootstrap. OK means that it is complete.
   void OnFounding(const absl::Status& status);
 
-  // Returns the message that tells clients why this member does not participate in its cluster yet. It is empty if the
-  // member participates, or if calls should still wait.
+  // Returns the message that tells clients why this member does not participate in its cluster yet. It is empty if
+  // the member participates. It is also empty during the initial period (the constructor's `wait_micros`) in which
+  // client calls wait for the bootstrap to complete instead of being refused.
   std::string apart() const;
 
  private:

@@ -25,8 +25,9 @@ namespace lockstep::runtime {
 
 class ClientServers {
  public:
-  // The client addresses serve `methods` and `pages`, and the metrics addresses serve `page_service`. All references
-  // must outlive this object.
+  // The client addresses serve the RPCs in `methods` and the plain HTTP endpoints in `pages`. The metrics
+  // addresses have a separate HTTP server, which passes every request to `page_service`. All references must
+  // outlive this object.
   ClientServers(MemberEnvironment& env, const Settings& settings, const LogLines& log, SeldomLines& seldom,
                 const RpcMethods& methods, HttpPages pages, HttpService& page_service);
 

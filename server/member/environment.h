@@ -86,7 +86,8 @@ struct ClientPortEvents {
 struct NodeParts {
   StateMachine& machine;
   NodeObserver& observer;
-  // Returns the network that the node uses, which wraps the given peer network.
+  // Takes the network for peer traffic, and returns a wrapper around it for the node to use. The wrapper lets the
+  // member serve HTTP requests on the same port as Raft traffic.
   std::function<std::unique_ptr<Network>(Network&)> wrap_network;
 };
 
@@ -106,7 +107,7 @@ class MemberEnvironment {
  public:
   virtual ~MemberEnvironment() = default;
 
-  // ---- The process.
+  // ---- The clock, scheduler and other resources of the member's process.
 
   virtual Clock& clock() = 0;
   virtual Scheduler& scheduler() = 0;

@@ -21,7 +21,8 @@ struct EtcdReplay {
   std::function<absl::StatusOr<std::string>(const std::string& path)> read_file;
   // The key-value state is rebuilt in this temporary storage. Null selects the memory engine.
   std::shared_ptr<kvsm::Storage> scratch;
-  // Waits for about 100 ms. It is called while `scratch` applies backpressure.
+  // Waits for about 100 ms. It is called while the temporary storage in which the key-value state is rebuilt
+  // (`scratch`) cannot accept more writes.
   std::function<void()> back_off;
 };
 

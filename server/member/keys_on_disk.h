@@ -27,13 +27,15 @@ std::string KeysDirectory(const Settings& settings);
 // Returns true if the database in `keys/` holds state machine data. The data is not modified.
 absl::StatusOr<bool> HasKeys(MemberEnvironment& env, const Settings& settings, const LogLines& log);
 
-// Saves the state in `keys/` as the Raft snapshot of the member that `record` identifies. If the call is
-// interrupted, it can be repeated, and the member can still start with the disk engine.
+// Saves the state in `keys/` as the Raft snapshot of the member that `record` identifies. An interruption does
+// no harm: afterwards the call can be repeated, or the member can start from `keys/` with the disk engine as
+// before.
 absl::Status SaveKeysAsSnapshot(MemberEnvironment& env, const Settings& settings, const MemberRecord& record,
                                 const LogLines& log);
 // Removes `keys/` atomically, by renaming it first.
 absl::Status RemoveKeys(MemberEnvironment& env, const Settings& settings);
-// Finishes a removal that was interrupted after the rename.
+// Deletes the renamed `keys/` directory that RemoveKeys leaves behind if it is interrupted between renaming the
+// directory and deleting it.
 absl::Status RemoveRetiredKeys(MemberEnvironment& env, const Settings& settings);
 
 }  // namespace lockstep::runtime

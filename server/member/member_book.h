@@ -38,7 +38,8 @@ class MemberBook {
   absl::Status KeepHasUsers();
   // Records durably that the state machine holds znodes. It may be called again after an error.
   absl::Status KeepHasZnodes();
-  // Records durably that this member's Raft node participates in the cluster. Fails on a disk error.
+  // Records durably that `member/` holds the files of a Raft node that has begun to take part in the Raft
+  // protocol. Fails on a disk error.
   absl::Status KeepHasLog();
 
   // Returns the replicated table of the cluster's members, keyed by member id.

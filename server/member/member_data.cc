@@ -108,7 +108,8 @@ absl::Status MemberData::LoadIdentity() {
         "with 'etcdctl member add'");
   }
   settings_ = WithRecord(settings_, record_);
-  // With --force-new-cluster, `keys/` is converted to a snapshot, because it contains the old cluster's identity.
+  // The database in `keys/` contains the old cluster's identity, so it cannot be reused after --force-new-cluster.
+  // Its state is saved as a Raft snapshot, and `keys/` is then removed.
   const bool changes_cluster = (settings_.forces_new_cluster && !record_.was_forced) || record_.next_cluster_id != 0;
   const auto has_keys = env_.Exists(KeysDirectory(settings_));
   if (!has_keys.ok()) return has_keys.status();
@@ -131,8 +132,9 @@ absl::Status MemberData::OpenEngine() {
   if (!existed.ok()) return existed.status();
   auto disk = OpenKeys(env_, settings_, log_);
   if (!disk.ok()) return disk.status();
-  // `keys/` counts as newly created only if it did not exist before and the database also reports that it is new.
-  // After a failed startup the destructor deletes a newly created `keys/`, so one wrong answer must not be enough.
+  // After a failed startup the destructor deletes a newly created `keys/`. So that one faulty check cannot cause
+  // existing data to be deleted, two checks must agree: the directory did not exist before, and the database
+  // reports that it is new.
   has_created_keys_ = !*existed && (*disk)->is_new();
   storage_ = *std::move(disk);
   return absl::OkStatus();

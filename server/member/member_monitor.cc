@@ -147,9 +147,10 @@ void MemberMonitor::OnPage(const absl::StatusOr<MembersPage>& page) {
   LeaveWhenRemoved();
 }
 
-// Gives the Raft node the addresses of the members that another member's /members response lists and the local
-// member table lacks. A member that joined while this one was down may now be the leader, and its connections are
-// accepted only if its address is known. Until a leader makes contact, the local table may even be empty.
+// `page` is another member's /members response. For each member in it that the local member table lacks, this
+// function gives that member's address to the Raft node. A member that joined while this one was down may now be
+// the leader, and its connections are accepted only if its address is known. Until a leader makes contact, the
+// local table may even be empty.
 void MemberMonitor::AddNewMemberAddresses(const MembersPage& page) {
   for (const ListedMember& member : page.members) {
     if (member.id == MemberOf(book_.record().self) || book_.table().contains(member.id)) continue;

@@ -1,8 +1,10 @@
 // MemberServer is one member of the key-value store, from the first look at its data directory to its shutdown.
 //
-//     FinishRestore --> MemberData::Open --> Introduction --> Daemon
-//     waits for the                          only for a new
-//     other restored members                 member
+// It runs four steps in order:
+// 1. FinishRestore completes a pending restore from a backup, and waits for the other restored members.
+// 2. MemberData::Open opens the data directory.
+// 3. Introduction, which only a new member runs, asks the other members for the cluster id and member id.
+// 4. Daemon runs the Raft node and serves clients.
 //
 // No other code assembles a member: lockstepd runs this class on a PosixEnvironment, and sim/member on a simulated one.
 // It never blocks to wait for other members, so several servers can share one scheduler. Destroying it is safe at any

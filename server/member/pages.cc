@@ -32,9 +32,10 @@ void KeepRequesterIfNeeded(const State& state, const std::string& query, Members
     page.members.emplace_back().id = requester;
 }
 
-// Clears the peer URLs of the members that have been removed from the Raft configuration, so that no joining
-// member can take their ids. This matters while a restarted node replays its log: its member table can then still
-// list a removed member as newly added and not yet started.
+// Clears the peer URLs of the members that have been removed from the Raft configuration. A joining member finds
+// its id by looking for its own peer URLs in `page`, so it then cannot take a removed member's id. This matters
+// while a restarted node replays its log: its member table can then still list a removed member as newly added
+// and not yet started.
 void HideUrlsOfRemovedMembers(const Log& log, MembersPage& page) {
   for (ListedMember& member : page.members) {
     const auto has_it = [&member](const ConfigurationEntry& entry) {
@@ -46,13 +47,14 @@ void HideUrlsOfRemovedMembers(const Log& log, MembersPage& page) {
 
 }  // namespace
 
-// Builds the /members response, normally from the member table. The exception is a single member that added a
-// second voter and then restarted. It cannot replay its log without that voter, which in turn needs this response
-// to learn its id. The response then lists the latest Raft configuration in the log instead.
+// Builds the /members response, normally from the member table. The exception is a sole member that added a
+// second voter and then restarted. It replays its log only once entries are committed, which now needs the
+// second voter. But that voter cannot start until it learns its id from this response. To break the deadlock,
+// the response lists the latest Raft configuration in the log instead.
 //
-// Such a response cannot say whether the second voter has run before and lost its files. That is safe: every
-// quorum includes this member, and the second voter has never been leader, or this member's log would end with a
-// later term.
+// Such a response cannot say whether the second voter has run before and lost its files. That is safe for two
+// reasons. First, every quorum includes this member. Second, the other voter has never been leader: this
+// member's last log entry still has the same term as the entry that added that voter.
 MembersPage Pages::ListMembers() const {
   MembersPage page = book_.ListMembers();
   const Log& log = node_.state().log;
@@ -64,7 +66,8 @@ MembersPage Pages::ListMembers() const {
   // They are omitted from the response, so that no joining member takes one of their ids.
   if (members == NodeSet{record.self} && !HasReplayedAsLeader(node_.state())) {
     std::erase_if(page.members, [&record](const ListedMember& member) { return member.id != MemberOf(record.self); });
-    // Report no highest member id. It would mark the omitted members as removed, which may not be committed yet.
+    // Do not report the highest member id assigned so far. A recipient treats every id up to it that the response
+    // does not list as removed, but the removal of the former members may not be committed yet.
     page.last_number = 0;
     return page;
   }

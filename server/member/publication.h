@@ -34,8 +34,9 @@ class Publication {
   }
   bool is_done() const { return is_done_; }
 
-  // Returns false if the member table can be sent to clients now. Otherwise returns true, and calls `again` once
-  // the table can be sent, unless `call` has ended by then.
+  // Delays `call` until the member table can be sent to clients. It cannot be sent while it is empty, or lists
+  // this member without client URLs. Returns false if no delay is needed. Otherwise returns true, and calls
+  // `again` once the table can be sent, unless `call` has ended by then.
   bool Await(const std::shared_ptr<RpcCall>& call, std::function<void()> again);
   void OnMembersChanged();
 

@@ -120,7 +120,8 @@ absl::Status CheckNothingStaged(MemberEnvironment& env, const std::string& direc
                                                     " is missing: put it back, or restore into an empty directory"));
 }
 
-// Converts `status` to the result of FinishRestore for a restore that needs no waiting: the error, or else null.
+// Returns `status` if it is an error. Otherwise returns null, which is how FinishRestore reports success with
+// nothing left to wait for.
 absl::StatusOr<std::unique_ptr<PendingRestore>> Finished(const absl::Status& status) {
   if (!status.ok()) return status;
   return nullptr;
@@ -175,8 +176,9 @@ absl::StatusOr<std::unique_ptr<PendingRestore>> FinishRestore(MemberEnvironment&
   }
 
   if (!plan->founding.formed && settings.forces_new_cluster) {
-    // With --force-new-cluster, this member does not wait for the other restored members. The resulting cluster id
-    // is temporary, because --force-new-cluster then generates a new one.
+    // With --force-new-cluster, this member does not wait for the other restored members, and completes the restore
+    // alone. The cluster id that the restore assigns is temporary, because --force-new-cluster replaces it
+    // afterwards.
     plan->founding.disks = {{plan->self, plan->founding.disk}};
     plan->founding.formed = true;
     if (absl::Status status = SavePlan(files, *plan); !status.ok()) return status;

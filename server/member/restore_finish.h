@@ -24,9 +24,10 @@ class PendingRestore {
   virtual ~PendingRestore() = default;
 };
 
-// Must be called before a member starts. It returns null if the data directory holds no restore, or if the restore
-// could be finished at once. Otherwise the result waits until all restored members have agreed on a cluster id,
-// writes the member's files, and calls `done`, which may destroy it. The other arguments must outlive the result.
+// Must be called before a member starts. It returns null if the data directory holds no restore, or if the
+// restore could be finished at once. Otherwise it returns a PendingRestore, which continues asynchronously: once
+// all restored members have agreed on a cluster id, it writes the member's files and calls `done`. `done` may
+// destroy the PendingRestore. The other arguments must outlive the PendingRestore.
 // Errors: FailedPrecondition, with advice for the operator, if the restore was interrupted; disk errors; a failure
 // to listen on the peer URLs.
 absl::StatusOr<std::unique_ptr<PendingRestore>> FinishRestore(MemberEnvironment& env, const Settings& settings,

@@ -1,5 +1,6 @@
-// ServiceMonitor logs the events of the etcd services, and records durably that the cluster has authentication users
-// or znodes. It stops the member if the Raft log contains a command that this version does not support.
+// ServiceMonitor logs the events of the etcd services. When the cluster first has authentication users or
+// znodes, it sets a durable flag in member.json, so that later starts know this before they load the state. It
+// stops the member if the Raft log contains a command that this version does not support.
 #ifndef LOCKSTEP_SERVER_MEMBER_SERVICE_MONITOR_H_
 #define LOCKSTEP_SERVER_MEMBER_SERVICE_MONITOR_H_
 

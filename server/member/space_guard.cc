@@ -13,7 +13,8 @@ namespace lockstep::runtime {
 namespace {
 
 constexpr int64_t kPollMicros = 1'000'000;
-// A member tries to transfer leadership at most once in this interval, which matters if every member's disk is full.
+// A member tries to transfer leadership at most once in this interval. Otherwise, if every member's disk were
+// full, the members would pass leadership around without pause.
 constexpr int64_t kHandOverIntervalMicros = 5'000'000;
 
 bool HasPut(const etcdserverpb::TxnRequest& txn) {
@@ -34,7 +35,9 @@ bool AddsData(std::string_view bytes) {
          txn.ParseFromArray(command->body.data(), static_cast<int>(command->body.size())) && HasPut(txn);
 }
 
-// Returns the command that replaces a batch of ZooKeeper requests that adds data, or nothing for any other command.
+// If `bytes` is a batch of ZooKeeper requests that adds data, returns a copy to propose instead while space is
+// short. In the copy, each create and setData has no data and fails with kQuotaExceeded. Returns nothing for any
+// other command.
 std::optional<std::string> ReplaceZnodeWrites(std::string_view bytes) {
   const std::optional<kvsm::Command> command = kvsm::DecodeCommand(bytes);
   if (!command.has_value() || command->kind != kvsm::CommandKind::kZnodes) return std::nullopt;

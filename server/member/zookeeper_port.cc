@@ -11,8 +11,9 @@
 namespace lockstep::runtime {
 namespace {
 
-// These two timeouts are counted in election timeouts. The lease that keeps the ZooKeeper server's sessions alive
-// outlasts one election, and the server closes its client connections only after several.
+// These two durations are counted in election timeouts. The first is the minimum length of the lease that keeps
+// the ZooKeeper server's sessions alive, and is long enough to outlast one election. The second is how long the
+// server may be without that lease before it closes its client connections.
 constexpr int64_t kElectionTimeoutsPerLease = 2;
 constexpr int64_t kElectionTimeoutsPerCutOff = 4;
 

@@ -65,7 +65,7 @@ void Batcher::OnApplied(int64_t sequence) {
 }
 
 void Batcher::SuspectAll() {
-  // Exclude the batches that have not been submitted yet, because they will go to the new leader.
+  // Report only the submitted batches as possibly lost. Those not submitted yet will go to the new leader.
   Suspect(last_started_.sequence - static_cast<int64_t>(unsubmitted_.size()), 0);
 }
 

@@ -19,8 +19,9 @@ namespace lockstep::zookeeper {
 
 class Batcher {
  public:
-  // An OnLost callback runs in a task of its own. Records in the batches up to `sequence` that have not been applied
-  // yet may never be applied, and must be added again or abandoned.
+  // An OnLost callback is called, in a task of its own, when the batches numbered up to `sequence` may have been
+  // lost on their way into the Raft log, for example after a leader change. Any record in those batches that is
+  // still unapplied may never be applied, so the caller must add it again or abandon it.
   using OnLost = std::function<void(int64_t sequence)>;
 
   // The references must outlive the batcher. `owner` is a random, nonzero id that is new at each server start.
@@ -31,8 +32,9 @@ class Batcher {
 
   // Adds a record to the next batch, and returns that batch's sequence number. The batch is submitted in a later task.
   int64_t Add(const znodes::Record& record);
-  // Renews the lease on this server's sessions by submitting an empty batch. Does nothing if a batch was started within
-  // the last quarter of a lease period.
+  // Renews the server's lease, the period during which the cluster keeps this server's sessions alive. Any batch
+  // that gets applied extends the lease, so this submits a batch without records to the Raft log. Does nothing if
+  // a batch was started within the last quarter of a lease period.
   void RenewLease();
 
   // Must be called when this member begins to apply a batch that this batcher has submitted.
@@ -73,8 +75,12 @@ class Batcher {
 
   Started last_started_;
   std::vector<Unsubmitted> unsubmitted_;
-  std::deque<Started> unconfirmed_;  // Lists the unapplied batches that may extend the lease, oldest first.
-  Started lease_;                    // The current lease began with this batch. Its sequence is 0 if there is none.
+  // Lists the unapplied batches that may extend the lease that keeps this server's sessions alive, oldest first.
+  // Once a batch is applied, the lease runs from the time at which that batch was started.
+  std::deque<Started> unconfirmed_;
+  // Identifies the batch that last extended the lease that keeps this server's sessions alive. `lease_.sequence`
+  // is 0 if there is no such batch.
+  Started lease_;
   int64_t last_applied_ = 0;
   int64_t last_suspected_ = 0;
   runtime::Timer submit_;

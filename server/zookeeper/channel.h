@@ -74,7 +74,9 @@ class Channel final : private runtime::ConnectionHandler {
   runtime::BufferCharge charge_;
   std::string partial_frame_;
   std::string output_;
-  size_t flushed_bytes_ = 0;  // Holds the last value that was read from the connection's unsent_bytes().
+  // Counts the bytes that were flushed to the connection but not yet sent by it, as of the last call of its
+  // unsent_bytes().
+  size_t flushed_bytes_ = 0;
   bool has_first_bytes_ = false;
   bool ignores_input_ = false;
 };

@@ -232,8 +232,9 @@ int64_t ClientConnection::Submit(const QueuedRequest& write) {
 
 void ClientConnection::OnWrite(const znodes::Write& write, Error error, std::string_view body) {
   if (stage_ != Stage::kServing) return;
-  // The state machine applies a session's writes once and in order, and only those of the session's latest connection
-  // (its epoch). The applied write must therefore be the oldest unanswered one that this connection has submitted.
+  // Each connection that opens a session gets a new epoch number. The state machine applies a session's writes
+  // once and in order, and only if they carry the session's latest epoch. The applied write must therefore be the
+  // oldest unanswered one that this connection has submitted.
   LOCKSTEP_CHECK(write.epoch == epoch_ && queue_.has_submitted() && queue_.front().number == write.number);
   Respond(queue_.front().xid, context_.replica.state()->zxid(), error, body);
   CountResponse(queue_.front());

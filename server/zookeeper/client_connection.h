@@ -47,7 +47,8 @@ class ClientConnection final : private Channel::Handler {
 
   // ---- Calls from the server.
 
-  // Answers the requests that can be answered now. Sends the output only if the server holds its lease (batcher.h).
+  // Answers the requests that can be answered now. Sends the output only while the server holds the server-wide
+  // lease that guarantees that its sessions have not expired (batcher.h).
   void Resume();
   void OnFresh(bool is_fresh);
   // Submits the unanswered writes again if they may have been lost (Batcher::OnLost).

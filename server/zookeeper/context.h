@@ -1,4 +1,6 @@
-// Context holds the parts of a server that its connections share, and lets a connection ask the server for a callback.
+// Context holds the parts of a server that its connections share. Through ConnectionOwner, a connection that
+// cannot proceed asks the server to resume it later, for example once this member has applied all committed
+// writes.
 #ifndef LOCKSTEP_SERVER_ZOOKEEPER_CONTEXT_H_
 #define LOCKSTEP_SERVER_ZOOKEEPER_CONTEXT_H_
 

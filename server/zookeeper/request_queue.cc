@@ -12,8 +12,9 @@ using znodes::OpCode;
 size_t BytesOf(const QueuedRequest& request) { return sizeof(request) + request.body.size(); }
 
 // Returns true if later writes must not be submitted ahead of `request`. That applies to a login, which changes
-// the identities that later writes carry; to an incomplete sync, which delays the reads after it; and to SASL and
-// unimplemented requests, which close the connection.
+// the identities that later writes carry, and to SASL and unimplemented requests, which close the connection. It
+// also applies to a sync request that still waits for this member to catch up: the reads behind it wait too, and
+// would wrongly see a later write that was applied in the meantime.
 bool BlocksLaterWrites(const QueuedRequest& request, int64_t last_fresh_sync) {
   return request.op == OpCode::kAuth || (request.op == OpCode::kSync && request.number > last_fresh_sync) ||
          request.op == OpCode::kSasl || request.refusal == znodes::Error::kUnimplemented;
@@ -41,8 +42,9 @@ void RequestQueue::SubmitWrites(int64_t last_fresh_sync, Submit submit) {
   for (size_t next = submitted_; next < requests_.size() && !is_closing_; ++next) {
     QueuedRequest& request = requests_[next];
     if (!request.is_write()) {
-      // A write may be submitted ahead of a queued read only if an earlier write is in flight. Applying the earlier
-      // write triggers the read, so the read still runs before the later write is applied.
+      // A write may be submitted ahead of a queued read only if an earlier write is in flight. As soon as that earlier
+      // write is applied, the connection answers it and runs the reads queued behind it. So the read still runs before
+      // the later write is applied.
       const bool is_passable = submitted_ > 0 && !BlocksLaterWrites(request, last_fresh_sync);
       if (!is_passable || passed_reads_ + next - submitted_ >= kPassedReadsMax) return;
       continue;

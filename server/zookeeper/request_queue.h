@@ -48,7 +48,8 @@ class RequestQueue {
 
   // This callback submits a write, and returns the sequence number of its batch.
   using Submit = absl::FunctionRef<int64_t(const QueuedRequest& write)>;
-  // Numbers and submits the writes that may go to the log now. The syncs numbered up to `last_fresh_sync` are complete.
+  // Gives a sequence number to each write that may go to the Raft log now, and submits it. The client's ZooKeeper
+  // sync requests with numbers up to `last_fresh_sync` are complete, and so no longer hold back later writes.
   void SubmitWrites(int64_t last_fresh_sync, Submit submit);
   // Resubmits all unanswered writes if the oldest of them was in a batch numbered `last_lost_batch` or lower.
   void Resubmit(int64_t last_lost_batch, Submit submit);
@@ -56,8 +57,11 @@ class RequestQueue {
  private:
   std::deque<QueuedRequest> requests_;
   size_t bytes_ = 0;
-  size_t submitted_ = 0;     // Counts the queued requests up to and including the last submitted write.
-  size_t passed_reads_ = 0;  // Counts the requests before the last submitted write that are not writes.
+  // A write stays in `requests_` after it is submitted to the Raft log, until it is answered. This counts the
+  // entries of `requests_` up to and including the last submitted write.
+  size_t submitted_ = 0;
+  // Counts the reads and other non-write requests that are still queued in front of the last submitted write.
+  size_t passed_reads_ = 0;
   int64_t last_write_number_ = 0;
   bool is_closing_ = false;  // If true, a closeSession has been submitted.
 };

@@ -101,8 +101,8 @@ class Server::Parts final : public znodes::Observer, private ConnectionOwner {
   std::set<ConnectionId> awaiting_transaction_;
   std::vector<ConnectionId> removed_;
 
-  // This is set while the server needs the lease that keeps its sessions alive (batcher.h), but does not hold it. At
-  // this time the server stops waiting for the lease and closes its client connections.
+  // Holds the deadline at which the server stops waiting for the lease that keeps its sessions alive (batcher.h),
+  // and closes its client connections. It is set only while the server needs that lease but does not hold it.
   std::optional<int64_t> cut_off_micros_;
   bool needed_lease_ = false;  // If true, the server needed its session lease at the previous timer tick.
   bool is_shut_down_ = false;
@@ -229,8 +229,9 @@ void Server::Parts::OnOpen(znodes::OwnerId owner, const znodes::Open& open, int6
   if (!is_own) return;
   ClientConnection* const connection = Find(open.connection);
   if (epoch != 0) {
-    // If the client has abandoned this connection, it may still be using the session on another member, which can
-    // answer it until that member's lease ends. In that case, start the session's timeout one lease period later.
+    // If the client has abandoned this connection, it may still be using the session on another member. That member
+    // can keep answering the client until its lease, the period for which it may assume that its sessions are alive,
+    // runs out. In that case, start the session's timeout one lease period later.
     const bool is_abandoned = connection == nullptr || !connection->needs_session();
     const int64_t start = now_micros() + (is_abandoned ? ToMicros(context_.options.lease_millis) : 0);
     sessions_.Set(open.session, {.epoch = epoch,
@@ -259,8 +260,9 @@ void Server::Parts::OnSessionEnded(znodes::SessionId session) {
     if (owned->is_expiring) ++sessions_expired_;
     sessions_.Remove(session);
   }
-  // Run the waiting reads now, between two transactions. The state machine works in time slices, and the next slice
-  // could stop in the middle of ending another session, which would block the reads again.
+  // A session has just ended, so the state machine is between two transactions. Run the waiting reads now. The
+  // state machine works in time slices, and the next slice could stop in the middle of ending a further session,
+  // which would block the reads again.
   ResumeAfterTransaction();
 }
 

@@ -27,7 +27,8 @@ struct ServerStatistics {
   // The remaining fields are totals since the server started.
   int64_t packets_received = 0;
   int64_t packets_sent = 0;
-  // Counts the connections that the server has closed for a reason that it passes to the DropReporter.
+  // Counts the connections that the server has closed because of a problem that it reports to the operator, such
+  // as an exceeded connection limit. Normal closes are not counted.
   int64_t connections_dropped = 0;
   int64_t sessions_expired = 0;  // Counts the sessions that this server has expired.
 };

@@ -31,7 +31,8 @@ struct Traffic {
   int64_t latency_millis_max = 0;
   int64_t latency_millis_sum = 0;
 
-  // The remaining fields describe the last response. Only the Traffic of a connection sets all of them.
+  // The remaining fields describe the last response. A connection's Traffic sets all of them, but the Traffic that
+  // holds the totals of the whole server does not.
   int64_t last_latency_millis = 0;
   std::optional<znodes::OpCode> last_op;
   int32_t last_xid = 0;  // The reserved, negative xids are not recorded.

@@ -1,5 +1,6 @@
-// This file checks that, once the faults have stopped, healthy nodes learn the facts that the Raft log does not
-// replicate to them: each other's addresses, and their own removal.
+// This file checks that, once the faults have stopped, healthy nodes learn two facts that the Raft log does not
+// deliver. One is each other's addresses. The other is a node's own removal: the leader stops replicating to a
+// removed node, so that node may never see the removal commit.
 #ifndef LOCKSTEP_SIM_FULL_CONVERGENCE_H_
 #define LOCKSTEP_SIM_FULL_CONVERGENCE_H_
 

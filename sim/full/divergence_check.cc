@@ -44,8 +44,8 @@ std::unique_ptr<runtime::SnapshotSource> DivergenceCheck::Wrap(NodeId node,
 }
 
 void DivergenceCheck::OnDiverged(const State& reporter, NodeId accused) {
-  // If the server with the altered state is the only voter, its state counts as the majority's. A correct report
-  // then names a learner as diverged.
+  // If the server with the altered state is the only voter, its state counts as the majority's. It is then correct
+  // for `reporter` to accuse a learner of having diverged, although the learner's state was not altered.
   const NodeSet& voters = reporter.configuration().voters;
   const bool is_majority = voters.size() == 1 && voters.begin()->number == server_;
   if (has_differed_ && (accused == kNoNode || accused.number == server_ || is_majority)) {

@@ -21,9 +21,10 @@ class DivergenceCheck {
  public:
   explicit DivergenceCheck(World& world);
 
-  // Returns the snapshot source that `node` should read instead of `source`. On the server chosen to appear
-  // diverged, the result may append one byte to the data. `must_be_true` is called at the end of the data. It returns
-  // true if the data may be for a snapshot or a backup, and so must not be altered.
+  // Returns the snapshot source that `node` should read instead of `source`. Nodes read such sources to hash their
+  // state for comparison, and also to write snapshots and backups. On the server chosen to appear diverged, the
+  // returned source may append one byte to the data, which changes the hash. It calls `must_be_true` at the end of
+  // the data, and appends nothing if that returns true, meaning that a snapshot or backup may be in progress.
   std::unique_ptr<runtime::SnapshotSource> Wrap(NodeId node, std::unique_ptr<runtime::SnapshotSource> source,
                                                 std::function<bool()> must_be_true);
 
@@ -39,7 +40,9 @@ class DivergenceCheck {
   World& world_;
   uint32_t server_ = 0;  // The server with this number appears to diverge; 0 means that none does.
   bool has_differed_ = false;
-  bool has_agreed_ = false;  // Becomes true once `server_` has provided its state without the extra byte.
+  // Divergence is faked by appending a byte to the serialized state of `server_`. This becomes true once that
+  // server has provided its state unaltered.
+  bool has_agreed_ = false;
 };
 
 }  // namespace lockstep::sim

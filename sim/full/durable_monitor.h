@@ -15,8 +15,9 @@ namespace lockstep::sim {
 
 class DurableMonitor final : public runtime::DurableMachine {
  public:
-  // `reached` is called with a log index while the state machine is at that index. `restored` is called at the end of
-  // each Restore, even a failed one. `machine` must outlive this object.
+  // `reached` is called whenever the current state may become durable or be copied, such as on Open, Commit, Sync
+  // and Copy. Its argument is the log index that the state machine is at. `restored` is called at the end of each
+  // Restore, even a failed one. `machine` must outlive this object.
   DurableMonitor(runtime::DurableMachine& machine, std::function<void(Index)> reached, std::function<void()> restored)
       : machine_(machine), reached_(std::move(reached)), restored_(std::move(restored)) {}
 
@@ -30,7 +31,8 @@ class DurableMonitor final : public runtime::DurableMachine {
     if (status.ok()) Reach(last.index);
     return status;
   }
-  // Calls `reached` with the log index of the last commit, because a sync makes exactly that state durable.
+  // Passes the log index of the state machine's last storage commit to the constructor's `reached` callback,
+  // because a sync makes exactly the state at that index durable.
   std::function<absl::Status()> Sync() override {
     Reach(last_);
     return machine_.Sync();

@@ -23,7 +23,8 @@ class LogTimeCheck {
   void OnApplied(NodeId node, LogPosition last, int64_t millis);
 
  private:
-  // Stamp holds the true times at which one log timestamp was first and last written into a command.
+  // Several commands can carry the same log timestamp. Stamp holds the times, on the simulator's global clock, at
+  // which the first and the last of those commands were given that timestamp.
   struct Stamp {
     int64_t first_micros = 0;
     int64_t last_micros = 0;

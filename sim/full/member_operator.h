@@ -25,9 +25,9 @@ class MemberOperator {
   // group's callbacks.
   MemberOperator(World& world, const Servers& servers, runtime::Group& group, std::function<bool()> ended);
 
-  // Requests the first member change in `change`, unless the resulting configuration would have no live majority.
-  // If a removal is followed by an addition, as when a lost disk is replaced, the addition is requested when the
-  // removal is done.
+  // `change` lists additions, promotions and removals of members. This requests only the first one, unless the
+  // resulting configuration would have no live majority. The rest are ignored, with one exception: if a removal is
+  // followed by an addition, as when a lost disk is replaced, the addition is requested when the removal is done.
   void Change(const ConfigurationChange& change);
   // Calls AddMember for `node` with `address`, which may be a wrong address.
   void Add(NodeId node, const std::string& address);

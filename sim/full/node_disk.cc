@@ -86,8 +86,8 @@ absl::Status StackNode::TryWrongName() {
 }
 
 void StackNode::StallDisk(int64_t until) {
-  // The liveness phase stalls a disk permanently in order to disable its server. In runs that inject state machine
-  // stalls, the state machine is stalled instead of the disk.
+  // The last phase of a run, which checks that the cluster makes progress, may disable a server by stalling its
+  // disk permanently. In runs that inject state machine stalls, that server's state machine is stalled instead.
   if (until == DiskStall::kForGood && stalls_machines()) return StallMachine(until);
   faults_.Stall(until);
   stall_.Begin(until);

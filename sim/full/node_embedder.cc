@@ -19,8 +19,8 @@ void StackNode::AddEmbedderOptions(runtime::GroupOptions& options) const {
   if (stalls_machines()) {
     options.driver.apply_timeout_micros = scenario.election_timeout_micros;
     options.driver.backlog_entries_max = uint64_t{4} << scenario.seed % 4;
-    // `derives_lease` is safe only if no clock drifts or jumps by a tenth of the election timeout. Runs that inject
-    // state machine stalls meet that condition.
+    // `derives_lease` is safe only if no clock drifts or jumps by a tenth of the election timeout. The scenarios
+    // that inject state machine stalls are configured to keep their clock faults below that bound.
     options.derives_lease = true;
   }
   if (scenario.fault_ppm[Fault::kDivergence] != 0) {

@@ -96,7 +96,9 @@ void StackNode::TakeBacklog() {
   events.swap(backlog_);
   std::array<int64_t, kLaneCount> delays;
   for (int64_t& delay : std::span(delays).first(kLaneCount - 1)) delay = world_.choices.Between(0, 3);
-  delays.back() = delays.front();  // The last queue is for the state machine's thread, which few nodes have.
+  // The last queue is for the state machine's thread, which few nodes have. It reuses the first queue's delay, so
+  // that the other nodes do not spend a random choice on a queue that they never use.
+  delays.back() = delays.front();
   for (QueuedEvent& event : events) {
     world_.After(event.kind == EventKind::kTask ? delays[event.detail] : world_.choices.Between(0, 3), event);
   }

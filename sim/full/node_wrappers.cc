@@ -135,7 +135,7 @@ size_t StackNode::Machine::ApplyAndCheck(std::span<const runtime::Command> comma
   return applied;
 }
 
-// ---- Messages ------------------------------------------------------------------------------------------
+// ---- Checking the Raft messages that the node sends ----------------------------------------------------
 
 void StackNode::Sender::Send(runtime::Envelope envelope) {
   World& world = node_.world_;

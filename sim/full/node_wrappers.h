@@ -55,7 +55,8 @@ class StackNode::Sender final : public runtime::MessageSender {
   runtime::MessageSender& inner_;
 };
 
-// Wraps the Consensus interface that handles the requests arriving at the client port.
+// ClientRequests forwards the requests that arrive at the client port to the node's Consensus object. It routes
+// reads through StackNode::Read, and drops the answers to proposals while the node is muted.
 class StackNode::ClientRequests final : public runtime::Consensus {
  public:
   ClientRequests(StackNode& node, runtime::Consensus& inner) : node_(node), inner_(inner) {}

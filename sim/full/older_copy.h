@@ -14,7 +14,9 @@
 
 namespace lockstep::sim {
 
-// `copy` is an earlier state of another node. Returns a description of the violation, or an empty string.
+// Checks that a node started from `copy`, an earlier state of a node other than `leader`, refuses to continue if
+// it lacks committed entries that it has acknowledged. Returns what went wrong, or an empty string if the check
+// passes.
 std::string CheckOlderCopy(const State& leader, const State& copy);
 
 }  // namespace lockstep::sim

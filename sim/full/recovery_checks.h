@@ -18,15 +18,17 @@ namespace lockstep::sim {
 std::string CheckRestore(Application& application, runtime::MemoryDisk backup, runtime::ClusterId cluster, Index index,
                          uint32_t version, uint64_t seed);
 
-// Checks that a node whose state is on `disk` can become a new single-node cluster (GroupOptions::former). Its state
-// must then equal that of an in-memory state machine that goes through the same procedure, starting from a snapshot of
-// the state on `disk`. survivor.h checks the in-memory case against the log.
+// Checks that a node whose state machine stores its state on `disk` can be forced to become a new single-node
+// cluster (GroupOptions::former). As a reference, an in-memory state machine is loaded from a snapshot of that
+// state, and is forced into a new cluster in the same way. The two must end in equal states. A separate check
+// (survivor.h) verifies that an in-memory state machine ends in the state that its Raft log implies.
 std::string CheckDurableTakeover(Application& application, const runtime::MemoryDisk& disk,
                                  const runtime::LogIdentity& identity, uint32_t version, uint64_t seed);
 
-// Checks the migration of a state machine that first runs without sessions and is later wrapped in a SessionMachine.
-// The wrapped state machine must be refused by the existing data directory and by the existing cluster. Restoring a
-// backup must migrate the state to it.
+// Checks the migration of a state machine that first runs without sessions and is later wrapped in a
+// SessionMachine. A node with the wrapped state machine must fail to start on the existing data directory, and
+// must be refused by the existing cluster. Restoring a backup must carry the old state over into the wrapped
+// state machine.
 std::string CheckAddingSessions(uint64_t seed);
 
 }  // namespace lockstep::sim

@@ -13,7 +13,8 @@
 namespace lockstep::sim {
 namespace {
 
-// WithDataStore adds a DataStore to a state machine, because a server's log may refer to commands stored in one.
+// WithDataStore adds a DataStore to a state machine, because a server's log may refer to commands that are
+// stored in a DataStore.
 class WithDataStore final : public runtime::ForwardingMachine {
  public:
   WithDataStore(runtime::StateMachine& inner, runtime::Files& files)

@@ -47,7 +47,8 @@ class EndingFaults final : public runtime::DiskFaults {
 // Simulates a power loss. `seed` decides which unsynced writes survive.
 void CutPower(runtime::MemoryDisk& disk, uint64_t seed);
 
-// Returns the options of a node in an experiment. The node does not bootstrap a cluster.
+// Returns the options for a SoloNode, which runs outside the simulated cluster on a copy of a server's disk. The
+// node does not bootstrap a cluster.
 runtime::GroupOptions SoloOptions(runtime::ClusterId cluster, NodeId id);
 
 // Laboratory holds the environment that the SoloNodes of one experiment share, such as their clock.
@@ -77,7 +78,8 @@ class SoloNode {
   // Runs the experiment until `done` returns true. Returns DeadlineExceeded on a timeout, or the reason why the process
   // ended.
   absl::Status RunUntil(absl::FunctionRef<bool()> done);
-  // Runs the experiment until the node is the leader and has applied its whole log.
+  // Runs scheduled tasks, on a clock separate from the simulated cluster's, until this node is the leader and has
+  // applied its whole log.
   absl::Status Lead();
   // Calls `request` with a callback, and runs the experiment until the callback has been called.
   runtime::Answer Await(absl::FunctionRef<void(runtime::AnswerDone)> request);

@@ -10,8 +10,8 @@
 namespace lockstep::sim {
 namespace {
 
-// A node may still append entries for this long after its apply backlog has filled up, because inputs were already
-// queued. The limit does not apply while the process is paused.
+// A node may still append entries for this long after its apply backlog has filled up, because inputs were
+// already queued. This time bound is not enforced across a pause of the process.
 constexpr int64_t kQueuedMicrosMax = 10;
 
 }  // namespace

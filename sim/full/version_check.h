@@ -24,8 +24,9 @@ class VersionCheck {
   uint32_t ReleaseOf(uint32_t server) const;
   // Installs the new release on `server`, whose process must not be running.
   void Upgrade(uint32_t server) { upgraded_ |= Only(server); }
-  // Returns true if a leader has proposed a version that `server` does not support. That happens only while the server
-  // is not a member. If it is added later, it may stop or be refused.
+  // Returns true if a leader has proposed a cluster version that the release installed on `server` does not
+  // support. That happens only while the server is not a member. If the server is added later, it may stop itself,
+  // or the cluster may refuse it.
   bool IsOutdated(uint32_t server) const { return ReleaseOf(server) < highest_proposed_; }
 
   // Reports that the node with `state` is about to propose `command`.

@@ -30,7 +30,8 @@ class Finder final : public IncidentObserver {
     story_.OnFinding(finding);
   }
   void OnEnd() override { story_.OnEnd(); }
-  // Returns the selected time as a Unix time.
+  // Returns the Unix time of the incident's most interesting moment: the first violation or replay difference, or
+  // else the longest outage, or else the last event.
   int64_t micros() const {
     if (wrong_micros_ != 0) return wrong_micros_;
     return story_.longest_pause().has_value() ? story_.longest_pause()->campaign_micros : last_micros_;

@@ -65,8 +65,9 @@ const Pause* Leadership::Take(const Happened& happened) {
   const bool stands_in = follows && (leader_view == nullptr || !leader_view->is_recorded);
   if (stands_in && state.current_term == term_ && now_ - contact_micros_ > timeout_micros_) {
     // After a pause or a partition, a follower receives old messages, possibly from a leader that has since died.
-    // They arrive in one burst, so only messages that keep arriving prove that the leader is alive. The time of the
-    // first message is kept in `answered_micros[leader]`, which is otherwise unused for a follower.
+    // They arrive in one burst, so the leader counts as alive only if messages keep arriving for half an election
+    // timeout. The time at which the current series of messages began is kept in `answered_micros[leader]`, which is
+    // otherwise unused for a follower.
     int64_t& first = view.answered_micros[state.leader];
     if (first <= contact_micros_ || now_ - first > timeout_micros_) first = now_;
     follows = now_ - first >= timeout_micros_ / 2;

@@ -72,7 +72,9 @@ class Leadership {
   };
   struct View {
     NodeId id;
-    bool is_recorded = false;  // This is true if no restart or recording gap precedes the member's next event.
+    // This is true if the recording of the member's events continues from its latest event to its next one without a
+    // restart or a gap in between.
+    bool is_recorded = false;
     int64_t last_micros = 0;
     int64_t campaign_micros = 0, elected_micros = 0;
     Term elected_term = 0;

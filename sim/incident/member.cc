@@ -19,9 +19,9 @@ constexpr int64_t kClockSetMicros = 5'000;
 
 // Returns true if the wall time stored in a batch of inputs can be taken as the time of the batch's last step.
 //
-// That is the case if the batch has a state digest. A batch without a digest was written together with a later
-// annotation (a Note record), and has that annotation's wall time. The annotation's time is used only if the steps
-// have no timestamps, as in a simulation of the Raft core without the runtime.
+// If the batch has a state digest, the result is true. A batch without a digest was written together with a
+// later annotation (a Note record), and has that annotation's wall time. For such a batch the result is true
+// only if its steps have no timestamps of their own, as in a simulation of the Raft core without the runtime.
 bool HasWallTime(const traces::proto::Inputs& inputs) {
   if (inputs.inputs().empty() || inputs.wall_millis() == 0) return false;
   return inputs.digest_high() != 0 || inputs.digest_low() != 0 || inputs.inputs().rbegin()->now_micros() == 0;

@@ -25,7 +25,7 @@ namespace lockstep::sim {
 // RecordedEventKind says what happened in a RecordedEvent, which is one event in a member's recording.
 enum class RecordedEventKind : uint8_t {
   kStep,    // The Raft core processes `input`.
-  kStart,   // The node starts. Member::Take loads its recorded initial state.
+  kStart,   // The node starts. Replaying this event loads the node's recorded initial state.
   kResume,  // The replay resumes from a complete state after a gap.
   kNote,    // `note` holds an event that the runtime recorded outside the Raft core, such as a shutdown.
   kLost,    // The file is corrupt or truncated here, as `words` describes.
@@ -38,8 +38,11 @@ struct RecordedEvent {
   Input input;
   traces::proto::Note note;
   std::string words;
-  bool is_whole = false;   // For kStart, this is true if no earlier step is missing from the recording.
-  bool is_damage = false;  // For kLost, this is true if more data may be missing than a crash would lose.
+  // For kStart, this is true if the node's previous process recorded a clean shutdown, so that none of its last
+  // steps are missing from the recording.
+  bool is_whole = false;
+  // For kLost, this is true if the recording file may lack more than the unwritten tail that a crash would lose.
+  bool is_damage = false;
   // These two fields describe the member's current process, and are set for every kind of event.
   uint64_t cluster = 0;
   int64_t election_timeout_micros = 0;  // The timeout is 0 if the recording does not state it.
@@ -47,7 +50,9 @@ struct RecordedEvent {
 
 // A Difference describes where the replay of the Raft core differs from the recording.
 struct Difference {
-  uint64_t first_step = 0;  // The difference arose between this step and `last_step`, counted from the node's start.
+  // The replay began to differ from the recording somewhere from `first_step` to `last_step`. Steps are counted
+  // from the node's start.
+  uint64_t first_step = 0;
   uint64_t last_step = 0;
   int64_t time_micros = 0;
   std::string words;

@@ -26,7 +26,8 @@ class Order {
   // from now on, or, if they wait for a disk write, from the completion of that write.
   void Sent(size_t at);
 
-  // Returns the number of messages between these members whose send was not recorded.
+  // Returns the number of messages that were received, but whose send is missing from the sender's recording. Only
+  // messages between members whose recordings are being merged count.
   uint64_t unexplained() const { return unexplained_; }
 
  private:

@@ -20,7 +20,8 @@ constexpr uint64_t kRequestsMin = 100;
 constexpr int64_t kRequestMicros = 10'000;
 // This id stands for a disk write that no recording contains, but that the exported scenario needs.
 constexpr WriteId kUnrecorded = UINT64_MAX;
-// The shortest time interval that Schedules tries to export is the requested interval divided by this number.
+// Class Schedules tries to export the events of a time interval as a scenario, and halves the interval if that
+// fails. The shortest length that it tries is the requested length divided by this number.
 constexpr int64_t kShortest = 8;
 
 Directive Line(Verb verb, uint32_t node, uint64_t number = 0, std::string word = "") {
@@ -52,7 +53,7 @@ void MoveCrashes(std::vector<Directive>& lines) {
 
 }  // namespace
 
-// ---- Milestones ----------------------------------------------------------------------------------------
+// ---- An incident's milestones: leader changes, restarts and membership changes -------------------------
 
 std::string ToString(const std::vector<Milestone>& milestones) {
   std::string text;
@@ -171,8 +172,9 @@ void Schedule::Begin() {
 
 void Schedule::BeginServer(Server& server, const State& state) {
   server.has_begun = true;
-  // A server whose recording begins late may already have entries from after the start of the interval. In that case
-  // the recorded state cannot be used as the server's initial state in the scenario.
+  // `term_` is the term in which the exported scenario starts. A server whose recording begins late may already
+  // have log entries from a later term. In that case the recorded state cannot be used as the server's initial
+  // state in the scenario.
   if (state.log.last_term() <= term_) server.state = state;
   transcriber_.OnStart({0, Named(state.id), DurableState(), state, EffectSink()});
   milestones_.Started(server.number);
@@ -198,12 +200,14 @@ void Schedule::OnMoment(const Happened& happened) {
   } else if (recorded.kind == RecordedEventKind::kStep) {
     TakeStep(happened);
   }
-  // OnFinding is called before OnMoment for the same step. So if a violation has been recorded, the current event
-  // caused it, and the scenario ends here.
+  // A property violation is reported (OnFinding) before the event that caused it reaches this function. So if
+  // `finding_` is set, the current event caused the violation, and the scenario ends here.
   is_over_ = finding_.has_value();
 }
 
-// Returns true if the event is a client request that can be omitted.
+// Returns true if the event is a client request that can be left out of the exported scenario to keep it short.
+// That applies to cancellations and, after the first few requests, to proposals and reads that closely follow
+// the last one kept.
 bool Schedule::IsOneOfMany(const Happened& happened) {
   const Event& event = happened.moment.input.event;
   if (std::holds_alternative<input::Cancel>(event)) return true;
@@ -227,8 +231,9 @@ void Schedule::TakeStep(const Happened& happened) {
   transcriber_.OnStep({0, 0, node, input, happened.effects, happened.effects.size(), happened.state});
 }
 
-// Adds the delivery of `message` to the scenario. If it is a reply whose sending was not recorded, then its sender
-// crashed before it could record the request. In that case, the request is reconstructed and delivered first.
+// Adds the delivery of `message` to the scenario. If `message` is a reply whose sending was not recorded, the
+// replying node crashed before it could record that it had received the request. In that case, the request is
+// reconstructed and delivered to that node first.
 void Schedule::TakeMessage(const Message& message, const Happened& happened) {
   transcriber_.OnMessage({0, MessageFate::kDelivered, ++arrivals_, message});
   if (sent_.contains(FingerprintOf(message).low)) return;
@@ -387,7 +392,7 @@ absl::StatusOr<Script> Schedule::Write(const ShrinkOptions& options) {
                    "; in the simulator: ", PlayedInstead(whole)));
 }
 
-// ---- Choosing the longest reproducible interval --------------------------------------------------------
+// ---- Choosing the longest part of an incident that the simulator reproduces ----------------------------
 
 Schedules::Schedules(const Incident& incident, int64_t micros, int64_t length_micros) {
   for (int64_t length = length_micros; length >= length_micros / kShortest; length /= 2) {

@@ -1,9 +1,10 @@
 // Schedule converts an interval of an incident into a scenario file, which can serve as a regression test.
 //
-// The file starts with an idle cluster under the leader of that time. If there was no leader, it starts with the
-// members' logs after their common commit index. The members' events follow, minimized. The minimized file must still
-// violate the same property. If none was violated, it must have the same milestones in the same order: leaders with
-// their terms, restarts, and membership changes.
+// The scenario starts with an idle cluster, led by the member that was leader when the interval began. If there
+// was no leader then, each member starts with those of its log entries that lie above the commit index common to
+// all members. The members' events follow, minimized. The minimized file must still violate the same property.
+// If none was violated, it must have the same milestones in the same order: leaders with their terms, restarts,
+// and membership changes.
 //
 // The file is an approximation. It has few commands, and lacks unrecorded events such as the last second before a
 // crash. So it is run in the simulator first, and is not produced if the outcome differs.
@@ -64,7 +65,8 @@ class Schedule final : public IncidentObserver {
   // the interval has no events. Returns FailedPrecondition, with both outcomes in the message, if the scenario's
   // outcome in the simulator differs from the recorded one.
   absl::StatusOr<Script> Write(const ShrinkOptions& options);
-  // These return the first violation found in the recordings, and the property that the scenario violates as a result.
+  // finding() returns the first violation found in the recordings. broken() returns the name of the property that
+  // the exported scenario violates when the simulator runs it.
   const std::optional<Finding>& finding() const { return finding_; }
   const std::string& broken() const { return broken_; }
   int64_t from_micros() const { return from_micros_; }
@@ -116,8 +118,9 @@ class Schedule final : public IncidentObserver {
   std::string broken_;
 };
 
-// Schedules exports scenarios for ever shorter intervals around a given time. It keeps the longest interval whose
-// outcome the simulator reproduces.
+// The Schedules class builds scenarios for several intervals around a given time, each half as long as the one
+// before. The simulator may fail to reproduce the recorded outcome of a long interval, so the class exports the
+// longest one that it does reproduce.
 class Schedules final : public IncidentObserver {
  public:
   Schedules(const Incident& incident, int64_t micros, int64_t length_micros);
@@ -134,7 +137,8 @@ class Schedules final : public IncidentObserver {
   absl::StatusOr<Written> Write(const ShrinkOptions& options);
 
  private:
-  std::vector<std::unique_ptr<Schedule>> schedules_;  // The longest interval comes first.
+  // Each Schedule covers one time interval of the incident. They are ordered from longest to shortest.
+  std::vector<std::unique_ptr<Schedule>> schedules_;
 };
 
 }  // namespace lockstep::sim

@@ -32,7 +32,8 @@ class Window final : public IncidentObserver {
   const int64_t from_micros_;
   const int64_t until_micros_;
   Recorder recorder_;
-  std::unordered_map<uint64_t, uint64_t> messages_;  // Holds the sent messages, keyed by content.
+  // Maps the fingerprint of each sent but undelivered message to the id under which `recorder_` knows it.
+  std::unordered_map<uint64_t, uint64_t> messages_;
   // Maps each member whose recording has ended abruptly to the time of its last event.
   std::map<NodeId, int64_t> silent_;
   uint64_t last_message_ = 0;

@@ -23,7 +23,8 @@ class Administrator {
   // The arguments outlive this object.
   Administrator(Context& context, Fleet& fleet, Api& api) : context_(context), fleet_(fleet), api_(api) {}
 
-  // Makes one call, or a short sequence of calls, to `host`.
+  // Sends `host` a randomly chosen administrative operation, such as a compaction, a lease grant or a change of
+  // users. An operation is one API call or a short sequence of calls.
   void Act(const Host& host);
 
  private:

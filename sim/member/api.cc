@@ -47,7 +47,8 @@ void AddToken(const std::string& token, Choices& choices, HttpCall& call) {
 bool Is(const RpcStatus& status, kvsm::Error error) { return status.text == kvsm::InfoOf(error).text; }
 
 bool HadNoEffect(const RpcStatus& status) {
-  // MemoryNetwork reports a refused connection as "nobody answers there".
+  // A refused connection has no effect either. It is recognized by its error text, which MemoryNetwork ends with
+  // the literal words "nobody answers there".
   return status.code == RpcCode::kInvalidArgument || status.code == RpcCode::kPermissionDenied ||
          status.code == RpcCode::kUnauthenticated || Is(status, kvsm::Error::kNotSupportedForLearner) ||
          Is(status, kvsm::Error::kDiskFull) || status.text.ends_with("nobody answers there");

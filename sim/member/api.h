@@ -30,7 +30,7 @@ struct Method {
   enum class Kind : uint8_t {
     kUnary,
     kWholeStream,    // The server ends the stream.
-    kFirstOfStream,  // The client ends the stream after the first message.
+    kFirstOfStream,  // The client ends the stream after it receives the first response message.
     kOpenStream,     // The stream ends at the client's timeout.
   };
 
@@ -39,7 +39,8 @@ struct Method {
   Kind kind = Kind::kUnary;
 };
 
-// Each user's password is the user's name.
+// These constants are the user names that simulated clients use. The empty name means that the client does not
+// log in. Every other user's password equals the user's name.
 inline constexpr const char* kAnonymous = "";
 inline constexpr const char* kRoot = "root";
 inline constexpr const char* kWriter = "writer";

@@ -17,8 +17,8 @@ uint64_t MemoryLimit(const std::string& root = "");
 inline constexpr uint64_t kResponseBytesLimit = (uint64_t{2} << 30) - 1024;
 inline constexpr uint64_t kClientBufferBytesMin = 16 << 20;
 
-// Sets defaults that scale with MemoryLimit() for the size of a response, the memory of client buffers and of watches,
-// and the number of client connections.
+// Sets the defaults of four limits according to the available memory (MemoryLimit()): the size of a response,
+// the memory for client buffers, the memory for watches, and the number of client connections.
 // Requires: `settings.request_bytes_max` has its final value.
 void ScaleLimitsToMemory(Settings& settings);
 

@@ -73,7 +73,7 @@ void DecodeOwner(const DataTree::Sessions& sessions, znodes::NodeRow& row) {
   } else if (owner == kContainerOwner) {
     row.kind = NodeKind::kContainer;
   } else if (!sessions.contains(owner) && owner != mark && (mark == kTtlOwnerMark || mark == kContainerOwner)) {
-    // ZooKeeper 3.5.3 marked a TTL with the sign bit alone.
+    // ZooKeeper 3.5.3 marked a TTL node by setting only the sign bit of ephemeralOwner, whose low bits hold the TTL.
     row.kind = NodeKind::kTtl;
     row.ttl_millis = owner & kTtlMillisMax;
   } else {
@@ -83,9 +83,9 @@ void DecodeOwner(const DataTree::Sessions& sessions, znodes::NodeRow& row) {
 }
 
 absl::StatusOr<znodes::Zxid> NextEpochStart(const Recovered& recovered) {
-  // Normally the result is the first zxid of the epoch after that of `last_zxid`. But `last_zxid` can have a counter of
-  // 0, because ZooKeeper may name a snapshot after the zxid that starts an epoch. That epoch has no transactions, so
-  // the result can lie in that same epoch.
+  // This function normally returns the first zxid of epoch E + 1, where E is the epoch of `last_zxid`. But
+  // `last_zxid` can have a counter of 0, because ZooKeeper may name a snapshot after the zxid that starts an
+  // epoch. Epoch E then has no transactions, so the function may return the first zxid of E itself.
   const znodes::Zxid last = recovered.last_zxid;
   const int64_t epoch = std::max({int64_t{1}, recovered.current_epoch, EpochOf(last) + (CounterOf(last) != 0 ? 1 : 0)});
   if (epoch >= std::numeric_limits<int32_t>::max()) {

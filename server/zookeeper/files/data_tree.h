@@ -54,7 +54,8 @@ class DataTree {
   void AddBuiltInNodes();
   void AddSession(znodes::SessionId id, int32_t timeout_millis) { sessions_[id] = timeout_millis; }
 
-  // Applies `transaction`. A change to a missing node is ignored, because a later transaction deletes that node.
+  // Applies `transaction`. A change to a missing node is ignored. ZooKeeper takes snapshots while writes continue,
+  // so a snapshot can already lack a node that a later transaction in the log deletes.
   void Apply(const Transaction& transaction);
 
   const Nodes& nodes() const { return nodes_; }

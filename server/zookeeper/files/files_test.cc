@@ -202,8 +202,8 @@ TEST(RealFiles, AMissingLogIsRefused) {
 TEST(RealFiles, TheDigestRevealsThatTheEndOfAnEpochIsMissing) {
   FileContents files = TestData("ensemble");
   for (const auto& [zxid, path] : Numbered(files, "snapshot.")) files.erase(path);
-  // Choose the last log file that starts before epoch 2. The first record of epoch 2 is either in that file or in the
-  // next one, and the test keeps it.
+  // Choose the last log file that starts before epoch 2, and drop its last records of epoch 1. The first record of
+  // epoch 2, which is either in this file or in the next one, is not dropped.
   const std::string path = std::prev(Numbered(files, "log.").lower_bound(2 * kEpoch))->second;
   std::string shorter = FileHeader("ZKLG");
   for (znodes::JuteReader in(std::string_view(files[path]).substr(16)); in.Long() != 0; in.Bool()) {
@@ -227,7 +227,7 @@ TEST(RealFiles, AGapWithinALogIsAcceptedOnlyIfALaterDigestMatches) {
     }
     return fewer;
   };
-  // The two zxids below belong to the multi that created /multi0 and to the multi that failed.
+  // `effective` is the zxid of the multi that created /multi0, and `failed` is the zxid of the multi that failed.
   const Zxid effective = kEpoch + 26;
   const Zxid failed = kEpoch + 27;
   const auto converted = Import(without(failed), kTwoDirectories);
@@ -289,8 +289,9 @@ TEST(RealFiles, NoTruncationOrFlippedBitChangesASnapshotUnnoticed) {
       ASSERT_TRUE(check(bytes)) << suffix << " flipped at " << offset;
       bytes[offset] ^= static_cast<char>(1 << (offset % 8));
     }
-    // Exactly one damaged uncompressed snapshot is still valid: the one truncated just before its optional digest
-    // section. For compressed files `accepted` is not checked, because flipping an unused bit leaves them valid.
+    // Of all the damaged copies of the uncompressed snapshot tried above, exactly one is still valid: the copy
+    // truncated just before its optional digest section. For compressed files `accepted` is not checked, because
+    // flipping an unused bit leaves them valid.
     if (suffix.empty()) {
       EXPECT_EQ(accepted, 1);
     }
@@ -379,7 +380,7 @@ TEST(RealFiles, AFailedReadIsNeitherDamageNorTheEndOfAFile) {
   }
 }
 
-// ---- Files that the test writes.
+// ---- Tests on generated files, rather than files from a real ZooKeeper.
 
 TEST(WrittenFiles, AllServersOfAnEnsembleYieldItsStateAndTheSameRows) {
   std::map<std::string, int> warnings;

@@ -293,7 +293,9 @@ class Recovery {
   uint64_t gaps_in_files_ = 0;
   std::optional<std::string> unexplained_gap_;  // Describes the first gap in the zxids after the last matching digest.
   bool matches_digest_ = false;
-  std::optional<Zxid> epoch_start_;  // Holds a new epoch's first zxid until the next digest is checked.
+  // Holds a new epoch's first zxid until the next digest is checked. The zxids cannot reveal that the end of the
+  // previous epoch is missing, but a mismatch of that digest can.
+  std::optional<Zxid> epoch_start_;
   std::optional<Zxid> mismatch_since_;
 };
 

@@ -25,16 +25,18 @@ struct RecoveryOptions {
   // The two paths are ZooKeeper's dataDir and dataLogDir, or their subdirectories version-2. The second may be empty.
   std::string data_dir;
   std::string data_log_dir;
-  // If true, two findings are warnings instead of errors: a digest that stops matching at the start of an epoch, and a
-  // gap within a log file that no later digest shows to be harmless.
+  // ZooKeeper logs a digest of its data tree with its transactions. If this is true, two findings are warnings
+  // instead of errors. One is that the logged digests stop matching the rebuilt tree at the start of an epoch. The
+  // other is a gap in the zxids within a log file, with no matching digest after it to show that no change was
+  // lost.
   bool skip_digest_check = false;
 };
 
 struct Recovered {
   DataTree tree;
   znodes::Zxid last_zxid = 0;
-  // Holds the epoch of the last leader that the server knew. Clients may have seen that epoch, even if it has no
-  // transaction.
+  // Holds the epoch of the last leader that the server knew. Clients may have seen that epoch, even if no
+  // transaction was logged in that epoch.
   int64_t current_epoch = 0;
   std::string snapshot_path;  // The path is empty if no snapshot was used.
   uint64_t replayed_transactions = 0;

@@ -182,12 +182,14 @@ class Disk {
   bool rolls_log_ = true;
   std::string last_record_;
   std::string snapshot_path_;
-  std::string snapshot_;                  // The buffer is empty unless a snapshot is being written.
-  std::vector<std::string> pending_;      // The snapshot in progress has yet to write these znodes.
-  std::vector<std::string> older_files_;  // The snapshot makes these files obsolete.
+  std::string snapshot_;              // The buffer is empty unless a snapshot is being written.
+  std::vector<std::string> pending_;  // The snapshot in progress has yet to write these znodes.
+  // These files become obsolete once the snapshot that is being written is complete.
+  std::vector<std::string> older_files_;
 };
 
-// Leader generates random transactions, and applies them to the live state.
+// Leader generates random transactions, and applies them to the in-memory state from which the servers' files
+// are written.
 class Leader {
  public:
   Leader(size_t servers, const DrawBelow& below) : below_(below) {
