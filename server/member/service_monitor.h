@@ -1,6 +1,6 @@
-// ServiceMonitor logs the events of the etcd services. When the cluster first has authentication users or
-// znodes, it sets a durable flag in member.json, so that later starts know this before they load the state. It
-// stops the member if the Raft log contains a command that this version does not support.
+// ServiceMonitor logs the events of the etcd services. When the cluster first has authentication users or znodes,
+// it records that in member.json, for later starts to read. (Older versions that do not support znodes then refuse
+// the file.) It stops the member if the Raft log contains a command that this version does not support.
 #ifndef LOCKSTEP_SERVER_MEMBER_SERVICE_MONITOR_H_
 #define LOCKSTEP_SERVER_MEMBER_SERVICE_MONITOR_H_
 

@@ -19,8 +19,8 @@ void StackNode::AddEmbedderOptions(runtime::GroupOptions& options) const {
   if (stalls_machines()) {
     options.driver.apply_timeout_micros = scenario.election_timeout_micros;
     options.driver.backlog_entries_max = uint64_t{4} << scenario.seed % 4;
-    // `derives_lease` is safe only if no clock drifts or jumps by a tenth of the election timeout. The scenarios
-    // that inject state machine stalls are configured to keep their clock faults below that bound.
+    // `derives_lease` is safe only if no clock drifts or jumps by a tenth of the election timeout. It is set here
+    // because the scenarios that inject state machine stalls contain no clock faults of that size.
     options.derives_lease = true;
   }
   if (scenario.fault_ppm[Fault::kDivergence] != 0) {
