@@ -24,8 +24,9 @@ class TickScheduler final : public Scheduler {
   TaskId RunAfter(int64_t delay_micros, Task task) override;
   void Cancel(TaskId id) override;
 
-  // Returns a scheduler that runs each task when the clock next reaches a multiple of the task's delay, which is
-  // never later than requested. Periodic tasks with the same period thus run together.
+  // Returns a scheduler that runs each task when the clock next reaches a multiple of the task's delay. A task
+  // may therefore run before its full delay has passed, but is never scheduled later than that. Periodic tasks
+  // with the same period thus run together.
   Scheduler& aligned() { return aligned_; }
 
  private:

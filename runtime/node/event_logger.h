@@ -20,7 +20,8 @@ using LogFunction = std::function<void(LogSeverity severity, const std::string& 
 // Writes a line with the time (UTC) and the severity to standard error. It is thread-safe.
 void LogToStandardError(LogSeverity severity, const std::string& message);
 
-// Logs events and passes them on. A problem with a peer is logged again only when it has changed.
+// EventLogger logs a node's events and forwards them to the next observer. If a peer has the same problem
+// several times in a row, the problem is logged only once.
 class EventLogger final : public ForwardingObserver {
  public:
   // `next` may be null.

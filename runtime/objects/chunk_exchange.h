@@ -30,7 +30,9 @@ enum class NoteKind : uint8_t {
   kResponse = 2,
   kDiskFull = 3,     // The sender's data disk is full. This message is repeated until the disk has room.
   kDiskHasRoom = 4,  // The sender's data disk is no longer full.
-  kAdvanceLog = 5,   // The sender asks the leader to append a log entry, so that the sender can take another snapshot.
+  // The sender asks the leader to append a log entry. The sender needs a new snapshot to compact its log, and
+  // can take one only after it has applied an entry that its last snapshot does not cover.
+  kAdvanceLog = 5,
 };
 
 class ChunkExchange {
@@ -68,7 +70,8 @@ class ChunkExchange {
     std::vector<NodeId> peers;
     size_t asked = 0;  // Counts the peers asked so far. The request is pending at peers[asked - 1].
     int64_t deadline_micros = 0;
-    bool is_certain = true;  // No peer has timed out or answered "try again" so far.
+    // If true, the peers asked so far certainly lack the missing entries: none timed out or answered "try again".
+    bool is_certain = true;
   };
 
   void AskNext(Pending pending);

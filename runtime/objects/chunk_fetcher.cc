@@ -10,7 +10,8 @@ namespace {
 
 // A fetch job has at most this many batches of entries requested from peers, and at most twice as many in memory.
 constexpr size_t kRequestsInFlight = 8;
-// A log entry counts as lost once all peers have answered this many times that they do not have it.
+// The chunk data of a Raft log entry counts as lost once all peers have answered this many times in a row that
+// they have no copy of it.
 constexpr int kRefusalsMax = 3;
 
 std::pair<Index, Term> KeyOf(const DataReference& entry) { return {entry.position.index, entry.position.term}; }
@@ -69,7 +70,8 @@ void ChunkFetcher::RequestBatch(const std::shared_ptr<Job>& job) {
   });
 }
 
-// Writes to disk all batches of fetched entries that arrived during the previous write, with a single sync.
+// Writes to disk, with a single sync, all batches of fetched entries that are waiting in memory. Batches that
+// arrive during this write wait for the next one.
 void ChunkFetcher::WriteArrived(const std::shared_ptr<Job>& job) {
   job->writing_batches = std::exchange(job->arrived_batches, 0);
   auto data = std::make_shared<const std::vector<Datum>>(std::exchange(job->arrived, {}));

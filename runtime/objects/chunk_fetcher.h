@@ -1,6 +1,6 @@
-// ChunkFetcher copies entries from peers into the PackStore: many at once for a snapshot or after a scrub, or a single
-// one for a read that is waiting. All methods and callbacks run on the scheduler's thread, and no callback runs within
-// the call that takes it.
+// ChunkFetcher copies the log entries that hold object chunks from peers into the local PackStore. It fetches many
+// at once for a snapshot or after a scrub, or a single one for a read that is waiting. All methods and callbacks run
+// on the scheduler's thread. A callback never runs before the method that it was passed to has returned.
 #ifndef LOCKSTEP_RUNTIME_OBJECTS_CHUNK_FETCHER_H_
 #define LOCKSTEP_RUNTIME_OBJECTS_CHUNK_FETCHER_H_
 
@@ -25,7 +25,8 @@ class ChunkFetcher {
   ChunkFetcher(const ReplicaHost& host, ChunkExchange& exchange, std::function<bool(LogPosition)> is_in_log)
       : host_(host), exchange_(exchange), is_in_log_(std::move(is_in_log)) {}
 
-  // Fetches and stores `entries`, which the caller has pinned, in bounded memory. `done` gets OK once all are
+  // Fetches `entries` from peers and writes them to disk, using a bounded amount of memory. The caller must pin the
+  // entries in advance, so that garbage collection keeps them once they are written. `done` gets OK once all are
   // durable. `snapshot` is the index of the snapshot that lists the entries, or 0. For a snapshot, the first error
   // ends the fetch; otherwise as many entries as possible are fetched.
   // Errors: those of ChunkExchange::Request and of the disk; ResourceExhausted if the disk is nearly full.
@@ -35,7 +36,8 @@ class ChunkFetcher {
   // Errors: those of ChunkExchange::Request.
   void Repair(const DataReference& entry, Repaired done);
   // Implements DataStore::Repair. It retries for as long as the entry is in the log and some peer that may have a
-  // copy has not responded. `done` is null if the caller will read the entry again later.
+  // copy has not responded. A caller that does not wait for the result, and simply retries its read later, passes
+  // null for `done`.
   bool RepairLogged(const DataReference& entry, const Repaired& done);
 
   uint64_t fetched_chunks() const { return fetched_chunks_; }

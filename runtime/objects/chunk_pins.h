@@ -34,12 +34,12 @@ class ChunkPins {
   void OnApplied(Index index, const ObjectState::Changes& changes);
   // Unpins the chunks that were removed by the commands up to `index`.
   void ReleaseThrough(Index index);
-  // Releases all pins of an ObjectState that a durable snapshot has replaced. Requires: the new state's chunks are
-  // already pinned.
+  // Unpins all chunks that were pinned for `old_state`. Call it once a durable snapshot has replaced that state.
+  // Requires: the new state's chunks are already pinned.
   void OnReplaced(std::shared_ptr<const ObjectState> old_state);
-  // Unpins the chunks of `state` that are not in `later`. `later` lists, in ascending order, the entries of a newer
-  // committed state, so the chunks that it omits have been deleted. Freeing them makes room for the newer state on
-  // a full disk. Stale reads of the deleted objects may then fail.
+  // Unpins the chunks of `state` that a newer committed state has deleted. Each chunk is stored in one log entry,
+  // and `later` lists, in ascending order, the entries of the chunks that the newer state still has. Freeing the
+  // others makes room for the newer state on a full disk. Stale reads of the deleted objects may then fail.
   void ReleaseAllBut(const ObjectState& state, std::span<const DataReference> later);
 
  private:

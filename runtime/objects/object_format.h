@@ -25,9 +25,10 @@ inline constexpr size_t kKeyBytesMax = 1024;            // A key is any non-empt
 inline constexpr size_t kChunkBytesMax = 2 << 20;       // Limits the data of one Chunk or Put command.
 inline constexpr size_t kChunksPerObjectMax = 1 << 18;  // With chunks of 1 MiB, an object holds up to 256 GiB.
 inline constexpr size_t kUploadsMax = 4096;             // Limits the number of unfinished uploads in a group.
-inline constexpr size_t kChunksPerGroupMax = 1 << 22;   // Limits a group's chunks. An empty object counts as one.
-inline constexpr size_t kReadBytesMax = 4 << 20;        // Limits the length of one Read query.
-inline constexpr size_t kListObjectsMax = 1000;         // Limits the objects that one List query returns.
+// Limits the number of chunks in a group. An empty object counts as one chunk.
+inline constexpr size_t kChunksPerGroupMax = 1 << 22;
+inline constexpr size_t kReadBytesMax = 4 << 20;  // Limits the length of one Read query.
+inline constexpr size_t kListObjectsMax = 1000;   // Limits the objects that one List query returns.
 
 // The client chooses a random id for each upload. The first Chunk command with that id starts the upload.
 using UploadId = uint64_t;
@@ -47,9 +48,9 @@ uint32_t CombineCrc32c(uint32_t first, uint32_t second, uint64_t second_bytes);
 // ---- Commands. Chunk and Put are answered DataLoss if `bytes` do not have the checksum `crc32c`, and
 // ResourceExhausted if a disk is full or the group is at a limit. A command that fails changes nothing.
 
-// Adds `bytes`, which must not be empty, to an upload. Repeating a chunk succeeds; any other overlap is
-// InvalidArgument. The encoded command ends with `bytes`, so a caller may pass none and append them itself.
-// Reply: DecodeStatusReply.
+// Encodes a command that adds a chunk of data to an upload. The chunk must not be empty. Repeating a chunk succeeds;
+// any other overlap is InvalidArgument. The data comes last in the command, so a caller may either pass it as `bytes`,
+// or pass an empty `bytes` and append the data to the result. Reply: DecodeStatusReply.
 std::string EncodeChunk(UploadId upload, uint64_t offset, uint32_t crc32c, std::string_view bytes);
 // Turns an upload into the object `key`, replacing any object of that key. Errors: NotFound if the upload has expired
 // or was never opened; FailedPrecondition if its chunks are not exactly [0, length); DataLoss if their checksum is not

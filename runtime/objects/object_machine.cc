@@ -32,8 +32,8 @@ absl::StatusOr<std::vector<DataReference>> ListSnapshotEntries(SnapshotSource& s
   return std::move(lister.entries);
 }
 
-// Applies each command and then pins its chunks. Garbage collection cannot free a chunk in between, because the
-// log keeps referring to a command until after it has been applied.
+// Applies each command and then pins its chunks. Garbage collection cannot free a chunk in between: the chunk is
+// part of the command's log entry, which is kept while it is in the Raft log, and so until after it is applied.
 void ObjectMachine::Apply(std::span<const Command> commands, std::vector<std::string>& replies) {
   ObjectState::Changes changes;
   for (const Command& command : commands) {

@@ -32,8 +32,9 @@ struct ObjectReader::Read {
 
   uint64_t cost() const { return std::max(end - begin, kReadBytesMin); }
 
-  // Appends the wanted part of the next chunk, given its verified entry. For a whole chunk, the reply's checksum is
-  // derived from the writing client's checksum, so the reading client verifies the data end to end.
+  // Appends to `reply` the part of the next chunk that lies in the requested range. `entry` is the log entry that
+  // ends with the chunk's data, and has passed its checksum. For a whole chunk, the reply's checksum is derived
+  // from the writing client's checksum, so the reading client verifies the data end to end.
   void Append(std::string_view entry) {
     const Chunk& chunk = chunks[next++];
     const uint64_t from = std::max(begin, chunk.offset);

@@ -48,8 +48,8 @@ class ObjectReplica : public ReplicaMachine {
 
   // ---- For tests and tools.
 
-  // Returns the log entries that hold an object's chunks, in order of offset, or nullopt if this replica has no such
-  // object. Each entry ends with its chunk's data.
+  // Returns references to the log entries that hold an object's chunks, in order of offset, or nullopt if this
+  // replica has no such object. The last bytes of each referenced entry are the chunk's data.
   virtual std::optional<std::vector<DataReference>> EntriesOf(std::string_view key) const = 0;
   // Returns the PackStore that holds the replica's chunks, or null until it has been opened.
   virtual const PackStore* packs() const = 0;

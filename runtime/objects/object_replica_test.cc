@@ -279,8 +279,8 @@ TEST_F(ObjectReplicaTest, ADamagedEntryOfTheLogIsRepairedToBeAppliedOrSent) {
   MakeLeader(kGroup, 1);
   clock_.Advance(kSecond);
   ExpectModelAt(2);
-  // Damage one entry for each read path: the leader reads the first entry in the background, and the last entry
-  // synchronously while it sends.
+  // Damage one entry for each way in which the leader reads its log to bring replica 3 up to date. It reads the
+  // first entry in the background, and reads the last entry synchronously while it sends that entry.
   ASSERT_TRUE(Damage(1, "key", 0) && Damage(1, "key", 29 * kTestChunkBytes));
   Start(3);
   Settle();

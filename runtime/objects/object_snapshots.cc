@@ -86,8 +86,8 @@ void ObjectSnapshots::PinListed(const Snapshot& snapshot, std::shared_ptr<Snapsh
       host_.lifetime.Guard([this, snapshot, lists, done](const absl::Status& status) {
         if (!status.ok()) return done(status);
         UnpinLater(host_, std::exchange(fetched_, {}));
-        // Garbage collection is safe now, because every chunk that was fetched before a restart and is still needed
-        // has been pinned.
+        // Pins do not survive a restart, so garbage collection starts out disabled to protect the chunks that an
+        // interrupted snapshot installation had fetched. Those that are still needed are now pinned again.
         host_.packs.EnableCollection();
         fetcher_.FetchAll(std::move(lists->lacking), snapshot.last_included.index,
                           [this, snapshot, lists, done](const absl::Status& fetched) {

@@ -1,6 +1,7 @@
-// ObjectSnapshots wraps a replica's SnapshotStore, and keeps the chunks in step with the snapshots that list them.
+// ObjectSnapshots wraps a replica's SnapshotStore. A snapshot does not contain the objects' data, but only lists
+// the chunks that hold it. This class keeps the stored chunks consistent with those lists:
 //
-//     receive the list --> pin it --> fetch what is lacking, durably --> install the snapshot --> acknowledge
+//     receive a snapshot --> pin its chunks --> fetch and sync the missing ones --> install it --> acknowledge
 //
 // A received snapshot gets its name on the disk only after its chunks are durable, so a crash at any point leaves a
 // snapshot whose chunks are all there. All methods run on the scheduler's thread.

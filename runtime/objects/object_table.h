@@ -78,7 +78,8 @@ class ObjectTable {
   // Returns the page in which `key` belongs. Requires: there is a page.
   size_t FindPage(std::string_view key) const;
   Rows& MutableRows(size_t page);
-  // Recomputes the cached key fragments (`heads`) of a page whose key range has changed.
+  // Recomputes the search index of a page whose key range has changed. The index (`heads`) holds, for each row, the
+  // eight key bytes that follow the prefix that all keys of the page share.
   void Reindex(size_t page);
 
   std::vector<Page> pages_;

@@ -73,9 +73,9 @@ void Reclaimer::MaybeAdvanceLog(int64_t now_micros) {
   exchange_.Signal(raft.leader, NoteKind::kAdvanceLog);
 }
 
-// Enables garbage collection once a leader has had time to resend a snapshot, or if the disk is full. The wait
-// protects the chunks that were fetched for an interrupted snapshot installation, which nothing pins after a
-// restart.
+// Enables garbage collection once the replica has run long enough for a leader to resend a snapshot, or if the
+// disk is full. If a restart interrupted a snapshot installation, the chunks that were already fetched are no
+// longer pinned. The wait keeps them from being collected before the snapshot arrives again.
 void Reclaimer::MaybeEnableCollection(int64_t now_micros) {
   const State& raft = group_.state();
   const bool needs_no_snapshot =

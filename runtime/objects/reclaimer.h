@@ -55,8 +55,8 @@ class Reclaimer {
   std::optional<int64_t> changed_micros_;
   // Holds the time since which the log has kept entries that a snapshot covers and that should have been compacted.
   std::optional<int64_t> stuck_micros_;
-  // If the log stays uncompacted for this long after a snapshot, a new entry is requested to trigger another
-  // snapshot. The timeout doubles after each attempt.
+  // If the log stays uncompacted for this long after a snapshot, the replica asks the leader to append an entry.
+  // Only a newer snapshot compacts the log, and that needs a new entry. The timeout doubles after each attempt.
   int64_t stuck_timeout_micros_ = 0;
   bool is_proposing_ = false;
   bool is_collecting_ = false;

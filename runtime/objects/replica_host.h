@@ -12,7 +12,8 @@
 
 namespace lockstep::runtime::objects {
 
-// Every resource in a ReplicaHost outlives the replica's components, which outlive the background work that they queue.
+// ReplicaHost holds the resources that a replica's components share. The resources must outlive the components.
+// A component, in turn, must not be destroyed until the background work that it has queued has ended.
 struct ReplicaHost {
   const ObjectOptions& options;
   Clock& clock;

@@ -10,8 +10,8 @@ constexpr int64_t kAnnouncementTicks = 5;
 
 }  // namespace
 
-// Apply runs right after the commands' data was stored, so it is the earliest point at which to notify the peers
-// that this replica's disk has filled up.
+// Notifies the peers if this replica's disk has become full or has room again, and then applies the commands. The
+// check is made here because storing these commands' data may just have filled the disk.
 void SpaceGuard::Apply(std::span<const Command> commands, std::vector<std::string>& replies) {
   if (store_.is_full() != announced_full_) Announce();
   inner_.Apply(commands, replies);

@@ -2,8 +2,9 @@
 //
 // An entry that a replica cannot store blocks all entries after it, including the deletions that would make room. The
 // replicas therefore notify each other when their free space falls below a threshold. The leader then logs a small
-// DiskFull command in place of each command with data. DiskFull takes the original's place in the client's session, so
-// the client gets a definite answer even if it is repeating a command that has succeeded before.
+// DiskFull command in place of each command with data. DiskFull takes the original's place in the client's session.
+// A client that retries a command that has already succeeded thus gets the earlier reply. Otherwise it gets a
+// disk-full error, and knows that the command had no effect.
 //
 // This class wraps the replica's SessionMachine. All methods except Restore run on the scheduler's thread.
 #ifndef LOCKSTEP_RUNTIME_OBJECTS_SPACE_GUARD_H_

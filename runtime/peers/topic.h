@@ -3,8 +3,9 @@
 //     frame header    key (8 bytes), then the note
 //     frame payload   group (8 bytes) and topic (1 byte); empty for group 0
 //
-// The key is the group id with some bits flipped, so two groups can have the same key for different topics. Earlier
-// releases read only the key and ignore the payload. Newer ones take the group and topic from the payload if it exists.
+// The key is the group id XORed with a mask that depends on the topic. It is ambiguous, because two different pairs
+// of group and topic can have the same key. A receiver therefore takes the group and topic from the payload if there
+// is one. Earlier releases read only the key and ignore the payload.
 #ifndef LOCKSTEP_RUNTIME_PEERS_TOPIC_H_
 #define LOCKSTEP_RUNTIME_PEERS_TOPIC_H_
 

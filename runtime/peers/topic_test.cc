@@ -29,7 +29,8 @@ std::string Name(uint64_t group, Topic topic) {
   return std::to_string(group) + "/" + std::to_string(static_cast<int>(topic));
 }
 
-// Returns the key, the first eight bytes of a message's header, as the release at commit 3eb15a3 writes it.
+// Returns the eight bytes that identify `group` and `topic` at the start of a message's header, as the release at
+// commit 3eb15a3 writes them.
 std::string ReleasedKey(uint64_t group, Topic topic) {
   constexpr uint64_t kMasks[] = {0, 0xffffffffffffffff, 0xbfffffffffffffff, 0xdfffffffffffffff, 0xefffffffffffffff};
   const uint64_t key = group ^ kMasks[static_cast<size_t>(topic)];

@@ -104,7 +104,8 @@ absl::StatusOr<File*> FileCache::Acquire(Entry& entry) {
   if (entry.file != nullptr) return entry.file.get();
   const std::string path = entry.path;
   lock.unlock();
-  // If an entry has neither an open file nor a path, the caller has just destroyed the File that it belongs to.
+  // An entry has neither an open file nor a path only if the cache's user has just destroyed the File object
+  // that owns the entry.
   auto file = path.empty() ? absl::NotFoundError("the file has been closed") : files_.Open(path, entry.mode);
   lock.lock();
   // If another thread has renamed or removed the file meanwhile, it opened the file first and stored it in

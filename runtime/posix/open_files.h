@@ -13,8 +13,9 @@ namespace lockstep::runtime {
 // Raises the soft limit to the hard limit. Returns the limit now in effect.
 uint64_t RaiseFileLimit();
 
-// Descriptors numbered `begin` and above are reserved: a quarter of the limit (at most 2,000) for the storage engine,
-// plus `reserved` more. The reserve is smaller if it would otherwise take most of a low limit.
+// FileReserve describes the file descriptors that incoming connections must not use: those numbered `begin` and
+// above. `limit` is the process's limit on open files. ReserveOf sets aside a quarter of it (at most 2,000) for the
+// storage engine, plus `reserved` more. The reserve is smaller if it would otherwise take most of a low limit.
 struct FileReserve {
   uint64_t begin = 0;
   uint64_t limit = 0;

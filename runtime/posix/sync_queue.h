@@ -38,8 +38,8 @@ class DirectBuffer {
   DirectBuffer(const DirectBuffer&) = delete;
   DirectBuffer& operator=(const DirectBuffer&) = delete;
 
-  // Copies `parts` into the buffer and returns their size if they can be written directly at `offset` of `file`.
-  // Otherwise returns 0.
+  // Copies `parts` into the buffer and returns their size if they can be written with direct I/O (O_DIRECT) at
+  // `offset` of `file`. Otherwise returns 0.
   size_t Fill(const Descriptor& file, uint64_t offset, const std::vector<SharedBytes>& parts);
   // Disables direct writes. Call it if the kernel or the file system does not support them.
   void GiveUp() { is_supported_ = false; }

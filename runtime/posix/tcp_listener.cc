@@ -72,8 +72,8 @@ void TcpListener::AcceptAll() {
     const int fd = loop_.calls().Accept4(fd_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (fd >= 0) {
       StartHandshake(fd);
-      // The kernel assigns the lowest free descriptor number, so the next one would be at least fd + 1. Pause if that
-      // number is in the reserved range.
+      // The kernel assigns the lowest free descriptor number, so the next one would be at least fd + 1. Stop accepting
+      // connections for a while if that number is among those reserved for storage and other essential uses.
       if (static_cast<uint64_t>(fd) + 1 >= reserve.begin) return Pause(Text(reserve));
     } else if (errno == EAGAIN) {
       return;

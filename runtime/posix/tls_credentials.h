@@ -39,7 +39,8 @@ class TlsFileWatch {
 
  private:
   const TlsFiles files_;
-  // Holds the files' stat data. It is empty if their timestamps are too recent to reveal a further change.
+  // Holds the files' stat data, which is compared to detect changes. It is empty if a file was modified very
+  // recently, because timestamps are coarse and a second modification could get the same timestamp.
   std::string marks_;
   std::string digest_;
 };

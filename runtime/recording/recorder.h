@@ -48,7 +48,8 @@ class Recorder final : public DriverObserver {
   void OnStopped(const absl::Status& why) override;
   // Records an event that is not an input of the Raft core, such as a disk failure.
   void Note(traces::proto::NoteKind kind, NodeId peer, const std::string& words);
-  // Records a response to a client. The times in `told` must come from the recorder's clock.
+  // Adds to the trace a response that this node has sent to a client. `told` describes the response, and its times
+  // must come from the recorder's clock.
   void Keep(const traces::proto::Told& told);
 
   // Returns OK while recording, and otherwise the reason why recording is suspended.

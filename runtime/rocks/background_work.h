@@ -85,8 +85,8 @@ struct BackgroundWork final : rocksdb::EventListener {
   }
   void OnErrorRecoveryCompleted(rocksdb::Status) override { has_failed = false; }
 
-  // Returns how many bytes have been written since `written_bytes` had the value `earlier`. Pass `sealed_bytes` or
-  // `flushed_bytes`.
+  // Returns how much `written_bytes` has grown beyond `earlier`, which is a saved value of that counter. The
+  // members `sealed_bytes` and `flushed_bytes` are such saved values.
   uint64_t BytesSince(const std::atomic<uint64_t>& earlier) const {
     const uint64_t then = earlier;
     return written_bytes - then;

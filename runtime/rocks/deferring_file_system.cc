@@ -134,7 +134,8 @@ class DeferringFileSystem::FlushedTable final : public rocksdb::FSWritableFile {
  private:
   DeferringFileSystem& files_;
   const std::string path_;
-  // Writes the table by appending. It is null once the disk has refused a write.
+  // This is the append-only handle of the SST file that is being flushed. It is null once an append has failed
+  // on a full disk, and `reopened_` then writes the rest of the file at explicit offsets.
   std::unique_ptr<FSWritableFile> appended_;
   std::unique_ptr<rocksdb::FSRandomRWFile> reopened_;
   uint64_t size_ = 0;
@@ -184,7 +185,7 @@ class DeferringFileSystem::OtherTable final : public rocksdb::FSWritableFileOwne
   IOStatus error_;
 };
 
-// ---- The queue.
+// ---- The queue of postponed file operations.
 
 void DeferringFileSystem::Hold() { mode_ = Mode::kHeld; }
 
@@ -269,7 +270,7 @@ IOStatus DeferringFileSystem::RunWhenPossible(const Operation& operation) {
   return status;
 }
 
-// ---- RocksDB's calls.
+// ---- File system methods that RocksDB calls.
 
 void DeferringFileSystem::ExpectFlush(const std::string& path) {
   const std::lock_guard lock(tables_mutex_);

@@ -38,13 +38,15 @@ bool IsDiskFull(const rocksdb::Status& status);
 
 class DeferringFileSystem final : public rocksdb::FileSystemWrapper {
  public:
-  // Until Hold is called, every operation goes straight to the disk. RocksDB needs that to create a database.
+  // A new instance postpones nothing: every file operation goes straight to the disk, which RocksDB needs in order
+  // to create a database. Postponing starts with a call of Hold.
   explicit DeferringFileSystem(std::shared_ptr<StorageEnvironment> environment)
       : FileSystemWrapper(environment->env().GetFileSystem()), environment_(std::move(environment)) {}
 
   // Postpones all changes until Release. If Release is never called, they are discarded.
   void Hold();
-  // Carries out the queued changes, and from now on postpones only those for which there is no space.
+  // Ends the postponement of all file writes, renames and deletions that Hold began, and runs the queued ones. From
+  // now on, such an operation is postponed only if the disk has no space for it.
   void Release();
   // Retries postponed changes. Returns NoSpace if some are still queued, or the I/O error that one of them has met.
   rocksdb::IOStatus Retry();
@@ -52,7 +54,7 @@ class DeferringFileSystem final : public rocksdb::FileSystemWrapper {
   void Abort();
 
   bool is_held() const { return mode_ == Mode::kHeld; }
-  // Returns true while a change is postponed for lack of space.
+  // Returns true while a file operation, such as a write or a rename, is postponed because the disk is full.
   bool is_full() const { return is_queue_stuck_ || waiting_flushes_ > 0; }
   // Returns how many times a change has been postponed because the disk was full. Each time, the file system also calls
   // StorageEnvironment::NotifyAll.

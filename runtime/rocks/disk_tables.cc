@@ -21,7 +21,7 @@ namespace {
 // The row cache and the memtables each get a fraction of the memory budget. These constants are the divisors.
 constexpr uint64_t kRowsPart = 8;
 constexpr uint64_t kUnwrittenPart = 4;
-// The memory budget is divided by this number to limit the rows that a restore sorts at a time.
+// A restore sorts rows in batches. A batch holds at most (memory budget / kLoadedPart) bytes.
 constexpr uint64_t kLoadedPart = 8;
 
 // These key prefixes mark the rows that belong to no table: 'P' for the position in the Raft log, and 'N' for the
@@ -35,7 +35,8 @@ rocksdb::Slice SliceOf(std::string_view bytes) { return {bytes.data(), bytes.siz
 // A ChangedRow holds a row's full RocksDB key, and its new value, which is nullopt if the row was deleted.
 using ChangedRow = std::pair<std::string, std::optional<std::string>>;
 
-// LoadedTable loads a table from rows in any order. It sorts them in batches, and writes each batch as table files.
+// LoadedTable fills one of the state machine's tables during a restore. It accepts rows in any order, sorts them
+// in batches, and writes each batch as RocksDB SST files.
 class LoadedTable final {
  public:
   LoadedTable(StateFiles& files, size_t family, uint64_t bytes_max) : files_(files, family), bytes_max_(bytes_max) {}
@@ -83,7 +84,8 @@ struct DiskTables::State {
   const std::shared_ptr<StateFiles> files;
   const StateNumber number;
   const std::string prefix;
-  bool serves = false;        // If true, a restart recovers this version of the tables.
+  // If true, this copy of the tables is marked in the database as the active one, which a restart recovers.
+  bool serves = false;
   bool is_discarded = false;  // If true, a restore has replaced this version, or failed while building it.
 };
 
@@ -98,7 +100,7 @@ struct DiskTables::Changes {
   std::vector<std::shared_ptr<State>> superseded;
 };
 
-// ---- Rows.
+// ---- Iteration over a table's rows.
 
 // Walk merges the rows in the database with the uncommitted changes, in key order.
 struct DiskRows::Walk {
@@ -113,7 +115,7 @@ struct DiskRows::Walk {
   int steps_max = 0;
   std::vector<ChangedRow> changed;  // The uncommitted changes are sorted by key.
   size_t next_changed = 0;
-  bool is_changed = false;  // If true, the current row comes from `changed`.
+  bool is_changed = false;  // If true, the current row is an uncommitted change, not a row from the database.
 
   void Seek(const std::string& key) {
     bound = end;
@@ -291,7 +293,8 @@ void DiskTables::Change(size_t table, std::string_view key, std::optional<std::s
   files_->Check(value.has_value() ? batch.Put(family, in_files, SliceOf(*value)) : batch.Delete(family, in_files));
   rows_->Erase(place);
   changes_->newest.insert_or_assign(std::move(place), value);
-  // A non-persistent state need not be crash-consistent, so it can be written before Commit.
+  // Tables that are discarded at every restart need not be crash-consistent, so their changes can be written to
+  // RocksDB before Commit.
   if (!options_.lasts && batch.GetDataSize() >= options_.batch_bytes) {
     files_->Write(batch, /*may_refuse=*/false).IgnoreError();
     changes_->newest.clear();
@@ -327,7 +330,8 @@ absl::Status DiskTables::Commit(LogPosition last, std::span<const Note> notes) {
   put(kPositionRow, {}, EncodePosition(last));
   for (const Note& note : notes) put(kNoteRow, note.key, note.value);
   if (!state_->serves) files_->SetServing(state_->number, batch);
-  // The first commit after a restore waits for a slow disk, because failing would mean repeating the whole restore.
+  // Write normally refuses a batch while RocksDB's flushes or compactions lag far behind. The first commit after a
+  // restore waits instead, because failing would mean repeating the whole restore.
   absl::Status status = files_->Write(batch, /*may_refuse=*/changes_->loaded.empty());
   if (!status.ok()) return status;
   changes_->newest.clear();

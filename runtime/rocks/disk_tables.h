@@ -60,8 +60,10 @@ struct DiskTablesOptions {
   bool lasts = true;
   std::shared_ptr<rocksdb::Env> memory;
   bool is_killed = false;
-  size_t batch_bytes = 256 << 10;  // Non-persistent tables write their changes in batches of this size.
-  int iterator_steps = 100'000;    // FrozenRows renews its iterator, which pins files and memory, after this many rows.
+  // If `lasts` is false, the tables are discarded at every restart. Their changes are then written to RocksDB
+  // whenever this many bytes have accumulated, without waiting for Commit.
+  size_t batch_bytes = 256 << 10;
+  int iterator_steps = 100'000;  // FrozenRows renews its iterator, which pins files and memory, after this many rows.
   uint64_t loaded_bytes_max = UINT64_MAX;  // A restore sorts at most this many bytes of a table at a time.
   std::shared_ptr<StorageEnvironment> environment;
   StorageThresholds thresholds;
@@ -91,8 +93,9 @@ class DiskRows final {
 // DiskTables is not thread-safe. Call it only from the state machine's methods.
 class DiskTables final : public DurableMachine {
  public:
-  // Opens the tables. Existing files are not changed until the node has accepted the state stored in them, so a failed
-  // startup leaves them intact. Errors: InvalidArgument for invalid options; DataLoss; I/O errors.
+  // Opens the tables. Existing files are not changed until the node first commits, syncs, checkpoints or replaces
+  // the stored state, so a failed startup leaves them intact.
+  // Errors: InvalidArgument for invalid options; DataLoss; I/O errors.
   static absl::StatusOr<std::unique_ptr<DiskTables>> Make(const DiskTablesOptions& options);
   ~DiskTables() override;
 

@@ -19,7 +19,8 @@ class DiskTablesTest : public testing::Test {
  protected:
   void SetUp() override { Begin(/*is_killed=*/false); }
 
-  // Reopens the tables as a new process would. If `is_killed` is true, closing the new instance will simulate a crash.
+  // Closes the tables and opens them again, as a new process would. If `is_killed` is true, the newly opened
+  // tables will skip their final flush when they are later closed, which simulates a crash.
   void Begin(bool is_killed) {
     tables_.reset();
     auto made = DiskTables::Make({.folder = "/tables",

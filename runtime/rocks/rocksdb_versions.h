@@ -3,7 +3,7 @@
 #define LOCKSTEP_RUNTIME_ROCKS_ROCKSDB_VERSIONS_H_
 
 #include <rocksdb/db.h>
-// In every version, this includes the header that defines rocksdb::Cache.
+// secondary_cache.h is included to get rocksdb::Cache, whose header it includes in every RocksDB version.
 #include <rocksdb/secondary_cache.h>
 
 #include <cstddef>

@@ -75,8 +75,8 @@ struct StateFilesOptions {
   // and terminates.
   std::function<void(const absl::Status& why)> failed;
 
-  // Tests can set an in-memory file system to use instead of the disk. Small amounts of data then cause no background
-  // work.
+  // Tests can set an in-memory file system to use instead of the disk. StateFiles then starts no background flushes
+  // itself, so RocksDB flushes and compacts in the background only if a test writes a lot of data.
   std::shared_ptr<rocksdb::Env> memory;
   bool is_killed = false;  // Tests set this to make the destructor skip the final flush, as in a crash.
   // Provides files, threads and time. Null selects the operating system.
@@ -133,28 +133,29 @@ class StateFiles final {
   // much that the write would stall. If `may_refuse` is false, the call instead waits for a slow disk, and keeps the
   // batch in memory if the disk is full.
   absl::Status Write(rocksdb::WriteBatch& batch, bool may_refuse);
-  // Set `is_recovering` during crash recovery, whose writes the next startup could simply repeat. Normally, the first
-  // write after Open allows changes to the directory. Writes made during recovery do not.
+  // Set `is_recovering` during crash recovery, whose writes the next startup could simply repeat. After Open, all
+  // changes to the files on disk are postponed, normally until the first call of Write. While `is_recovering` is
+  // set, Write updates only memory, and the changes on disk stay postponed.
   void SetRecovering(bool is_recovering) { is_recovering_ = is_recovering; }
   // Makes all earlier writes durable. Thread-safe. Returns ResourceExhausted if the disk is full. Any other error ends
   // the process.
   absl::Status Sync();
   // Starts a memtable flush in the background, so that less of the Raft log has to be reapplied after a crash.
   void BeginSync();
-  // Returns ResourceExhausted while writes wait in memory because the disk is full. Write itself starts to fail only
-  // later, when those writes have used up their memory budget.
+  // Returns ResourceExhausted while data waits in memory because the disk is full. The Write method keeps succeeding
+  // in that situation until the waiting data has used up its memory budget.
   absl::Status space() const;
   // Retries the writes that the full disk has refused.
   void RetryWrites();
-  // Defragment returns a Poll function, which starts a full compaction in the background. The Poll returns nullopt
-  // until the compaction ends, and then the result. It must not outlive this object, and all Polls must be called from
-  // one thread.
+  // Defragment only returns a Poll function. Calling the Poll starts a full compaction in the background. Its calls
+  // return nullopt until the compaction ends, and then the result. A Poll must not outlive this object, and all
+  // Polls must be called from one thread.
   using Poll = std::function<std::optional<absl::Status>()>;
   Poll Defragment();
-  // Returns an iterator. Set `is_point` if it only reads within one key prefix (StateFamily::filtered_part). Pass a
-  // `snapshot` for a single full scan as of that snapshot. If `may_wait` is false, the iterator reports an error
-  // instead of reading from disk. Its status is Incomplete if one step skips `skipped_max` deleted rows; 0 means no
-  // limit.
+  // Returns an iterator. Set `is_point` if it only reads within one key prefix (StateFamily::filtered_part). With a
+  // `snapshot`, it reads as of that snapshot and does not fill the block cache, which suits a full scan. If
+  // `may_wait` is false, it reports an error instead of reading from disk. The iterator's status becomes Incomplete
+  // if a single Seek or Next skips `skipped_max` deleted rows; 0 means no limit.
   std::unique_ptr<rocksdb::Iterator> Iterate(rocksdb::ColumnFamilyHandle* family, bool is_point,
                                              const rocksdb::Snapshot* snapshot, bool may_wait = true,
                                              uint64_t skipped_max = 0) const;
@@ -170,12 +171,13 @@ class StateFiles final {
   bool is_new() const { return is_new_; }
   // Returns the number of the active state that Open found, or 0 if there was none. Open has removed all other states.
   StateNumber kept_state() const { return kept_state_; }
-  // Returns the number of a new, empty state.
+  // Starts a new, empty copy of the state machine's data (a state). Returns the number that prefixes its keys.
   StateNumber MakeState();
-  // Adds a write to `batch` that makes `state` the active state, which is the one that a restart recovers.
+  // Adds a write to `batch` that marks `state` as active. The database can hold several numbered copies of the state
+  // machine's data (states), and a restart recovers only the active one.
   void SetServing(StateNumber state, rocksdb::WriteBatch& batch) const;
-  // Removes the states from `first` up to, but not including, `last`. Thread-safe. Destructors call this, so it ignores
-  // errors: the next start removes what is left.
+  // Removes the copies of the state machine's data (states) numbered from `first` up to, but not including, `last`.
+  // Thread-safe. Destructors call this, so it ignores errors: the next start removes what is left.
   void RemoveStates(StateNumber first, StateNumber last);
 
   // ---- External table files for ingestion (sorted_files.h).
@@ -187,17 +189,18 @@ class StateFiles final {
   // Ingests external files into the column family. Requires: the files are in key order and do not overlap.
   absl::Status Ingest(size_t family, const std::vector<std::string>& paths);
 
-  // ---- Checkpoints of the active state, for other nodes (runtime/checkpoint.h).
+  // ---- Database checkpoints that are sent to or received from other nodes (runtime/checkpoint.h).
 
   // Returns the name of the checkpoint format. `rows` is the name of the format in which the caller encodes its rows.
   static std::string FormOf(const std::string& rows);
-  // Returns a crash-consistent checkpoint of the current or a slightly later state, and makes that state durable. It
-  // also reads the state's row `name` from the checkpoint's default column family into `value`. Thread-safe.
+  // Returns a crash-consistent checkpoint of the data as of this call or slightly later. The data that it contains
+  // also becomes durable in the live database. `value` receives the active state's row `name`, as read from the
+  // checkpoint's default column family. Thread-safe.
   absl::StatusOr<std::shared_ptr<const Checkpoint>> Copy(const std::string& form, const std::string& name,
                                                          std::string& value);
   // Installs another node's checkpoint as the database that the next start opens, and returns that database. This
-  // object stays readable, and removes its own files on destruction. Requires: the state is persistent, and the
-  // checkpoint has this database's format (FormOf).
+  // object stays readable, and removes its own files on destruction. Requires: this database was opened in persistent
+  // mode (StateFilesOptions::lasts), and the checkpoint has this database's format (FormOf).
   absl::StatusOr<std::unique_ptr<StateFiles>> Replace(const Checkpoint& files);
 
   StateFigures figures() const;
@@ -207,7 +210,8 @@ class StateFiles final {
   StateFiles(const StateFilesOptions& options, const std::vector<StateFamily>& families, uint64_t folder_number);
   rocksdb::Env& env() const;
   absl::Status OpenFiles(bool exists);
-  // Reads which state is active, and removes all others.
+  // Reads which copy of the state machine's data (state) is marked as active, and removes the other copies, which
+  // snapshot restores have left behind.
   absl::Status OpenStates();
   // Accepts the stored state (see Open): allows changes to the directory from now on, and removes the leftovers of
   // earlier processes.

@@ -58,8 +58,9 @@ rocksdb::Status StateFiles::FlushMemtables() {
   const uint64_t sealed_before = background_->sealed_memtables;
   while (true) {
     if (rocksdb::Status status = db_->Flush(options, families_); !status.ok()) return status;
-    // Flushes are atomic and finish in order. If any memtable that was sealed during this call has been flushed, then
-    // so have all writes from before the call. The order of the next two reads can only underestimate the progress.
+    // Flushes are atomic and finish in order, so all writes from before this call are flushed once any memtable that
+    // was sealed during the call is. If another memtable is sealed between the next two reads, it counts only as
+    // pending. That can cause an extra iteration, but never an early return.
     const uint64_t sealed_since = background_->sealed_memtables - sealed_before;
     const uint64_t pending = SumOf(rocksdb::DB::Properties::kNumImmutableMemTable);
     if (pending == 0 || pending < sealed_since) return rocksdb::Status::OK();
@@ -101,8 +102,8 @@ StateFiles::Poll StateFiles::Defragment() {
 }
 
 void StateFiles::BeginSync() {
-  // Flush requests must not pile up behind a slow flush: RocksDB 7.8 fails an assertion if one of them then meets an
-  // I/O error.
+  // Request no flush while another is pending. RocksDB 7.8 fails an assertion if a flush that was queued behind a
+  // slow one gets an I/O error.
   if (options_.memory != nullptr || SumOf(rocksdb::DB::Properties::kNumImmutableMemTable) != 0) return;
   rocksdb::FlushOptions options;
   options.wait = false;

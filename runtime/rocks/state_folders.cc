@@ -143,9 +143,9 @@ rocksdb::Status FindDatabase(rocksdb::Env& env, const std::string& root, FoundDa
     found = {.exists = std::ranges::count(names, kCurrent + 1) != 0, .number = number};
     if (found.exists) return rocksdb::Status::OK();
     // CURRENT is missing. That is corruption only if the database was once complete. A database received from another
-    // node was complete if it has a LOCK file. Database 0 was complete if it has files that RocksDB writes after
-    // CURRENT, or if an incomplete received database exists, because the old database is kept until its replacement is
-    // complete.
+    // node (number > 0) was complete if it has a LOCK file, which RocksDB creates when it first opens the database.
+    // The node's original database (number 0) was complete if it has files that RocksDB writes after CURRENT. It was
+    // also complete if a partly received database exists, because the old one is kept until the new one is complete.
     const bool is_damaged = number != 0 ? std::ranges::count(names, "LOCK") != 0
                                         : numbers.size() > 1 || std::ranges::any_of(names, IsOfCreatedDatabase);
     if (is_damaged) {

@@ -1,7 +1,7 @@
 // This header defines the directory layout of StateFiles, which lets another node's checkpoint replace the database.
 //
-//     keys/                the database, until this node first receives a checkpoint
-//     keys/state-1/        a database received from another node, which replaces it; then state-2, and so on
+//     keys/                the original database, used until this node first receives a checkpoint
+//     keys/state-1/        the first received checkpoint, which replaces the original; state-2 replaces state-1, etc.
 //     keys/copy-1/         hard links to the active database's files, while they are sent to another node
 //
 // A database exists once it has its CURRENT file, which is written last.
@@ -20,11 +20,12 @@
 
 namespace lockstep::runtime {
 
-// Returns the directory of database `number` below `root`. Database 0 is in `root` itself.
+// Returns the directory of database `number` below `root`. The node's original database is number 0, and is in `root`
+// itself. Each checkpoint received from another node becomes a new database with a higher number.
 std::string StateDirectory(const std::string& root, uint64_t number);
 // Returns the directory of a checkpoint below the database directory `state`.
 std::string CheckpointDirectory(const std::string& state, uint64_t number);
-// Returns the path of a table that is written beside the database in `state`, before it is ingested.
+// Returns the path, inside the database directory `state`, of an SST file that RocksDB has not ingested yet.
 std::string UnfinishedPath(const std::string& state, uint64_t number);
 // Returns true if `path` is a result of UnfinishedPath.
 bool IsUnfinishedPath(std::string_view path);
@@ -37,7 +38,8 @@ struct FoundDatabase {
 rocksdb::Status FindDatabase(rocksdb::Env& env, const std::string& root, FoundDatabase& found);
 // Creates the missing directories above `folder`, durably.
 rocksdb::Status MakeParentDirectories(rocksdb::Env& env, const std::string& folder);
-// Removes all databases except database `number`, and also that database's checkpoint copies and unfinished files.
+// Keeps database `number` and removes all other databases. It also removes the checkpoint copies and unfinished
+// files from the directory of the database that it keeps.
 rocksdb::Status RemoveLeftovers(rocksdb::Env& env, const std::string& root, uint64_t number);
 // Syncs the directory, CURRENT and MANIFEST of a database without changing them. This needs no free space.
 rocksdb::Status SyncManifest(rocksdb::Env& env, const std::string& folder);

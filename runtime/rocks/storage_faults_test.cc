@@ -128,8 +128,8 @@ class StorageFaultsTest : public testing::Test {
           fs::resize_file(path, content.size() * static_cast<size_t>(quarters) / 4);
         }
         const auto damaged = ReadFiles();
-        // Ignore the result: with a truncated MANIFEST, the database may open with an older state, which the node would
-        // reject.
+        // This test checks only that opening leaves the files unchanged, so it ignores the result. Open may even
+        // succeed: a truncated MANIFEST can yield an older state, which only a Raft node's startup would reject.
         for (int start = 0; start < 2; ++start) Open().IgnoreError();
         tables_.reset();
         ASSERT_TRUE(ReadFiles() == damaged);
@@ -165,7 +165,8 @@ TEST_F(StorageFaultsTest, OpeningDamagedFilesOfACheckpointChangesNothing) {
   DamageEveryFile();
 }
 
-// The amounts of free space are chosen so that the disk fills up within each table file and within the MANIFEST.
+// The test tries many amounts of free space, so that the disk fills up partway through the write of each table
+// file, and partway through the write of the MANIFEST.
 TEST_F(StorageFaultsTest, ASyncThatMeetsAFullDiskCanBeRepeatedOrLost) {
   int refused = 0;
   for (size_t budget = 0; budget < 4000; budget += 130) {

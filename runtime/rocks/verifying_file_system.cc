@@ -53,7 +53,8 @@ class RepeatableFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
   const std::shared_ptr<ReadResults> results_;
 };
 
-// RepeatableTable opens one table file any number of times, as RepeatableFiles that share their cached reads.
+// RepeatableTable is a file system for opening one table file several times. All handles share one cache of
+// reads, so a read that has succeeded through any handle returns the same bytes when it is repeated.
 class RepeatableTable final : public rocksdb::FileSystemWrapper {
  public:
   using FileSystemWrapper::FileSystemWrapper;

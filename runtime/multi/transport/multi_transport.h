@@ -69,8 +69,8 @@ struct MultiTransportOptions {
 absl::Status ValidateMultiTransportOptions(const MultiTransportOptions& options);
 
 struct MultiTransportStatistics {
-  // These counters are cumulative. A record is a Raft message, a non-Raft message (note) or one of the transport's
-  // own control messages.
+  // These counters are cumulative. A frame is the unit that is written to a connection, and holds one or more
+  // records. A record is a Raft message, a non-Raft message (note) or one of the transport's control messages.
   uint64_t sent_frames = 0;
   uint64_t sent_records = 0;
   uint64_t dropped_over_budget = 0;        // Counts records dropped because the send queues exceeded their byte limit.
@@ -104,8 +104,9 @@ class MultiTransport final : private Multiplexer {
   // Returns the transport of this process's replica of `group`. Records for the group are dropped before this call and
   // after the result has been destroyed. The other replicas see `application_version` in ApplicationVersionOf.
   //
-  // A process's address is shared by all groups, so the returned transport treats SetAddress and SuggestAddress alike:
-  // it uses the given address only while the peer's process has no working one.
+  // All groups share the connections to a peer's process, and one group's wrong address must not disconnect the
+  // others. The returned transport therefore treats SetAddress like SuggestAddress: it uses the given address only
+  // while the peer's process has no working one.
   //
   // Requires: group != 0, ProcessOf(replica) is this process, and no other replica of `group` is attached.
   std::unique_ptr<GroupTransport> Attach(uint64_t group, NodeId replica, uint32_t application_version = 0);

@@ -29,7 +29,8 @@ enum class TransportRecordKind : uint8_t {
   kMessage = 1,
   kHeartbeat = 2,  // Heartbeats and their replies avoid protobuf, because they are nearly all that idle groups send.
   kHeartbeatReply = 3,
-  kNote = 4,  // A note is a non-Raft message. With group 0, it goes from process to process.
+  // A note is a non-Raft message. A note with group id 0 is addressed to a process, not to one of its replicas.
+  kNote = 4,
   // A leader asks for permission to send a snapshot or old entries. The next three kinds are responses.
   kCatchUpRequest = 5,
   kCatchUpGranted = 6,

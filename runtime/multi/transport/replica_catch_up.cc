@@ -33,7 +33,8 @@ SendQueues::Purpose ReplicaTransport::PurposeOf(const Message& message) const {
 
 // ---- The leader's side ---------------------------------------------------------------------------------
 
-// Returns true if `message`, which holds a snapshot chunk or old entries, should be queued.
+// Returns true if `message` should be queued. It holds a snapshot chunk, or log entries for a follower that is
+// far behind the commit index.
 bool ReplicaTransport::AdmitCatchUp(Route& route, const Message& message) {
   if (DefersCatchUp(route.peer)) return false;
   if (route.permission == Permission::kNone) {
@@ -53,8 +54,8 @@ bool ReplicaTransport::DefersCatchUp(NodeId peer) {
   Route& route = *found;
   if (route.permission == Permission::kDeferred &&
       now_micros() - route.requested_micros > shared_.options_.catch_up.stall_micros) {
-    // The follower has expired the catch-up request by now, and may no longer need to catch up, so stop waiting
-    // for permission.
+    // This leader asked the follower for permission to send catch-up data so long ago that the request has
+    // expired there. The follower may no longer need the data, so the leader stops waiting.
     SetPermission(route, Permission::kNone);
   }
   if (route.permission == Permission::kRequested || route.permission == Permission::kDeferred) RenewRequest(route);
@@ -66,8 +67,9 @@ void ReplicaTransport::RequestSlot(Route& route) {
   SendControl(route, TransportRecordKind::kCatchUpRequest);
 }
 
-// Repeats the catch-up request when it is due. An unanswered request is treated as deferred, which unpauses the
-// bulk queue so that its other records can be sent.
+// Repeats the leader's request for permission to send catch-up data, if a repeat is due. The bulk queue is paused
+// while a request is unanswered, so the leader now acts as if the follower had answered "not yet" (kDeferred).
+// That discards the queued catch-up data and resumes the queue, so that its other messages can be sent.
 void ReplicaTransport::RenewRequest(Route& route) {
   if (now_micros() - route.requested_micros < shared_.options_.catch_up.stall_micros / kRequestsPerStall) return;
   SetPermission(route, Permission::kDeferred);
@@ -106,9 +108,10 @@ void ReplicaTransport::OnCatchUpReceived(Route& route, const Message& message) {
   slot_->target = chunk != nullptr ? chunk->last_included.index : std::get<AppendEntries>(message.body).commit_index;
 }
 
-// Records the progress that this follower's `reply` shows, and frees its catch-up permit (slot) once it has caught
-// up. The permit is kept after a snapshot has been installed, because the entries after the snapshot are sent
-// next. If they had to wait for a new permit, the leader could compact them meanwhile.
+// Records the progress that this follower's `reply` shows. A follower needs one of its process's limited slots to
+// receive catch-up data, and this function frees the slot once the follower has caught up. The slot is kept after
+// a snapshot has been installed, because the entries after the snapshot are sent next. If they had to wait for a
+// new slot, the leader could compact them meanwhile.
 void ReplicaTransport::TrackProgress(const Message& reply) {
   if (const auto* stored = std::get_if<InstallSnapshotReply>(&reply.body)) {
     if (std::exchange(slot_->snapshot_offset, stored->next_offset) != stored->next_offset) RecordProgress();
@@ -125,8 +128,8 @@ void ReplicaTransport::TrackProgress(const Message& reply) {
   }
 }
 
-// Progress counts only once catch-up traffic has arrived, so that ordinary traffic cannot keep an unused catch-up
-// permit from expiring.
+// Tells the CatchUpLimiter that this follower is advancing, which keeps its permit to receive catch-up data from
+// expiring. It does nothing until such data has arrived, so that ordinary traffic cannot keep an unused permit.
 void ReplicaTransport::RecordProgress() {
   if (slot_.has_value() && slot_->target.has_value()) shared_.limiter_->RecordProgress(group_);
 }

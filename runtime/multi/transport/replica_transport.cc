@@ -58,8 +58,9 @@ void ReplicaTransport::Forget(NodeId peer) {
   if (at != routes_.end()) routes_.erase(at);
 }
 
-// Returns the route for a record that is about to be sent. It also retries the peer's address after a lost
-// connection and renews an unanswered catch-up request, so that neither retry needs a timer.
+// Returns the route to `peer` for a message that is about to be sent. If the connection was lost, it suggests the
+// peer's address to the connection layer again. It also repeats an unanswered request for permission to send
+// catch-up data. Doing both here means that neither needs a timer.
 ReplicaTransport::Route& ReplicaTransport::PrepareRoute(NodeId peer) {
   Route& route = RouteTo(peer);
   if (std::exchange(route.was_lost, false)) OfferAddress(route);

@@ -1,15 +1,16 @@
 // ReplicaTransport is one replica's part of a MultiTransport.
 //
-// A leader needs a permit (slot) from the follower's process before it sends a snapshot chunk or old entries:
+// Catch-up data is a snapshot chunk, or log entries for a follower that is far behind the commit index. Before
+// a leader sends any, it needs a permit (slot) from the follower's process:
 //
-//     leader                                  follower's process
-//     keeps the message, and asks   ------>   CatchUpLimiter
-//     sends it and those that follow  <----   granted
-//     drops them, and asks again      <----   deferred; the grant follows when a slot is free
-//     asks before the next one        <----   ended: the replica has caught up, stalled or used its time slice
+//     leader                                                   follower's process
+//     queues the data and requests a permit           ------>  the CatchUpLimiter decides
+//     sends the queued data and any that follows      <------  granted
+//     discards the queued data and requests again     <------  deferred; the grant follows when a permit is free
+//     requests a new permit before it sends more      <------  ended: caught up, stalled or out of its time slice
 //
-// Any of these records may be lost. A leader repeats its request, and a chunk or old entries that arrive without a
-// slot count as a request. The core resends what was dropped when a later heartbeat is answered.
+// Any of these messages may be lost. A leader repeats its request, and catch-up data that arrives without a permit
+// counts as a request. The Raft core resends discarded data when a later heartbeat is answered.
 #ifndef LOCKSTEP_RUNTIME_MULTI_TRANSPORT_REPLICA_TRANSPORT_H_
 #define LOCKSTEP_RUNTIME_MULTI_TRANSPORT_REPLICA_TRANSPORT_H_
 
@@ -127,7 +128,8 @@ class ReplicaTransport final : public GroupTransport {
   // The routes are in an inline array, because a group has few members and a lookup then causes no CPU cache miss.
   absl::InlinedVector<std::pair<NodeId, std::unique_ptr<Route>>, 4> routes_;
   std::optional<Slot> slot_;
-  NodeId slot_requester_;  // Identifies the leader that last asked to send catch-up data to this replica.
+  // Identifies the leader that last asked this replica for a permit (slot) to send it catch-up data.
+  NodeId slot_requester_;
 };
 
 }  // namespace lockstep::runtime

@@ -27,7 +27,7 @@ size_t IndexOf(Channel channel) { return static_cast<size_t>(channel); }
 
 }  // namespace
 
-// ---- One queue -----------------------------------------------------------------------------------------
+// ---- SendQueues::Queue: the outgoing records for one peer and channel ----------------------------------
 
 SendQueues::Queue::Queue(SendQueues& queues, NodeId process, Channel channel, std::function<void()> lost)
     : queues_(queues),
@@ -102,7 +102,7 @@ void SendQueues::Queue::Clear() {
   items_.clear();
 }
 
-// ---- All queues ----------------------------------------------------------------------------------------
+// ---- SendQueues: scheduling and memory limits across all send queues -----------------------------------
 
 SendQueues::SendQueues(Scheduler& scheduler, Peers& peers, const Options& options)
     : peers_(peers), options_(options), flush_timer_(scheduler) {}
@@ -118,9 +118,9 @@ SendQueues::Queue& SendQueues::ProcessQueue(NodeId process) {
   return process_queues_.try_emplace(process, *this, process, Channel::kMessages, [] {}).first->second;
 }
 
-// Prefetches into the CPU cache the buffers of the first two spare items, which the next calls of Push will reuse.
-// It also prefetches the third list node, because unlinking a node touches its successor. Earlier calls have
-// already loaded the first two list nodes.
+// `spare_items_` is a linked list of queue items that the next calls of Push will reuse. This function prefetches
+// the buffers of its first two items into the CPU cache; earlier calls have already loaded those items themselves.
+// It also prefetches the third item, because unlinking an item touches its successor.
 void SendQueues::PrefetchSpareItems() const {
   if (spare_items_.size() < 3) return;
   PrefetchLine(spare_items_.front().record.head.data());

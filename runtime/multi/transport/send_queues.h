@@ -1,10 +1,10 @@
-// SendQueues holds the records that wait for a connection, and decides which are sent next.
+// SendQueues holds the outgoing messages (records) that wait for a connection, and decides which are sent next.
 //
 // Each replica has its own queue for each peer and channel. The queues of one connection are served by deficit round
 // robin, so that each gets an equal share of the bytes, and a queue's records stay in order. Frames are built at the
 // end of the event loop iteration, and only while the connection has room for them.
 //
-// The queues of a channel share one budget. While they exceed it, the longest queue is dropped.
+// The queues of a channel share one byte limit. While they exceed it, all records in the longest queue are discarded.
 #ifndef LOCKSTEP_RUNTIME_MULTI_TRANSPORT_SEND_QUEUES_H_
 #define LOCKSTEP_RUNTIME_MULTI_TRANSPORT_SEND_QUEUES_H_
 
@@ -37,7 +37,8 @@ class SendQueues {
     uint64_t sent_records = 0;
     uint64_t dropped_records = 0;  // Counts the records that were dropped because the queues exceeded `bytes_max`.
   };
-  // Purpose tags a record, so that a queue's owner can find or discard its catch-up records.
+  // Purpose tags a record, so that a queue's owner can find or discard the records that bring a lagging follower
+  // up to date: log entries far behind the commit index (kOldEntries) and snapshot chunks.
   enum class Purpose : uint8_t { kOther, kOldEntries, kSnapshotChunk };
 
   class Queue {
@@ -54,7 +55,7 @@ class SendQueues {
     // Pauses or resumes sending. A paused queue keeps its records.
     void SetPaused(bool paused);
     bool Contains(Purpose purpose) const;
-    // Discards the records whose purpose is not kOther.
+    // Discards the queued records that are tagged kOldEntries or kSnapshotChunk.
     void DiscardCatchUp();
     uint64_t sent_bytes() const { return sent_bytes_; }
 
@@ -79,7 +80,9 @@ class SendQueues {
     uint64_t sent_bytes_ = 0;
     bool is_active_ = false;  // The flag is true while this queue is in Lane::active.
     bool is_paused_ = false;
-    bool is_used_ = false;  // A record has been pushed since `lost` last reported a lost connection.
+    // The flag is set by Push and cleared when the connection breaks. The queue's owner is notified of a broken
+    // connection only if the flag was set, because otherwise none of its records can have been lost.
+    bool is_used_ = false;
   };
 
   // `scheduler` and `peers` must outlive this object, and this object must outlive its queues.

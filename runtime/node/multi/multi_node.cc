@@ -125,8 +125,9 @@ class MultiNode::Impl {
   void Stop() {
     LOCKSTEP_CHECK(!IsOnLoop());
     requests.Close();
-    // Wait at most this long for PrepareShutdown, so that a hung log cannot block the shutdown. It saves the peers'
-    // acknowledged positions, which serve only to detect a rolled-back disk.
+    // Wait at most this long for PrepareShutdown, so that a hung log cannot block the shutdown. PrepareShutdown
+    // saves how much of the Raft log each peer has acknowledged. That is needed only to detect a peer whose disk
+    // was later rolled back to an older copy.
     constexpr int64_t kPrepareMicros = 5'000'000;
     const auto prepared = std::make_shared<std::promise<void>>();
     const std::future<void> is_prepared = prepared->get_future();
@@ -388,8 +389,9 @@ Answer MultiNode::TransferLeadership(GroupId group, uint32_t process, int64_t ti
 Answer MultiNode::MoveReplica(GroupId group, uint32_t from, const NewReplica& to, int64_t timeout_micros) {
   if (absl::Status status = CheckAddress("address", to.address, true); !status.ok()) return {.status = status};
   const auto start = [&process = impl_->process, group, from, to](Group& running, AnswerDone done) {
-    // If the replica move is already complete, the process `from` has no member to remove, and the id of the replica
-    // that left is unknown. Any id that is not in the configuration then serves as `leaving`.
+    // If the move is already complete, the process `from` has no member to remove, and the id of the replica that
+    // left is unknown. `to.id` only marks that case here. `leaving` then becomes {from, 0}, because any id that is
+    // not a current member of the group will do.
     NodeId leaving = FindMember(running, from, Pick::kOldest).value_or(to.id);
     if (leaving == to.id) leaving = {from, 0};
     process.placement().MoveReplica({.group = group, .from = leaving, .to = to.id, .address = to.address},

@@ -90,10 +90,10 @@ class MultiNode final {
   absl::Status WaitUntilReady(GroupId group, int64_t timeout_micros = kDefaultTimeoutMicros);
 
   // ---- Membership and leadership. Only a group's leader accepts these requests. A member is named by the number of
-  // its process. If a process hosts two members, RemoveMember and MoveReplica mean the older one, and the other methods
-  // mean the newer one.
+  // its process. While a replica is being replaced by a new one on the same process, the group has two members with
+  // that number. RemoveMember and MoveReplica then mean the older one, and the other methods mean the newer one.
 
-  // Adds `replica` as a learner. The answer is Unavailable if it does not respond.
+  // Adds `replica` as a learner. The answer is Unavailable if the new replica does not respond.
   Answer AddMember(GroupId group, const NewReplica& replica, int64_t timeout_micros = kDefaultTimeoutMicros);
   // Makes a learner a voter. The answer is Unavailable until it has caught up.
   Answer Promote(GroupId group, uint32_t process, int64_t timeout_micros = kDefaultTimeoutMicros);
@@ -106,8 +106,8 @@ class MultiNode final {
   // may move again later.
   Answer TransferLeadership(GroupId group, uint32_t process, int64_t timeout_micros = kDefaultTimeoutMicros);
   // Prepares for a shutdown: permanently stops leader balancing and pending replica moves on this process, and
-  // transfers the leadership of every group that has another voter. Errors: Unavailable, naming a group that this
-  // process still leads; Unknown.
+  // transfers the leadership of every group that has another voter. Returns Unavailable, naming the group, if this
+  // process still leads one. Returns Unknown if the timeout expires, in which case transfers may still complete.
   absl::Status HandOver(int64_t timeout_micros = kDefaultTimeoutMicros);
 
   // ---- Backups.

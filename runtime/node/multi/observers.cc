@@ -14,7 +14,8 @@ namespace {
 // Owns the chain of a replica's observers: the trace recorder, the event logger, and the program's observer.
 class ReplicaObserver final : public ForwardingObserver {
  public:
-  // `logger` passes events to `program`. Either may be null.
+  // `program` is the application's own observer. Events go to `logger`, which must forward them to `program`, or
+  // straight to `program` if `logger` is null. `program` may be null too.
   ReplicaObserver(std::unique_ptr<NodeObserver> program, std::unique_ptr<NodeObserver> logger)
       : ForwardingObserver(logger != nullptr ? logger.get() : program.get()),
         program_(std::move(program)),

@@ -73,8 +73,8 @@ void Catalog::Unpin(const DataReference& reference) {
 }
 
 void Catalog::SetDamaged(const Location& location, bool damaged) {
-  // A torn record stays marked as damaged even if a later read finds it intact. Recovery did not sync it, so it
-  // may not be durable.
+  // A record that recovery found incomplete or corrupt (torn) stays marked as damaged, even if a later read
+  // returns valid bytes. Recovery did not sync the record, so those bytes may not be durable.
   if (location.record.torn) return;
   Update(location.record.reference, [&](Entry& entry) {
     if (entry.IsAt(location.pack, location.record)) entry.damaged = damaged;

@@ -21,7 +21,8 @@ namespace lockstep::runtime::packs {
 struct Pack {
   PackId id;
   uint64_t file_bytes = 0;
-  uint64_t live_bytes = 0;     // Holds the size of the live records, including the damaged ones.
+  // Holds the size of the live records, which are those that the log or a pin refers to, even if they are damaged.
+  uint64_t live_bytes = 0;
   uint64_t damaged_bytes = 0;  // Holds the size of the live records that cannot be read.
   // Lists all records in ascending order of offset, including those that a newer copy has superseded.
   std::vector<Record> records;

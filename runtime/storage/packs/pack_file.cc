@@ -118,7 +118,8 @@ absl::Status RecoverByScan(File& file, const std::string& path, PackId id, Recov
   if (!scanned.ok()) return scanned.status();
   uint32_t synced_bytes = 0;
   for (const ScannedRecord& each : *scanned) synced_bytes = std::max(synced_bytes, each.header.synced_bytes);
-  // Counts the bytes in the pack's first `synced_bytes` that the pack header and the scanned records account for.
+  // `found_bytes` adds up the sizes of the pack header and of the scanned records that start before the offset
+  // `synced_bytes`.
   uint64_t found_bytes = kPackHeaderBytes;
   for (const ScannedRecord& each : *scanned) {
     Record& record = pack.records.emplace_back(Record{each.header.reference, each.offset});

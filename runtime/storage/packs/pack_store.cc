@@ -257,8 +257,8 @@ absl::Status PackStore::Impl::RewriteStep(const ThinPack& pack) {
 }
 
 // Compacts mostly dead packs on a full disk. It copies the live entries of as many packs as fit into the reserve
-// file, which was preallocated for this purpose. It returns the error `full` unless that frees more space than a
-// new reserve file needs.
+// file, which was preallocated for this purpose. If deleting those packs would not free more space than a new
+// reserve file needs, it copies nothing and returns the error `full`.
 absl::Status PackStore::Impl::RewriteIntoReserve(const absl::Status& full) {
   const uint64_t reserved_bytes = writer_.reserved_bytes();
   std::vector<PackId> sources;
@@ -276,8 +276,8 @@ absl::Status PackStore::Impl::RewriteIntoReserve(const absl::Status& full) {
     absl::Status status;
     for (auto source = sources.begin(); status.ok() && source != sources.end(); ++source) {
       status = ReadLive(*source, UINT64_MAX, [&](const Datum& datum) {
-        // The live entries may no longer fit into the reserve file, if some dead ones were pinned after the packs
-        // were chosen.
+        // An unreferenced entry becomes live again when it is pinned. If that has happened since the packs were
+        // selected for compaction, their live entries may no longer fit into the reserve file.
         if (out.end() + packs::RecordBytes(datum.reference) > reserved_bytes) return full;
         bytes += packs::RecordBytes(datum.reference);
         return out.Add(datum.reference, datum.data.view());

@@ -95,7 +95,8 @@ class TransportCluster final : private LinkFaults, private PeersObserver {
 
 class TestReplica final : public MessageReceiver {
  public:
-  // The replica starts with the addresses of its peers: the generation-0 replicas on processes 1 to 3.
+  // The replica starts with the addresses of its peers, the original replicas on processes 1 to 3. Their node ids
+  // are {1, 0}, {2, 0} and {3, 0}.
   TestReplica(TransportCluster& cluster, uint64_t group_id, NodeId replica, uint32_t application_version = 0)
       : group(group_id), id(replica), transport(cluster.at(id.number).Attach(group, id, application_version)) {
     transport->SetReceiver(group, this);
