@@ -60,7 +60,9 @@ struct Context {
   runtime::MemoryNetwork& network;
   const zookeeper::Options& options;
   const int64_t drift_ppm_max;  // Bounds each member's clock drift. It is 0 in a run without drift.
-  const size_t first_goal;      // The coverage goals are counted in Counters::service from this index on.
+  // A coverage goal is a rare situation that the simulation should reach. The array Counters::service counts how often
+  // each goal was reached, and this is the index of the first ZooKeeper goal in it.
+  const size_t first_goal;
   // Returns the ZooKeeper port of a random member of the cluster of `ledger`, or of any cluster if `ledger` is null.
   const std::function<std::optional<Target>(const Ledger* ledger)> pick_target;
   uint32_t addresses = 0;
