@@ -1,15 +1,11 @@
 #include "sim/disk_runner.h"
 
 #include <memory>
-#include <utility>
 
-#include "kvsm/disk/database.h"
-#include "runtime/memory/memory_files.h"
 #include "sim/full/map_application.h"
 #include "sim/full/stack_cluster.h"
-#include "sim/rocks/disk_engine_options.h"
 #include "sim/rocks/table_map.h"
-#include "sim/service/service_application.h"
+#include "sim/service/disk_application.h"
 #include "sim/simulation.h"
 #include "sim/world.h"
 
@@ -22,17 +18,7 @@ std::unique_ptr<Application> MakeApplication(World& world) {
   if (scenario.stack() == Stack::kFull) {
     return MakeMapApplication(world.commands, scenario.session_ttl_millis, OpenTableMap);
   }
-  return MakeServiceApplication(world,
-                                [seed = scenario.seed](const ServerDisk& disk) -> std::shared_ptr<kvsm::Storage> {
-                                  // SetPlace gives the simulated disk a mount path, so that the engine can hard-link a
-                                  // received checkpoint's files. One seed in five skips it, so that they are copied.
-                                  if (seed % 5 != 0) disk.disk.SetPlace("/disk");
-                                  kvsm::DiskOptions options = SimulatedDiskOptions(disk, seed);
-                                  options.folder = kStateFolder;
-                                  auto database = kvsm::DiskDatabase::Open(options);
-                                  if (!database.ok()) throw ProcessExit{database.status()};
-                                  return *std::move(database);
-                                });
+  return MakeDiskServiceApplication(world);
 }
 
 }  // namespace

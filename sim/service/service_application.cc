@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "kvsm/memory/poisoning_engine.h"
+#include "kvsm/storage.h"
 #include "sim/full/stored_state.h"
 #include "sim/service/clients.h"
 #include "sim/service/connections.h"

@@ -5,9 +5,12 @@
 #include <functional>
 #include <memory>
 
-#include "kvsm/storage.h"
 #include "sim/full/application.h"
 #include "sim/world.h"
+
+namespace lockstep::kvsm {
+class Storage;
+}  // namespace lockstep::kvsm
 
 namespace lockstep::sim {
 

@@ -74,6 +74,14 @@ programs_run() {
   "$folder/installed/bin/lockstep" check "$root/tests/histories_test/histories/register.edn"
   "$folder/installed/bin/lockstepd" --version
 }
+# Prints the counts of 30 simulated runs, without their duration and command line. $1 is the program.
+seed_results() {
+  "$1" fuzz --start-seed=1 --seeds=30 --output="$folder" --json | python3 -m json.tool | grep -vE '"(seconds|again)"'
+}
+# ./run fuzz builds a smaller simulator, without the key-value store. Its failures must replay in the complete one.
+small_simulator_agrees() {
+  seed_results ./run >"$folder/small" && seed_results "$folder/installed/bin/lockstep" | diff - "$folder/small"
+}
 # Succeeds if the directory $1 has README.md and every file of docs/, unchanged.
 has_manual() { cmp README.md "$1/README.md" && diff -r --exclude=BUILD.bazel docs "$1/docs"; }
 packages_have_manual() {
@@ -96,6 +104,7 @@ check 'a program with pkg-config' with_pkg_config
 check 'the example in README.md' readme_example_runs
 check 'lockstep-kv_client needs no RocksDB' needs_no_rocksdb lockstep-kv_client
 check 'the programs run from there' programs_run
+check './run fuzz gives the same runs as the installed program' small_simulator_agrees
 
 # ---- These checks run the quick start exactly as it is documented.
 

@@ -1061,15 +1061,15 @@ lockstep_generated(lockstep.sim.recording.make_build_fingerprint
     sim/service/client_leases.h sim/service/client_lines.cc sim/service/client_lines.h sim/service/client_members.cc
     sim/service/client_members.h sim/service/client_space.cc sim/service/client_space.h sim/service/client_users.cc
     sim/service/client_users.h sim/service/client_watches.cc sim/service/client_watches.h sim/service/clients.cc
-    sim/service/clients.h sim/service/connections.cc sim/service/connections.h sim/service/goals.cc
-    sim/service/goals.h sim/service/habits.h sim/service/judge.cc sim/service/judge.h sim/service/judge_leases.cc
-    sim/service/judge_lines.cc sim/service/judge_members.cc sim/service/judge_responses.cc sim/service/judge_users.cc
-    sim/service/judge_watches.cc sim/service/ledger.cc sim/service/ledger.h sim/service/plain_history.cc
-    sim/service/plain_history.h sim/service/service_application.cc sim/service/service_application.h
-    sim/service/service_replica.cc sim/service/service_replica.h sim/zookeeper/connection.cc
-    sim/zookeeper/connection.h sim/zookeeper/context.cc sim/zookeeper/context.h sim/zookeeper/goals.h
-    sim/zookeeper/judge.cc sim/zookeeper/judge.h sim/zookeeper/ledger.cc sim/zookeeper/ledger.h
-    sim/zookeeper/lock_client.cc sim/zookeeper/lock_client.h sim/zookeeper/random_client.cc
+    sim/service/clients.h sim/service/connections.cc sim/service/connections.h sim/service/disk_application.cc
+    sim/service/disk_application.h sim/service/goals.cc sim/service/goals.h sim/service/habits.h sim/service/judge.cc
+    sim/service/judge.h sim/service/judge_leases.cc sim/service/judge_lines.cc sim/service/judge_members.cc
+    sim/service/judge_responses.cc sim/service/judge_users.cc sim/service/judge_watches.cc sim/service/ledger.cc
+    sim/service/ledger.h sim/service/not_built.cc sim/service/plain_history.cc sim/service/plain_history.h
+    sim/service/service_application.cc sim/service/service_application.h sim/service/service_replica.cc
+    sim/service/service_replica.h sim/zookeeper/connection.cc sim/zookeeper/connection.h sim/zookeeper/context.cc
+    sim/zookeeper/context.h sim/zookeeper/goals.h sim/zookeeper/judge.cc sim/zookeeper/judge.h sim/zookeeper/ledger.cc
+    sim/zookeeper/ledger.h sim/zookeeper/lock_client.cc sim/zookeeper/lock_client.h sim/zookeeper/random_client.cc
     sim/zookeeper/random_client.h sim/zookeeper/request_generator.cc sim/zookeeper/request_generator.h
     sim/zookeeper/session.cc sim/zookeeper/session.h sim/zookeeper/socket.h sim/zookeeper/stalled_client.cc
     sim/zookeeper/stalled_client.h sim/zookeeper/tree_comparison.cc sim/zookeeper/tree_comparison.h
@@ -1425,12 +1425,16 @@ lockstep_library(lockstep.sim.rocks.table_map
   LINKS absl::status absl::statusor lockstep.core.effect lockstep.core.log lockstep.core.message lockstep.core.options
     lockstep.core.types lockstep.runtime.crc32c lockstep.runtime.files lockstep.runtime.machine.map_machine
     lockstep.sim.rocks.main.group)
+lockstep_library(lockstep.sim.service.disk_application
+  DIRECTORY sim/service
+  SOURCES disk_application.cc
+  LINKS lockstep.kvsm.disk.main.group lockstep.runtime.memory.main.group lockstep.sim.full.main.group
+    lockstep.sim.main.group lockstep.sim.rocks.disk_engine_options lockstep.sim.service.main.group)
 lockstep_library(lockstep.sim.disk_runner
   DIRECTORY sim
   SOURCES disk_runner.cc
-  LINKS lockstep.kvsm.disk.main.group lockstep.runtime.memory.main.group lockstep.sim.full.main.group
-    lockstep.sim.main.group lockstep.sim.rocks.disk_engine_options lockstep.sim.rocks.table_map lockstep.sim.run
-    lockstep.sim.service.main.group)
+  LINKS lockstep.sim.full.main.group lockstep.sim.main.group lockstep.sim.rocks.table_map lockstep.sim.run
+    lockstep.sim.service.disk_application)
 lockstep_library(lockstep.sim.multi.main.group
   DIRECTORY sim/multi
   SOURCES tuning.cc context.cc process.cc replica_checker.cc machines.cc process_checker.cc host.cc procedure.cc

@@ -1,0 +1,18 @@
+// This header is separate from service_application.h, so that only the programs that need RocksDB link it.
+#ifndef LOCKSTEP_SIM_SERVICE_DISK_APPLICATION_H_
+#define LOCKSTEP_SIM_SERVICE_DISK_APPLICATION_H_
+
+#include <memory>
+
+#include "sim/full/application.h"
+#include "sim/world.h"
+
+namespace lockstep::sim {
+
+// Returns a simulated key-value service in which some servers keep their keys in RocksDB, on their simulated disks.
+// `world` must outlive the result.
+std::unique_ptr<Application> MakeDiskServiceApplication(World& world);
+
+}  // namespace lockstep::sim
+
+#endif  // LOCKSTEP_SIM_SERVICE_DISK_APPLICATION_H_
