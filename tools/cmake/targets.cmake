@@ -715,6 +715,9 @@ lockstep_library(lockstep.sim.full.main.group
     lockstep.runtime.storage.snapshots.main.group lockstep.runtime.storage.wal.log_index
     lockstep.runtime.storage.wal.record lockstep.runtime.storage.wal.replay lockstep.sim.full.wires.group
     lockstep.sim.main.group)
+lockstep_library(lockstep.sim.service.goals
+  DIRECTORY sim/service
+  SOURCES goals.cc)
 lockstep_library(lockstep.kvsm.model.model
   DIRECTORY kvsm/model
   SOURCES model.cc users.cc
@@ -725,10 +728,10 @@ lockstep_library(lockstep.kvsm.memory.poisoning_engine
   LINKS absl::function_ref absl::status absl::statusor lockstep.kvsm.memory.main.group)
 lockstep_library(lockstep.sim.service.main.group
   DIRECTORY sim/service
-  SOURCES goals.cc connections.cc ledger.cc judge.cc judge_leases.cc judge_lines.cc judge_members.cc
-    judge_responses.cc judge_users.cc judge_watches.cc plain_history.cc service_replica.cc client_calls.cc
-    client_keys.cc client_leases.cc client_lines.cc client_members.cc client_space.cc client_users.cc
-    client_watches.cc clients.cc service_application.cc
+  SOURCES connections.cc ledger.cc judge.cc judge_leases.cc judge_lines.cc judge_members.cc judge_responses.cc
+    judge_users.cc judge_watches.cc plain_history.cc service_replica.cc client_calls.cc client_keys.cc
+    client_leases.cc client_lines.cc client_members.cc client_space.cc client_users.cc client_watches.cc clients.cc
+    service_application.cc
   PARTS 3
   LINKS absl::function_ref absl::status absl::statusor absl::strings lockstep.core.check lockstep.core.configuration
     lockstep.core.effect lockstep.core.log lockstep.core.message lockstep.core.options lockstep.core.types
@@ -737,8 +740,8 @@ lockstep_library(lockstep.sim.service.main.group
     lockstep.runtime.driver.main.group lockstep.runtime.files lockstep.runtime.peers.peers
     lockstep.server.etcd.history.response_recorder lockstep.server.etcd.service.kv_machine
     lockstep.server.etcd.service.main.group lockstep.server.rpc.memory_rpc lockstep.server.rpc.rpc
-    lockstep.sim.full.main.group lockstep.sim.main.group lockstep.spec.linearizability.main.group
-    lockstep.spec.linearizability.online)
+    lockstep.sim.full.main.group lockstep.sim.main.group lockstep.sim.service.goals
+    lockstep.spec.linearizability.main.group lockstep.spec.linearizability.online)
 lockstep_library(lockstep.sim.run
   DIRECTORY sim
   SOURCES run.cc
@@ -1110,8 +1113,8 @@ lockstep_library(lockstep.cli.fuzz_verb.group
   PARTS 1
   LINKS absl::statusor absl::strings lockstep.core.effect lockstep.core.types lockstep.runtime.crc32c
     lockstep.sim.campaign lockstep.sim.full.main.group lockstep.sim.main.group lockstep.sim.recording.main.group
-    lockstep.sim.recording.make_build_fingerprint lockstep.sim.run lockstep.sim.service.main.group
-    lockstep.traces.text pkg:nlohmann_json)
+    lockstep.sim.recording.make_build_fingerprint lockstep.sim.run lockstep.sim.service.goals lockstep.traces.text
+    pkg:nlohmann_json)
 lockstep_library(lockstep.sim.own.main.group
   DIRECTORY sim/own
   SOURCES quoted.cc user_call.cc batching_replica.cc exercised_machine.cc model_judge.cc modelled_application.cc
