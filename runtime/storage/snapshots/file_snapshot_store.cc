@@ -260,6 +260,11 @@ std::string FileSnapshotStore::checkpoint_form() const {
 void FileSnapshotStore::MakeCurrent(const Snapshot& snapshot, std::shared_ptr<const CheckpointImage> checkpoint) {
   transfers_begun_ = 0;
   RemoveIncompleteBefore(snapshot.last_included.index);
+  if (checkpoint != nullptr) {
+    // The files of an interrupted installation of this checkpoint had the same names, so those names are now in use.
+    const std::string path = PathOf(snapshot.last_included);
+    std::erase_if(incomplete_, [&path](const auto& file) { return file.second.starts_with(path); });
+  }
   if (current_.has_value() && current_->last_included != snapshot.last_included) Retire();
   open_.erase({snapshot.last_included.index, snapshot.last_included.term});
   current_ = snapshot;

@@ -294,6 +294,23 @@ TEST_F(CheckpointTest, AStartWithoutTheListKeepsTheFiles) {
   EXPECT_EQ(other.Files(), texts);
 }
 
+// An interrupted installation leaves files behind, and a second installation of that checkpoint reuses their names.
+TEST_F(CheckpointTest, ARepeatedInstallationKeepsItsFiles) {
+  node.SendTo(other, offered, 5000);
+  ASSERT_TRUE(other.Install(offered).ok());
+  other.Close();
+  for (const std::string& path : other.disk.Paths()) {
+    if (!path.ends_with(".0")) other.disk.Remove(path);
+  }
+  other.Open();
+  node.SendTo(other, offered, 5000);
+  ASSERT_TRUE(other.Install(offered).ok());
+  other.store->Offer({8, 2}, {1, Members(3)}, files);  // An offered checkpoint writes nothing to the directory.
+  RunAll();
+  ASSERT_EQ(other.TryOpen(), absl::OkStatus());
+  EXPECT_EQ(other.Files(), texts);
+}
+
 // A process ends before the name of its snapshot is on the disk. The next one relies on what it finds, so it must see
 // to that: the log is compacted, and older snapshots go.
 TEST_F(SnapshotStoreTest, WhatIsFoundAtAStartStays) {
