@@ -163,13 +163,12 @@ TEST(ClientTest, TlsRequiresACertificateFromTheAuthority) {
   runtime::Certificates ours(testing::TempDir() + "/client_ours");
   runtime::Certificates others(testing::TempDir() + "/client_others");
   Member member(ours.Make("lockstep-node-1"));
-  const auto ask = [&member](const runtime::TlsFiles& files) {
-    ClientOptions options = ShortTimeoutOptions();
+  const auto ask = [&member](const runtime::TlsFiles& files, ClientOptions options = ShortTimeoutOptions()) {
     options.tls = ClientTls{files.certificate, files.key, files.authority, ""};
     return Client({member.address}, options).Propose("a=1");
   };
   const runtime::TlsFiles mine = ours.Make("somebody");
-  const Answer answer = ask(mine);
+  const Answer answer = ask(mine, {.patience_micros = 60'000'000});
   EXPECT_TRUE(answer.done()) << answer.why;
   runtime::TlsFiles strange = others.Make("somebody");
   EXPECT_EQ(ask(strange).outcome, Outcome::kRefused);

@@ -82,14 +82,14 @@ TEST(CampaignTest, StopsWhenTheTimeIsOver) {
 }
 
 TEST(CampaignTest, TellsItsProgress) {
-  const std::atomic<bool> stop = false;
+  std::atomic<bool> stop = false;
   uint64_t last = 0, calls = 0;
   CampaignOptions options = Quiet(0, 1);
-  options.seconds = 0.5;
+  options.seconds = 120;
   RunCampaign(options, stop, [&](const CampaignResult& so_far) {
     EXPECT_GE(so_far.seeds, last);
     last = so_far.seeds;
-    ++calls;
+    if (++calls > 2 && last > 0) stop = true;
   });
   EXPECT_GT(calls, 1u);
 }

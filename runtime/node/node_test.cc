@@ -10,6 +10,7 @@
 #include "runtime/machine/map_machine.h"
 #include "runtime/node/node_thread.h"
 #include "runtime/storage/blobs/file_data_store.h"
+#include "tests/support/scratch.h"
 
 namespace lockstep::runtime {
 namespace {
@@ -38,6 +39,7 @@ class NodeTest : public testing::Test {
     options.cluster = 42;
     options.id = {number, 0};
     options.directory = root_ + "/" + std::to_string(number);
+    options.listen_address = tests::NewAddress();
     options.founding = Founders(3);
     options.segment_bytes = 1 << 20;
     return options;
@@ -81,7 +83,7 @@ class NodeTest : public testing::Test {
   // A read is refused as long as nobody has told the node who leads.
   Answer ReadAt(uint32_t number, const std::string& key) {
     Answer answer;
-    for (int i = 0; i < 500; ++i) {
+    for (int i = 0; i < 3000; ++i) {
       answer = nodes_[number]->Read(key, ReadLevel::kLinearizable, kLong);
       if (answer.status.ok()) break;
       std::this_thread::sleep_for(std::chrono::milliseconds(10));
@@ -237,7 +239,7 @@ TEST_F(NodeTest, WhoIsAddedIsReachedAfterRestartsAndHearsOfItsRemoval) {
   EXPECT_EQ(nodes_[leader_]->Promote(fourth, kLong).status.code(), absl::StatusCode::kFailedPrecondition);
   ASSERT_EQ(nodes_[leader_]->AddMember(fourth, options.listen_address, kLong).status, absl::OkStatus());
   Answer promoted = nodes_[leader_]->Promote(fourth, kLong);
-  for (int i = 0; i < 500 && !promoted.status.ok(); ++i) {
+  for (int i = 0; i < 3000 && !promoted.status.ok(); ++i) {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
     promoted = nodes_[leader_]->Promote(fourth, kLong);
   }

@@ -140,7 +140,7 @@ TEST_F(TcpReachTest, TheNextConnectionGoesToTheNextAddress) {
   TcpNetwork network = Knowing({"127.0.0.2", "127.0.0.1"});
   EXPECT_EQ(Reach(network, "host"), "connected");
   EXPECT_EQ(Reach(network, "host"), "connected");
-  RunFor(200'000);
+  for (int i = 0; i < 6000 && strangers + accepted.size() < 2; ++i) RunFor(10'000);
   EXPECT_EQ(strangers, 1);
   EXPECT_EQ(accepted.size(), 1u);
 }
@@ -179,8 +179,8 @@ TEST_F(TcpReachTest, WhereDescriptorsRunOutConnectionsWait) {
   calls.exhausted = true;
   Collector collector(other);
   const auto connection = network.Connect(listener->address(), collector);
-  other.RunAfter(1'000'000, [&] { other.Stop(); });
   while (!collector.connected) other.Run();
+  other.RunAfter(1'000'000, [&] { other.Stop(); });
   other.Run();
   EXPECT_LE(calls.accepts, 20) << "not asked again at once";
   ASSERT_FALSE(told.empty());

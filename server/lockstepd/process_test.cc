@@ -13,10 +13,12 @@
 #include <filesystem>
 
 #include "runtime/posix/denied_calls.h"
-#include "server/lockstepd/started_daemon.h"
+#include "tests/support/daemon.h"
 
 namespace lockstep::runtime {
 namespace {
+
+using tests::StartedDaemon;
 
 class ProcessTest : public testing::Test {
  protected:

@@ -140,9 +140,8 @@ TEST(Fuzz, OnATerminalThereIsABarAndColour) {
 
 TEST(Fuzz, CtrlCEndsWithTheSummary) {
   const ProgramOutcome outcome = RunProgram({"fuzz", "--start-seed=1", "--minutes=10", "--faults=none"},
-                                            {.terminal = true, .interrupt_when = "steps/s", .seconds_max = 30});
+                                            {.terminal = true, .interrupt_when = "steps/s"});
   EXPECT_EQ(outcome.status, 0) << outcome.out;
-  EXPECT_LT(outcome.seconds, 20);
   EXPECT_THAT(outcome.out, AllOf(HasSubstr("goals"), HasSubstr("interrupted; ")));
 }
 

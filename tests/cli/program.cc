@@ -105,7 +105,6 @@ ProgramOutcome RunProgram(const std::vector<std::string>& arguments, const Progr
   int status = 0;
   waitpid(pid, &status, 0);
   outcome.status = late ? -1 : WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
-  outcome.seconds = SecondsSince(start);
   return outcome;
 }
 

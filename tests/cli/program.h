@@ -14,7 +14,7 @@ struct ProgramOptions {
   bool terminal = false;                 // Standard output and error are one terminal of 160 columns.
   std::string interrupt_when;            // Send `signal` once this text has been printed.
   std::vector<std::string> environment;  // "NAME=value", besides the test's own.
-  double seconds_max = 60;
+  double seconds_max = 240;
   int signal = SIGINT;  // This signal is sent for `interrupt_when`.
 };
 
@@ -22,7 +22,6 @@ struct ProgramOutcome {
   int status = -1;  // The exit status; 128 + signal if one ended it; -1 after the deadline.
   std::string out;
   std::string err;  // On a terminal: all is in `out`.
-  double seconds = 0;
 };
 
 // Runs `lockstep arguments…`.

@@ -7,7 +7,7 @@ here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 program="$(readlink -f "$1")"
 check="$(readlink -f "$2")"
 folder="${3:-${TEST_TMPDIR:-$(mktemp -d)}}/clientv3"
-source "$here/../etcdctl/cluster.sh"
+source "$here/../support/cluster.sh"
 trap stop_cluster EXIT
 
 start_cluster "$program" "$folder" 3
@@ -18,7 +18,7 @@ start_cluster "$program" "$folder" 3
 } >"$folder/state.sh"
 cat >"$folder/disturb.sh" <<END
 set -euo pipefail
-source "$here/../etcdctl/cluster.sh"
+source "$here/../support/cluster.sh"
 source "$folder/state.sh"
 for number in 1 2 3; do
   [[ "\$(curl -s "\${client_url[\$number]}/metrics")" == *'etcd_server_is_leader 1'* ]] || continue

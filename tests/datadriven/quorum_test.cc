@@ -207,7 +207,11 @@ constexpr size_t kCases = 127;  // Of etcd-raft.
 
 std::vector<Directive> AllCases() {
   std::vector<Directive> all = datadriven::ReadDirectives("tests/datadriven/quorum.txt").value();
-  if (!others::IsHere(kOthers)) return all;
+  if (!others::IsHere(kOthers)) {
+    // Each missing case has a placeholder, so that it is reported as skipped.
+    for (size_t i = 1; i <= kCases; ++i) all.push_back({.file = kOthers, .line = static_cast<int>(i)});
+    return all;
+  }
   for (const char* name : {"majority_commit", "majority_vote", "joint_commit", "joint_vote"}) {
     const std::string path = others::FolderOf(kOthers) + name + ".txt";
     const std::vector<Directive> file = datadriven::ReadDirectives(path).value();
@@ -220,6 +224,7 @@ class EtcdQuorumTest : public testing::TestWithParam<Directive> {};
 
 TEST_P(EtcdQuorumTest, PrintsWhatTheFileSays) {
   const Directive& directive = GetParam();
+  if (directive.file == kOthers) GTEST_SKIP() << others::kNotHere;
   SCOPED_TRACE(directive.Place());
   const Case c = ReadCase(directive);
   std::string actual;

@@ -16,9 +16,10 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Optional
 
-from answers import comparable, first_difference, for_etcd, without_tie_order
-from servers import Addresses, Cluster, Failure, Json, Server, encode, is_indefinite
-from workload import ALL_KEYS, KEYS_MIN, PUTS_PER_TXN, Workload
+sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
+from answers import comparable, first_difference, for_etcd, without_tie_order  # noqa: E402
+from servers import Addresses, Cluster, Failure, Json, Server, encode, is_indefinite  # noqa: E402
+from workload import ALL_KEYS, KEYS_MIN, PUTS_PER_TXN, Workload  # noqa: E402
 
 ATTEMPTS_MAX = 20
 # These requests take effect without creating a revision. If one of them is retried after it was applied, the retry
@@ -186,7 +187,7 @@ class Run:
         self._during_write(member.kill)
         self.requests(self._random.choice((0, 30)))
         member.flags["storage-engine"] = "memory" if member.flags["storage-engine"] == "disk" else "disk"
-        member.start()
+        member.launch()
         self._maybe_interrupt(member)
 
     def replace_member(self) -> None:
@@ -220,7 +221,7 @@ def systems(lockstepd: str, etcd_program: str, directory: Path) -> Iterator[tupl
     etcd.flags["unsafe-no-fsync"] = "true"  # etcd is never killed.
     cluster = Cluster(lockstepd, directory, addresses, ("memory", "disk", "disk"))
     try:
-        etcd.start()
+        etcd.launch()
         cluster.start_all()
         etcd.revision()
         yield etcd, cluster

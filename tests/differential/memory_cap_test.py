@@ -9,13 +9,16 @@ import contextlib
 import http.client
 import json
 import os
+import resource
 import sys
 import tempfile
 import time
 import unittest
 from pathlib import Path
 
-from servers import Addresses, Cluster, Json, Server, encode
+sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
+import skips  # noqa: E402
+from servers import DEADLINE_SECONDS, Addresses, Cluster, Json, Server, encode  # noqa: E402
 
 CAP_BYTES = 640 << 20
 LIMIT_BYTES = CAP_BYTES // 8  # This is the default of --max-response-bytes.
@@ -39,7 +42,7 @@ class MemoryCapTest(unittest.TestCase):
         self.cluster = Cluster(self.program, Path(directory), Addresses(), engines)
         self.addCleanup(self.cluster.kill_all)
         for member in self.cluster.members:
-            member.memory_bytes = CAP_BYTES
+            member.limits[resource.RLIMIT_DATA] = CAP_BYTES
             # Without snapshots, a restart replays the whole log. The long election timeout prevents leader changes.
             member.flags.update({"snapshot-count": "100000", "election-timeout": "3000", **flags})
         self.cluster.start_all()
@@ -91,8 +94,9 @@ class MemoryCapTest(unittest.TestCase):
 
         def read_all(_: int) -> int:
             # On a busy machine the readers stall. The member may then drop a response or close the connection.
-            for _attempt in range(10):
-                with contextlib.closing(self.leader.connect()) as connection:
+            deadline = time.monotonic() + DEADLINE_SECONDS
+            while time.monotonic() < deadline:
+                with contextlib.closing(self.leader.http_connection()) as connection:
                     connection.request("POST", "/v3/kv/range", json.dumps(DATA))
                     with contextlib.suppress(ConnectionResetError, http.client.IncompleteRead):
                         response = connection.getresponse()
@@ -119,4 +123,4 @@ if __name__ == "__main__":
     if len(sys.argv) < 2:
         sys.exit(__doc__)
     MemoryCapTest.program = sys.argv.pop(1)
-    unittest.main()
+    skips.main()

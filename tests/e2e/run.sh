@@ -3,7 +3,7 @@
 #
 #   run.sh [--folder=FOLDER] [PATTERN]     PATTERN: which tests; CtlV3 if nothing is said
 #
-# LOCKSTEPD names the program; with LOCKSTEPD=/usr/bin/etcd the same tests run against etcd. Needs Debian's golang-go,
+# LOCKSTEPD names the program; with the path of etcd there, the same tests run against etcd. Needs Debian's golang-go,
 # golang-etcd-server-dev and etcd-client. Each test runs by itself; at the end the table of those that fail.
 set -uo pipefail
 folder=''

@@ -12,12 +12,12 @@ ask() { "$program" ask "$address" "$1"; }
 start() {
   coproc member { exec "$program" serve 1 "$1" 127.0.0.1:0,127.0.0.1:0 2>>log; }
   pid=$!
-  read -r -t 30 state _ address <&"${member[0]}"
+  read -r -t 120 state _ address <&"${member[0]}"
   expect ready "$state"
 }
 operate() {
   echo "$1" >&"${member[1]}"
-  read -r -t 30 answer <&"${member[0]}"
+  read -r -t 120 answer <&"${member[0]}"
 }
 stop() {
   local input="${member[1]}"

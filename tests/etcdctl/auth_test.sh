@@ -8,10 +8,9 @@ set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 lockstepd="$(readlink -f "$1")"
 folder="${2:-${TEST_TMPDIR:-$(mktemp -d)}}/auth"
-source "$here/cluster.sh"
+source "$here/../support/cluster.sh"
 source "$here/checks.sh"
 source "$here/certificates.sh"
-cluster_ports_from=10000
 watcher=''
 finish() {
   [[ -z $watcher ]] || kill "$watcher" 2>/dev/null || true
@@ -25,12 +24,12 @@ timing_flags=(--heartbeat-interval=100 --election-timeout=1000 --bcrypt-cost=4)
 # Masks the values that differ between runs, and drops etcdctl's own log lines.
 plain() {
   grep -v '^{"level":"warn"' | sed -E -e 's/"(cluster_id|member_id|raft_term|leader)":[0-9]+/"\1":N/g' \
-    -e 's/\b[0-9a-f]{12,16}\b/ID/g' -e 's/127\.0\.0\.1:[0-9]+/ADDRESS/g' -e 's/remaining\([0-9]+s\)/remaining(TIME)/'
+    -e 's/\b[0-9a-f]{12,16}\b/ID/g' -e 's/127\.[0-9.]+:[0-9]+/ADDRESS/g' -e 's/remaining\([0-9]+s\)/remaining(TIME)/'
 }
 run() {
   printf '$ %s\n' "$*"
   local status=0
-  etcdctl --endpoints="$ENDPOINTS" --command-timeout=10s "$@" >"$folder/output" 2>&1 || status=$?
+  etcdctl --endpoints="$ENDPOINTS" "$@" >"$folder/output" 2>&1 || status=$?
   plain <"$folder/output" || true
   echo "[status $status]"
 }
@@ -134,7 +133,7 @@ stop_cluster
 expect_equal_outputs "$folder" '^\[status 0\]' 40 commands
 
 # ---- Tests of lockstepd alone, for behaviour that is specific to it or not visible through Debian's etcdctl.
-ctl() { etcdctl --endpoints="${client_url[1]}" --command-timeout=5s "$@"; }
+ctl() { etcdctl --endpoints="${client_url[1]}" "$@"; }
 as_root() { ctl --user=root:secret "$@"; }
 as_ann() { ctl --user=ann:hers "$@"; }
 enable_users() {
@@ -157,14 +156,14 @@ expect 'the keys are closed' revoked as_root role revoke-permission keys k/ k0
 await 'and the watch ends' 'canceled by the server' cat "$folder/watched"
 expect 'somebody writes on' OK as_root put k/1 hidden
 expect 'it is not told' 'not hidden' cat "$folder/watched"
-expect 'whose keys are closed asks for no member' 'permission denied' as_ann member add m9 --peer-urls=http://127.0.0.9:9
+expect 'whose keys are closed asks for no member' 'permission denied' as_ann member add m9 --peer-urls="http://$cluster_host:9"
 expect 'whoever says nothing learns of none' 'user name is empty' ctl member list
 expect 'nor of the status' 'user name is empty' ctl endpoint status
 expect 'nor takes a backup' 'user name is empty' ctl snapshot save "$folder/backup"
 expect 'root does' 'Snapshot saved' as_root snapshot save "$folder/backup"
 expect 'no password is in it' 'not secret' strings "$folder/backup"
 
-post() { curl -s -m 10 "$url/v3/$1" -d "$2" "${@:3}"; }
+post() { curl -s -m 120 "$url/v3/$1" -d "$2" "${@:3}"; }
 token="$(post auth/authenticate '{"name":"root","password":"secret"}' | sed -E 's/.*"token":"([^"]+)".*/\1/')"
 expect 'JSON without a token' '"code":3' post kv/range '{"key":"ay8x"}'
 expect 'JSON with one' '"value":"aGlkZGVu"' post kv/range '{"key":"ay8x"}' -H "Authorization: $token"
@@ -183,9 +182,9 @@ stop_cluster
 # ---- Signed tokens (JWT): any member that has the key can verify a token that another member issued.
 openssl ecparam -name prime256v1 -genkey -noout -out "$folder/token.key"
 expect 'a key that does not fit' 'holds no key for RS256' \
-  timeout 5 "$lockstepd" --data-dir="$folder/none" --auth-token="jwt,sign-method=RS256,priv-key=$folder/token.key"
+  timeout 120 "$lockstepd" --data-dir="$folder/none" --auth-token="jwt,sign-method=RS256,priv-key=$folder/token.key"
 start_cluster "$lockstepd" "$folder/signed" 3 "${timing_flags[@]}" \
-  --auth-token="jwt,sign-method=ES256,priv-key=$folder/token.key,ttl=1m"
+  --auth-token="jwt,sign-method=ES256,priv-key=$folder/token.key,ttl=1h"
 enable_users
 url="${client_url[2]}"
 token="$(post auth/authenticate '{"name":"ann","password":"hers"}' | sed -E 's/.*"token":"([^"]+)".*/\1/')"
@@ -199,10 +198,10 @@ stop_cluster
 pki="$folder/pki"
 make_authority "$pki"
 for name in server root ann eve; do
-  make_certificate "$pki" "$name" DNS:localhost,IP:127.0.0.1 serverAuth,clientAuth
+  make_certificate "$pki" "$name" "DNS:localhost,IP:$cluster_host" serverAuth,clientAuth
 done
 shown() { # WHO COMMAND...
-  etcdctl --endpoints="$url" --cacert="$pki/ca.pem" --cert="$pki/$1.pem" --key="$pki/$1.key" --command-timeout=5s "${@:2}"
+  etcdctl --endpoints="$url" --cacert="$pki/ca.pem" --cert="$pki/$1.pem" --key="$pki/$1.key" "${@:2}"
 }
 ctl() { shown root "$@"; }
 cluster_flags=("${timing_flags[@]}")

@@ -2,7 +2,7 @@
 # These functions make assertions on the output of commands. Source this file.
 #
 #   expect WHAT WANTED COMMAND...    the output contains WANTED; 'not WANTED': it does not
-#   await WHAT WANTED COMMAND...     the same, but retries the command for up to 30 s
+#   await WHAT WANTED COMMAND...     the same, but retries the command for up to two minutes
 
 fail() {
   echo "FAIL: $*" >&2
@@ -25,14 +25,14 @@ expect() {
 }
 
 await() {
-  local tries output
-  for ((tries = 0; tries < 150; tries++)); do
+  local output deadline=$((SECONDS + 120))
+  while ((SECONDS < deadline)); do
     output="$("${@:3}" 2>&1)" || true
     if output_is_wanted "$2" "$output"; then
       echo "ok $1"
       return
     fi
-    sleep 0.2
+    sleep 0.1
   done
   fail "$1: wanted '$2', got: $output"
 }

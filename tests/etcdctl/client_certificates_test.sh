@@ -7,10 +7,9 @@ set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 lockstepd="$(readlink -f "$1")"
 folder="${2:-${TEST_TMPDIR:-$(mktemp -d)}}/client_certificates"
-source "$here/cluster.sh"
+source "$here/../support/cluster.sh"
 source "$here/checks.sh"
 source "$here/certificates.sh"
-cluster_ports_from=16000
 watcher=''
 finish() {
   [[ -z $watcher ]] || kill "$watcher" 2>/dev/null || true
@@ -22,17 +21,20 @@ export ETCDCTL_API=3
 pki="$folder/pki"
 make_authority "$pki"
 for name in server friend guest; do
-  make_certificate "$pki" "$name" DNS:localhost,IP:127.0.0.1 serverAuth,clientAuth
+  make_certificate "$pki" "$name" "DNS:localhost,IP:$cluster_host" serverAuth,clientAuth
 done
 make_authority "$folder/others"
 make_certificate "$folder/others" stranger
 
 # `as WHO COMMAND...` runs etcdctl with the certificate of WHO.
 as() {
-  etcdctl --endpoints="$url" --cacert="$pki/ca.pem" --cert="$pki/$1.pem" --key="$pki/$1.key" --dial-timeout=2s \
-    --command-timeout=2s "${@:2}"
+  etcdctl --endpoints="$url" --cacert="$pki/ca.pem" --cert="$pki/$1.pem" --key="$pki/$1.key" "${@:2}"
 }
 log() { cat "$folder/m1.log"; }
+# Runs an etcdctl command that must fail, and prints the member's log. etcdctl tries to connect until its timeout.
+refused() {
+  if [[ $("$@" --dial-timeout=500ms --command-timeout=500ms 2>&1) == *Error* ]]; then log; else touch "$folder/served"; fi
+}
 
 cluster_program="$lockstepd" cluster_folder="$folder"
 assign_urls 1
@@ -48,24 +50,20 @@ expect 'a certificate of two days' '"msg":"a certificate expires soon","shown-to
 
 # ---- Only clients with a certificate from the CA are served.
 expect 'a client with a certificate' OK as friend put a 1
-expect 'a client without one' Error \
-  etcdctl --endpoints="$url" --cacert="$pki/ca.pem" --dial-timeout=1s --command-timeout=2s put a 2
-expect 'is told of, with the reason' '"msg":"a client is refused","address":"127.0.0.1","why":"' log
-expect 'a certificate of another authority' Error \
-  etcdctl --endpoints="$url" --cacert="$pki/ca.pem" --cert="$folder/others/stranger.pem" \
-  --key="$folder/others/stranger.key" --dial-timeout=1s --command-timeout=2s put a 3
-expect 'whose it was' "the certificate of 'stranger'" log
+await 'a client without one is refused, with the reason' '"msg":"a client is refused","address":"127.0.0.1","why":"' \
+  refused etcdctl --endpoints="$url" --cacert="$pki/ca.pem" put a 2
+await 'a certificate of another authority' "the certificate of 'stranger'" \
+  refused etcdctl --endpoints="$url" --cacert="$pki/ca.pem" --cert="$folder/others/stranger.pem" \
+  --key="$folder/others/stranger.key" put a 3
 expect 'nothing came of them' 1 as friend get a --print-value-only
 
 # ---- A client can resume its TLS session, and each connection is shut down cleanly.
 # `visit PROTOCOL SESSION-FILE FLAGS...` fetches a page with openssl s_client, which reports an unclean shutdown.
 visit() {
   local host="${url#https://}"
-  (
-    printf 'GET /version HTTP/1.1\r\nHost: %s\r\nConnection: close\r\n\r\n' "$host"
-    sleep 1
-  ) | openssl s_client -connect "$host" -CAfile "$pki/ca.pem" -cert "$pki/guest.pem" -key "$pki/guest.key" -ign_eof \
-    "-$1" "${@:3}" "$2" && echo clean
+  printf 'GET /version HTTP/1.1\r\nHost: %s\r\nConnection: close\r\n\r\n' "$host" |
+    openssl s_client -connect "$host" -CAfile "$pki/ca.pem" -cert "$pki/guest.pem" -key "$pki/guest.key" -ign_eof \
+      "-$1" "${@:3}" "$2" && echo clean
 }
 for protocol in tls1_2 tls1_3; do
   session="$folder/$protocol.session"
@@ -87,15 +85,21 @@ expect 'a guest writes' OK as guest put a 4
 as_guest_for_long >"$folder/watched" 2>&1 &
 watcher=$!
 await 'and watches' 5 bash -c "$(declare -f as); url=$url pki=$pki; as friend put a 5 >/dev/null; cat $folder/watched"
+connections() { ss -Htn state established dst "${url#https://}" | awk '{ print $3 }'; }
+watching="$(connections)"
+[[ -n $watching ]] || fail 'the watch has no connection'
 revoke_certificate "$pki" guest
-expect 'a revoked client is refused' Error as guest put a 6
-expect 'and the reason told' 'certificate revoked' log
+await 'a revoked client is refused, and the reason told' 'certificate revoked' refused as guest put a 6
 visit tls1_3 "$folder/tls1_3.session" -sess_in >"$folder/third" 2>&1 || true
 expect 'a session from before does not help it' 'not etcdserver' cat "$folder/third"
-sleep 2 # Wait for the member to close the connection that uses the revoked certificate.
-expect 'others are served' OK as friend put a 7
-sleep 1
-expect 'its watch sees no more' 'not 7' cat "$folder/watched"
+await 'the member closes the connection of its watch' "not $watching" connections
+expect 'others are served' OK as friend put a hidden
+refusals() {
+  curl -s --cacert "$pki/ca.pem" --cert "$pki/friend.pem" --key "$pki/friend.key" "$url/metrics" |
+    grep -F 'lockstep_refused_total{from="clients"} '
+}
+await 'the watch is refused when it connects again' "not $(refusals)" refusals
+expect 'its watch sees no more' 'not hidden' cat "$folder/watched"
 
 # ---- Invalid new certificate files are ignored, and valid ones take effect.
 serial() { openssl s_client -connect "${url#https://}" -cert "$pki/friend.pem" -key "$pki/friend.key" </dev/null 2>&1 |
@@ -106,7 +110,7 @@ head -c 100 "$folder/server.old" >"$pki/server.pem"
 await 'half a certificate is told of' 'cannot load the changed certificates' log
 expect 'and not used' "$before" serial
 expect 'clients are served on' OK as friend put a 8
-make_certificate "$pki" server DNS:localhost,IP:127.0.0.1 serverAuth
+make_certificate "$pki" server "DNS:localhost,IP:$cluster_host" serverAuth
 await 'a new certificate is used' "not $before" serial
 expect 'clients are served' OK as friend put a 9
 expect 'how many were refused' 'lockstep_refused_total{from="clients"} ' \
@@ -117,10 +121,10 @@ stop_member 1
 export ETCD_CLIENT_CERT_ALLOWED_CN=friend ETCD_TLS_MIN_VERSION=TLS1.3
 start_member 1 --cert-file="$pki/server.pem" --key-file="$pki/server.key" --trusted-ca-file="$pki/ca.pem"
 await_ready 1
-make_certificate "$pki" guest DNS:localhost,IP:127.0.0.1 serverAuth,clientAuth
+make_certificate "$pki" guest "DNS:localhost,IP:$cluster_host" serverAuth,clientAuth
 expect 'a client by the name that is allowed' OK as friend put a 10
-expect 'one by another name' Error as guest put a 11
-expect 'is told why' "the certificate of 'guest'" log
+await 'one by another name is told why' "the certificate of 'guest'" refused as guest put a 11
+[[ ! -e $folder/served ]] || fail 'a client that had to be refused was served'
 tls_of_friend() {
   openssl s_client -connect "${url#https://}" -cert "$pki/friend.pem" -key "$pki/friend.key" "-$1" </dev/null 2>&1
 }

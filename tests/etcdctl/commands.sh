@@ -9,23 +9,23 @@ normalize() {
     -e 's/"(cluster_id|member_id|raft_term|raft_index|raftTerm|raftIndex|raftAppliedIndex|leader|dbSize|dbSizeInUse)":[0-9]+/"\1":N/g' \
     -e 's/\b[0-9a-f]{12,16}\b/ID/g' -e 's/"(id|ID|lease)":[0-9]{12,}/"\1":ID/g' \
     -e 's/took = [0-9.a-zµ]+/took = TIME/' \
-    -e 's/remaining\([0-9]+s\)/remaining(TIME)/' -e 's/127\.0\.0\.1:[0-9]+/ADDRESS/g' |
+    -e 's/remaining\([0-9]+s\)/remaining(TIME)/' -e 's/127\.[0-9.]+:[0-9]+/ADDRESS/g' |
     awk '!(/warning of the client/ && seen++)'
 }
 
 run() {
   echo "$ etcdctl $*" | normalize
-  etcdctl --endpoints="$ENDPOINTS" --command-timeout=20s "$@" 2>&1 | normalize
+  etcdctl --endpoints="$ENDPOINTS" "$@" 2>&1 | normalize
   echo "[status ${PIPESTATUS[0]}]"
 }
 
-# Runs a command that does not end by itself until it has printed so many lines, or for half a minute.
+# Runs a command that does not end by itself until it has printed so many lines, or for two minutes.
 until_lines() { # LINES COMMAND...
   local output tries pid
   output="$(mktemp)"
   etcdctl --endpoints="$ENDPOINTS" "${@:2}" >"$output" 2>&1 &
   pid=$!
-  for ((tries = 0; tries < 300; tries++)); do
+  for ((tries = 0; tries < 1200; tries++)); do
     if [[ $(wc -l <"$output") -ge $1 ]] || ! kill -0 "$pid" 2>/dev/null; then break; fi
     sleep 0.1
   done

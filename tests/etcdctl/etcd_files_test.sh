@@ -11,24 +11,26 @@ set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 lockstepd="$(readlink -f "$1")"
 folder="${2:-${TEST_TMPDIR:-$(mktemp -d)}}/files"
-source "$here/cluster.sh"
+source "$here/../support/cluster.sh"
 source "$here/checks.sh"
-cluster_ports_from=24000
 trap stop_cluster EXIT
 export ETCDCTL_API=3
 etcd="${ETCD:-$(command -v etcd)}"
 to_etcd="${ETCDUTL:-etcdctl}"
 who=()
-ctl() { etcdctl --endpoints="$ENDPOINTS" --command-timeout=20s "${who[@]}" "$@"; }
+ctl() { etcdctl --endpoints="$ENDPOINTS" "${who[@]}" "$@"; }
 
 # Prints every revision, event, lease and user, without the values that differ between clusters.
 described() {
-  local revision lease
+  local revision lease events watcher
   for ((revision = first; revision <= last; revision++)); do
     ctl get '' --prefix --rev="$revision" -w json
   done | sed -E 's/"(cluster_id|member_id|raft_term)":[0-9]+,?//g'
-  (timeout 2 etcdctl --endpoints="$ENDPOINTS" "${who[@]}" watch '' --prefix --rev="$first" -w json || true) |
-    sed -E 's/"(cluster_id|member_id|raft_term)":[0-9]+,?//g'
+  exec {events}< <(exec timeout 120 etcdctl --endpoints="$ENDPOINTS" "${who[@]}" watch '' --prefix --rev="$first" -w json)
+  watcher=$!
+  sed -E -e 's/"(cluster_id|member_id|raft_term)":[0-9]+,?//g' -e "/\"mod_revision\":${last}[,}]/q" <&"$events"
+  kill "$watcher" || fail "the watch has ended before revision $last"
+  exec {events}<&-
   for lease in $(ctl lease list | tail -n +2 | sort); do
     ctl lease timetolive "$lease" --keys -w json | sed -E 's/"(cluster_id|member_id|revision|raft_term|ttl)":[0-9]+,?//g'
   done

@@ -8,8 +8,7 @@ set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 lockstepd="$(readlink -f "$1")"
 folder="${2:-${TEST_TMPDIR:-$(mktemp -d)}}/founding"
-source "$here/cluster.sh"
-cluster_ports_from=14000
+source "$here/../support/cluster.sh"
 trap stop_cluster EXIT
 export ETCDCTL_API=3
 timing_flags=(--heartbeat-interval=100 --election-timeout=1000)
@@ -21,31 +20,14 @@ fail() {
 }
 # Waits until the member has logged WORD since its last start.
 await_word() { # WHAT NUMBER WORD
-  local tries
-  for ((tries = 0; tries < 300; tries++)); do
-    if grep -q "$3" "$cluster_folder/m$2.log"; then
-      echo "ok $1"
-      return
-    fi
-    sleep 0.1
-  done
-  fail "$1: m$2 does not say '$3'"
+  retry grep -q "$3" "$cluster_folder/m$2.log" || fail "$1: m$2 does not say '$3'"
+  echo "ok $1"
 }
 value() { # NUMBER KEY
-  local tries got
-  for ((tries = 0; tries < 100; tries++)); do
-    if got="$(etcdctl --endpoints="${client_url[$1]}" get "$2" --print-value-only 2>/dev/null)"; then break; fi
-    sleep 0.2
-  done
-  echo "$got"
+  retry etcdctl --endpoints="${client_url[$1]}" get "$2" --print-value-only 2>/dev/null
 }
 put() { # NUMBER KEY VALUE
-  local tries
-  for ((tries = 0; tries < 100; tries++)); do
-    etcdctl --endpoints="${client_url[$1]}" put "$2" "$3" >/dev/null 2>&1 && return
-    sleep 0.2
-  done
-  fail "no put at m$1"
+  retry etcdctl --endpoints="${client_url[$1]}" put "$2" "$3" >/dev/null 2>&1 || fail "no put at m$1"
 }
 takes_no_writes() { ! etcdctl --endpoints="${client_url[$1]}" --command-timeout=3s put x y >/dev/null 2>&1; }
 
@@ -91,7 +73,7 @@ stop_cluster
 cluster_folder="$folder/corrected"
 mkdir -p "$cluster_folder"
 for number in 1 2 3; do assign_urls "$number"; done
-wrong="http://127.0.0.1:1"
+wrong="http://$cluster_host:1"
 cluster_initial="m1=${peer_url[1]},m2=${peer_url[2]},m3=$wrong"
 for number in 1 2; do start_member "$number"; done
 await_word 'who waits says for whom' 1 '"waiting for founders","members":"m3"'
@@ -126,11 +108,12 @@ leads_elsewhere() {
   second="$(id_of 2)"
   [[ -n $second && $leader != 0 && $leader != $((16#$second)) ]]
 }
-for ((i = 0; i < 50; i++)); do
-  if leads_elsewhere; then break; fi
-  etcdctl --endpoints="${client_url[2]}" move-leader "$(id_of 1)" >/dev/null 2>&1 || sleep 0.2
-done
-leads_elsewhere || fail 'm2 goes on leading'
+hands_over() {
+  leads_elsewhere && return
+  etcdctl --endpoints="${client_url[2]}" move-leader "$(id_of 1)" >/dev/null 2>&1
+  return 1
+}
+retry hands_over || fail 'm2 goes on leading'
 for ((i = 0; i < 20; i++)); do put 1 key "newer$i"; done
 for number in 1 2 3; do stop_member "$number"; done
 rm -rf "$cluster_folder/m2"

@@ -6,8 +6,7 @@ set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 lockstepd="$(readlink -f "$1")"
 folder="${2:-${TEST_TMPDIR:-$(mktemp -d)}}"
-source "$here/cluster.sh"
-cluster_ports_from=26000
+source "$here/../support/cluster.sh"
 trap stop_cluster EXIT
 # The shortest lease follows from it, and a busy machine needs it.
 patience=(--heartbeat-interval=100 --election-timeout=1000)
@@ -16,19 +15,19 @@ patience=(--heartbeat-interval=100 --election-timeout=1000)
 plain() {
   sed -E -e 's/, (["{])/,\1/g' -e 's/"(cluster_id|member_id|raft_term|leader|raftIndex|raftTerm|raftAppliedIndex|dbSize|dbSizeInUse|lease)":"[0-9]+"/"\1":"N"/g' \
     -e 's/"version":"3\.[0-9.]+"/"version":"V"/g' -e 's/"hash":[0-9]+/"hash":H/g' -e 's/"blob":"[^"]*"/"blob":"B"/g' \
-    -e 's/"ID":"[0-9]{3,}"/"ID":"N"/g' -e 's/http:\/\/127\.0\.0\.1:[0-9]+/URL/g' \
+    -e 's/"ID":"[0-9]{3,}"/"ID":"N"/g' -e 's/http:\/\/127\.[0-9.]+:[0-9]+/URL/g' \
     -e 's/"key":"bG9jay[^"]*"/"key":"LOCK"/g' -e 's/"TTL":"[0-9]+","grantedTTL"/"TTL":"T","grantedTTL"/'
 }
 ask() { # PATH [JSON...]
   printf '$ %s\n' "$*"
   local path="$1" body=()
   (($# > 1)) && body=(-d "$2")
-  curl -s -m 10 -w ' [%{http_code} %{content_type}]\n' "${body[@]}" "${@:3}" "$base$path" | plain
+  curl -s -m 120 -w ' [%{http_code} %{content_type}]\n' "${body[@]}" "${@:3}" "$base$path" | plain
 }
 # The first lines of a stream.
 watch_lines() { # LINES JSON
   printf '$ watch %s\n' "$2"
-  exec {stream}< <(exec curl -s -N -m 10 "$base/v3/watch" -d "$2")
+  exec {stream}< <(exec curl -s -N -m 120 "$base/v3/watch" -d "$2")
   local curl=$!
   head -n "$1" <&"$stream" | plain
   kill "$curl"
@@ -38,7 +37,7 @@ watch_lines() { # LINES JSON
 # What a browser is told: the status and who may read the answer.
 headers() { # PATH FLAGS...
   printf '$ headers %s\n' "$*"
-  curl -s -m 10 -o "$folder/ignored" -D - "${@:2}" "$base$1" | tr -d '\r' | tr '[:upper:]' '[:lower:]' |
+  curl -s -m 120 -o "$folder/ignored" -D - "${@:2}" "$base$1" | tr -d '\r' | tr '[:upper:]' '[:lower:]' |
     sed -E 's/^(http[^ ]* [0-9]+).*/\1/' | grep -E '^(http|access-control)' | sort
 }
 
@@ -95,7 +94,7 @@ series() {
   watch_lines 2 '{"create_request":{"key":"Zm9v","start_revision":"1"}}'
 }
 
-patience+=(--host-whitelist=127.0.0.1,localhost)
+patience+=("--host-whitelist=$cluster_host,localhost")
 start_cluster "$lockstepd" "$folder/ours" 3 "${patience[@]}"
 series >"$folder/ours.out" 2>&1
 base="${client_url[2]}"

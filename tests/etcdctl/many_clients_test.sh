@@ -8,9 +8,7 @@ here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 lockstepd="$(readlink -f "$1")"
 folder="${2:-${TEST_TMPDIR:-$(mktemp -d)}}/many_clients"
 # shellcheck source=/dev/null
-source "$here/cluster.sh"
-# shellcheck disable=SC2034  # cluster.sh reads this variable.
-cluster_ports_from=26000
+source "$here/../support/cluster.sh"
 trap stop_cluster EXIT
 export ETCDCTL_API=3
 
@@ -27,25 +25,25 @@ mkdir -p "$folder"
 printf '#!/bin/sh\nulimit -n %s\nexec "%s" "$@"\n' "$files" "$lockstepd" >"$folder/limited"
 chmod +x "$folder/limited"
 # Frequent snapshots force the members to open new files.
-start_cluster "$folder/limited" "$folder" 3 --snapshot-count=50
+start_cluster "$folder/limited" "$folder" 3 --snapshot-count=50 --heartbeat-interval=100 --election-timeout=1000
 
 # An existing client keeps writing on one connection. Its key and value are "a" and "b" in base64.
 # shellcheck disable=SC2154  # cluster.sh assigns client_url.
-exec {writer}<>"/dev/tcp/127.0.0.1/${client_url[1]##*:}"
+exec {writer}<>"/dev/tcp/$cluster_host/${client_url[1]##*:}"
 put() {
   local line answer='' length=0 body='{"key":"YQ==","value":"Yg=="}'
   printf 'POST /v3/kv/put HTTP/1.1\r\nHost: x\r\nContent-Length: %s\r\n\r\n%s' "${#body}" "$body" >&"$writer"
-  while IFS= read -r -t 20 -u "$writer" line && [[ $line != $'\r' ]]; do
+  while IFS= read -r -t 120 -u "$writer" line && [[ $line != $'\r' ]]; do
     if [[ $line == Content-Length:* ]]; then length="${line//[^0-9]/}"; fi
   done
-  IFS= read -r -t 20 -N "$length" -u "$writer" answer && [[ $answer == *revision* ]]
+  IFS= read -r -t 120 -N "$length" -u "$writer" answer && [[ $answer == *revision* ]]
 }
 put || fail 'a put before the others come'
 
 idle=()
 for number in 1 2 3; do
   for ((i = 0; i < clients; i++)); do
-    exec {connection}<>"/dev/tcp/127.0.0.1/${client_url[$number]##*:}"
+    exec {connection}<>"/dev/tcp/$cluster_host/${client_url[$number]##*:}"
     idle+=("$connection")
   done
 done
@@ -53,7 +51,7 @@ echo "${#idle[@]} idle clients at three members of $files files each"
 for ((i = 0; i < 300; i++)); do put || fail "put $i beside idle clients"; done
 echo 'ok puts beside them'
 # The members close the idle connections after ten seconds, and can then accept this new client.
-etcdctl --endpoints="$ENDPOINTS" --dial-timeout=60s --command-timeout=60s put c d || fail 'a new client is not served'
+etcdctl --endpoints="$ENDPOINTS" put c d || fail 'a new client is not served'
 grep -q 'not accepting new clients' "$folder/m1.log" || fail 'the log does not say that clients wait'
 if grep -h 'disk error' "$folder"/m*.log; then fail 'idle clients have taken the files of the log'; fi
 echo 'ok a new client'

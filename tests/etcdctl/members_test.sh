@@ -6,35 +6,12 @@ set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 lockstepd="$(readlink -f "$1")"
 folder="${2:-${TEST_TMPDIR:-$(mktemp -d)}}/members"
-source "$here/cluster.sh"
-cluster_ports_from=24000
+source "$here/../support/cluster.sh"
+source "$here/checks.sh"
 trap stop_cluster EXIT
 export ETCDCTL_API=3
 
-fail() {
-  echo "FAIL: $*" >&2
-  exit 1
-}
-ctl() { etcdctl --endpoints="$ENDPOINTS" --command-timeout=20s "$@"; }
-expect() { # WHAT WANTED COMMAND...
-  local got
-  got="$("${@:3}" 2>&1)" || true
-  [[ $got == *"$2"* ]] || fail "$1: wanted '$2', got: $got"
-  echo "ok $1"
-}
-# Tries again until the output contains what is wanted: for what takes its time.
-await() { # WHAT WANTED COMMAND...
-  local tries got
-  for ((tries = 0; tries < 150; tries++)); do
-    got="$("${@:3}" 2>&1)" || true
-    if [[ $got == *"$2"* ]]; then
-      echo "ok $1"
-      return
-    fi
-    sleep 0.2
-  done
-  fail "$1: wanted '$2', got: $got"
-}
+ctl() { etcdctl --endpoints="$ENDPOINTS" "$@"; }
 member_id() { ctl member list | awk -F', ' -v urls="${peer_url[$1]}" '$4 == urls { print $1 }'; }
 leader_id() { ctl endpoint status -w json | grep -o '"leader":[0-9]*' | head -n 1 | cut -d: -f2; }
 number_of_leader() {
@@ -97,7 +74,8 @@ expect 'a restarted member serves' 1 etcdctl --endpoints="${client_url[3]}" get 
 for list in '' "m2=${peer_url[2]}"; do
   stop_member 1
   cluster_initial="$list"
-  more="http://127.0.0.1:$(free_port)"
+  take_port
+  more="http://$cluster_host:$port"
   start_member 1 --listen-peer-urls="${peer_url[1]},$more"
   await_ready 1
   expect "a founder is back with --initial-cluster='$list'" 1 \
@@ -122,7 +100,7 @@ stop_member "$leader" KILL
 await 'writes go on after a kill' OK ctl put after 3
 start_member "$leader"
 await_ready "$leader"
-expect 'all members agree' 1 bash -c "etcdctl --endpoints=$ENDPOINTS endpoint hashkv | awk '{ print \$NF }' | sort -u | wc -l"
+await 'all members agree' 1 bash -c "etcdctl --endpoints=$ENDPOINTS endpoint hashkv | awk '{ print \$NF }' | sort -u | wc -l"
 
 # ---- A backup; pages.
 expect 'a snapshot is saved' 'Snapshot saved' etcdctl --endpoints="${client_url[1]}" snapshot save "$folder/backup"

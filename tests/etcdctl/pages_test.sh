@@ -7,8 +7,7 @@ here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 program="$(readlink -f "$1")"
 manual=("$(readlink -f "$2")" "$(readlink -f "$3")")
 folder="${4:-${TEST_TMPDIR:-$(mktemp -d)}}/pages"
-source "$here/cluster.sh"
-cluster_ports_from=28000
+source "$here/../support/cluster.sh"
 trap stop_cluster EXIT
 export ETCDCTL_API=3
 patience=(--heartbeat-interval=100 --election-timeout=1000)
@@ -21,8 +20,8 @@ fail() {
 commands() { awk -v title="$1" '/^#/ { on = ($0 == title) } on && /^    /' "${manual[@]}"; }
 # As in the pages; what only takes its time is tried again.
 etcdctl() {
-  local tries
-  for ((tries = 0; tries < 100; tries++)); do
+  local deadline=$((SECONDS + 120))
+  while ((SECONDS < deadline)); do
     if command etcdctl "$@" 2>"$folder/error"; then return; fi
     grep -qE 'in sync with leader|context deadline|unhealthy|timed out|connection refused' "$folder/error" || break
     sleep 0.2
@@ -31,7 +30,7 @@ etcdctl() {
   return 1
 }
 # A member's process, by the name it is given; `restore` ends by itself.
-declare -A pids=()
+cluster_folder="$folder"
 lockstepd() {
   if [[ $1 == restore ]]; then
     "$program" "$@" 2>>"$folder/restore.log"
@@ -40,20 +39,9 @@ lockstepd() {
   local name="${1#--name=}"
   : >"$folder/$name.log"
   "$program" "$@" "${patience[@]}" 2>"$folder/$name.log" &
-  pids[$name]=$!
-  member_pid[$name]=$! # So that it is stopped at the end.
+  member_pid[${name#m}]=$! # So that it is stopped at the end.
   # Founders and restored members become ready only when the last one runs.
-  [[ $* != *--initial-cluster-state=existing* && $* != *--force-new-cluster* && $name != m3 ]] || await_named "$name"
-}
-await_named() {
-  local tries
-  for ((tries = 0; tries < 600; tries++)); do
-    grep -q 'ready to serve client requests' "$folder/$1.log" && return
-    kill -0 "${pids[$1]}" 2>/dev/null || break
-    sleep 0.1
-  done
-  cat "$folder/$1.log" >&2
-  fail "$1 does not get ready"
+  [[ $* != *--initial-cluster-state=existing* && $* != *--force-new-cluster* && $name != m3 ]] || await_ready "${name#m}"
 }
 page() {
   local text
@@ -75,8 +63,8 @@ cd "$folder"
 eval "$(commands '# Running a cluster')"
 
 page 'Bootstrap a cluster'
-await_named m1
-await_named m2
+await_ready 1
+await_ready 2
 etcdctl put greeting hello
 
 page 'Add a member'
@@ -84,21 +72,17 @@ page 'Add a member'
 command etcdctl member list | grep -q "started, m4.*false" || fail 'it is no voter'
 
 page 'Remove a member'
-for ((tries = 0; tries < 100; tries++)); do
-  kill -0 "${pids[m4]}" 2>/dev/null || break
-  sleep 0.1
-done
-kill -0 "${pids[m4]}" 2>/dev/null && fail 'its process goes on'
+retry has_ended 4 || fail 'its process goes on'
 grep -q 'has been removed from the cluster' "$folder/m4.log" || fail 'it does not say why it ended'
 
-stop_member m3 KILL
+stop_member 3 KILL
 rm -rf "$folder/m3"
 export ETCDCTL_ENDPOINTS="$C1,$C2"
 etcdctl put greeting hello # Once there is a leader.
 page 'Replace a member that lost its disk'
 [[ $(value "$C3") == hello ]] || fail 'the member that came back has not the keys'
 
-for name in m1 m2 m3; do stop_member "$name" KILL; done
+for number in 1 2 3; do stop_member "$number" KILL; done
 rm -rf "$folder/m2" "$folder/m3"
 page 'Recover from the loss of a majority'
 [[ $(value "$C1") == hello && $(value "$C2") == hello ]] || fail 'the keys of the last member are not there'

@@ -9,15 +9,14 @@ here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 lockstepd="$(readlink -f "$1")"
 folder="${2:-${TEST_TMPDIR:-$(mktemp -d)}}/restart_checks"
 # shellcheck source=/dev/null
-source "$here/cluster.sh"
+source "$here/../support/cluster.sh"
 # shellcheck source=/dev/null
 source "$here/checks.sh"
-cluster_ports_from=22000
 trap stop_cluster EXIT
 export ETCDCTL_API=3
 
-ctl() { etcdctl --endpoints="${client_url[1]}" --command-timeout=20s "$@"; }
-post() { curl -s --max-time "${3:-20}" "${client_url[1]}/v3/$1" -d "$2"; }
+ctl() { etcdctl --endpoints="${client_url[1]}" "$@"; }
+post() { curl -s --max-time "${3:-120}" "${client_url[1]}/v3/$1" -d "$2"; }
 metric() { curl -s "${client_url[$1]}/metrics" | sed -n "s/^$2 \(.*\)/[\1]/p"; }
 passed_twice() { [[ $(metric "$1" lockstep_state_checks_passed_total) != \[[01]\] ]] && echo passed; }
 

@@ -9,15 +9,14 @@ set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 lockstepd="$(readlink -f "$1")"
 top="${2:-${TEST_TMPDIR:-$(mktemp -d)}}/restore"
-source "$here/cluster.sh"
+source "$here/../support/cluster.sh"
 source "$here/checks.sh"
 source "$here/certificates.sh"
-cluster_ports_from=4000
 trap stop_cluster EXIT
 export ETCDCTL_API=3
 timing_flags=(--heartbeat-interval=100 --election-timeout=1000)
 
-ctl() { etcdctl --endpoints="${client_url[$1]}" --dial-timeout=20s --command-timeout=20s "${@:2}"; }
+ctl() { etcdctl --endpoints="${client_url[$1]}" "${@:2}"; }
 header() { ctl "$1" get none -w json | sed -E "s/.*\"$2\":([0-9]+).*/\1/"; } # NUMBER FIELD
 log_of() { cat "$cluster_folder/m$1.log"; }
 # `restore NUMBER BACKUP [FLAGS...]` replaces a stopped member's data directory, using the member's usual start flags.
@@ -119,7 +118,7 @@ members() {
 peer_tls() {
   local pki="$top/pki" number
   make_authority "$pki"
-  make_certificate "$pki" member IP:127.0.0.1
+  make_certificate "$pki" member "IP:$cluster_host"
   python3 "$here/large_backup.py" "$top/small" 1 1
   cluster_program="$lockstepd"
   cluster_folder="$top/tls"
@@ -156,7 +155,7 @@ flags() {
   [[ $(header 1 revision) == $((revision + 1000000000)) ]] || fail "the revision is $(header 1 revision)"
   ctl 1 get '' --prefix -w fields | sed -n '/"Key"/,$p' | diff "$top/keys" - || fail 'the bump changed the keys'
   expect 'a watch from the old cluster fails' 'has been compacted' \
-    timeout 20 etcdctl --endpoints="${client_url[1]}" watch a --rev=$((revision + 100))
+    timeout 120 etcdctl --endpoints="${client_url[1]}" watch a --rev=$((revision + 100))
   ctl 1 lease revoke "$lease" >/dev/null
   expect 'the keys still have their lease' 'not value' ctl 1 get '' --prefix
   stop_member 1
@@ -231,7 +230,7 @@ migration() {
 # Restores a backup in each format. Each backup is larger than the memory that the restore may use.
 memory_cap() {
   if grep -qE '__[at]san_init' "$lockstepd"; then
-    echo 'skipped memory_cap: sanitizers reserve more address space than the cap allows'
+    echo "SKIPPED: a sanitizer's shadow memory does not fit under any cap"
     return
   fi
   start_cluster "$lockstepd" "$top/memory" 1 --storage-engine=disk --cache-bytes=16777216

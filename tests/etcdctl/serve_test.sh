@@ -5,12 +5,15 @@
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 LOCKSTEPD="$(readlink -f "$1")"
-serve="$(readlink -f "$2")"
 folder="${3:-${TEST_TMPDIR:-$(mktemp -d)}}/serve"
-source "$here/cluster.sh"
-cluster_ports_from=30000
+source "$here/../support/cluster.sh"
 export LOCKSTEPD ETCDCTL_API=3
 mkdir -p "$folder"
+# The test runs a copy of the script that listens on the test's own address. Each start may use the same ports.
+serve="$folder/serve.sh"
+sed "s/127\.0\.0\.1/$cluster_host/g" "$2" >"$serve"
+chmod +x "$serve"
+take_port
 pid=''
 finish() { [[ -z $pid ]] || kill -TERM "$pid" 2>/dev/null || true; }
 trap finish EXIT
@@ -25,9 +28,9 @@ start() {
   local tries
   : >"$folder/out" # What the one before has said must not count.
   "$serve" --data="$folder/data$1" --port="$port" "${@:2}" -- --heartbeat-interval=100 --election-timeout=1000 \
-    >"$folder/out" 2>&1 &
+    --zookeeper-client-address="$cluster_host" >"$folder/out" 2>&1 &
   pid=$!
-  for ((tries = 0; tries < 600; tries++)); do
+  for ((tries = 0; tries < 1200; tries++)); do
     grep -q 'Ctrl-C stops them' "$folder/out" && break
     kill -0 "$pid" 2>/dev/null || fail 'it ends'
     sleep 0.1
@@ -42,7 +45,6 @@ stop() {
 }
 
 for what in --single ''; do
-  port="$(free_port)"
   # A shell starts what it puts in the background with Ctrl-C ignored; with job control it does not.
   set -m
   start "$what" $what
@@ -55,11 +57,10 @@ for what in --single ''; do
   set +m
 done
 # The connect string names a port that speaks ZooKeeper's protocol.
-port="$(free_port)"
 set -m
 start zookeeper --single --zookeeper=$((port + 2))
-grep -q "connect string is 127.0.0.1:$((port + 2))$" "$folder/out" || fail 'no connect string'
-exec 3<>"/dev/tcp/127.0.0.1/$((port + 2))"
+grep -q "connect string is $cluster_host:$((port + 2))$" "$folder/out" || fail 'no connect string'
+exec 3<>"/dev/tcp/$cluster_host/$((port + 2))"
 printf ruok >&3
 [[ $(cat <&3) == imok ]] || fail 'no response to ruok'
 stop

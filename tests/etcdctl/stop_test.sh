@@ -9,10 +9,9 @@ here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 lockstepd="$(readlink -f "$1")"
 folder="${2:-${TEST_TMPDIR:-$(mktemp -d)}}/stop"
 # shellcheck source=/dev/null
-source "$here/cluster.sh"
+source "$here/../support/cluster.sh"
 # shellcheck source=/dev/null
 source "$here/checks.sh"
-cluster_ports_from=28000
 end() {
   for pid in "${member_pid[@]}"; do kill -CONT "$pid" || true; done
   stop_cluster
@@ -42,7 +41,7 @@ await 'the cluster version is raised' "$("$lockstepd" --version | sed -n 's/^Clu
 await 'the log is committed' 'open: 0' open_entries "$leader"
 
 for number in "${others[@]:1}"; do kill -STOP "${member_pid[$number]}"; done
-etcdctl --endpoints="${client_url[${others[0]}]}" --command-timeout=30s put key value >/dev/null 2>&1 &
+etcdctl --endpoints="${client_url[${others[0]}]}" put key value >/dev/null 2>&1 &
 client=$!
 await 'the leader has the request' 'open: 1' open_entries "$leader"
 kill -STOP "${member_pid[${others[0]}]}"

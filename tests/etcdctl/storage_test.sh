@@ -8,14 +8,13 @@ set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 lockstepd="$(readlink -f "$1")"
 folder="${2:-${TEST_TMPDIR:-$(mktemp -d)}}/storage"
-source "$here/cluster.sh"
+source "$here/../support/cluster.sh"
 source "$here/checks.sh"
-cluster_ports_from=8000
 trap stop_cluster EXIT
 export ETCDCTL_API=3
 
-ctl() { etcdctl --endpoints="$ENDPOINTS" --command-timeout=20s "$@"; }
-at() { etcdctl --endpoints="${client_url[$1]}" --command-timeout=20s "${@:2}"; }
+ctl() { etcdctl --endpoints="$ENDPOINTS" "$@"; }
+at() { etcdctl --endpoints="${client_url[$1]}" "${@:2}"; }
 restart() { # NUMBER SIGNAL ENGINE
   stop_member "$1" "$2"
   start_member "$1" --storage-engine="$3"
@@ -41,7 +40,7 @@ restart 1 TERM disk
 restart 2 TERM disk
 write a 400
 expect 'keys are counted' 'value-399' ctl get a/399
-expect 'members with either engine agree' 1 hashes
+await 'members with either engine agree' 1 hashes
 
 lease="$(ctl lease grant 600 | sed -E 's/.*lease ([0-9a-f]+) granted.*/\1/')"
 ctl put leased 1 --lease="$lease" >/dev/null
@@ -50,7 +49,7 @@ ctl put leased 2 --lease="$lease" >/dev/null
 expect 'the past is there' 1 at 1 get leased --rev="$revision" --print-value-only
 ctl compact "$revision" >/dev/null
 expect 'a member on disk defragments' 'Finished' at 1 defrag
-expect 'members agree after a compaction' 1 hashes
+await 'members agree after a compaction' 1 hashes
 
 # Switch engines in both directions, also after SIGKILL.
 restart 1 KILL memory
@@ -58,10 +57,10 @@ write b 200
 restart 2 KILL disk
 restart 3 TERM disk
 write c 200
-expect 'members agree after changes of engine' 1 hashes
+await 'members agree after changes of engine' 1 hashes
 restart 1 TERM disk
 restart 3 KILL memory
-expect 'members agree after more of them' 1 hashes
+await 'members agree after more of them' 1 hashes
 for number in 1 2 3; do
   expect "m$number has the lease and its key" leased at "$number" lease timetolive "$lease" --keys
   expect "m$number has a page, and counts the rest" '"count":' at "$number" get c/ --prefix --limit=3 -w json

@@ -7,8 +7,7 @@ set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 lockstepd="$(readlink -f "$1")"
 folder="${2:-${TEST_TMPDIR:-$(mktemp -d)}}/survivor"
-source "$here/cluster.sh"
-cluster_ports_from=30000
+source "$here/../support/cluster.sh"
 trap stop_cluster EXIT
 export ETCDCTL_API=3
 
@@ -16,8 +15,8 @@ fail() {
   echo "FAIL: $*" >&2
   exit 1
 }
-ctl() { etcdctl --endpoints="$ENDPOINTS" --command-timeout=20s "$@"; }
-alone() { etcdctl --endpoints="${client_url[$left]}" --command-timeout=20s "$@"; }
+ctl() { etcdctl --endpoints="$ENDPOINTS" "$@"; }
+alone() { etcdctl --endpoints="${client_url[$left]}" "$@"; }
 keys() { "$1" get --prefix key --keys-only --limit=0 | grep -c '^key' || true; }
 expect() { # WHAT WANTED GOT
   [[ $3 == *"$2"* ]] || fail "$1: wanted '$2', got: $3"
@@ -35,11 +34,7 @@ left=3
 for number in 1 2 3; do stop_member "$number" KILL; done
 rm -rf "$folder/m1" "$folder/m2"
 start_member "$left"
-tries=0
-until alone endpoint status >/dev/null 2>&1; do
-  ((++tries < 300)) || fail 'the member that is left does not answer'
-  sleep 0.1
-done
+retry alone endpoint status >/dev/null 2>&1 || fail 'the member that is left does not answer'
 
 saved="$(alone snapshot save "$folder/backup" 2>&1)" && fail "a backup without a quorum is said to be one: $saved"
 expect 'a backup without a quorum fails, and says what to do' '--force-new-cluster' "$saved"
@@ -65,7 +60,8 @@ head -c 1200000 /dev/zero | tr '\0' x >"$folder/value"
 for ((i = 1; i <= 40; i++)); do alone put "large$i" <"$folder/value" >/dev/null; done
 for ((tries = 0; tries < 50; tries++)); do
   rm -f "$folder"/early*
-  alone snapshot save "$folder/early" >"$folder/early.log" 2>&1 &
+  # A function in the background would be a subshell, and stopping that would not pause etcdctl.
+  etcdctl --endpoints="${client_url[$left]}" snapshot save "$folder/early" >"$folder/early.log" 2>&1 &
   saving=$!
   until [[ -s $folder/early.part || -e $folder/early ]]; do kill -0 "$saving" 2>/dev/null || break; done
   kill -STOP "$saving" 2>/dev/null && [[ ! -e $folder/early ]] && break

@@ -6,17 +6,16 @@ set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 lockstepd="$(readlink -f "$1")"
 folder="${2:-${TEST_TMPDIR:-$(mktemp -d)}}/tls"
-source "$here/cluster.sh"
+source "$here/../support/cluster.sh"
 source "$here/checks.sh"
 source "$here/certificates.sh"
-cluster_ports_from=26000
 trap stop_cluster EXIT
 export ETCDCTL_API=3
 
 pki="$folder/pki"
 make_authority "$pki"
 for name in member client; do
-  make_certificate "$pki" "$name" DNS:localhost,IP:127.0.0.1 serverAuth,clientAuth
+  make_certificate "$pki" "$name" "DNS:localhost,IP:$cluster_host" serverAuth,clientAuth
 done
 
 # The same URLs, with TLS. The listening flags come last, and so count.
@@ -48,9 +47,9 @@ start_secure --cert-file="$pki/member.pem" --key-file="$pki/member.key" --truste
 with_certificate=(--cacert="$pki/ca.pem" --cert="$pki/client.pem" --key="$pki/client.key")
 expect 'a client with a certificate' OK etcdctl --endpoints="$ENDPOINTS" "${with_certificate[@]}" put a 1
 expect 'a client without one' 'Error' \
-  etcdctl --endpoints="$ENDPOINTS" --cacert="$pki/ca.pem" --dial-timeout=1s --command-timeout=2s put a 2
+  etcdctl --endpoints="$ENDPOINTS" --cacert="$pki/ca.pem" --dial-timeout=1s --command-timeout=1s put a 2
 expect 'a client in the clear' 'Error' \
-  etcdctl --endpoints="${ENDPOINTS//https:/http:}" --dial-timeout=1s --command-timeout=2s put a 3
+  etcdctl --endpoints="${ENDPOINTS//https:/http:}" --dial-timeout=1s --command-timeout=1s put a 3
 expect 'what was written' 1 etcdctl --endpoints="$ENDPOINTS" "${with_certificate[@]}" get a --print-value-only
 expect 'a page, by HTTP/2 or not' '{"health":"true"' \
   curl -s --cacert "$pki/ca.pem" --cert "$pki/client.pem" --key "$pki/client.key" "${client_url[1]}/health"

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "lockstep/groups.h"
 #include "lockstep/objects.h"
+#include "tests/support/scratch.h"
 
 namespace lockstep::tests {
 namespace {
@@ -76,11 +77,11 @@ void Serve(const std::vector<std::string>& arguments) {
 }
 
 Servers::Servers(const std::string& directory, uint64_t groups) {
-  const std::vector<int> ports = FreePorts(kServers);
+  const std::vector<std::string> addresses = NewAddresses(kServers);
   for (uint32_t number = 1; number <= kServers; ++number) {
     std::vector<std::string> arguments = {"/proc/self/exe", "serve", absl::StrCat(number),
                                           absl::StrCat(directory, "/", number), absl::StrCat(groups)};
-    for (const int port : ports) arguments.push_back(absl::StrCat("127.0.0.1:", port));
+    arguments.insert(arguments.end(), addresses.begin(), addresses.end());
     processes_.push_back(std::make_unique<Process>(arguments));
   }
   for (const auto& process : processes_) client_addresses_.push_back(ReadResponse(*process));

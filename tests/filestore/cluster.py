@@ -9,13 +9,16 @@ import select
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
-import time
 import unittest
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / 'support'))
+import servers as support  # noqa: E402
 
 SERVER = os.path.abspath(os.environ['FILESTORE_SERVER'])
 CLIENT = os.path.abspath(os.environ['FILESTORE'])
-HOST = '127.%d.%d.%d' % tuple(random.SystemRandom().randrange(1, 255) for _ in range(3))
+HOST = support.Addresses().host
 MIB = 1 << 20
 # An upload has at most eight chunks in flight. This size is more than eight chunks, so an upload that has read
 # this much input must have reported progress.
@@ -25,13 +28,7 @@ TIMEOUT_SECONDS = 240
 
 
 def wait_for(condition, what):
-    """Returns the first true result of `condition`."""
-    deadline = time.monotonic() + TIMEOUT_SECONDS
-    while not (result := condition()):
-        if time.monotonic() > deadline:
-            raise AssertionError(f'timed out waiting for {what}')
-        time.sleep(0.1)
-    return result
+    return support.wait_for(condition, what, TIMEOUT_SECONDS)
 
 
 def contents(seed, size):

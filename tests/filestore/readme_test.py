@@ -2,28 +2,15 @@
 """Runs the commands in the README of examples/filestore, and tests its launcher."""
 import os
 import pathlib
-import random
 import re
 import signal
 import socket
 import subprocess
 import unittest
 
-from cluster import CLIENT, SERVER, TIMEOUT_SECONDS, ClusterTest
+from cluster import CLIENT, HOST, SERVER, TIMEOUT_SECONDS, ClusterTest
 
 EXAMPLE = pathlib.Path('examples/filestore').absolute()
-
-
-def free_port_range():
-    """Returns the first of 30 free ports below the ephemeral range."""
-    for first in random.SystemRandom().sample(range(10_000, 30_000, 30), 100):
-        try:
-            for port in range(first, first + 30):
-                socket.create_server(('127.0.0.1', port)).close()
-            return first
-        except OSError:
-            pass
-    raise AssertionError('there are no free ports')
 
 
 class ReadmeTest(ClusterTest):
@@ -32,9 +19,13 @@ class ReadmeTest(ClusterTest):
         # This script stands in for `./run filestore`. It skips the build, and only calls the example's launcher.
         (self.scratch / 'run').write_text('#!/bin/sh\n[ "$1" = filestore ] && shift && exec "$LAUNCHER" "$@"\n')
         (self.scratch / 'run').chmod(0o755)
-        self.port = free_port_range()
+        # The test runs a copy of the launcher that listens on the test's own address.
+        launcher = self.scratch / 'launcher.sh'
+        launcher.write_text((EXAMPLE / 'launcher.sh').read_text().replace('127.0.0.1', HOST))
+        launcher.chmod(0o755)
+        self.port = 12000
         self.environment = {**os.environ, 'FILESTORE': CLIENT, 'FILESTORE_SERVER': SERVER,
-                            'LAUNCHER': str(EXAMPLE / 'launcher.sh'), 'FILESTORE_SERVERS': f'127.0.0.1:{self.port + 1}'}
+                            'LAUNCHER': str(launcher), 'FILESTORE_SERVERS': f'{HOST}:{self.port + 1}'}
 
     def shell(self, command):
         return subprocess.run(['bash', '-c', command], cwd=self.scratch, env=self.environment, capture_output=True,
@@ -87,11 +78,11 @@ class ReadmeTest(ClusterTest):
         self.assertEqual(['1', '2', '3', '4'], sorted(os.listdir(self.scratch / 'my bulk')))
 
     def test_the_launcher_reports_a_port_that_is_taken(self):
-        with socket.create_server(('127.0.0.1', self.port + 2)):
+        with socket.create_server((HOST, self.port + 2)):
             result = self.shell(f'./run filestore --port={self.port}')
         self.assertEqual(1, result.returncode)
         self.assertRegex(result.stderr, f'(?s)server 2 did not start.*{self.port + 2}')
-        socket.create_server(('127.0.0.1', self.port + 1)).close()
+        socket.create_server((HOST, self.port + 1)).close()
 
 
 if __name__ == '__main__':

@@ -11,7 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "runtime/machine/map_machine.h"
-#include "tests/processes/process.h"
+#include "tests/support/scratch.h"
 
 namespace lockstep::tests {
 namespace {
@@ -51,14 +51,14 @@ double SampleOf(const std::string& metrics, const std::string& name) {
 }
 
 GroupCluster::GroupCluster() : directory_(absl::StrCat(testing::TempDir(), "/groups-", getpid())) {
-  const std::vector<int> ports = FreePorts(kProcessesMax);
+  const std::vector<std::string> addresses = NewAddresses(kProcessesMax);
   for (uint32_t process = 1; process <= kProcessesMax; ++process) {
     MultiNodeOptions& options = options_[process];
     options.cluster = 35;
     options.id = {process, 0};
     options.directory = absl::StrCat(directory_, "/", process);
     for (uint32_t other = 1; other <= kProcessesMax; ++other) {
-      options.addresses[{other, 0}] = absl::StrCat("127.0.0.1:", ports[other - 1]);
+      options.addresses[{other, 0}] = addresses[other - 1];
     }
     options.listen_address = options.addresses[options.id];
     options.replica.driver.election_timeout_micros = 400'000;

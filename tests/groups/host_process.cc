@@ -17,14 +17,13 @@
 #include "core/check.h"
 #include "lockstep/groups.h"
 #include "tests/groups/counter.h"
+#include "tests/support/scratch.h"
 
 namespace lockstep::tests {
 namespace {
 
 constexpr int64_t kRequestTimeoutMicros = 60'000'000;
 constexpr double kResponseSeconds = 300;
-
-std::string Loopback(int port) { return absl::StrCat("127.0.0.1:", port); }
 
 void CheckOk(const absl::Status& status) {
   if (status.ok()) return;
@@ -101,14 +100,14 @@ void ServeCommands(const Operations& operations) {
 }
 
 // A child process has these arguments, in order: the word "host"; "single" or "multi"; "record" or "plain"; the
-// directory; the child's index; and the six ports of the three processes.
+// directory; the child's index; and the six addresses of the three processes.
 struct ChildArguments {
   explicit ChildArguments(char** argv)
       : is_single_node(std::string_view(argv[2]) == "single"),
         records(std::string_view(argv[3]) == "record"),
         directory(argv[4]),
         index(std::stoul(argv[5])) {
-    for (size_t i = 0; i < 2 * HostProcesses::kCount; ++i) addresses.push_back(Loopback(std::stoi(argv[6 + i])));
+    for (size_t i = 0; i < 2 * HostProcesses::kCount; ++i) addresses.emplace_back(argv[6 + i]);
     for (uint32_t number = 1; number <= HostProcesses::kCount; ++number) ids.push_back({number, 0});
   }
 
@@ -198,7 +197,7 @@ void RunHostIfChild(int argc, char** argv) {
   std::exit(0);
 }
 
-HostProcesses::HostProcesses(HostPlan plan) : plan_(std::move(plan)), ports_(FreePorts(2 * kCount)) {
+HostProcesses::HostProcesses(HostPlan plan) : plan_(std::move(plan)), addresses_(NewAddresses(2 * kCount)) {
   LOCKSTEP_CHECK(std::filesystem::create_directories(plan_.directory));
   for (size_t i = 0; i < kCount; ++i) Start(i);
 }
@@ -216,12 +215,12 @@ void HostProcesses::Start(size_t index) {
                                         plan_.records ? "record" : "plain",
                                         absl::StrCat(plan_.directory, "/", index + 1),
                                         std::to_string(index)};
-  for (const int port : ports_) arguments.push_back(std::to_string(port));
+  arguments.insert(arguments.end(), addresses_.begin(), addresses_.end());
   processes_.at(index) = std::make_unique<Process>(arguments);
   LOCKSTEP_CHECK(processes_[index]->ReadLine(kResponseSeconds) == "started");
 }
 
-std::string HostProcesses::client_address(size_t index) const { return Loopback(ports_.at(kCount + index)); }
+std::string HostProcesses::client_address(size_t index) const { return addresses_.at(kCount + index); }
 
 std::vector<std::string> HostProcesses::Ask(const std::string& command) {
   for (const auto& process : processes_) {

@@ -55,7 +55,7 @@ class HostProcesses {
 
  private:
   const HostPlan plan_;
-  const std::vector<int> ports_;  // Holds the peer ports, followed by the client ports.
+  const std::vector<std::string> addresses_;  // Holds the peer addresses, followed by the client addresses.
   std::array<std::unique_ptr<Process>, kCount> processes_;
 };
 

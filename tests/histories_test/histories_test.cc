@@ -1,6 +1,7 @@
 // Histories of every format and model, ours and those that others recorded, with their verdicts: read, decided, proved, and once more after a detour
 // through each format we write.
 
+#include <filesystem>
 #include <fstream>
 #include <map>
 #include <sstream>
@@ -29,6 +30,7 @@ using linearizability::format::Source;
 
 constexpr char kOurs[] = "tests/histories_test/histories/";
 constexpr char kOthers[] = "histories";
+constexpr char kIndexOfOthers[] = "tests/others/histories.tsv";
 constexpr size_t kFiles = 137;  // Of others.
 
 // One line of an index.tsv.
@@ -53,8 +55,8 @@ std::vector<std::string> Fields(const std::string& line) {
   return fields;
 }
 
-std::vector<Row> IndexOf(const std::string& folder) {
-  std::ifstream index(folder + "index.tsv");
+std::vector<Row> IndexOf(const std::string& path, const std::string& folder) {
+  std::ifstream index(path);
   std::vector<Row> rows;
   std::string line;
   std::getline(index, line);  // the columns' names
@@ -66,8 +68,8 @@ std::vector<Row> IndexOf(const std::string& folder) {
 }
 
 std::vector<Row> Index() {
-  std::vector<Row> rows = IndexOf(kOurs);
-  const std::vector<Row> others = IndexOf(others::FolderOf(kOthers));
+  std::vector<Row> rows = IndexOf(std::string(kOurs) + "index.tsv", kOurs);
+  const std::vector<Row> others = IndexOf(kIndexOfOthers, others::FolderOf(kOthers));
   rows.insert(rows.end(), others.begin(), others.end());
   return rows;
 }
@@ -90,6 +92,11 @@ ReadOptions OptionsOf(const Row& row) {
 
 class HistoriesTest : public testing::TestWithParam<Row> {
  protected:
+  void SetUp() override {
+    const Row& row = GetParam();
+    if (row.folder != kOurs && !std::filesystem::exists(row.folder + row.file)) GTEST_SKIP() << others::kNotHere;
+  }
+
   void ExpectVerdict(const HistoryFile& file, const std::string& what) {
     CheckOptions options;
     options.semantics = file.semantics;
@@ -141,8 +148,7 @@ std::string NameOf(const testing::TestParamInfo<Row>& info) {
 INSTANTIATE_TEST_SUITE_P(Index, HistoriesTest, testing::ValuesIn(Index()), NameOf);
 
 TEST(HistoriesSetTest, IsComplete) {
-  if (!others::IsHere(kOthers)) GTEST_SKIP() << others::kNotHere;
-  EXPECT_EQ(IndexOf(others::FolderOf(kOthers)).size(), kFiles);
+  EXPECT_EQ(IndexOf(kIndexOfOthers, others::FolderOf(kOthers)).size(), kFiles);
 }
 
 }  // namespace

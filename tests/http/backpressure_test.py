@@ -17,7 +17,7 @@ import unittest
 
 from clients import (DATA, END_STREAM, HEADERS, PING, RST_STREAM, Http2, WebSocket, frame, grpc_message, hpack_string,
                      post, proto, read_response)
-from server import Server, b64, wait_for
+from server import Server, b64, skips, wait_for
 
 LOCKSTEPD = os.path.abspath(sys.argv.pop(1))
 MIB = 1 << 20
@@ -41,19 +41,19 @@ class FloodTest(unittest.TestCase):
         try:
             wait_for(member.is_idle, 'the member has done all that the test asked of it')
             for port in self.ports:
-                self.assertEqual(member.request('/version', port=port)[0], 200)
+                self.assertEqual(member.fetch('/version', port=port)[0], 200)
             member.put('small', 'value')
             wait_for(self.serves_large_values, 'a large value can be written and read')
         finally:
-            member.assert_alive()
+            member.check_alive()
 
     def serves_large_values(self):
         request = {'key': b64('large'), 'value': b64(bytes(MIB // 2))}
         try:
-            return all(self.member.request(path, json.dumps(request))[0] == 200
+            return all(self.member.fetch(path, json.dumps(request))[0] == 200
                        for path in ('/v3/kv/put', '/v3/kv/range'))
         except ConnectionError:
-            return self.member.assert_alive()
+            return self.member.check_alive()
 
     def flood(self, connection, chunks):
         """Sends `chunks` until the member stops reading or closes the connection."""
@@ -263,11 +263,11 @@ class DescriptorTest(unittest.TestCase):
                 self.assertEqual(read_response(file)[0], 200)
                 self.assertLessEqual(len(os.listdir(f'/proc/{member.process.pid}/fd')), 1024 - 256)
         for port in member.peer_port, member.metrics_port:
-            self.assertEqual(member.request('/health', port=port)[0], 200)
+            self.assertEqual(member.fetch('/health', port=port)[0], 200)
         for connection in idle:
             connection.close()
         member.put('new', 'client')
 
 
 if __name__ == '__main__':
-    unittest.main(warnings='ignore')
+    skips.main(warnings='ignore')

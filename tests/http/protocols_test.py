@@ -146,7 +146,7 @@ class UnixSocketTest(unittest.TestCase):
         self.assertTrue(os.path.exists(path))
         member.start()
         rival = Server(self, LOCKSTEPD, {'listen-client-urls': 'unix://' + path})
-        self.assertNotEqual(rival.spawn().process.wait(TIMEOUT), 0)
+        self.assertNotEqual(rival.launch().process.wait(TIMEOUT), 0)
         self.assertIn('Address already in use', rival.log())
         self.assertIn('etcdserver', self.run_in(member, 'curl', '-sS', '--unix-socket', path, 'localhost/version'))
         member.process.terminate()
@@ -154,7 +154,7 @@ class UnixSocketTest(unittest.TestCase):
         self.assertFalse(os.path.exists(path))
         with open(path, 'w') as file:
             file.write('data')
-        self.assertNotEqual(member.spawn().process.wait(TIMEOUT), 0)
+        self.assertNotEqual(member.launch().process.wait(TIMEOUT), 0)
         self.assertEqual(os.path.getsize(path), 4)
 
 

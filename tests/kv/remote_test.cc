@@ -49,7 +49,7 @@ TEST_P(RemoteTest, AWatchMissesNothingWhileEachMemberFails) {
 
 TEST_P(RemoteTest, LogsInOverTls) {
   const TlsOptions tls = NewCertificates();
-  DaemonCluster cluster(program(), 1, tls);
+  DaemonCluster cluster(program(), 1, tls.cert_file, tls.key_file);
   ClientOptions options{.endpoints = cluster.client_urls(),
                         .tls = {.ca_file = tls.ca_file},
                         .credentials = {"root", "secret"},

@@ -1,32 +1,8 @@
 #include "tests/kv/support.h"
 
-#include <stdlib.h>
-
-#include <filesystem>
-#include <stdexcept>
-
 #include "absl/strings/str_cat.h"
 
 namespace lockstep::kv {
-namespace {
-
-class Directories {
- public:
-  ~Directories() {
-    std::error_code ignored;
-    for (const std::string& path : paths_) std::filesystem::remove_all(path, ignored);
-  }
-  std::string Add() {
-    std::string path = "/tmp/lockstep-kv.XXXXXX";
-    if (mkdtemp(path.data()) == nullptr) throw std::runtime_error("cannot create " + path);
-    return paths_.emplace_back(path);
-  }
-
- private:
-  std::vector<std::string> paths_;
-};
-
-}  // namespace
 
 std::string ValueOf(Client& client, const std::string& key) {
   const GetResponse response = Must(client.Get(key));
@@ -44,14 +20,9 @@ std::vector<std::string> TakeEvents(Watcher& watcher, size_t count) {
   return events;
 }
 
-std::string NewDirectory() {
-  static Directories directories;
-  return directories.Add();
-}
-
 std::vector<std::string> FreeUrls(size_t count) {
-  std::vector<std::string> urls;
-  for (const int port : tests::FreePorts(count)) urls.push_back(absl::StrCat("http://127.0.0.1:", port));
+  std::vector<std::string> urls = tests::NewAddresses(count);
+  for (std::string& url : urls) url.insert(0, "http://");
   return urls;
 }
 
@@ -84,34 +55,12 @@ std::string Shell(const std::string& command) {
 TlsOptions NewCertificates() {
   const std::string directory = NewDirectory();
   const std::string request = " && openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 ";
-  Shell(absl::StrCat("cd ", directory, request, "-subj /CN=authority -keyout ca.key -out ca.pem", request,
-                     "-subj /CN=root -CA ca.pem -CAkey ca.key -addext subjectAltName=IP:127.0.0.1 "
-                     "-addext basicConstraints=CA:FALSE -addext extendedKeyUsage=serverAuth,clientAuth "
-                     "-keyout key.pem -out cert.pem"));
+  Shell(
+      absl::StrCat("cd ", directory, request, "-subj /CN=authority -keyout ca.key -out ca.pem", request,
+                   "-subj /CN=root -CA ca.pem -CAkey ca.key -addext subjectAltName=IP:127.0.0.1,IP:", tests::OwnHost(),
+                   " -addext basicConstraints=CA:FALSE -addext extendedKeyUsage=serverAuth,clientAuth "
+                   "-keyout key.pem -out cert.pem"));
   return {directory + "/cert.pem", directory + "/key.pem", directory + "/ca.pem"};
 }
-
-DaemonCluster::DaemonCluster(const std::string& program, size_t members, const TlsOptions& tls) : processes_(members) {
-  const std::string directory = NewDirectory();
-  const std::vector<std::string> urls = FreeUrls(2 * members);
-  std::string peers;
-  for (size_t i = 0; i < members; ++i) absl::StrAppend(&peers, i == 0 ? "" : ",", "m", i, "=", urls[i]);
-  for (size_t i = 0; i < members; ++i) {
-    std::string& client = client_urls_.emplace_back(urls[members + i]);
-    if (!tls.cert_file.empty()) client.insert(std::string_view("http").size(), "s");
-    commands_.push_back(absl::StrCat(
-        "exec ", program, " --name=m", i, " --data-dir=", directory, "/m", i, " --listen-peer-urls=", urls[i],
-        " --initial-advertise-peer-urls=", urls[i], " --initial-cluster=", peers, " --listen-client-urls=", client,
-        " --advertise-client-urls=", client, " --election-timeout=1000 --heartbeat-interval=100 --bcrypt-cost=4",
-        " --cert-file=", tls.cert_file, " --key-file=", tls.key_file, " 2>>", directory, "/m", i, ".log"));
-    Start(i);
-  }
-}
-
-void DaemonCluster::Start(size_t member) {
-  processes_[member] = std::make_unique<tests::Process>(std::vector<std::string>{"/bin/sh", "-c", commands_[member]});
-}
-
-std::string LockstepdPath() { return tests::BuiltProgram("server/lockstepd/lockstepd"); }
 
 }  // namespace lockstep::kv

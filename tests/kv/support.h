@@ -9,9 +9,14 @@
 #include <vector>
 
 #include "lockstep/kv_server.h"
-#include "tests/processes/process.h"
+#include "tests/support/daemon.h"
 
 namespace lockstep::kv {
+
+using tests::DaemonCluster;
+using tests::kEtcdPath;
+using tests::LockstepdPath;
+using tests::NewDirectory;
 
 // Calls that are expected to succeed use this long timeout, because the machine may be loaded.
 inline constexpr std::chrono::seconds kTimeout(60);
@@ -28,9 +33,7 @@ std::string ValueOf(Client& client, const std::string& key);
 // Reads `count` events from `watcher`. Returns each as "key=value" for a put, or as "-key" for a deletion.
 std::vector<std::string> TakeEvents(Watcher& watcher, size_t count);
 
-// Returns a new empty directory that is removed when the program ends. Its path is short enough for Unix sockets.
-std::string NewDirectory();
-// Returns `count` URLs with unused ports on the loopback interface.
+// Returns `count` URLs with unused ports on this process's own loopback address.
 std::vector<std::string> FreeUrls(size_t count);
 // Returns server options with a new data directory, long timeouts and logging turned off.
 ServerOptions QuietOptions();
@@ -39,28 +42,9 @@ std::vector<ServerOptions> ClusterOptions(size_t members);
 
 // Runs a shell command, and returns what it prints to standard output and standard error.
 std::string Shell(const std::string& command);
-// Creates a CA, and a certificate for 127.0.0.1 with the common name "root" that both client and server can use.
+// Creates a CA, and a certificate with the common name "root" that both client and server can use. It is valid for
+// 127.0.0.1 and for the host of FreeUrls.
 TlsOptions NewCertificates();
-
-// DaemonCluster runs each member as a process of lockstepd or etcd, which accept the same flags.
-class DaemonCluster {
- public:
-  // `program` is an absolute path. If `tls` is set, the client ports use it without asking for certificates.
-  DaemonCluster(const std::string& program, size_t members, const TlsOptions& tls = {});
-
-  const std::vector<std::string>& client_urls() const { return client_urls_; }
-  void Start(size_t member);
-  void Kill(size_t member) { processes_[member].reset(); }
-  void Signal(size_t member, int signal) const { processes_[member]->Signal(signal); }
-
- private:
-  std::vector<std::string> client_urls_;
-  std::vector<std::string> commands_;
-  std::vector<std::unique_ptr<tests::Process>> processes_;
-};
-
-std::string LockstepdPath();
-inline constexpr const char* kEtcdPath = "/usr/bin/etcd";
 
 }  // namespace lockstep::kv
 

@@ -11,7 +11,7 @@
 # Go and Debian's golang-etcd-server-dev and etcd-server. For reliable results, use an otherwise idle machine.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
-source "$here/../etcdctl/cluster.sh"
+source "$here/../support/cluster.sh"
 
 rounds=2 turns=1 seconds=4 only=put,range,memory,failover,check million=1000000 large=10000000 beside=etcd generators=go,lean
 for argument in "$@"; do

@@ -10,7 +10,7 @@
 # shellcheck disable=SC1091,SC2034,SC2154  # cluster.sh defines and reads these variables.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
-source "$here/../etcdctl/cluster.sh"
+source "$here/../support/cluster.sh"
 
 arguments=() flags=()
 for argument in "$@"; do

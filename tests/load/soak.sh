@@ -10,7 +10,7 @@
 # third by at most 25% plus 16 MiB.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
-source "$here/../etcdctl/cluster.sh"
+source "$here/../support/cluster.sh"
 
 minutes=30 kill_seconds=60 clients=48
 for argument in "$@"; do

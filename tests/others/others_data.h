@@ -15,7 +15,7 @@ inline bool IsHere(const std::string& set) { return std::filesystem::exists(Fold
 
 // A test prints this message when it is skipped because its data set is missing.
 inline constexpr char kNotHere[] =
-    "what others wrote is not here: name its folder in LOCKSTEP_TEST_DATA (tests/others/README.md)";
+    "a third-party test input is missing; tests/others/README.md says how to obtain it";
 
 }  // namespace lockstep::others
 

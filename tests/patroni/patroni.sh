@@ -2,7 +2,7 @@
 # Patroni and two PostgreSQL on three members of lockstepd: bootstrap, failover, death of lockstepd's leader. See README.md.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
-source "$here/../etcdctl/cluster.sh"
+source "$here/../support/cluster.sh"
 : "${LOCKSTEPD:?names the program}"
 programs="$(dirname "$(find /usr/lib/postgresql -name postgres -path '*/bin/*' | sort -V | tail -n 1)")"
 work="$(mktemp -d)"

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "tests/processes/process.h"
+#include "tests/support/scratch.h"
 
 namespace lockstep::tests {
 namespace {
@@ -16,7 +17,7 @@ class CounterTest : public testing::Test {
  protected:
   CounterTest() : root_(testing::TempDir() + "/counter") {
     std::filesystem::remove_all(root_);
-    for (const int port : FreePorts(3)) addresses_.push_back("127.0.0.1:" + std::to_string(port));
+    addresses_ = NewAddresses(3);
     for (int i = 0; i < 3; ++i) Start(i);
   }
   ~CounterTest() override {

@@ -1,12 +1,9 @@
 #include "tests/processes/process.h"
 
-#include <arpa/inet.h>
 #include <fcntl.h>
-#include <netinet/in.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/prctl.h>
-#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -20,7 +17,8 @@ namespace lockstep::tests {
 namespace {
 
 // In the child, between fork and exec.
-[[noreturn]] void Become(const std::vector<std::string>& arguments, int in, int out, pid_t parent) {
+[[noreturn]] void Become(const std::vector<std::string>& arguments, int in, int out, pid_t parent,
+                         const std::function<void()>& before) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (getppid() != parent) _exit(127);
   dup2(in, STDIN_FILENO);
@@ -28,20 +26,21 @@ namespace {
   std::vector<char*> argv;
   for (const std::string& argument : arguments) argv.push_back(const_cast<char*>(argument.c_str()));
   argv.push_back(nullptr);
-  execv(argv[0], argv.data());
+  if (before != nullptr) before();
+  execvp(argv[0], argv.data());
   _exit(127);
 }
 
 }  // namespace
 
-Process::Process(const std::vector<std::string>& arguments) {
+Process::Process(const std::vector<std::string>& arguments, const std::function<void()>& before) {
   int in[2];
   int out[2];
   LOCKSTEP_CHECK(pipe2(in, O_CLOEXEC) == 0 && pipe2(out, O_CLOEXEC) == 0);
   const pid_t parent = getpid();
   pid_ = fork();
   LOCKSTEP_CHECK(pid_ >= 0);
-  if (pid_ == 0) Become(arguments, in[0], out[1], parent);
+  if (pid_ == 0) Become(arguments, in[0], out[1], parent, before);
   close(in[0]);
   close(out[1]);
   in_ = in[1];
@@ -124,23 +123,6 @@ std::string BuiltProgram(const std::string& path) {
   const char* workspace = std::getenv("TEST_WORKSPACE");
   LOCKSTEP_CHECK(sources != nullptr && workspace != nullptr);
   return std::string(sources) + "/" + workspace + "/" + path;
-}
-
-std::vector<int> FreePorts(size_t count) {
-  std::vector<int> sockets;
-  std::vector<int> ports;
-  for (size_t i = 0; i < count; ++i) {
-    sockets.push_back(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-    sockaddr_in address{};
-    address.sin_family = AF_INET;
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    socklen_t size = sizeof address;
-    LOCKSTEP_CHECK(bind(sockets[i], reinterpret_cast<sockaddr*>(&address), size) == 0);
-    LOCKSTEP_CHECK(getsockname(sockets[i], reinterpret_cast<sockaddr*>(&address), &size) == 0);
-    ports.push_back(ntohs(address.sin_port));
-  }
-  for (const int fd : sockets) close(fd);
-  return ports;
 }
 
 }  // namespace lockstep::tests

@@ -4,6 +4,7 @@
 
 #include <sys/types.h>
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,7 +15,8 @@ namespace lockstep::tests {
 class Process {
  public:
   // Runs `arguments[0]` with the others; its standard input and output are pipes to here, its errors this process's.
-  explicit Process(const std::vector<std::string>& arguments);
+  // A program name without a slash is found through PATH. `before` runs in the child process before exec.
+  explicit Process(const std::vector<std::string>& arguments, const std::function<void()>& before = nullptr);
   // Kills it, if it still runs.
   ~Process();
   Process(const Process&) = delete;
@@ -49,8 +51,6 @@ class Process {
 
 // The path of a program that Bazel has built as this test's data: "runtime/node/replica".
 std::string BuiltProgram(const std::string& path);
-// `count` ports of the loopback that nobody uses at this moment.
-std::vector<int> FreePorts(size_t count);
 
 }  // namespace lockstep::tests
 

@@ -8,6 +8,8 @@
 #include <thread>
 #include <utility>
 
+#include "tests/support/scratch.h"
+
 namespace lockstep::tests {
 
 ReplicaLine ParseReplicaLine(const std::string& line) {
@@ -23,7 +25,7 @@ ReplicaLine ParseReplicaLine(const std::string& line) {
 Replicas::Replicas(Options options) : options_(std::move(options)) {
   std::filesystem::remove_all(options_.folder);
   std::filesystem::create_directories(options_.folder);
-  for (const int port : FreePorts(kCount)) listen_.push_back("127.0.0.1:" + std::to_string(port));
+  listen_ = NewAddresses(kCount);
   routes_.assign(kCount, listen_);
   for (uint32_t from = 1; options_.route != nullptr && from <= kCount; ++from) {
     for (uint32_t to = 1; to <= kCount; ++to) {

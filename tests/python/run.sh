@@ -3,7 +3,7 @@
 # shellcheck disable=SC1091,SC2034,SC2154  # cluster.sh is sourced.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
-source "$here/../etcdctl/cluster.sh"
+source "$here/../support/cluster.sh"
 : "${LOCKSTEPD:?names the program}"
 work="$(mktemp -d)"
 trap 'stop_cluster; rm -rf "$work"' EXIT

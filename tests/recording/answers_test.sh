@@ -11,8 +11,7 @@ lockstepd="$(readlink -f "$1")"
 program="$(readlink -f "$2")"
 manual="$(readlink -f "$3")"
 folder="${TEST_TMPDIR:-$(mktemp -d)}/answers"
-source "$here/../etcdctl/cluster.sh"
-cluster_ports_from=24000
+source "$here/../support/cluster.sh"
 trap stop_cluster EXIT
 
 fail() {
@@ -21,10 +20,13 @@ fail() {
 }
 lockstep() { "$program" "$@"; }
 client() { ETCDCTL_API=3 etcdctl --endpoints="$ENDPOINTS" "$@" >/dev/null; }
-record() { sleep 1.5; } # Responses reach the disk within a second.
+has_answers() { [[ $(lockstep check "$cluster_folder"/m? 2>&1) =~ (^|$'\n')$1\ answer ]]; }
+# Waits until the members have written $1 responses to their data directories.
+record() { retry has_answers "$1" || fail "not $1 responses on disk: $(lockstep check "$cluster_folder"/m? 2>&1)"; }
 
 # ---- Run the manual's commands on three healthy members.
-start_cluster "$lockstepd" "$folder/three" 3 --record-answers --record-answers-salt=pepper
+start_cluster "$lockstepd" "$folder/three" 3 --record-answers --record-answers-salt=pepper \
+  --heartbeat-interval=100 --election-timeout=1000
 for number in 1 2 3 4 5; do
   client put secret "value$number"
   client get secret
@@ -32,7 +34,7 @@ for number in 1 2 3 4 5; do
 done
 client del other
 client get other
-record
+record 17
 cd "$folder/three"
 for number in 1 2 3; do declare "C$number=${client_url[$number]}"; done
 page="$(awk '/^#/ { on = ($0 == "## Check client responses") } on && /^    /' "$manual")"
@@ -47,13 +49,13 @@ stop_cluster
 # ---- Start a single member on an older copy of its data directory.
 start_cluster "$lockstepd" "$folder/one" 1 --record-answers
 client put secret old
-record
+record 1
 stop_member 1 KILL
 cp -r "$folder/one/m1" "$folder/one/older"
 start_member 1
 await_ready 1
 client put secret new # Revision 3.
-record
+record 2
 stop_member 1 KILL
 mv "$folder/one/m1" "$folder/one/before"
 mv "$folder/one/older" "$folder/one/m1"
@@ -63,7 +65,7 @@ await_ready 1
 client get secret       # The member now runs on an older copy of its data, so this returns an outdated value.
 client put another word # Revision 3 is reused, so the earlier write is lost.
 client get secret
-record
+record 4
 stop_member 1 KILL
 echo secret >keys
 if lockstep check --keys=keys "$folder/one/before" "$folder/one/m1" >verdict; then fail "nothing is found: $(cat verdict)"; fi

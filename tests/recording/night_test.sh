@@ -11,10 +11,7 @@ lockstepd="$(readlink -f "$1")"
 program="$(readlink -f "$2")"
 manual="$(readlink -f "$3")"
 folder="${TEST_TMPDIR:-$(mktemp -d)}/night"
-source "$here/../etcdctl/cluster.sh"
-# cluster.sh reads this variable.
-# shellcheck disable=SC2034
-cluster_ports_from=18000
+source "$here/../support/cluster.sh"
 trap stop_cluster EXIT
 
 fail() {

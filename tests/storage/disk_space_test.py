@@ -7,9 +7,8 @@ import errno
 import os
 import subprocess
 import sys
-import unittest
 
-from members import MemberTest, encode, files_below, wait_for
+from members import MemberTest, encode, files_below, skips, wait_for
 from znodes import QUOTA_EXCEEDED, Op, connect, resume, tree, with_zookeeper
 
 NAMESPACE = ['unshare', '--map-root-user', '--mount']
@@ -168,4 +167,4 @@ if __name__ == '__main__':
     probe = [*NAMESPACE, 'mount', '-t', 'tmpfs', 'none', '/mnt']
     if 'IN_NAMESPACE' not in os.environ and subprocess.run(probe, check=False).returncode == 0:
         os.execvpe(NAMESPACE[0], [*NAMESPACE, sys.executable, '-B', *sys.argv], {**os.environ, 'IN_NAMESPACE': '1'})
-    unittest.main()
+    skips.main()

@@ -1,4 +1,4 @@
-"""Starts lockstepd processes on a private loopback address and calls them through the JSON gateway."""
+"""The fixture of the tests in this directory: numbered members with a storage engine, and their keys and files."""
 import base64
 import concurrent.futures
 import contextlib
@@ -8,35 +8,23 @@ import json
 import os
 import pathlib
 import random
-import resource
 import shutil
-import signal
-import subprocess
+import sys
 import tempfile
-import time
 import unittest
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / 'support'))
+import skips  # noqa: E402, F401
+from servers import Addresses, Server, encode, wait_for  # noqa: E402
 
 PROGRAM = os.path.abspath(os.environ['LOCKSTEPD'])
 # Set EXHAUSTIVE=1 to run every case of the tests that otherwise take a seeded sample.
 EXHAUSTIVE = os.environ.get('EXHAUSTIVE') == '1'
-HOST = '127.%d.%d.%d' % tuple(random.SystemRandom().randrange(1, 255) for _ in range(3))
+ADDRESSES = Addresses()
+HOST = ADDRESSES.host
 # The log retains the last 4,096 entries that precede a snapshot. After this many writes, compaction has therefore
 # discarded the log's first entries.
 BEYOND_THE_LOG = 4500
-
-
-def encode(text):
-    return base64.b64encode(text if isinstance(text, bytes) else text.encode()).decode()
-
-
-def wait_for(condition, what, seconds=90):
-    """Returns the first true result of `condition`."""
-    deadline = time.monotonic() + seconds
-    while not (result := condition()):
-        if time.monotonic() > deadline:
-            raise AssertionError(f'timed out waiting for {what}')
-        time.sleep(0.01)
-    return result
 
 
 def sample(cases, count):
@@ -56,66 +44,36 @@ def peer_url(number):
     return f'http://{HOST}:{2380 + 100 * number}'
 
 
-class Member:
+class Member(Server):
+    """A member whose number determines its ports. `flags` lists further arguments, which take precedence."""
+
     def __init__(self, parent, number, engine, cluster, flags):
+        super().__init__(PROGRAM, f'm{number}', parent, ADDRESSES)
         self.number, self.engine, self.flags = number, engine, list(flags)
         self.cluster = list(cluster or [number])
-        self.directory = parent / f'm{number}'
-        self.log_path = None
-        self.port = 2379 + 100 * number
-        self.process = None
+        self.directory = self.data
+        self.port, self.peer_url = 2379 + 100 * number, peer_url(number)
 
-    def launch(self, wrapper=()):
-        url = f'http://{HOST}:{self.port}'
+    def __str__(self):
+        return self.name
+
+    def command(self):
         # A single member can use short timeouts. A cluster needs longer ones on a loaded machine.
         heartbeat = 10 if len(self.cluster) == 1 else 100
-        with open(self.log_path, 'wb') as log:
-            self.process = subprocess.Popen(
-                [*wrapper, PROGRAM, f'--name=m{self.number}', f'--data-dir={self.directory}',
-                 f'--storage-engine={self.engine}', '--snapshot-count=500', f'--heartbeat-interval={heartbeat}',
-                 f'--election-timeout={10 * heartbeat}', f'--listen-client-urls={url}',
-                 f'--advertise-client-urls={url}', f'--listen-peer-urls={peer_url(self.number)}',
-                 f'--initial-advertise-peer-urls={peer_url(self.number)}',
-                 '--initial-cluster=' + ','.join(f'm{n}={peer_url(n)}' for n in self.cluster), *self.flags],
-                stdout=log, stderr=log, start_new_session=True)
-
-    def settle(self):
-        """Waits until the member serves or exits, and returns True if it serves."""
-        wait_for(lambda: not self.is_running() or 'ready to serve client requests' in self.log(),
-                 f'{self.log_path} to report readiness')
-        return self.is_running()
+        return [*self.command_with({
+            'data-dir': self.directory, 'storage-engine': self.engine, 'snapshot-count': 500,
+            'heartbeat-interval': heartbeat, 'election-timeout': 10 * heartbeat,
+            'initial-cluster': ','.join(f'm{n}={peer_url(n)}' for n in self.cluster)}), *self.flags]
 
     def try_start(self, wrapper=()):
         self.launch(wrapper)
         return self.settle()
 
-    def start(self):
-        assert self.try_start(), self.log()
-        return self
-
-    def stop(self, how=signal.SIGTERM):
-        if self.process is not None and self.is_running():
-            os.killpg(self.process.pid, how)
-            self.process.wait(90)
-
-    def kill(self):
-        self.stop(signal.SIGKILL)
-
-    def is_running(self):
-        return self.process.poll() is None
-
-    def log(self):
-        return self.log_path.read_text(errors='replace')
-
     def request(self, path, body=None):
-        connection = http.client.HTTPConnection(HOST, self.port, timeout=90)
         try:
-            connection.request('GET' if body is None else 'POST', path, body)
-            return json.loads(connection.getresponse().read())
+            return json.loads(self.fetch(path, body)[1])
         except (OSError, http.client.HTTPException) as error:
             return {'message': repr(error)}
-        finally:
-            connection.close()
 
     def call(self, method, **fields):
         """Returns the response, which has a 'message' instead of a 'header' if the call fails."""
@@ -139,7 +97,7 @@ class Member:
             return b'"header"' in connection.getresponse().read()
 
         def write(first):
-            with contextlib.closing(http.client.HTTPConnection(HOST, self.port, timeout=90)) as connection:
+            with contextlib.closing(self.http_connection()) as connection:
                 for number in range(first, count, writers):
                     wait_for(lambda: put(connection, number), 'a write')
         with concurrent.futures.ThreadPoolExecutor(writers) as pool:
@@ -166,7 +124,6 @@ class MemberTest(unittest.TestCase):
     """Gives each test a scratch directory, and ends the members that it has made."""
 
     def setUp(self):
-        resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
         self.scratch = pathlib.Path(tempfile.mkdtemp(dir=os.environ.get('TEST_TMPDIR')))
         self.addCleanup(shutil.rmtree, self.scratch)
 

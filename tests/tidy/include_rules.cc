@@ -138,6 +138,7 @@ std::optional<std::string> Refusal(const SourceFile& file, const Include& includ
   const bool is_ours =
       !include.is_angled && std::find(folders.begin(), folders.end(), TopFolder(include.path)) != folders.end();
   if (is_ours) {
+    if (is_test && include.path.starts_with("tests/support/")) return std::nullopt;
     if (HasPrefixIn(include.path, rule.project) && (is_test || !HasPrefixIn(include.path, rule.never)))
       return std::nullopt;
     return absl::StrCat("files of ", std::string(rule.files), " may not include ", std::string(include.path),

@@ -10,7 +10,7 @@ here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 current="$(readlink -f "$1")" first="$(readlink -f "$2")" second="$(readlink -f "$3")"
 folder="$(mktemp -d)"
 # shellcheck source=/dev/null
-source "$here/../etcdctl/cluster.sh"
+source "$here/../support/cluster.sh"
 # shellcheck source=/dev/null
 source "$here/../etcdctl/checks.sh"
 trap 'stop_cluster; rm -rf "$folder"' EXIT
@@ -119,7 +119,7 @@ done
 # Opens a ZooKeeper session, and prints the size of the response.
 connect_zookeeper() { # PORT
   local socket
-  exec {socket}<>"/dev/tcp/127.0.0.1/$1"
+  exec {socket}<>"/dev/tcp/$cluster_host/$1"
   {
     printf '\0\0\0\x2c'
     head -c 24 /dev/zero
@@ -131,9 +131,10 @@ connect_zookeeper() { # PORT
 
 # A cluster with ZooKeeper data must refuse a downgrade, because the released daemons would skip ZooKeeper commands.
 begin with-znodes "$current"
-zookeeper_port="$(free_port)"
+take_port
+zookeeper_port="$port"
 stop_member 1
-start_member 1 --zookeeper-client-port="$zookeeper_port"
+start_member 1 --zookeeper-client-address="$cluster_host" --zookeeper-client-port="$zookeeper_port"
 await 'a ZooKeeper client connects' 40 connect_zookeeper "$zookeeper_port"
 write_and_verify 'with znodes'
 expect 'a downgrade is refused' 'holds ZooKeeper data' downgrade '{"action":"ENABLE","version":"2"}'

@@ -15,7 +15,7 @@ from kazoo.client import KazooClient
 from wire import Address, Connection, digest, four_letter_word
 
 TESTS = Path(__file__).resolve().parents[1]
-sys.path.append(str(TESTS / "differential"))
+sys.path.append(str(TESTS / "support"))
 from servers import DEADLINE_SECONDS, Addresses, Cluster, Failure, Server, wait_until  # noqa: E402
 
 # kazoo's tests expect this password.

@@ -8,14 +8,13 @@ set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 lean="$(readlink -f "$1")"
 server="$(readlink -f "$2")"
-source "$here/../../etcdctl/cluster.sh"
+source "$here/../../support/cluster.sh"
 source "$here/../../etcdctl/checks.sh"
-cluster_ports_from=18000
 work="$(mktemp -d -p "${TEST_TMPDIR:-/tmp}")"
 trap 'stop_cluster; rm -rf "$work"' EXIT
 export ETCDCTL_API=3
 
-ctl() { etcdctl --endpoints="$ENDPOINTS" --dial-timeout=30s --command-timeout=30s "$@"; }
+ctl() { etcdctl --endpoints="$ENDPOINTS" "$@"; }
 revision() { ctl get key -w json | sed -E 's/.*"revision":([0-9]+).*/\1/'; }
 
 # `check CONDITION FLAGS...` runs the load generator with FLAGS. It fails unless the arithmetic CONDITION is true, which

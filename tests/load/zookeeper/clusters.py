@@ -1,50 +1,34 @@
 """Three-member clusters of lockstepd and of Debian's ZooKeeper on loopback, for the benchmark."""
 
-import os
 import pathlib
 import socket
-import subprocess
+import sys
 import time
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / 'support'))
+from servers import Addresses, Failure, Server  # noqa: E402
 
 MEMBERS = 3
 CLASS_PATH = ['/usr/share/java/zookeeper.jar', '/usr/share/java/slf4j-simple.jar']
 START_SECONDS = 120
 
 
-class Failure(Exception):
-    """The benchmark cannot continue."""
-
-
-def free_ports(count):
-    """Returns unused ports below the range that the kernel gives to outgoing connections."""
-    ports = []
-    for port in range(free_ports.next, 32768):
-        with socket.socket() as probe:
-            try:
-                probe.bind(('127.0.0.1', port))
-            except OSError:
-                continue
-        ports.append(port)
-        if len(ports) == count:
-            free_ports.next = port + 1
-            return ports
-    raise Failure('there are no free ports')
-
-
-# Each process starts its search at a different port, so that concurrent runs rarely choose the same one.
-free_ports.next = 11000 + os.getpid() % 100 * 50
-
-
 class Cluster:
-    """A subclass gives the command of a member. Leaving the context kills the members."""
+    """A subclass creates the members. Leaving the context kills the members."""
 
     name = ''
 
     def __init__(self, directory):
         self.directory = pathlib.Path(directory)
         self.directory.mkdir()
-        self.client_ports = free_ports(MEMBERS)
-        self.processes = []
+        self.addresses = Addresses()
+        self.host = self.addresses.host
+        self.client_ports = [self.addresses.next_port() for _ in range(MEMBERS)]
+        self.members = []
+
+    @property
+    def processes(self):
+        return [member.process for member in self.members]
 
     def __enter__(self):
         return self
@@ -52,26 +36,21 @@ class Cluster:
     def __exit__(self, *_):
         self.kill()
 
-    def command(self, member):
-        raise NotImplementedError
-
     def start(self):
-        for member in range(MEMBERS):
-            with open(self.directory / f'{member}.log', 'ab') as log:
-                self.processes.append(
-                    subprocess.Popen(self.command(member), stdin=subprocess.DEVNULL, stdout=log, stderr=log))
+        for member in self.members:
+            member.launch()
 
     def kill(self):
-        for process in self.processes:
-            process.kill()
-        for process in self.processes:
-            process.wait()
-        self.processes = []
+        for member in self.members:
+            if member.is_running():
+                member.process.kill()
+        for member in self.members:
+            member.kill()
 
     def mode(self, member):
         """Returns 'leader' or 'follower', or None if the member does not serve clients."""
         try:
-            with socket.create_connection(('127.0.0.1', self.client_ports[member]), timeout=10) as connection:
+            with socket.create_connection((self.host, self.client_ports[member]), timeout=10) as connection:
                 connection.sendall(b'srvr')
                 lines = connection.makefile().read().splitlines()
         except OSError:
@@ -90,7 +69,7 @@ class Cluster:
 
     def servers(self, first):
         """Returns the connect string, beginning with the member `first`."""
-        return ','.join(f'127.0.0.1:{port}' for port in self.client_ports[first:] + self.client_ports[:first])
+        return ','.join(f'{self.host}:{port}' for port in self.client_ports[first:] + self.client_ports[:first])
 
     def resident_megabytes(self):
         """Returns the largest resident set of a member."""
@@ -100,9 +79,16 @@ class Cluster:
     def log_tails(self):
         lines = []
         for member in range(MEMBERS):
-            tail = (self.directory / f'{member}.log').read_text(errors='replace').splitlines()[-5:]
+            tail = self.members[member].log().splitlines()[-5:]
             lines += [f'  member {member}: {line}' for line in tail]
         return '\n'.join(lines)
+
+
+class LockstepMember(Server):
+    arguments = ()
+
+    def command(self):
+        return [*super().command(), *self.arguments]
 
 
 class Lockstep(Cluster):
@@ -110,18 +96,19 @@ class Lockstep(Cluster):
 
     def __init__(self, directory, program, flags):
         super().__init__(directory)
-        self.program = program
-        self.flags = flags
-        self.peer_urls = [f'http://127.0.0.1:{port}' for port in free_ports(MEMBERS)]
-        self.etcd_ports = free_ports(MEMBERS)
+        self.members = [LockstepMember(program, f'm{n}', self.directory, self.addresses) for n in range(MEMBERS)]
+        peers = ','.join(f'{member.name}={member.peer_url}' for member in self.members)
+        for member, port in zip(self.members, self.client_ports):
+            member.arguments = flags
+            member.flags.update({'initial-cluster': peers, 'zookeeper-client-address': self.host,
+                                 'zookeeper-client-port': str(port)})
 
-    def command(self, member):
-        cluster = ','.join(f'm{number}={url}' for number, url in enumerate(self.peer_urls))
+
+class ZooKeeperMember(Server):
+    def command(self):
         return [
-            self.program, f'--name=m{member}', f'--data-dir={self.directory}/{member}', f'--initial-cluster={cluster}',
-            f'--listen-peer-urls={self.peer_urls[member]}', f'--initial-advertise-peer-urls={self.peer_urls[member]}',
-            f'--listen-client-urls=http://127.0.0.1:{self.etcd_ports[member]}',
-            f'--zookeeper-client-port={self.client_ports[member]}', *self.flags
+            self.program, '-Xmx1000m', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error', '-cp', ':'.join(CLASS_PATH),
+            'org.apache.zookeeper.server.quorum.QuorumPeerMain', f'{self.data}.cfg'
         ]
 
 
@@ -132,19 +119,15 @@ class ZooKeeper(Cluster):
 
     def __init__(self, directory):
         super().__init__(directory)
-        quorum = [f'server.{member + 1}=127.0.0.1:{":".join(map(str, free_ports(2)))}' for member in range(MEMBERS)]
+        port = self.addresses.next_port
+        quorum = [f'server.{member + 1}={self.host}:{port()}:{port()}' for member in range(MEMBERS)]
         for member in range(MEMBERS):
             data = self.directory / str(member)
             data.mkdir()
             (data / 'myid').write_text(f'{member + 1}\n')
             lines = [
-                'tickTime=2000', 'initLimit=10', 'syncLimit=5', f'dataDir={data}', 'clientPortAddress=127.0.0.1',
+                'tickTime=2000', 'initLimit=10', 'syncLimit=5', f'dataDir={data}', f'clientPortAddress={self.host}',
                 f'clientPort={self.client_ports[member]}', 'maxClientCnxns=0', 'admin.enableServer=false', *quorum
             ]
             (self.directory / f'{member}.cfg').write_text('\n'.join(lines) + '\n')
-
-    def command(self, member):
-        return [
-            'java', '-Xmx1000m', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error', '-cp', ':'.join(CLASS_PATH),
-            'org.apache.zookeeper.server.quorum.QuorumPeerMain', f'{self.directory}/{member}.cfg'
-        ]
+            self.members.append(ZooKeeperMember('java', str(member), self.directory, self.addresses))

@@ -3,7 +3,7 @@
 #
 #   enter_namespaces "$@"    restarts the script as root in new namespaces, with an empty /run and only a loopback
 #                            interface. They are destroyed however the script ends. If namespaces are unavailable,
-#                            it prints a notice and exits successfully.
+#                            it reports the whole test as skipped, and exits.
 #   end_and_remove DIR       for the EXIT trap: stops the script's background jobs, then removes DIR
 enter_namespaces() {
   local why
@@ -13,7 +13,8 @@ enter_namespaces() {
     return
   fi
   if ! why="$(unshare --map-root-user --net --mount -- sh -c 'mount -t tmpfs none /run && ip link add s type bridge' 2>&1)"; then
-    echo "SKIPPED: this machine gives no network namespaces with a bridge: $why"
+    echo "SKIPPED: this machine gives no network namespaces with a bridge: ${why//$'\n'/ }"
+    echo 'SKIPPED ALL'
     exit 0
   fi
   IN_NAMESPACES=1 exec unshare --map-root-user --net --mount --pid --fork --mount-proc --kill-child -- bash "$0" "$@"

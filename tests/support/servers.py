@@ -1,6 +1,7 @@
-"""Starts real lockstepd and etcd processes on loopback, and calls them through the JSON gateway."""
+"""Python tests start real lockstepd and etcd processes on loopback, and call them, through this module."""
 
 import base64
+import contextlib
 import http.client
 import json
 import os
@@ -8,7 +9,7 @@ import platform
 import random
 import resource
 import shutil
-import socket
+import signal
 import subprocess
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -25,42 +26,41 @@ UNAVAILABLE = 14
 INDEFINITE_CODES = (1, 4, UNAVAILABLE)
 
 
-class Failure(Exception):
+class Failure(AssertionError):
     """The test has failed."""
 
 
-def encode(data: bytes) -> str:
-    return base64.b64encode(data).decode()
+def encode(data: bytes | str) -> str:
+    return base64.b64encode(data if isinstance(data, bytes) else data.encode()).decode()
 
 
 def is_indefinite(response: Json) -> bool:
     return response.get("code") in INDEFINITE_CODES
 
 
-def wait_until(what: str, condition: Callable[[], object]) -> None:
-    deadline = time.monotonic() + DEADLINE_SECONDS
-    while not condition():
+def wait_for(condition: Callable[[], Any], what: str, seconds: float = DEADLINE_SECONDS) -> Any:
+    """Returns the first true result of `condition`."""
+    deadline = time.monotonic() + seconds
+    while not (result := condition()):
         if time.monotonic() > deadline:
-            raise Failure(f"timed out waiting until {what}")
-        time.sleep(0.05)
+            raise Failure(f"timed out waiting: {what}")
+        time.sleep(0.02)
+    return result
+
+
+def wait_until(what: str, condition: Callable[[], object]) -> None:
+    wait_for(condition, what)
 
 
 class Addresses:
-    """Hands out free ports on a random loopback address, so that several runs can share a machine."""
+    """Hands out the ports of a random loopback address, which no other test uses."""
 
     def __init__(self) -> None:
         self.host = "127." + ".".join(str(random.SystemRandom().randint(1, 254)) for _ in range(3))
-        self._ports = iter(range(12000, 20000))
+        self._ports = iter(range(12000, 32768))
 
     def next_port(self) -> int:
-        for port in self._ports:
-            with socket.socket() as probe:
-                try:
-                    probe.bind((self.host, port))
-                except OSError:
-                    continue
-            return port
-        raise Failure(f"no free port on {self.host}")
+        return next(self._ports)
 
 
 class Server:
@@ -70,26 +70,31 @@ class Server:
         self.program = program
         self.name = name
         self.data = directory / name
-        self.log = directory / f"{name}.log"
+        self.log_path = directory / f"{name}.log"
         self.host = addresses.host
         self.port = addresses.next_port()
         self.peer_url = f"http://{self.host}:{addresses.next_port()}"
         self.flags: dict[str, str] = {"initial-cluster": f"{name}={self.peer_url}"}
-        self.memory_bytes: Optional[int] = None
-        self._process: Optional[subprocess.Popen[bytes]] = None
-        self._connection = self.connect()
+        self.limits: dict[int, int] = {}  # This maps RLIMIT_* constants to hard limits.
+        self.process: Optional[subprocess.Popen[bytes]] = None
+        self._is_wrapped = False
+        self._log_start = 0
+        self._connection: Optional[http.client.HTTPConnection] = None
 
     def __str__(self) -> str:
         return f"{self.name} ({self.flags['storage-engine']})" if "storage-engine" in self.flags else self.name
 
-    def connect(self) -> http.client.HTTPConnection:
-        return http.client.HTTPConnection(self.host, self.port, timeout=DEADLINE_SECONDS)
+    def http_connection(self, port: Optional[int] = None) -> http.client.HTTPConnection:
+        return http.client.HTTPConnection(self.host, port or self.port, timeout=DEADLINE_SECONDS)
 
     @property
     def is_started(self) -> bool:
-        return self._process is not None
+        return self.process is not None
 
-    def start(self) -> None:
+    def command(self) -> list[str]:
+        return self.command_with(self.flags)
+
+    def command_with(self, more_flags: dict[str, str]) -> list[str]:
         url = f"http://{self.host}:{self.port}"
         flags = {
             "name": self.name,
@@ -98,46 +103,90 @@ class Server:
             "advertise-client-urls": url,
             "listen-peer-urls": self.peer_url,
             "initial-advertise-peer-urls": self.peer_url,
-            **self.flags,
+            **more_flags,
         }
-        with self.log.open("ab") as log:
-            self._process = subprocess.Popen(
-                [self.program, *(f"--{name}={value}" for name, value in flags.items())],
+        return [self.program, *(f"--{name}={value}" for name, value in flags.items())]
+
+    def launch(self, wrapper: Sequence[str | Path] = (), cwd: Optional[Path] = None) -> None:
+        """Starts the process, under the command `wrapper` if there is one, and does not wait for it."""
+        # A wrapper and its child get a process group, so that one signal reaches both.
+        self._is_wrapped = bool(wrapper)
+        with self.log_path.open("ab") as log:
+            self._log_start = log.tell()
+            self.process = subprocess.Popen(
+                [*wrapper, *self.command()],
+                stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
+                cwd=cwd,
                 env={**os.environ, "ETCD_UNSUPPORTED_ARCH": {"aarch64": "arm64"}.get(platform.machine(), "")},
-                preexec_fn=self._limit_memory,
+                preexec_fn=self._set_limits,
+                start_new_session=self._is_wrapped,
             )
 
-    def _limit_memory(self) -> None:
-        if self.memory_bytes is not None:
-            resource.setrlimit(resource.RLIMIT_DATA, (self.memory_bytes, self.memory_bytes))
-            resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+    def _set_limits(self) -> None:
+        for kind, limit in {resource.RLIMIT_CORE: 0, **self.limits}.items():
+            resource.setrlimit(kind, (limit, limit))
+
+    def settle(self) -> bool:
+        """Waits until the process serves or exits, and returns True if it serves."""
+        wait_until(f"{self.log_path} reports readiness",
+                   lambda: not self.is_running() or "ready to serve client requests" in self.log())
+        return self.is_running()
+
+    def start(self) -> "Server":
+        """Starts the process, and waits until it serves."""
+        self.launch()
+        if not self.settle():
+            self.check_alive()
+        return self
+
+    def is_running(self) -> bool:
+        return self.process is not None and self.process.poll() is None
+
+    def log(self) -> str:
+        """Returns what the process has logged since its last start."""
+        with self.log_path.open("rb") as log:
+            log.seek(self._log_start)
+            return log.read().decode(errors="replace")
+
+    def stop(self, how: int = signal.SIGTERM) -> None:
+        if self.process is not None and self.is_running():
+            (os.killpg if self._is_wrapped else os.kill)(self.process.pid, how)
+            self.process.wait(DEADLINE_SECONDS)
+        if self._connection is not None:
+            self._connection.close()
 
     def kill(self) -> None:
         """Ends the process as kill -9 does."""
-        if self._process is not None:
-            self._process.kill()
-            self._process.wait()
-        self._process = None
-        self._connection.close()
+        self.stop(signal.SIGKILL)
+        self.process = None
 
     def send_signal(self, number: int) -> None:
-        assert self._process is not None
-        self._process.send_signal(number)
+        assert self.process is not None
+        self.process.send_signal(number)
 
     def check_alive(self) -> None:
-        if self._process is not None and self._process.poll() is not None:
-            tail = "\n".join(self.log.read_text(errors="replace").splitlines()[-15:])
-            raise Failure(f"{self} exited with status {self._process.returncode}:\n{tail}")
+        if self.process is not None and self.process.poll() is not None:
+            tail = "\n".join(self.log().splitlines()[-15:])
+            raise Failure(f"{self} exited with status {self.process.returncode}:\n{tail}")
 
     def peak_memory_bytes(self) -> int:
-        assert self._process is not None
-        status = Path(f"/proc/{self._process.pid}/status").read_text()
+        assert self.process is not None
+        status = Path(f"/proc/{self.process.pid}/status").read_text()
         return int(status.split("VmHWM:")[1].split()[0]) * 1024
+
+    def fetch(self, path: str, body: Optional[str] = None, port: Optional[int] = None,
+              headers: Optional[dict[str, str]] = None) -> tuple[int, bytes]:
+        """Sends a GET, or a POST of `body`, on a new connection. Returns the response's status and body."""
+        with contextlib.closing(self.http_connection(port)) as connection:
+            connection.request("GET" if body is None else "POST", path, body, headers or {})
+            response = connection.getresponse()
+            return response.status, response.read()
 
     def call(self, path: str, request: Json, meanwhile: Callable[[], None] = lambda: None) -> Json:
         """Returns the response, or the error's code and message. `meanwhile` runs once the request has been sent."""
+        self._connection = self._connection or self.http_connection()
         try:
             try:
                 self._connection.request("POST", f"/v3/{path}", json.dumps(request))
@@ -169,7 +218,7 @@ class Server:
 
     def watch(self, request: Json) -> Iterator[Json]:
         """Yields the events of a new watch."""
-        connection = self.connect()
+        connection = self.http_connection()
         try:
             connection.request("POST", "/v3/watch", json.dumps({"create_request": request}))
             for line in connection.getresponse():
@@ -210,7 +259,7 @@ class Cluster:
         """Starts the members that are down, and waits until all have caught up."""
         for member in self.members:
             if not member.is_started:
-                member.start()
+                member.launch()
         for member in self.members:
             member.revision()
 
@@ -260,5 +309,5 @@ class Cluster:
         self.members[self.members.index(old)] = new
         wait_until(f"{new} is added", is_added)
         new.flags.update({"initial-cluster": self._initial_cluster(), "initial-cluster-state": "existing"})
-        new.start()
+        new.launch()
         return new

@@ -1,55 +1,66 @@
 # Clusters of any program that understands etcd's flags, on loopback. To be sourced.
 #
 #   start_cluster PROGRAM FOLDER COUNT [FLAGS...]   starts members m1, m2, ...; sets ENDPOINTS and the arrays below
-#   start_member NUMBER [FLAGS...]                  starts one of them (again)
+#   start_member NUMBER [FLAGS...]                  starts one of them (again), under the command in member_prefix
 #   stop_member NUMBER [SIGNAL]
 #   stop_cluster
+#   take_port                                       sets `port` to a port of cluster_host that no earlier call has set
+#   retry COMMAND...                                repeats the command until it succeeds; fails after two minutes
 
 declare -A member_pid=() client_url=() peer_url=()
 cluster_program=''
 cluster_folder=''
 cluster_initial=''
 cluster_flags=()
+member_prefix=()
 
-# Ports that nobody listens on and no member of this cluster has, of a range that a script may choose: tests run beside each
-# other. From 32768 on the kernel gives ports to whoever connects.
-cluster_ports_from=20000
-free_port() {
-  local port
-  while true; do
-    port=$((cluster_ports_from + RANDOM % 2000))
-    [[ " ${client_url[*]} ${peer_url[*]} " != *":$port "* ]] || continue
-    if ! (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null; then
-      echo "$port"
-      return
-    fi
+# Each script has a random loopback address of its own, so all ports on that address are free.
+cluster_host="127.$((SRANDOM % 254 + 1)).$((SRANDOM % 254 + 1)).$((SRANDOM % 254 + 1))"
+cluster_next_port=12000
+
+if [[ -z ${REAL_ETCDCTL:-} ]] && REAL_ETCDCTL="$(command -v etcdctl)"; then
+  export REAL_ETCDCTL
+  PATH="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd):$PATH"
+fi
+
+take_port() { port=$((cluster_next_port++)); }
+
+retry() {
+  local deadline=$((SECONDS + 120))
+  until "$@"; do
+    ((SECONDS < deadline)) || return 1
+    sleep 0.05
   done
 }
 
 assign_urls() {
-  client_url[$1]="http://127.0.0.1:$(free_port)"
-  peer_url[$1]="http://127.0.0.1:$(free_port)"
+  local port
+  take_port
+  client_url[$1]="http://$cluster_host:$port"
+  take_port
+  peer_url[$1]="http://$cluster_host:$port"
 }
 
 start_member() {
   local number="$1" log="$cluster_folder/m$1.log"
   shift
   : >"$log"
-  ETCD_UNSUPPORTED_ARCH="$(uname -m)" "$cluster_program" --name="m$number" --data-dir="$cluster_folder/m$number" \
+  ETCD_UNSUPPORTED_ARCH="$(uname -m)" "${member_prefix[@]}" "$cluster_program" \
+    --name="m$number" --data-dir="$cluster_folder/m$number" \
     --listen-client-urls="${client_url[$number]}" --advertise-client-urls="${client_url[$number]}" \
     --listen-peer-urls="${peer_url[$number]}" --initial-advertise-peer-urls="${peer_url[$number]}" \
     --initial-cluster="$cluster_initial" --initial-cluster-token=test "${cluster_flags[@]}" "$@" >>"$log" 2>&1 &
   member_pid[$number]=$!
 }
 
+is_ready() { grep -q 'ready to serve client requests' "$cluster_folder/m$1.log"; }
+has_ended() { ! kill -0 "${member_pid[$1]}" 2>/dev/null; }
+has_settled() { is_ready "$1" || has_ended "$1"; }
+
 # Waits until a member says that it serves.
 await_ready() {
-  local number="$1" tries
-  for ((tries = 0; tries < 600; tries++)); do
-    grep -q 'ready to serve client requests' "$cluster_folder/m$number.log" && return
-    kill -0 "${member_pid[$number]}" 2>/dev/null || break
-    sleep 0.1
-  done
+  local number="$1"
+  retry has_settled "$number" && is_ready "$number" && return
   echo "member m$number does not get ready:" >&2
   tail -n 20 "$cluster_folder/m$number.log" >&2
   return 1
