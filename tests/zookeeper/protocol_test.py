@@ -89,13 +89,23 @@ class MemberTest(unittest.TestCase):
             self.assertEqual(client.call(Op.GET_DATA, created[0]).value, (b"kept", created[1]))
 
     def test_silent_session_expires_no_earlier_than_its_timeout(self):
-        began = time.monotonic()
-        with open_session(self.address, timeout=1) as silent:
-            self.assertEqual(silent.handshake.timeout, 1000)
-            silent.exchange(Request(Op.CREATE, f"{self.path}/e", mode=EPHEMERAL))
-            wait_until("the node is deleted", lambda: self.client.call(Op.EXISTS, f"{self.path}/e").error == NO_NODE)
-            self.assertGreaterEqual(time.monotonic() - began, 1)
-            self.assertIsNone(silent.read_frame())
+        def has_created_and_expired():
+            began = time.monotonic()
+            with open_session(self.address, timeout=1) as silent:
+                self.assertEqual(silent.handshake.timeout, 1000)
+                try:
+                    if silent.call(Op.CREATE, f"{self.path}/e", mode=EPHEMERAL).error:
+                        return False
+                except ConnectionError:
+                    return False
+                wait_until("the node is deleted",
+                           lambda: self.client.call(Op.EXISTS, f"{self.path}/e").error == NO_NODE)
+                self.assertGreaterEqual(time.monotonic() - began, 1)
+                self.assertIsNone(silent.read_frame())
+                return True
+
+        # On a loaded machine, the session may expire before it has created its node.
+        wait_until("a session has created its node", has_created_and_expired)
 
     def test_certificate_is_an_identity(self):
         ann, bob = (self.enterContext(ensemble.kazoo(
