@@ -1,6 +1,7 @@
 #include "runtime/storage/packs/pack_file.h"
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -74,14 +75,15 @@ class HeaderScanner {
   std::string window_;
 };
 
-absl::StatusOr<std::vector<ScannedRecord>> ScanPack(const File& file, const std::string& path, PackId id) {
+absl::StatusOr<std::vector<ScannedRecord>> ScanPack(const File& file, const std::string& path, PackId id,
+                                                    uint64_t from) {
   char header[kPackHeaderBytes];
   const auto read = file.Read(0, header);
   if (!read.ok()) return read.status();
   if (absl::Status status = CheckPackHeader({header, *read}); !status.ok()) return InFile(path, status);
   HeaderScanner scanner(file, id);
   std::vector<ScannedRecord> records;
-  for (uint64_t offset = kPackHeaderBytes;;) {
+  for (uint64_t offset = from;;) {
     const auto next = scanner.Next(offset);
     if (!next.ok()) return next.status();
     if (!next->has_value()) return records;
@@ -113,20 +115,28 @@ absl::StatusOr<bool> RewriteIfIntact(File& file, const std::string& path, PackId
   return true;
 }
 
+// Returns the end of the part of a pack that `records` cover without a gap or a torn record.
+uint64_t CoveredBytes(const std::vector<Record>& records) {
+  uint64_t end = kPackHeaderBytes;
+  for (const Record& record : records) {
+    if (record.torn || record.offset != end) break;
+    end = record.end();
+  }
+  return end;
+}
+
+// Adds the records that `pack.records` lacks or lists as torn.
 absl::Status RecoverByScan(File& file, const std::string& path, PackId id, RecoveredPack& pack) {
-  const auto scanned = ScanPack(file, path, id);
+  const auto scanned = ScanPack(file, path, id, CoveredBytes(pack.records));
   if (!scanned.ok()) return scanned.status();
   uint32_t synced_bytes = 0;
   for (const ScannedRecord& each : *scanned) synced_bytes = std::max(synced_bytes, each.header.synced_bytes);
-  // `found_bytes` adds up the sizes of the pack header and of the scanned records that start before the offset
-  // `synced_bytes`.
-  uint64_t found_bytes = kPackHeaderBytes;
+  std::map<uint32_t, Record> records;
+  for (const Record& record : pack.records) records[record.offset] = record;
   for (const ScannedRecord& each : *scanned) {
-    Record& record = pack.records.emplace_back(Record{each.header.reference, each.offset});
-    if (record.offset < synced_bytes) {
-      found_bytes += RecordBytes(record.reference);
-      continue;
-    }
+    if (const auto known = records.find(each.offset); known != records.end() && !known->second.torn) continue;
+    Record& record = records[each.offset] = Record{each.header.reference, each.offset};
+    if (record.offset < synced_bytes) continue;
     const auto intact = record.end() <= pack.file_bytes ? RewriteIfIntact(file, path, id, each) : false;
     if (!intact.ok()) return intact.status();
     record.torn = !*intact;
@@ -136,10 +146,10 @@ absl::Status RecoverByScan(File& file, const std::string& path, PackId id, Recov
     if (absl::Status status = file.Sync(); !status.ok()) return status;
   }
   file.LeaveCache();
-  // Write an index file only if the scan found every record in the part of the pack that is known to have been
-  // synced. Otherwise the pack is damaged, and an index would omit the missing records permanently, even if an
-  // intact copy of the pack were restored later.
-  pack.needs_index = found_bytes >= synced_bytes;
+  pack.records.clear();
+  for (const auto& [offset, record] : records) pack.records.push_back(record);
+  pack.needs_index = CoveredBytes(pack.records) == pack.file_bytes;
+  pack.is_accounted_for = pack.needs_index;
   return absl::OkStatus();
 }
 
@@ -197,10 +207,10 @@ absl::StatusOr<RecoveredPack> RecoverPack(Files& files, const std::string& direc
   const auto index = ReadWholeFile(files, index_path, kIndexBytesMax);
   auto records = index.ok() ? DecodeIndex(id, *index) : absl::DataLossError("the index cannot be read");
   if (absl::IsFailedPrecondition(records.status())) return InFile(index_path, records.status());
-  if (records.ok()) {
-    pack.records = *std::move(records);
-  } else if (absl::Status status = RecoverByScan(**file, path, id, pack); !status.ok()) {
-    return status;
+  if (records.ok()) pack.records = *std::move(records);
+  // An index says nothing about the bytes that it does not cover. It may have been written for a truncated copy.
+  if (!records.ok() || CoveredBytes(pack.records) < pack.file_bytes) {
+    if (absl::Status status = RecoverByScan(**file, path, id, pack); !status.ok()) return status;
   }
   for (Record& record : pack.records) record.torn = record.torn || record.end() > pack.file_bytes;
   return pack;

@@ -46,11 +46,12 @@ struct RecoveredPack {
   std::vector<Record> records;  // The records are in ascending order of offset.
   uint64_t file_bytes = 0;
   bool needs_index = false;  // If true, a scan has found all of the pack's records, so an index should be written.
+  bool is_accounted_for = true;  // If false, some bytes of the file are not part of a complete record.
   uint64_t written_bytes = 0;
 };
 
-// Finds the records of a pack in its index file, or else by scanning their headers. Every record in the result that is
-// not marked as torn is durable.
+// Finds the records of a pack in its index file, and by scanning what the index does not cover. Every record in the
+// result that is not marked as torn is durable.
 absl::StatusOr<RecoveredPack> RecoverPack(Files& files, const std::string& directory, PackId id);
 
 }  // namespace lockstep::runtime::packs

@@ -68,6 +68,8 @@ class PackStore::Impl {
 
   absl::StatusOr<SharedBytes> ReadAndRecord(const absl::StatusOr<std::unique_ptr<File>>& file,
                                             const Location& location);
+  bool MayHoldMissing(const Pack& pack) const;
+  bool IsDead(const Pack& pack) const { return pack.live_bytes == 0 && !MayHoldMissing(pack); }
   bool IsThin(const Pack& pack) const;
   std::vector<ThinPack> ListThinPacks() const;
   bool RetireDeadPacks();
@@ -177,8 +179,15 @@ bool PackStore::Impl::Scrub() {
 
 // ---- Garbage collection --------------------------------------------------------------------------------
 
+// Returns true if a missing entry may be in a part of `pack` that recovery could not read. Such a pack is left as it
+// is. Requires: `state.mutex` is held.
+bool PackStore::Impl::MayHoldMissing(const Pack& pack) const {
+  return state.catalog.missing_entries() > 0 && state.doubtful.contains(pack.id);
+}
+
 // Returns true if so little of `pack` is live that it is worth rewriting. Requires: `state.mutex` is held.
 bool PackStore::Impl::IsThin(const Pack& pack) const {
+  if (MayHoldMissing(pack)) return false;
   if (pack.live_bytes == pack.damaged_bytes) return false;  // The pack has no intact live record to copy.
   if (pack.live_bytes * 100 > pack.file_bytes * options.rewrite_live_percent) return false;
   // Rewrite the pack that is being appended to only if that frees enough space. Otherwise many small files would
@@ -190,7 +199,7 @@ bool PackStore::Impl::NeedsCollection() const {
   const std::lock_guard lock(state.mutex);
   if (!state.collection_enabled) return false;
   return !state.obsolete.empty() || std::ranges::any_of(state.catalog.packs(), [this](const auto& each) {
-    return each.second.live_bytes == 0 || IsThin(each.second);
+    return IsDead(each.second) || IsThin(each.second);
   });
 }
 
@@ -215,7 +224,7 @@ bool PackStore::Impl::RetireDeadPacks() {
   for (; retired < kPacksPerStepMax; ++retired) {
     const std::lock_guard lock(state.mutex);
     const auto& all = state.catalog.packs();
-    const auto dead = std::ranges::find_if(all, [](const auto& each) { return each.second.live_bytes == 0; });
+    const auto dead = std::ranges::find_if(all, [this](const auto& each) { return IsDead(each.second); });
     if (dead == all.end()) break;
     state.obsolete.push_back(dead->first);
     state.catalog.RemovePack(state.obsolete.back());

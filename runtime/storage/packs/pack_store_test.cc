@@ -304,5 +304,45 @@ TEST_F(PackStoreTest, Version1IsStable) {
             "4c53545050494458010000000700000000000000010000000000000004000000d17dd8ae10000000003df69437");
 }
 
+TEST_F(PackStoreTest, APackThatIsPutBackAfterAnyTruncationIsReadAgain) {
+  options_.allow_missing = true;
+  const std::vector<Datum> data = StoreEntries(4, 20);
+  const std::string intact = disk_.Content(kFirstPack);
+  for (size_t size = 0; size < intact.size(); ++size) {
+    disk_.Remove(kFirstIndex);
+    disk_.SetContent(kFirstPack, intact.substr(0, size));
+    ASSERT_TRUE(Reopen().ok());
+    EXPECT_EQ(disk_.Content(kFirstPack), intact.substr(0, size));
+    disk_.SetContent(kFirstPack, intact);
+    ASSERT_TRUE(Reopen().ok());
+    for (const Datum& datum : data) ASSERT_TRUE(Has(datum)) << size;
+  }
+}
+
+TEST_F(PackStoreTest, APackThatMayHoldAMissingEntryIsKept) {
+  options_.allow_missing = true;
+  const Datum datum = StoreEntries(1, 20)[0];
+  disk_.Damage(kFirstPack, 20, 1);
+  ASSERT_TRUE(Reopen({datum.reference}).ok());
+  CollectAll();
+  EXPECT_TRUE(disk_.Exists(kFirstPack));
+  EXPECT_FALSE(disk_.Exists(kFirstIndex));
+  ASSERT_TRUE(store_->Put({&datum, 1}).ok());
+  CollectAll();
+  EXPECT_FALSE(disk_.Exists(kFirstPack));
+}
+
+TEST_F(PackStoreTest, APackThatIsPutBackWhileTheStoreRunsIsKept) {
+  options_.allow_missing = true;
+  const std::vector<Datum> data = StoreEntries(2, 20);
+  const std::string intact = disk_.Content(kFirstPack);
+  disk_.SetContent(kFirstPack, intact.substr(0, 16 + 36 + 20));
+  ASSERT_TRUE(Reopen({data[1].reference}).ok());
+  disk_.SetContent(kFirstPack, intact);
+  CollectAll();
+  ASSERT_TRUE(Reopen().ok());
+  EXPECT_TRUE(Has(data[1]));
+}
+
 }  // namespace
 }  // namespace lockstep::runtime

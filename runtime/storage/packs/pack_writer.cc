@@ -44,6 +44,9 @@ absl::Status PackWriter::Recover() {
     if (!pack.ok()) return pack.status();
     Publish(*id, pack->file_bytes, pack->records, pack->written_bytes);
     if (pack->needs_index) WriteIndex(*id);
+    recovered_bytes_[*id] = pack->file_bytes;
+    const std::lock_guard lock(state_.mutex);
+    if (!pack->is_accounted_for) state_.doubtful.insert(*id);
   }
   if (const auto reserve = files_.Open(PathOf(kReserveName), OpenMode::kRead); reserve.ok()) {
     reserved_bytes_ = (*reserve)->Size().value_or(0);
@@ -149,6 +152,13 @@ void PackWriter::WriteIndex(PackId id) {
   if (file.ok()) (*file)->Write(0, index).IgnoreError();
 }
 
+bool PackWriter::HasGrownSinceRecovery(PackId id) {
+  const auto recovered = recovered_bytes_.find(id);
+  if (recovered == recovered_bytes_.end()) return false;
+  const auto file = files_.Open(PathOf(id), OpenMode::kRead);
+  return file.ok() && (*file)->Size().value_or(0) > recovered->second;
+}
+
 // The directory is not synced. If a removed pack reappears after a power loss, it holds only superseded or
 // unneeded records.
 absl::Status PackWriter::RemoveObsolete() {
@@ -160,13 +170,17 @@ absl::Status PackWriter::RemoveObsolete() {
   absl::Status first_error;
   for (const PackId id : obsolete) {
     if (active_.has_value() && active_->id == id) SetActive(std::nullopt);
-    absl::Status status = RemoveIfPresent(files_, PathOf(IndexName(id)));
-    if (status.ok()) status = RemoveIfPresent(files_, PathOf(id));
+    // A file that has grown was put back by an operator. It stays for the next start to read.
+    const bool stays = HasGrownSinceRecovery(id);
+    absl::Status status = stays ? absl::OkStatus() : RemoveIfPresent(files_, PathOf(IndexName(id)));
+    if (status.ok() && !stays) status = RemoveIfPresent(files_, PathOf(id));
     first_error.Update(status);
     if (!status.ok()) continue;
     const std::lock_guard lock(state_.mutex);
     std::erase(state_.obsolete, id);
-    ++state_.counters.removed_packs;
+    state_.doubtful.erase(id);
+    recovered_bytes_.erase(id);
+    if (!stays) ++state_.counters.removed_packs;
   }
   if (!obsolete.empty()) AdjustReserve();
   return first_error;

@@ -6,9 +6,11 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -28,6 +30,8 @@ struct SharedState {
   PackStoreStats counters;
   std::optional<PackId> active;  // New records are appended to this pack.
   std::vector<PackId> obsolete;  // These packs have left the catalog, but their files still exist.
+  // Recovery could not account for all bytes of these packs, so they may hold entries that are missing.
+  std::set<PackId> doubtful;
   bool collection_enabled = false;
 };
 
@@ -72,6 +76,7 @@ class PackWriter {
   bool IsFull(uint64_t bytes, size_t records) const;
   void Publish(PackId id, uint64_t file_bytes, std::span<const Record> records, uint64_t written_bytes);
   void WriteIndex(PackId id);
+  bool HasGrownSinceRecovery(PackId id);
   void AdjustReserve();
 
   Files& files_;
@@ -81,6 +86,7 @@ class PackWriter {
   uint64_t last_number_ = 0;
   std::optional<ActivePack> active_;
   uint64_t reserved_bytes_ = 0;
+  std::map<PackId, uint64_t> recovered_bytes_;  // Holds the sizes that Recover found.
 };
 
 }  // namespace lockstep::runtime::packs
