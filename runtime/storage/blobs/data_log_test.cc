@@ -352,5 +352,15 @@ RC_GTEST_PROP(DataLogCrashTest, ACrashLeavesEveryReferenceWithItsData, ()) {
   }
 }
 
+TEST_F(DataLogTest, AStartWithAnotherLogDestroysNoFile) {
+  node.Append(1, 1, {Text(500, 'x')});
+  ASSERT_TRUE(node.Commit().ok());
+  ASSERT_TRUE(ReplaceFile(*node.files, "data", "notes", "of the user").ok());
+  ASSERT_TRUE(FileDataStore(*node.files, {"data", kBytesMin}).Open({}).ok());
+  ASSERT_EQ(node.Open(), absl::OkStatus());
+  EXPECT_EQ(node.Read(1, 1), std::vector<std::string>{Text(500, 'x')});
+  EXPECT_TRUE(node.disk.Exists("data/notes"));
+}
+
 }  // namespace
 }  // namespace lockstep::runtime

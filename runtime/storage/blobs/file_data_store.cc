@@ -1,16 +1,33 @@
 #include "runtime/storage/blobs/file_data_store.h"
 
+#include <algorithm>
 #include <memory>
 #include <set>
 #include <utility>
+#include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "runtime/crc32c.h"
 
 namespace lockstep::runtime {
 namespace {
 
 constexpr const char* kPartName = "storing.part";
+constexpr const char* kUnclaimedSuffix = ".unclaimed";
+
+bool IsDataFileName(const std::string& name) {
+  constexpr ptrdiff_t kDigits = 16;
+  return std::ssize(name) == 2 * kDigits + 1 && name[kDigits] == '-' &&
+         std::ranges::count_if(name, absl::ascii_isxdigit) == 2 * kDigits;
+}
+
+absl::Status MoveDataFile(Files& files, const std::string& name, const std::string& from, const std::string& to) {
+  absl::Status status = files.MakeDirectory(to);
+  if (status.ok()) status = files.Rename(absl::StrCat(from, "/", name), absl::StrCat(to, "/", name));
+  return status.ok() ? files.SyncDirectory(to) : status;
+}
 
 }  // namespace
 
@@ -37,16 +54,33 @@ absl::Status FileDataStore::Check(const DataReference& reference) const {
 
 absl::Status FileDataStore::Open(std::span<const DataReference> held) {
   if (absl::Status status = files_.MakeDirectory(options_.directory); !status.ok()) return status;
+  const std::string unclaimed = options_.directory + kUnclaimedSuffix;
   std::set<std::string> wanted;
   for (const DataReference& reference : held) {
-    if (absl::Status status = Check(reference); !status.ok()) return status;
+    absl::Status status = Check(reference);
+    // A start with another log may have moved the file aside.
+    if (!status.ok() && absl::IsNotFound(files_.Open(PathOf(reference.position), OpenMode::kRead).status()) &&
+        MoveDataFile(files_, DataFileName(reference.position), unclaimed, options_.directory).ok()) {
+      status = Check(reference);
+    }
+    if (!status.ok()) return status;
     wanted.insert(DataFileName(reference.position));
   }
   const auto names = files_.List(options_.directory);
   if (!names.ok()) return names.status();
-  for (const std::string& name : *names) {
-    if (wanted.contains(name)) continue;
-    if (absl::Status status = files_.Remove(absl::StrCat(options_.directory, "/", name)); !status.ok()) return status;
+  std::vector<std::string> left = *names;
+  std::erase_if(
+      left, [&](const auto& name) { return wanted.contains(name) || !(IsDataFileName(name) || name == kPartName); });
+  if (left.empty()) return absl::OkStatus();
+  // The other files are this log's leftovers only if the directory is this log's, which a matching checksum proves.
+  const auto newest = held.empty() ? absl::NotFoundError("the log refers to no file") : Load(held.back());
+  const bool is_own = newest.ok() && Crc32c(newest->view()) == held.back().crc32c;
+  for (const std::string& name : left) {
+    if (!is_own && name != kPartName) {
+      MoveDataFile(files_, name, options_.directory, unclaimed).IgnoreError();  // After an error, the file stays.
+    } else if (absl::Status status = files_.Remove(absl::StrCat(options_.directory, "/", name)); !status.ok()) {
+      return status;
+    }
   }
   return absl::OkStatus();
 }

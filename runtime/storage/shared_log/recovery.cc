@@ -178,12 +178,25 @@ class Recovery {
     return absl::OkStatus();
   }
 
+  // Checks that a segment before the first needed one is part of this log, because it is about to be removed.
+  absl::Status CheckObsolete(uint32_t segment) {
+    const auto file = files_.Open(PathOf(segment), OpenMode::kRead);
+    std::string bytes(kFileHeaderBytes, '\0');
+    const auto read = file.ok() ? (*file)->Read(0, bytes) : file.status();
+    if (!read.ok()) return read.status();
+    const auto header = DecodeFileHeader(bytes);
+    if (!header.ok() || header->salt == result_.salt) return absl::OkStatus();
+    return absl::FailedPreconditionError(absl::StrCat(PathOf(segment), " and ", PathOf(result_.end.segment),
+                                                      " belong to different logs: move the foreign files away"));
+  }
+
   // Checks that no segment is missing. The last frame records the range of required segments: the oldest one that
   // recovery needs, and the newest one that existed when the frame was written.
   absl::Status CheckExtent() {
     auto& segments = result_.segments;
     const FrameHeader& frame = result_.last_frame;
     while (segments.begin()->first < frame.first_segment) {
+      if (absl::Status status = CheckObsolete(segments.begin()->first); !status.ok()) return status;
       result_.garbage.push_back(PathOf(segments.begin()->first));
       segments.erase(segments.begin());
     }

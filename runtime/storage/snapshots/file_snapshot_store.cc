@@ -130,6 +130,13 @@ absl::Status FileSnapshotStore::FindCurrent(Index limit) {
     if (header.last_included != *newest) {
       return absl::DataLossError(absl::StrCat(PathOf(*newest), " holds the snapshot of another index than its name"));
     }
+    // An older snapshot is removed below, so the newest one must first prove to be intact.
+    const auto is_older = [&](const std::string& name) {
+      return ParseName(name).value_or(*newest).index < newest->index;
+    };
+    if (found->checkpoint == nullptr && std::ranges::any_of(*names, is_older)) {
+      if (absl::Status status = VerifyImage(files_, PathOf(*newest)); !status.ok()) return status;
+    }
     if (found->checkpoint != nullptr) {
       checkpoint_ = std::make_shared<CheckpointImage>(header, found->checkpoint);
       found->image_bytes = checkpoint_->bytes();

@@ -63,6 +63,7 @@ class Replayer {
                                               index.floor().index, " were in segments that are missing, before ",
                                               SegmentName(numbers_.front()), std::string(kAdvice)));
     }
+    if (absl::Status status = CheckObsoleteSegments(); !status.ok()) return status;
     return std::move(result_);
   }
 
@@ -91,6 +92,21 @@ class Replayer {
     while (first > 0 && numbers_[first - 1] + 1 == numbers_[first]) --first;
     for (size_t i = 0; i < first; ++i) result_.garbage.push_back(SegmentName(numbers_[i]));
     numbers_.erase(numbers_.begin(), numbers_.begin() + static_cast<ptrdiff_t>(first));
+    return absl::OkStatus();
+  }
+
+  // A segment before a gap is obsolete only if it is part of this log. Otherwise two logs have been mixed.
+  absl::Status CheckObsoleteSegments() {
+    for (const std::string& name : result_.garbage) {
+      const auto segment = NumberInName(name, kSegmentPrefix);
+      if (!segment.has_value() || *segment > last_) continue;
+      const auto bytes = ReadPart(*segment, kSegmentHeaderBytes);
+      if (!bytes.ok()) return bytes.status();
+      const auto header = DecodeSegmentHeader(bytes->view());
+      if (!header.ok() || (header->salt == result_.salt && header->identity == identity_)) continue;
+      return absl::FailedPreconditionError(absl::StrCat(PathOf(*segment), " and ", PathOf(last_),
+                                                        " belong to different logs: move the foreign files away"));
+    }
     return absl::OkStatus();
   }
 
